@@ -30,6 +30,7 @@ export { isMemoryScarce, withinMemoryLimit } from "./adapters/memory-limit.js";
 export { outerAddress } from "./adapters/outer-address.js";
 export { LocalSockets } from "./adapters/local-sockets.js";
 export { privateFile, type PrivateFile } from "./adapters/private-file.js";
+export { punchHole } from "./adapters/punch-hole.js";
 export { exposureWarning } from "./adapters/exposure.js";
 export { shareConnections } from "./adapters/share-connections.js";
 export {

@@ -134,6 +134,23 @@ export class EncryptedTables implements Tables {
     return true;
   }
 
+  /** Packs the tree's rows into fewer leaves, and yields after each commit. */
+  async *pack(): AsyncGenerator<void> {
+    for (let next = await this.#packFrom(""); next !== undefined; next = await this.#packFrom(next)) yield;
+  }
+
+  #packFrom(start: string): Promise<string | undefined> {
+    return this.#serialize(async () => {
+      await this.#rows.prefetcher?.keys(this.#tree.leavesToPack(start).map(rowKeyOf));
+      const { rows, end } = this.#tree.pack(start);
+      if (rows.size === 0) return end;
+      for (const [id, bytes] of rows) this.#unwrittenRows.set(id, bytes);
+      await this.#lmdb.apply(this.#encryptRows(this.#rowsToWrite()));
+      this.#markDurable();
+      return end;
+    });
+  }
+
   async rewriteSome(): Promise<RewriteStep | undefined> {
     return this.#isRewriteComplete ? undefined : this.#serialize(() => this.#rewrite());
   }

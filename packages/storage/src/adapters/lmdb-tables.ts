@@ -6,7 +6,7 @@
  * pages, calls fdatasync, and writes the meta page through an O_DSYNC descriptor before a batch's promise resolves, and
  * any error rejects it.
  */
-import { close, closeSync, openSync, renameSync } from "node:fs";
+import { close, closeSync, fstatSync, openSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { assert, type Log, noop, QuorumError, type Table } from "@quorumfs/core";
 import type { Database, RootDatabase } from "lmdb";
@@ -14,6 +14,7 @@ import type { RewriteStep } from "../encryption/rewrite-step.js";
 import { StoreReader } from "../lmdb/store-reader.js";
 import type { RowCheck } from "../lmdb/page-cache.js";
 import type { PageFetcher } from "../lmdb/page-fetcher.js";
+import type { TreePage } from "../lmdb/tree-page.js";
 import { checkRoomToOverwrite, withSafeLockTable } from "./lmdb-copy-on-write.js";
 import { checkLmdbHeader } from "./lmdb-header.js";
 import { loadLmdb } from "./lmdb-library.js";
@@ -37,6 +38,9 @@ const newPageBytes = 4096;
 
 /** Otherwise each page fault also reads the unrelated pages around it. lmdb-js's types lack this option. */
 const randomAccess = { noReadAhead: true };
+
+/** The unit of `Stats.blocks`. */
+const statBlockBytes = 512;
 
 /** How long to wait for the cause of a failed batch. */
 const reasonTimeoutMs = 100;
@@ -64,7 +68,7 @@ export interface LmdbWrite {
 
 /** The on-disk tables, which lag behind the journal. */
 export interface Tables {
-  /** Bytes of the file that hold nothing, and that later writes can use. */
+  /** Bytes of the file that take room on its volume, but hold nothing. Later writes can use them. */
   readonly reusableBytes: number;
   table(name: string): Table;
   /** Applies the writes atomically, and resolves when they are durable. The caller may then reuse their memory. */
@@ -81,6 +85,7 @@ export interface Tables {
 /** Calls to `apply` must not overlap. */
 export class LmdbTables implements Tables {
   readonly #directory: string;
+  readonly #log: Log | undefined;
   #lmdb: { readonly root: RootDatabase<Uint8Array, Uint8Array>; readonly release: () => void };
   readonly #databases = new Map<string, Database<Uint8Array, Uint8Array>>();
   readonly #reader: StoreReader;
@@ -96,6 +101,7 @@ export class LmdbTables implements Tables {
     checkLmdbHeader(path);
     checkLmdbTrees(path, log, rowChecks);
     this.#directory = directory;
+    this.#log = log;
     this.#lmdb = withSafeLockTable(directory, openRoot);
     try {
       this.#descriptor = openSync(path, "r");
@@ -127,8 +133,32 @@ export class LmdbTables implements Tables {
     return this.#reader.space.usedBytes;
   }
 
-  get reusableBytes(): number {
+  /** The rest of the file, including its holes. */
+  get unusedBytes(): number {
     return this.#reader.space.reusableBytes;
+  }
+
+  get reusableBytes(): number {
+    if (this.#descriptor === undefined) return 0;
+    const allocatedBytes = fstatSync(this.#descriptor).blocks * statBlockBytes;
+    return Math.max(0, Math.min(this.unusedBytes, allocatedBytes - this.usedBytes));
+  }
+
+  /** See {@link StoreReader.leaves}. */
+  leaves(table: string, start: Buffer): Iterable<TreePage> {
+    return this.#reader.leaves(table, start);
+  }
+
+  /** Commits without a change, so that the commit before the newest has the same rows, and nearly the same pages. */
+  async commitAgain(): Promise<void> {
+    for (const table of this.names())
+      for (const row of this.table(table).range({ start: Buffer.of(0) })) return this.apply([{ table, ...row }]);
+  }
+
+  /** @throws QuorumError if the file must not be changed any more */
+  requireWritable(): void {
+    if (this.#damage) throw this.#damage;
+    if (this.#failure) throw this.#failure;
   }
 
   /** Whether a complete copy of a table can have this many rows. */
@@ -142,10 +172,11 @@ export class LmdbTables implements Tables {
     return this.#reader.names;
   }
 
-  async apply(writes: readonly LmdbWrite[]): Promise<void> {
+  /** @param options.movesRows set if the writes remove rows to put them back, so that no journal could repeat them */
+  async apply(writes: readonly LmdbWrite[], { movesRows } = { movesRows: false }): Promise<void> {
     const checked = this.#prepare(writes, "unless cold") ?? (await this.#fetchAndPrepare(writes));
     try {
-      await this.#lmdb.root.batch(() => this.#putAll(checked));
+      await this.#lmdb.root.batch(() => (movesRows ? this.#putAllOrAbort(checked) : this.#putAll(checked)));
     } catch (error) {
       throw await reasonOf(error);
     }
@@ -223,8 +254,7 @@ export class LmdbTables implements Tables {
   #prepare(writes: readonly LmdbWrite[]): readonly LmdbWrite[];
   #prepare(writes: readonly LmdbWrite[], condition: "unless cold"): readonly LmdbWrite[] | undefined;
   #prepare(writes: readonly LmdbWrite[], condition?: "unless cold"): readonly LmdbWrite[] | undefined {
-    if (this.#damage) throw this.#damage;
-    if (this.#failure) throw this.#failure;
+    this.requireWritable();
     checkRoomToOverwrite(this.#directory, writes);
     this.#reader.refresh();
     const removals: LmdbWrite[] = [];
@@ -235,6 +265,16 @@ export class LmdbTables implements Tables {
     }
     this.openForWriting(writes.map(({ table }) => table));
     return [...removals, ...writes];
+  }
+
+  /** lmdb-js would commit what a batch has queued before it threw, as for lack of memory. */
+  #putAllOrAbort(writes: readonly LmdbWrite[]): void {
+    try {
+      this.#putAll(writes);
+    } catch (error) {
+      this.#log?.error("store.batch-failed", { directory: this.#directory, error });
+      process.abort();
+    }
   }
 
   #putAll(writes: readonly LmdbWrite[]): void {

@@ -13,6 +13,7 @@ import { isUnreadable } from "../content/system-error.js";
 import type { DataKeys } from "../encryption/data-keys.js";
 import type { DamagePlace } from "../lmdb/tree-page.js";
 import { EncryptedTables } from "./encrypted-tables.js";
+import type { PackTree } from "./in-place-shrink.js";
 import { isCheckedAtStart, markDamaged } from "./lmdb-page-file.js";
 import { type DamageOptions, LmdbTables, type Tables } from "./lmdb-tables.js";
 import { isMoveComplete, MovingTables } from "./moving-tables.js";
@@ -92,7 +93,7 @@ export function keyNeededError(directory: string): QuorumError {
   return new QuorumError({ code: "permission_denied", message });
 }
 
-function openLmdb(directory: string, options: OpenOptions): ShrinkingTables {
+function openLmdb(directory: string, options: OpenOptions & { readonly packTree?: PackTree }): ShrinkingTables {
   const tables = new ShrinkingTables(directory, options);
   return options.shrinks === false ? tables : tables.start();
 }
@@ -101,7 +102,8 @@ function openLmdb(directory: string, options: OpenOptions): ShrinkingTables {
 function openEncrypted(directory: string, keys: DataKeys, options: OpenOptions): EncryptedTables {
   const path = join(directory, "data.mdb");
   const isChecked = isCheckedAtStart(path);
-  const lmdb = openLmdb(directory, options);
+  let tables: EncryptedTables;
+  const lmdb = openLmdb(directory, { ...options, packTree: () => tables.pack() });
   let damage: QuorumError | undefined;
   const onDamage = (cause: QuorumError, place: DamagePlace): QuorumError => {
     if (damage) return damage;
@@ -110,7 +112,7 @@ function openEncrypted(directory: string, keys: DataKeys, options: OpenOptions):
     return damage;
   };
   try {
-    const tables = new EncryptedTables({ lmdb, keys, onDamage });
+    tables = new EncryptedTables({ lmdb, keys, onDamage });
     if (isChecked) tables.check();
     return tables;
   } catch (error) {

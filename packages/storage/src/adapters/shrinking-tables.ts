@@ -6,7 +6,8 @@
  * replaces it with a copy that is durable and has the same rows. After a crash or an error, the copy is deleted.
  *
  * Moving pages within the file would need no room for a copy, but one mistake would damage the only store. LMDB's own
- * copy does not check the pages that it reads, and misses the writes that are made meanwhile.
+ * copy does not check the pages that it reads, and misses the writes that are made meanwhile. Where a copy has no
+ * room, or is not worth its cost, `in-place-shrink.ts` takes over.
  */
 import { Buffer } from "node:buffer";
 import { mkdirSync, rmSync } from "node:fs";
@@ -23,6 +24,7 @@ import {
   type Table,
 } from "@quorumfs/core";
 import { processClock, volumeSpace } from "@quorumfs/platform";
+import { InPlaceShrink, type PackTree } from "./in-place-shrink.js";
 import { type DamageOptions, LmdbTables, type LmdbWrite, type Tables } from "./lmdb-tables.js";
 
 // A step takes a few milliseconds of the event loop, and two waits for the disk.
@@ -58,8 +60,10 @@ export class ShrinkingTables implements Tables {
   readonly #original: LmdbTables;
   readonly #log: Log | undefined;
   #copy: Copy | undefined;
-  #lacksRoom = false;
+  readonly #inPlace: InPlaceShrink;
   #retryMs = checkEveryMs;
+  /** Apart from that of the copy, which a file system without holes depends on. */
+  #inPlaceRetry = { waitMs: checkEveryMs, atMs: 0 };
   #cancelTimer: CancelTimer | undefined;
   #isClosing = false;
   /** Serializes writes and steps. */
@@ -67,11 +71,16 @@ export class ShrinkingTables implements Tables {
   #pendingCount = 0;
 
   /** Opens or creates the store in a directory. It shrinks by itself after {@link start}. */
-  constructor(directory: string, options: DamageOptions = {}) {
+  constructor(directory: string, { packTree, ...options }: DamageOptions & { readonly packTree?: PackTree } = {}) {
     removeUnfinishedCopy(directory);
     this.#directory = directory;
     this.#original = new LmdbTables(directory, options);
     this.#log = options.log;
+    const exclusively = <Result>(action: () => Promise<Result>): Promise<Result> =>
+      this.#isClosing
+        ? Promise.reject(new QuorumError({ code: "unavailable", message: "the store is closed" }))
+        : this.#serialize(action);
+    this.#inPlace = new InPlaceShrink({ directory, tables: this.#original, exclusively, packTree, log: options.log });
   }
 
   start(): this {
@@ -88,6 +97,7 @@ export class ShrinkingTables implements Tables {
   }
 
   apply(writes: readonly LmdbWrite[]): Promise<void> {
+    this.#inPlace.countWrites(writes.length);
     return this.#serialize(async () => {
       try {
         await this.#original.apply(writes);
@@ -112,7 +122,20 @@ export class ShrinkingTables implements Tables {
   }
 
   /** Takes the next step, if shrinking is worthwhile and has room. Never rejects. @returns whether steps remain */
-  shrinkSome(): Promise<boolean> {
+  async shrinkSome(): Promise<boolean> {
+    if (await this.#copySome()) return true;
+    if (this.#isClosing || performance.now() < this.#inPlaceRetry.atMs) return false;
+    try {
+      return await this.#inPlace.step();
+    } catch (error) {
+      const waitMs = Math.min(retryMsMax, 2 * this.#inPlaceRetry.waitMs);
+      this.#inPlaceRetry = { waitMs, atMs: performance.now() + waitMs };
+      if (!this.#isClosing) this.#logFailure(error);
+      return false;
+    }
+  }
+
+  #copySome(): Promise<boolean> {
     return this.#serialize(async () => {
       if (this.#isClosing) return false;
       try {
@@ -133,30 +156,30 @@ export class ShrinkingTables implements Tables {
     await this.#original.close();
   }
 
-  #schedule(delayMs: number): void {
+  #schedule(delayMs: number, isBusy = false): void {
     if (this.#isClosing) return;
     const clock = processClock();
-    this.#cancelTimer = (this.#copy ? clock : routineOf(clock)).after(delayMs, () => {
+    this.#cancelTimer = (isBusy ? clock : routineOf(clock)).after(delayMs, () => {
       const sinceMs = performance.now();
       // Rest for as long as a step took, so that clients keep at least half of the disk's time.
       void this.shrinkSome().then((hasMore) =>
-        this.#schedule(hasMore ? performance.now() - sinceMs : alignedMs(clock, this.#retryMs)),
+        this.#schedule(hasMore ? performance.now() - sinceMs : alignedMs(clock, this.#retryMs), hasMore),
       );
     });
   }
 
   #beginIfDue(): void {
-    const { usedBytes, reusableBytes } = this.#original;
-    if (reusableBytes < gainBytesMin) return;
+    const { usedBytes, unusedBytes, reusableBytes } = this.#original;
+    if (unusedBytes < gainBytesMin) return;
     const { freeBytes, totalBytes } = volumeSpace(this.#directory);
-    // Copy at most one byte for each that is gained, or four if space is short.
-    const copiedPerGainedMax = freeBytes < totalBytes / 10 ? 4 : 1;
-    if (reusableBytes < Math.max(usedBytes / copiedPerGainedMax, Math.min(gainBytesMax, totalBytes / 100))) return;
-    const missingBytes = this.#missingBytesFor(usedBytes);
+    if (unusedBytes < Math.min(gainBytesMax, totalBytes / 100)) return;
+    // Copy at most one byte for each by which the file gets shorter, or four for each that is gained if space is short.
+    const isShort = freeBytes < totalBytes / 10;
+    if (usedBytes > Math.max(unusedBytes, isShort ? 4 * reusableBytes : 0)) return;
+    // Once holes have made room, the copy must not take all of it from the clients again.
+    const hasHoles = reusableBytes < unusedBytes / 2;
+    if (this.#missingBytesFor(hasHoles ? 2 * usedBytes : usedBytes) > 0) return;
     const fields = { directory: this.#directory, usedBytes, reusableBytes };
-    if (missingBytes > 0 && !this.#lacksRoom) this.#log?.warn("store.shrink-postponed", { ...fields, missingBytes });
-    this.#lacksRoom = missingBytes > 0;
-    if (this.#lacksRoom) return;
     const directory = copyDirectoryOf(this.#directory);
     mkdirSync(directory);
     this.#copy = { tables: new LmdbTables(directory), positions: new Map() };
@@ -170,6 +193,8 @@ export class ShrinkingTables implements Tables {
   }
 
   async #continue(copy: Copy): Promise<void> {
+    for (const [table, start] of copy.positions)
+      if (start !== "end") await this.#original.table(table).prefetcher?.range({ start }, rowsPerStep);
     const writes = this.#nextRows(copy);
     await (writes.length === 0 ? this.#finish(copy) : this.#writeTo(copy, writes));
   }
@@ -208,21 +233,25 @@ export class ShrinkingTables implements Tables {
     if (differing !== undefined) {
       throw new QuorumError({ code: "internal", message: `the copy of table ${differing} has other rows` });
     }
-    const bytesBefore = original.usedBytes + original.reusableBytes;
+    const bytesBefore = original.usedBytes + original.unusedBytes;
     // After damage, the commit before the newest may stand in for it (`damaged-store.ts`), so that must be whole too.
-    await tables.apply(this.#nextRows({ tables, positions: new Map() }).slice(0, 1));
+    await tables.commitAgain();
     await tables.close();
     await original.replaceWith(copyDirectoryOf(this.#directory));
     await this.#discardCopy();
     this.#retryMs = checkEveryMs;
-    const bytes = original.usedBytes + original.reusableBytes;
+    const bytes = original.usedBytes + original.unusedBytes;
     this.#log?.info("store.shrunk", { directory: this.#directory, bytesBefore, bytes });
   }
 
   async #giveUp(error: unknown): Promise<void> {
     this.#retryMs = Math.min(retryMsMax, this.#retryMs * 2);
-    this.#log?.warn("store.shrink-failed", { directory: this.#directory, reason: QuorumError.from(error).message });
+    this.#logFailure(error);
     await this.#discardCopy();
+  }
+
+  #logFailure(error: unknown): void {
+    this.#log?.warn("store.shrink-failed", { directory: this.#directory, reason: QuorumError.from(error).message });
   }
 
   /** Never rejects: whatever stays makes the next attempt fail, which tries again. */

@@ -6,7 +6,7 @@ import { PageCache, type RowCheck } from "./page-cache.js";
 import type { PageFetcher } from "./page-fetcher.js";
 import { prefetchRange } from "./range-prefetch.js";
 import { damageFrom, freePagesOf, metaPages, newestCommit, type PageFile, tablesOf } from "./tree-check.js";
-import { type Tree, TreeDamage } from "./tree-page.js";
+import { type Tree, TreeDamage, type TreePage } from "./tree-page.js";
 import { type Snapshot, TreeReader } from "./tree-reader.js";
 
 /** A long free list is reread only every few commits, so that the cost averages about this many entries per commit. */
@@ -106,6 +106,19 @@ export class StoreReader {
   checkForWrite(table: string, key: Uint8Array, options: { readonly isRemoval: boolean }): Buffer | undefined {
     try {
       return this.#reader(table).checkForWrite(bufferOf(key), options);
+    } catch (thrown) {
+      throw this.#report(thrown, { table, key });
+    }
+  }
+
+  /** The leaves that have rows from `start` on. Finish before the next commit. */
+  *leaves(table: string, start: Buffer): Generator<TreePage> {
+    let key = start;
+    try {
+      for (const { page, first, endIndex } of this.#reader(table).range(start, undefined, false)) {
+        key = page.key(0);
+        if (first < endIndex) yield page;
+      }
     } catch (thrown) {
       throw this.#report(thrown, { table, key });
     }

@@ -14,7 +14,7 @@ import { type Buffer, isUtf8 } from "node:buffer";
 import { isUnreadable } from "../content/system-error.js";
 import { checkKeysAcrossSectors } from "./garbled-keys.js";
 import type { RowCheck } from "./page-cache.js";
-import { PageSet } from "./page-set.js";
+import { type PageRun, PageSet } from "./page-set.js";
 import {
   type Bounds,
   compareBytes,
@@ -275,22 +275,8 @@ class TreeCheck {
     checkOverflowHeader(this.#file, value, this.#txn);
   }
 
-  /** Reads a list of page numbers. A negative entry is the length of a run that starts at the next entry. */
   #markFreePages(page: TreePage, index: number): void {
-    const value = page.value(index);
-    const list =
-      value.kind === "inline" ? value.bytes : value.kind === "overflow" ? overflowValue(this.#file, value) : undefined;
-    if (!list) throw new TreeDamage("an entry that is not a list");
-    const count = numberAt(list, 0);
-    for (let entry = 1; entry <= count; entry += 1) {
-      const number = signedAt(list, entry * 8);
-      if (number === 0) continue;
-      if (number > 0) this.#markSeen(number, 1);
-      else {
-        entry += 1;
-        this.#markSeen(signedAt(list, entry * 8), -number);
-      }
-    }
+    for (const { first, count } of freeRunsIn(this.#file, page, index)) this.#markSeen(first, count);
   }
 
   #markSeen(page: number, count: number): void {
@@ -303,6 +289,22 @@ class TreeCheck {
       this.seen.add(pageNumber);
     }
   }
+}
+
+/** Reads a row of the list of free pages. A negative entry is the length of a run that starts at the next entry. */
+export function freeRunsIn(file: PageFile, leaf: TreePage, index: number): readonly PageRun[] {
+  const value = leaf.value(index);
+  const list =
+    value.kind === "inline" ? value.bytes : value.kind === "overflow" ? overflowValue(file, value) : undefined;
+  if (!list) throw new TreeDamage("an entry that is not a list");
+  const runs: PageRun[] = [];
+  const count = numberAt(list, 0);
+  for (let entry = 1; entry <= count; entry += 1) {
+    const number = signedAt(list, entry * 8);
+    if (number > 0) runs.push({ first: number, count: 1 });
+    if (number < 0) runs.push({ first: signedAt(list, (entry += 1) * 8), count: -number });
+  }
+  return runs;
 }
 
 function compareNumbers(a: Buffer, b: Buffer): number {

@@ -7,15 +7,27 @@
  * continue after any change.
  */
 import { Buffer } from "node:buffer";
-import { QuorumError } from "@quorumfs/core";
+import { assert, QuorumError } from "@quorumfs/core";
 import type { DamagePlace } from "../lmdb/tree-page.js";
 import type { LeafChanges, TreeChange } from "./node-change.js";
-import { decodeNode, encodeNode, type Leaf, type ExternalValue, lowerBound, type TreeNode } from "./tree-node.js";
+import { packedLeaves } from "./packed-leaves.js";
+import {
+  type Branch,
+  decodeNode,
+  encodeNode,
+  type Leaf,
+  type ExternalValue,
+  lowerBound,
+  type TreeNode,
+} from "./tree-node.js";
 import { type FetchableTree, TreePrefetch } from "./tree-prefetch.js";
 import { TreeUpdate } from "./tree-update.js";
 
 /** Nodes per cache generation, 16 MiB. There are at most two generations. */
 const cachedMax = 2048;
+
+/** Packing so many takes a few milliseconds. */
+const packedLeavesMax = 32;
 
 export type NodePlace = Extract<DamagePlace, { kind: "node" }>;
 
@@ -115,15 +127,7 @@ export class OrderedTree {
     const { root, nextRow } = this.#state;
     const update = new TreeUpdate({ stored: (id) => this.#node(id), nextRow, onCount });
     const newRoot = update.run(root, changes);
-    const rows = new Map<number, Buffer | undefined>(update.values);
-    for (const [id, node] of update.nodes) {
-      const bytes = node && encodeNode(node);
-      rows.set(id, bytes);
-      this.#evict(id);
-      // Decode the encoded node, because the caller will reuse the memory that the original values point to.
-      const decodedNode = bytes && decodeNode(bytes);
-      if (decodedNode) this.#dirtyNodes.set(id, decodedNode);
-    }
+    const rows = new Map([...update.values, ...this.#keepDirty(update.nodes)]);
     this.#state = { root: newRoot, nextRow: update.nextRow };
     for (const [id, value] of update.values) if (value) this.#dirtyValues.set(id, Buffer.from(value));
     return rows;
@@ -137,6 +141,41 @@ export class OrderedTree {
       isCold,
       fetch,
     });
+  }
+
+  /** The rows that {@link pack} will read. */
+  leavesToPack(start: string): readonly number[] {
+    const found = this.#lowestBranchAt(start);
+    return found ? found.branch.children.slice(found.index, found.index + packedLeavesMax) : [];
+  }
+
+  /**
+   * Packs some leaves into fewer, from that of `start` on. Persist the rows as after {@link change}.
+   *
+   * @returns `end` is where to go on; undefined after the last leaf
+   */
+  pack(start: string): {
+    readonly rows: ReadonlyMap<number, Uint8Array | undefined>;
+    readonly end: string | undefined;
+  } {
+    const found = this.#lowestBranchAt(start);
+    if (!found) return { rows: new Map(), end: undefined };
+    const { branch, index, upper } = found;
+    const ids = this.leavesToPack(start);
+    const end = branch.keys[index + ids.length] ?? upper;
+    const leaves = ids.map((id) => this.#node(id)).filter((node) => node.kind === "leaf");
+    assert(leaves.length === ids.length, "all children of a branch are of one kind");
+    const packed = packedLeaves(leaves);
+    if (!packed || packed.length > ids.length) return { rows: new Map(), end };
+    // The first leaf keeps its lower bound.
+    const keys = branch.keys.toSpliced(
+      index + 1,
+      ids.length - 1,
+      ...packed.slice(1).flatMap((leaf) => leaf.keys.slice(0, 1)),
+    );
+    const children = branch.children.toSpliced(index + packed.length, ids.length - packed.length);
+    const nodes = new Map<number, TreeNode | undefined>(ids.map((id, at) => [id, packed[at]]));
+    return { rows: this.#keepDirty(nodes.set(found.id, { kind: "branch", keys, children })), end };
   }
 
   /** Reads all nodes. @throws QuorumError `corrupt` */
@@ -178,6 +217,39 @@ export class OrderedTree {
     for (const [id, node] of this.#dirtyNodes) this.#cache(id, node);
     this.#dirtyNodes.clear();
     this.#dirtyValues.clear();
+  }
+
+  /** @returns their rows */
+  #keepDirty(nodes: ReadonlyMap<number, TreeNode | undefined>): Map<number, Buffer | undefined> {
+    const rows = new Map<number, Buffer | undefined>();
+    for (const [id, node] of nodes) {
+      const bytes = node && encodeNode(node);
+      rows.set(id, bytes);
+      this.#evict(id);
+      // Decode the encoded node, because the caller will reuse the memory that the original values point to.
+      const decodedNode = bytes && decodeNode(bytes);
+      if (decodedNode) this.#dirtyNodes.set(id, decodedNode);
+    }
+    return rows;
+  }
+
+  /** The branch above the leaf of `key`, the index of that leaf, and the branch's upper bound. */
+  #lowestBranchAt(
+    key: string,
+  ):
+    | { readonly id: number; readonly branch: Branch; readonly index: number; readonly upper: string | undefined }
+    | undefined {
+    let found;
+    let upper: string | undefined;
+    for (let id: number | undefined = this.#state.root; id;) {
+      const branch: TreeNode = this.#node(id);
+      if (branch.kind === "leaf") break;
+      const index = branch.keys.findLastIndex((lowest, at) => at === 0 || lowest <= key);
+      found = { id, branch, index, upper };
+      upper = branch.keys[index + 1] ?? upper;
+      id = branch.children[index];
+    }
+    return found;
   }
 
   /** The leaf that holds `key`, or would hold it. */

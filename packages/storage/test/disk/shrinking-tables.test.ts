@@ -5,11 +5,15 @@ import { type Log, silentLog, type Table } from "@quorumfs/core";
 import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
 import { volumeSpace } from "@quorumfs/platform";
 import { waitUntil } from "@quorumfs/test-support";
-import { type SmallVolume, smallVolume } from "@quorumfs/test-support/disks";
+import { inMemory, type SmallVolume, smallVolume } from "@quorumfs/test-support/disks";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { testKeys } from "@quorumfs/test-support/test-keys";
+import { EncryptedTables } from "../../src/adapters/encrypted-tables.js";
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
 import type { LmdbWrite } from "../../src/adapters/lmdb-tables.js";
 import { ShrinkingTables } from "../../src/adapters/shrinking-tables.js";
+import { commitIn, findTreeDamage, newestCommit } from "../../src/lmdb/tree-check.js";
+import { TreePage } from "../../src/lmdb/tree-page.js";
 
 const mib = 2 ** 20;
 const rows = 3000;
@@ -55,8 +59,8 @@ const keyOf = (index: number) => String(index).padStart(5, "0");
 const fileBytes = (...path: string[]) => statSync(join(directory, ...path, "data.mdb")).size;
 const indexes = (count: number) => Array.from({ length: count }, (_, index) => index);
 
-function write(table: string, index: number, text: string | undefined): LmdbWrite {
-  const value = text?.padEnd(3000, ".");
+function write(table: string, index: number, text: string | undefined, bytes = 3000): LmdbWrite {
+  const value = text?.padEnd(bytes, ".");
   if (value === undefined) expected.delete(`${table}/${keyOf(index)}`);
   else expected.set(`${table}/${keyOf(index)}`, value);
   return { table, key: Buffer.from(keyOf(index)), value: value === undefined ? undefined : Buffer.from(value) };
@@ -77,10 +81,9 @@ async function thinnedStore(keepEvery = 4): Promise<ShrinkingTables> {
   return tables;
 }
 
-function fillVolume(freeBytes: number): () => void {
+function fillVolume(freeBytes: number): void {
   const path = join(directory, "..", "stranger");
   writeFileSync(path, Buffer.alloc(volumeSpace(directory).freeBytes - freeBytes));
-  return () => rmSync(path);
 }
 
 testOnVolume("a store shrinks while it is written, and a crash after any step loses nothing", async () => {
@@ -121,30 +124,76 @@ testOnVolume("a scan continues in the file that has replaced its own", async () 
 
 testOnVolume("a store that is mostly in use is left alone", async () => {
   const store = await thinnedStore(1);
-  await store.apply(indexes(rows / 2).map((index) => write("b", index, undefined)));
+  await store.apply(indexes(rows / 4).map((index) => write("b", index, undefined)));
   expect(await store.shrinkSome()).toBe(false);
   expect(events).toEqual([]);
 });
 
-testOnVolume("a copy waits for room, and gives way if the volume fills up", async () => {
+testOnVolume("a copy gives way if the volume fills up, and is made once holes have made room", async () => {
   const store = await thinnedStore();
-  let makeRoom = fillVolume(4 * mib);
-  expect([await store.shrinkSome(), await store.shrinkSome()]).toEqual([false, false]);
-  makeRoom();
   expect([await store.shrinkSome(), await store.shrinkSome()]).toEqual([true, true]);
-  makeRoom = fillVolume(mib);
-  expect(await store.shrinkSome()).toBe(false);
+  fillVolume(mib);
+  await store.shrinkSome();
   expect(existsSync(join(directory, "shrinking"))).toBe(false);
-  makeRoom();
   while (await store.shrinkSome());
-  expect(events.map((event) => event.slice("store.".length))).toEqual([
-    "shrink-postponed",
-    "shrinking",
-    "shrink-failed",
-    "shrinking",
-    "shrunk",
-  ]);
+  expect(events.slice(0, 4)).toEqual(["store.shrinking", "store.shrink-failed", "store.shrinking", "store.shrunk"]);
   expect(contentOf(store)).toEqual(expected);
+});
+
+const sizes = [
+  { bytes: 400, count: 36_000 },
+  { bytes: 7000, count: 3000 },
+  ...(isSoak ? [{ bytes: 1200, count: 15_000 }] : []),
+];
+
+testOnVolume.each(sizes.flatMap((size) => [false, true].map((isEncrypted) => ({ ...size, isEncrypted }))))(
+  "a full volume gets the room of every fourth row back: $bytes bytes, encrypted: $isEncrypted",
+  async ({ bytes, count, isEncrypted }) => {
+    const lmdb = (tables = new ShrinkingTables(directory, {
+      log,
+      ...(isEncrypted && { packTree: () => tree.pack() }),
+    }));
+    const tree = isEncrypted && new EncryptedTables({ lmdb, keys: testKeys() });
+    const store = tree || lmdb;
+    for (const text of ["row", undefined]) {
+      const all = indexes(count).filter((index) => text ?? index % 4 === 0);
+      while (all.length > 0)
+        await store.apply(all.splice(0, 300).map((index) => write("b", index, text && `${text} ${index}`, bytes)));
+      if (text) fillVolume(6 * mib);
+    }
+    for (let step = 0; await lmdb.shrinkSome(); step += 1) {
+      if (step % 4 === 3) await store.apply([write("b", (step * 997) % count, `step ${step}`, bytes)]);
+      if (step % 40 !== 2) continue;
+      // Both commits stay whole.
+      const file = inMemory(readFileSync(join(directory, "data.mdb")));
+      expect([0, 1].map((page) => findTreeDamage(file, commitIn(file.read(page, 1))))).toEqual([undefined, undefined]);
+    }
+    expect(volumeSpace(directory).freeBytes - 6 * mib).toBeGreaterThan((0.6 * count * bytes) / 4);
+    expect(events).not.toContain("store.shrink-failed");
+    expect([...contentOf(store)].join()).toBe([...expected].sort(([a], [b]) => (a < b ? -1 : 1)).join());
+  },
+  300_000,
+);
+
+testOnVolume("no hole is punched where a damaged list of free pages says so", async () => {
+  const store = await thinnedStore(1);
+  await store.apply(indexes(rows / 2).map((index) => write("b", index, undefined)));
+  await store.apply([write("a", 1, "later")]);
+  fillVolume(4 * mib);
+  const bytes = readFileSync(join(directory, "data.mdb"));
+  const { free, txn } = newestCommit(inMemory(bytes));
+  const leaf = new TreePage(bytes.subarray(free.root * 4096, (free.root + 1) * 4096), {
+    page: free.root,
+    isLeaf: true,
+    txn,
+  });
+  const list = leaf.value(leaf.count - 1);
+  // A run of a hundred pages of table c.
+  if (list.kind === "inline") Buffer.from(BigInt64Array.of(2n, -100n, 5000n).buffer).copy(list.bytes);
+  writeFileSync(join(directory, "data.mdb"), bytes, { flag: "r+" });
+  expect(await store.shrinkSome()).toBe(false);
+  expect(events).toEqual(["store.shrink-failed"]);
+  expect(readFileSync(join(directory, "data.mdb")).equals(bytes)).toBe(true);
 });
 
 testOnVolume("a write succeeds although the copy has no room for it", async () => {
