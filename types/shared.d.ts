@@ -3099,6 +3099,7 @@ interface NodeLoadInfo {
   /** Fraction of one core. */
   readonly cpuFraction: number;
   readonly diskUsedBytes: number;
+  /** What new content may take. The reserve of `--full-below` counts as used. */
   readonly diskFreeBytes: number;
   readonly residentBytes: number;
   readonly records: number;

@@ -27,7 +27,7 @@ import { dataNodeMetrics, type DataNodeSources } from "./metrics.js";
 import { AuditHeads } from "./observe/audit/audit-heads.js";
 import { AuditLog } from "./observe/audit/audit-log.js";
 import { Observability } from "./observe/observe.js";
-import { withMetadataApart } from "./serve/admission/load-meter.js";
+import { withMetadataApart, withReserveUsed } from "./serve/admission/load-meter.js";
 import { FileAudit, noteAuditChanges } from "./serve/audit/file-audit.js";
 import { holdsChunk } from "./serve/chunks/chunk-routes.js";
 import { Feed } from "./serve/feed/feed.js";
@@ -334,7 +334,8 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       disk,
       load: () => {
         const sample = serve.loadMeter.sample();
-        const load = options.hasMetadataDirectory ? withMetadataApart(sample, options.content) : sample;
+        const volumes = options.hasMetadataDirectory ? withMetadataApart(sample, options.content) : sample;
+        const load = withReserveUsed(volumes, config.fullBelow);
         return {
           ...load,
           diskUsedBytes: shareOfVolume(load.diskUsedBytes),

@@ -20,8 +20,6 @@ const lagLimit = { medianMs: 50, factor: 5, seconds: 5 };
 const diskSampleEveryMs = 10_000;
 const diskWindowMs = 60 * 60_000;
 const observedMsMin = 20_000;
-/** By default, DataNodes accept no new content with less than this share of the disk free. */
-const diskReserve = 0.05;
 /** Slower growth is noise. */
 const forecastMsMax = 5 * 365 * 86_400_000;
 
@@ -64,8 +62,7 @@ export class NodeTrends {
     const observedMs = last.atMs - first.atMs;
     const { diskUsedBytes, diskFreeBytes } = last.load;
     const grownBytes = diskUsedBytes - first.load.diskUsedBytes;
-    const roomBytes = Math.max(0, diskFreeBytes - diskReserve * (diskUsedBytes + diskFreeBytes));
-    const fullInMs = grownBytes > 0 ? Math.round((roomBytes / grownBytes) * observedMs) : Infinity;
+    const fullInMs = grownBytes > 0 ? Math.round((diskFreeBytes / grownBytes) * observedMs) : Infinity;
     return { fullInMs: fullInMs > forecastMsMax ? null : fullInMs, observedMs };
   }
 }

@@ -54,9 +54,9 @@ describe("slow nodes", () => {
 });
 
 describe("disk forecast", () => {
-  test("counts a disk as full when only the reserve is left", () => {
+  test("counts a disk as full when its free space is used up", () => {
     const trends = minute((second) => ({ diskUsedBytes: second, diskFreeBytes: 1000 - second }));
-    expect(trends.forecast(1, 60_000)).toEqual({ fullInMs: 890_000, observedMs: 60_000 });
+    expect(trends.forecast(1, 60_000)).toEqual({ fullInMs: 940_000, observedMs: 60_000 });
     expect(trends.forecast(4, 60_000)).toBeUndefined();
   });
 

@@ -9,16 +9,16 @@ afterEach(async () => {
   for (const step of cleanUp.splice(0).reverse()) await step();
 });
 
-test("a disk that small files have filled takes small ones after some deletes, and large ones after more", async () => {
-  const volume = smallVolume({ bytes: 128 * mebibyte });
+test("a disk that small files have filled takes large ones once a quarter of them is deleted", async () => {
+  const volume = smallVolume({ bytes: 192 * mebibyte });
   if (!volume) return console.warn("SKIPPED: a disk full of small files. This needs the right to mount a tmpfs.");
   cleanUp.push(() => volume.remove());
   // The reserve has room for the journal, and for the writes that it holds when the node finds that it is full.
-  const cluster = await startCluster({ nodes: 1, replicas: 1, dataDir: volume.path, dataNode: { fullBelow: 0.25 } });
+  const cluster = await startCluster({ nodes: 1, replicas: 1, dataDir: volume.path, dataNode: { fullBelow: 0.17 } });
   cleanUp.push(() => cluster.close());
   const client = await cluster.client();
   const load = async () => (await client.nodes())[0]?.load;
-  const [small, large] = [sample(100_000, 1), sample(20 * mebibyte, 2)];
+  const [small, large] = [sample(100_000, 1), sample(8 * mebibyte, 2)];
   const names: string[] = [];
   const put = (name: string) => client.put(name, small, { timeoutMs: 3000 }).then(() => names.push(name));
   for (let round = 0; (await load())?.full !== true; round += 1) {
@@ -28,24 +28,19 @@ test("a disk that small files have filled takes small ones after some deletes, a
   }
 
   // What is left is too much to copy.
-  for (const name of names.splice(0, Math.floor(names.length * 0.4))) await client.delete(name);
-  await cluster.waitUntil("the free pages count as room", async () => {
-    const { full, diskFreeBytes = 0 } = (await load()) ?? {};
-    return full === false && diskFreeBytes > 40 * mebibyte;
-  });
-  await client.put("files/small", small);
-  await expect(client.put("files/large", large, { timeoutMs: 5000 })).rejects.toMatchObject({
-    code: "resource_exhausted",
-  });
-
-  for (const name of names) await client.delete(name);
+  for (const name of names.filter((_, index) => index % 4 === 0)) await client.delete(name);
   await cluster.waitUntil("the store has shrunk, so that a large file fits", async () => {
     const outcome = await client.put("files/large", large).catch((error: unknown) => QuorumError.from(error));
     if (outcome instanceof QuorumError && outcome.code !== "resource_exhausted") throw outcome;
     return !(outcome instanceof QuorumError);
   });
+  await cluster.waitUntil("the node's load and the report of space agree on what is free", async () => {
+    const [{ volumes }, { diskFreeBytes }] = [await client.checkup.space(), await load()];
+    return Math.abs(volumes[0].freeBytes - diskFreeBytes) < mebibyte / 4;
+  });
   await cluster.kill(1);
   await cluster.restart(1);
   expect(same((await client.get("files/large")).content, large)).toBe("same");
-  expect(same((await client.get("files/small")).content, small)).toBe("same");
+  for (const name of names.filter((_, index) => index % 4 !== 0))
+    expect(same((await client.get(name)).content, small)).toBe("same");
 });

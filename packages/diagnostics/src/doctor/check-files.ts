@@ -152,7 +152,8 @@ export function checkZones(facts: Facts): readonly CheckResult[] {
   );
 }
 
-const usedFractionWarn = 0.85;
+// The reserve counts as used.
+const usedFractionWarn = 0.9;
 // The largest acceptable gap between the used fractions of the fullest and the emptiest disk.
 const usedSpreadMax = 0.3;
 // How far a node's number of partitions may differ from its ideal share, as a fraction of that share.

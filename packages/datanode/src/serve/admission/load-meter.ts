@@ -1,5 +1,5 @@
 import type { Clock, ContentFiles, Disk } from "@quorumfs/core";
-import type { CodingStatus, DamageCounts, Load, QuarantineUsage, SyncStatus } from "@quorumfs/proto";
+import type { CodingStatus, DamageCounts, Load, MetadataSpace, QuarantineUsage, SyncStatus } from "@quorumfs/proto";
 import type { Admission } from "./admission.js";
 import type { TrafficCounts } from "../../observe/chunk-traffic.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
@@ -52,6 +52,17 @@ export function withMetadataApart(load: Load, content: Pick<ContentFiles, "space
   return { ...load, metadata, diskUsedBytes: totalBytes - freeBytes, diskFreeBytes: freeBytes };
 }
 
+/** Counts the reserve as used, so that what is free is what new content may take, as in `quorumfs df`. */
+export function withReserveUsed(load: Load, fullBelow: number): Load {
+  const beyondReserve = ({ usedBytes, freeBytes }: MetadataSpace): MetadataSpace => {
+    const reserveBytes = Math.min(freeBytes, Math.round((usedBytes + freeBytes) * fullBelow));
+    return { usedBytes: usedBytes + reserveBytes, freeBytes: freeBytes - reserveBytes };
+  };
+  const disk = beyondReserve({ usedBytes: load.diskUsedBytes, freeBytes: load.diskFreeBytes });
+  const metadata = load.metadata && { metadata: beyondReserve(load.metadata) };
+  return { ...load, ...metadata, diskUsedBytes: disk.usedBytes, diskFreeBytes: disk.freeBytes };
+}
+
 /** Measures this node's load, which clients and the SuperNode use to choose nodes. */
 export class LoadMeter {
   readonly #options: LoadMeterOptions;
@@ -78,7 +89,7 @@ export class LoadMeter {
     const { eventLoopDelayMs, cpuFraction, residentBytes } = probe.sample();
     if (this.#samples % recordsEverySamples === 0) this.#records = replica.recordCount;
     this.#samples += 1;
-    const { freeBytes, totalBytes, reusableBytes = 0 } = disk.space();
+    const { freeBytes, totalBytes } = disk.space();
     const nowMs = clock.nowMs();
     const count = admission.finished + admission.inFlight + transfers.bytesRead + transfers.bytesWritten;
     if (count !== this.#clientWork.count) this.#clientWork = { count, atMs: nowMs };
@@ -92,8 +103,8 @@ export class LoadMeter {
       eventLoopDelayMs,
       inFlight: admission.inFlight,
       cpuFraction,
-      diskUsedBytes: totalBytes - freeBytes - reusableBytes,
-      diskFreeBytes: freeBytes + reusableBytes,
+      diskUsedBytes: totalBytes - freeBytes,
+      diskFreeBytes: freeBytes,
       residentBytes,
       records: this.#records,
       operationsPerSecond,

@@ -36,8 +36,8 @@ export function capacityPanel(options: { machine?: () => MachineView; stored?: S
         () => forecast().why,
       ),
       figure("Whole disks", () => `${formatPercent(usedFraction())} used`, [
-        () => `${formatBytes(used())} of ${formatBytes(used() + free())}, with other programs' data`,
-        h("meter", { value: usedFraction, high: 0.85, optimum: 0, "aria-label": "Disk space used" }),
+        () => `${formatBytes(used())} of ${formatBytes(used() + free())}, with the reserve and other programs' data`,
+        h("meter", { value: usedFraction, high: 0.9, optimum: 0, "aria-label": "Disk space used" }),
       ]),
     ),
   );

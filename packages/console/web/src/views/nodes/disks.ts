@@ -55,7 +55,7 @@ function diskMeter(node: () => NodeView): HTMLElement {
     [node().disk, node().state === "down" ? "down" : usageText(node())].filter(Boolean).join(": ");
   return h("meter", {
     value: usedFraction,
-    high: 0.85,
+    high: 0.9,
     optimum: 0,
     class: () => node().state,
     "aria-label": label,

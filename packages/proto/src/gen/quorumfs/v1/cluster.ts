@@ -247,6 +247,7 @@ export interface Load {
   /** As a fraction of one core. */
   cpuFraction: number;
   diskUsedBytes: number;
+  /** What new content may take. The reserve counts as used. */
   diskFreeBytes: number;
   residentBytes: number;
   /** Records held. */
@@ -280,7 +281,7 @@ export interface Load {
 /** The whole volume of a DataNode's metadata directory, which other DataNodes may share. */
 export interface MetadataSpace {
   usedBytes: number;
-  /** Includes the free pages of this node's store. */
+  /** What new records may take. The reserve counts as used. */
   freeBytes: number;
 }
 

@@ -1244,10 +1244,10 @@ export const ProbeLinksRequest: MessageFns<ProbeLinksRequest> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ProbeLinksRequest>, I>>(base?: I): ProbeLinksRequest {
-    return ProbeLinksRequest.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ProbeLinksRequest>): ProbeLinksRequest {
+    return ProbeLinksRequest.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ProbeLinksRequest>, I>>(_: I): ProbeLinksRequest {
+  fromPartial(_: DeepPartial<ProbeLinksRequest>): ProbeLinksRequest {
     const message = createBaseProbeLinksRequest();
     return message;
   },
@@ -1298,10 +1298,10 @@ export const ProbeLinksResponse: MessageFns<ProbeLinksResponse> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ProbeLinksResponse>, I>>(base?: I): ProbeLinksResponse {
-    return ProbeLinksResponse.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ProbeLinksResponse>): ProbeLinksResponse {
+    return ProbeLinksResponse.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ProbeLinksResponse>, I>>(object: I): ProbeLinksResponse {
+  fromPartial(object: DeepPartial<ProbeLinksResponse>): ProbeLinksResponse {
     const message = createBaseProbeLinksResponse();
     message.links = object.links?.map((e) => ProbedLink.fromPartial(e)) || [];
     return message;
@@ -1364,10 +1364,10 @@ export const ProbedLink: MessageFns<ProbedLink> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ProbedLink>, I>>(base?: I): ProbedLink {
-    return ProbedLink.fromPartial(base ?? ({} as any));
+  create(base?: DeepPartial<ProbedLink>): ProbedLink {
+    return ProbedLink.fromPartial(base ?? {});
   },
-  fromPartial<I extends Exact<DeepPartial<ProbedLink>, I>>(object: I): ProbedLink {
+  fromPartial(object: DeepPartial<ProbedLink>): ProbedLink {
     const message = createBaseProbedLink();
     message.address = object.address ?? "";
     message.state = object.state ?? "";
