@@ -10,6 +10,7 @@ const reserved = 24;
 const sharedSize = reserved + 8;
 /** At 1 ms for each read, these can use 16,000 IOPS. */
 const forPagesMax = 16;
+const keptForPages = 4;
 const forChunksMin = 8;
 const sizes = [
   // Lets 16 chunks be synced at once, which then share the flushes of a hard disk.
@@ -29,6 +30,11 @@ export const threadPool = {
   isShareable: size >= sharedSize,
   /** How many of its threads are for chunk files. */
   forChunks,
+  /**
+   * The same for the main thread, which has no gateway to leave room for. A few stay free, so that records can be read
+   * while the disk of the chunks is slow or hangs.
+   */
+  forChunksOnMainThread: size >= forChunksMin + keptForPages ? size - keptForPages : Infinity,
   /** How many may read pages of the tables. In a small pool, they are not set aside for that. */
   forPages: Math.max(2, forFiles - forChunks),
 } as const;

@@ -140,8 +140,7 @@ function opened<T>(path: string, flags: number, wrap: (descriptor: number) => T)
   );
 }
 
-/** The main thread may fill the pool, whose own queue is faster. Another must leave room for the main thread. */
-let freeThreads = isMainThread ? Infinity : threadPool.forChunks;
+let freeThreads = isMainThread ? threadPool.forChunksOnMainThread : threadPool.forChunks;
 const waiting: (() => void)[] = [];
 
 /** Makes a call that takes a thread of the pool. */
