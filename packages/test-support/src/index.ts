@@ -15,3 +15,4 @@ export * from "./processes/shell.js";
 export * from "./processes/workload.js";
 export * from "./sample.js";
 export * from "./wait-until.js";
+export { ClusterSecret } from "@quorumfs/security";

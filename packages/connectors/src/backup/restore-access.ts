@@ -1,10 +1,11 @@
 /**
  * Restores the policies, groups and keys that the cluster lacks, and changes none that it has. A key that would get
- * other rights that way than it had, and so perhaps escape a Deny, comes back disabled.
+ * other rights that way than it had, and so perhaps escape a Deny, comes back disabled. So does that of another
+ * cluster secret, which whoever has the lost machine knows.
  */
 import { isDeepStrictEqual } from "node:util";
 import type { ExportedAccessKey, QuorumFs } from "@quorumfs/client";
-import { anonymousName } from "@quorumfs/core";
+import { anonymousName, isAllowedInCluster, newKeyPair, parseAccessRule } from "@quorumfs/core";
 import type { Snapshot } from "./format.js";
 import { denialsOf } from "./restore-policy.js";
 import type { BackupRun } from "./run.js";
@@ -61,7 +62,7 @@ async function restoreDocuments(
  * on if the cluster or the backup has that name too.
  */
 async function restoreKeys(
-  { call, reporter }: BackupRun,
+  { call, reporter, random }: BackupRun,
   cluster: QuorumFs,
   { snapshot, keys, dryRun }: SavedAccess,
   different: ReadonlySet<string>,
@@ -102,12 +103,21 @@ async function restoreKeys(
     if (sameNameKey) for (let count = 1; takenNames.has(name); count += 1) name = replacementName(key.name, count);
     takenNames.add(name);
     presentNames.set(key.name, name);
-    const doubt = key.enabled ? doubtAbout(key, { name, different, snapshot }) : undefined;
+    // Service accounts work only while their parent does.
+    const needsNewSecret = isOfClusterSecret(key) && keys.some((one) => one.parent === key.name);
+    const pairs = key.pairs.map((pair) => (needsNewSecret ? { ...pair, ...newKeyPair(random) } : pair));
+    const doubt = key.enabled ? doubtAbout({ ...key, pairs }, { name, different, snapshot }) : undefined;
     const enabled = key.enabled && doubt === undefined;
-    if (!dryRun) await cluster.keys.import({ ...key, name, enabled, ...(parent && { parent }) }, call);
+    if (!dryRun) await cluster.keys.import({ ...key, name, enabled, pairs, ...(parent && { parent }) }, call);
     if (sameNameKey)
       reporter.note(`another access key is named ${key.name}, so the one from the backup becomes ${name}`);
     if (doubt) reporter.note(`access key ${name} is disabled, because ${doubt}; \`quorumfs key enable\` accepts that`);
+    if (needsNewSecret)
+      reporter.note(
+        `access key ${name} gets a new secret in place of the old cluster secret; its service accounts keep theirs`,
+      );
+    else if (enabled && pairs.length > 0 && isAllowedInCluster(key.allow.map(parseAccessRule), "operate"))
+      reporter.note(`access key ${name} is an operator again; if the old disks may be in the wrong hands, revoke it`);
     // "anonymous" holds the rules for requests without a key, so it needs no secret.
     if (key.pairs.length === 0 && name !== anonymousName) {
       reporter.note(`access key ${name} has no secret; \`quorumfs key rotate ${name}\` gives it one`);
@@ -118,11 +128,12 @@ async function restoreKeys(
   return restoredNames;
 }
 
-/** Why the key might be allowed more than it was, under the name that it gets. */
+/** Why the key should not work under the name that it gets, such as that it might be allowed more than it was. */
 function doubtAbout(
-  { name: oldName, groups = [], policies = [], trust }: ExportedAccessKey,
+  { name: oldName, groups = [], policies = [], trust, pairs }: ExportedAccessKey,
   { name, different, snapshot }: { name: string; different: ReadonlySet<string>; snapshot: Snapshot },
 ): string | undefined {
+  if (isOfClusterSecret({ pairs })) return "whoever has the old cluster secret could log in with it";
   const document = [
     ...policies.map((policy) => `policy ${policy}`),
     ...[...groups, ...Object.values(trust?.groupByClaim ?? {})].map((group) => `group ${group}`),
@@ -135,6 +146,13 @@ function doubtAbout(
     denialsOf(documents?.policy, one).some((denial) => denial.reach(as(oldName), one) && !denial.reach(as(name), one)),
   );
   return bucket && `the policy of bucket ${bucket.name} has a Deny for its old name`;
+}
+
+/** No backup marks it, and it can have any name. But unlike a random pair, `ClusterSecret.key` is hexadecimal. */
+function isOfClusterSecret({ pairs }: Pick<ExportedAccessKey, "pairs">): boolean {
+  return pairs.some(
+    ({ accessKey, secretKey }) => /^QFS[\dA-F]{17}$/.test(accessKey) && /^[\da-f]{40}$/.test(secretKey),
+  );
 }
 
 function replacementName(original: string, count: number): string {

@@ -5,7 +5,7 @@ import { gunzipSync } from "node:zlib";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import { type Cluster, startCluster } from "@quorumfs/test-support";
+import { type Cluster, ClusterSecret, startCluster } from "@quorumfs/test-support";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { CliBench } from "@quorumfs/test-support/cli";
 
@@ -312,6 +312,23 @@ describe("access keys", () => {
     expect(await restore()).toMatchObject({ code: 0, keys: [] });
     await restored.keys.revoke("ops-restored-2");
     expect(await restore()).toMatchObject({ code: 0, keys: [] });
+  });
+
+  test("of an old cluster secret do not work again, but their service accounts do", async () => {
+    const pairOf = (name) => new ClusterSecret(name.repeat(10), "the test").key;
+    for (const name of ["machines", "parent"])
+      await fs.keys.create(name, { allow: ["all,operate:*"], pair: pairOf(name) });
+    const { secretKey } = await fs.keys.create("account", { parent: "parent" });
+    await backup("create", [bucket, "--plain-secrets"]);
+    expect(await backup("restore", [], { on: target })).toMatchObject({ code: 0 });
+    expect(await backup("restore", [], { on: target })).toMatchObject({ code: 0, keys: [] });
+    const keys = Object.fromEntries((await restored.keys.export()).map((key) => [key.name, key]));
+    expect(keys).toMatchObject({
+      machines: { enabled: false },
+      parent: { enabled: true, pairs: [{}] },
+      account: { enabled: true, pairs: [{ secretKey }] },
+    });
+    expect(JSON.stringify(keys)).not.toContain(pairOf("parent").secretKey);
   });
 });
 
