@@ -34,6 +34,7 @@ import {
 } from "./identity.js";
 import { joinedRanges, rangesWithout, withNewEpoch } from "./lineage.js";
 import { decodeFormer, decodeMember, encodeFormer, encodeMember, type FormerNode, type Member } from "./member.js";
+import { encodeSiteFields, withSiteFields } from "./site-fields.js";
 
 /** What was in the store when it was opened. */
 export interface StoredCluster {
@@ -86,6 +87,7 @@ const shardTablesKey = Buffer.from("shard-tables");
 const lineageKey = Buffer.from("lineage");
 const jobRateKey = Buffer.from("job-rate");
 const tombstonesKey = Buffer.from("tombstones");
+const siteFieldsKey = (bucketId: number) => Buffer.from(`site-fields/${bucketId}`);
 
 export class ControlStore {
   readonly #disk: Disk;
@@ -146,6 +148,8 @@ export class ControlStore {
       store.#identityWrite(),
       store.#lineageWrite(lineage),
       store.#tombstonesWrite(store.#deletedBuckets),
+      // Release 0.5.0 has not written these.
+      ...store.#readBuckets().flatMap((bucket) => store.#siteFieldsWrites(bucket)),
     ]);
     return store;
   }
@@ -213,7 +217,7 @@ export class ControlStore {
       targets: targets && decodeTargets(targets),
       shardTables: shardTables && ShardTables.decode(shardTables),
       changes: this.#layoutChanges.entries().map(({ value }) => decodeChange(value)),
-      buckets: this.#buckets.entries().map(({ value }) => Bucket.decode(value)),
+      buckets: this.#readBuckets(),
     };
   }
 
@@ -280,11 +284,15 @@ export class ControlStore {
       writes.push(this.#layoutChanges.write(idKey(change.droppedChange), undefined));
     }
     for (const bucket of change.buckets ?? []) {
-      writes.push(this.#buckets.write(idKey(bucket.id), Bucket.encode(bucket).finish()));
+      writes.push(
+        this.#buckets.write(idKey(bucket.id), Bucket.encode(bucket).finish()),
+        ...this.#siteFieldsWrites(bucket),
+      );
       const bucketsMade = Math.max(this.#identity.bucketsMade, bucket.id);
       this.#identity = { ...this.#identity, bucketsMade };
     }
-    for (const { id } of change.removedBuckets ?? []) {
+    for (const { id, site } of change.removedBuckets ?? []) {
+      if (site) writes.push(this.#meta.write(siteFieldsKey(id), undefined));
       writes.push(this.#buckets.write(idKey(id), undefined), this.#settings.write(idKey(id), undefined));
     }
     if (settings) {
@@ -306,6 +314,15 @@ export class ControlStore {
     if (deletedBuckets) this.#deletedBuckets = deletedBuckets;
     if (lineage) this.#lineage = lineage;
     this.#jobBytesPerSecond = bytesPerSecond ?? this.#jobBytesPerSecond;
+  }
+
+  #readBuckets(): Bucket[] {
+    const buckets = this.#buckets.entries().map(({ value }) => Bucket.decode(value));
+    return buckets.map((one) => (one.site ? withSiteFields(one, this.#meta.get(siteFieldsKey(one.id))) : one));
+  }
+
+  #siteFieldsWrites(bucket: Bucket): TableWrite[] {
+    return bucket.site ? [this.#meta.write(siteFieldsKey(bucket.id), encodeSiteFields(bucket))] : [];
   }
 
   #lineageWrite(lineage: Lineage): TableWrite {
