@@ -1452,6 +1452,10 @@ interface BucketSite {
   readonly ruleDocument?: string | undefined;
   /** From the first promotion on: whether this site was the family's first source. Release 0.4.0 did not note it. */
   readonly beganHere?: boolean | undefined;
+  /** A source: a hash of the policy, ACL and public access block that it had when it was promoted. */
+  readonly promotedAccess?: string | undefined;
+  /** A copy: the source may have missed a change to those settings, so only what both sites allow counts here. */
+  readonly keepsAccess?: boolean | undefined;
 }
 /** How far the copy of a bucket is, whichever site has it. */
 interface SiteBucketStatus {
@@ -1473,6 +1477,8 @@ interface SiteBucketStatus {
   readonly lacksSchedule?: boolean | undefined;
   /** At a source with users: up to ten service accounts that do not travel, since they may administer this cluster. */
   readonly withheldAccounts?: readonly string[];
+  /** Up to ten changes to users that the copy has applied only in part, or has given up for the source's version. */
+  readonly userNotes?: readonly string[];
 }
 interface SourceSnapshot {
   /** The same at both sites. */
@@ -1497,7 +1503,29 @@ interface UnreachedNode {
 /** Titles, such as `key alice` or `policy readers`. */
 interface RestoredUsers {
   readonly restored: readonly string[];
+  /** Keys that did not exist at that time. */
+  readonly disabled?: readonly string[];
+  /** Further keys whose groups or policies change. */
+  readonly affected?: readonly string[];
+  /** Only release 0.5.0 deletes keys. */
   readonly deleted: readonly string[];
+}
+/** What following the other site would do to access. A title is, for example, `policy readers`. */
+interface FollowPreview {
+  /** Titles: the other site has missed a change to these that may take rights away. */
+  readonly missed: readonly string[];
+  /** The keys that stop working at both sites for that reason. */
+  readonly disabled: readonly string[];
+  /** Keys that the other site has deleted. */
+  readonly deleted: readonly string[];
+  /** Keys that may lose rights or secrets here. */
+  readonly narrowed: readonly string[];
+  /** Titles: the other site has missed a change to these, and its version replaces them without undoing a revocation. */
+  readonly replaced: readonly string[];
+  /** Which of the bucket's `policy`, `acl` and `publicAccessBlock` differ at the other site. */
+  readonly settings: readonly string[];
+  /** The bucket would allow only what both sites allow. */
+  readonly keepsAccess: boolean;
 }
 declare class BinaryWriter extends BinaryWriter$1 {
   #private;
@@ -4455,7 +4483,8 @@ interface Sites {
   ): Promise<void>;
   /**
    * Makes the bucket a copy of the source at the other site. What that lacks is moved to the bucket `.site-kept`.
-   * Without `force`, refused if that would change the bucket's policy, ACL or public access block.
+   * If the other site may have missed a change to the bucket's policy, ACL or public access block, only what both sites
+   * allow counts here, unless `force` is set. With users, keys may get disabled: ask {@link previewFollow} first.
    */
   follow(
     bucket: string,
@@ -4464,13 +4493,32 @@ interface Sites {
         readonly force?: boolean;
       },
   ): Promise<void>;
+  /** What {@link follow} would do to access now. Changes nothing, and fails before release 0.6.0. */
+  previewFollow(
+    bucket: string,
+    options?: OperationOptions &
+      Pick<ReplicateOptions, "peer"> & {
+        readonly force?: boolean;
+      },
+  ): Promise<FollowPreview>;
   /** At a copy: schedules snapshots of its own, over which the source has no say. `null` ends that, and deletes none. */
   schedule(bucket: string, schedule: SnapshotSchedule | null, options?: OperationOptions): Promise<void>;
   /**
    * After a promotion: undoes the other site's changes to keys, groups and policies since a snapshot that the copy took
-   * itself. Keys get their secrets of that time back, also revoked ones. Keys that arrived later are deleted.
+   * itself. Keys get their secrets of that time back, unless they were revoked at this site. Keys that arrived later are
+   * disabled. Both options fail before release 0.6.0.
+   *
+   * @param options.dryRun only tell what would change
+   * @param options.undo bring back what a restore of this snapshot has replaced
    */
-  restoreUsers(bucket: string, snapshot: string, options?: OperationOptions): Promise<RestoredUsers>;
+  restoreUsers(
+    bucket: string,
+    snapshot: string,
+    options?: OperationOptions & {
+      readonly dryRun?: boolean;
+      readonly undo?: boolean;
+    },
+  ): Promise<RestoredUsers>;
   /** For the replicator of the cluster with this id. Undefined with release 0.4.0. */
   userChanges(clusterId: string, options?: OperationOptions): Promise<UserChanges | undefined>;
   /** For the servers' own replicator. Fails while the leader's store may be an old copy. */

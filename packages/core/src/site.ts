@@ -1,6 +1,6 @@
 /** Decides which of two sites may write a bucket (PROTOCOL.md, "A second site"). */
 import { type SettingKind, settingKindsIn } from "./access/bucket-settings.js";
-import type { MissedChange } from "./access/change-history.js";
+import type { ItemHistory, MissedChange } from "./access/change-history.js";
 import { QuorumError } from "./errors.js";
 import type { Action } from "./policy/actions.js";
 import type { Policy } from "./policy/question.js";
@@ -36,6 +36,10 @@ export interface BucketSite {
   readonly ruleDocument?: string | undefined;
   /** From the first promotion on: whether this site was the family's first source. Release 0.4.0 did not note it. */
   readonly beganHere?: boolean | undefined;
+  /** A source: a hash of the policy, ACL and public access block that it had when it was promoted. */
+  readonly promotedAccess?: string | undefined;
+  /** A copy: the source may have missed a change to those settings, so only what both sites allow counts here. */
+  readonly keepsAccess?: boolean | undefined;
 }
 
 interface Sited {
@@ -82,6 +86,9 @@ export function policyAtSite(bucket: Sited | undefined, policy: Policy): Policy 
     };
   });
 }
+
+/** The settings that give or limit access to a bucket. */
+export const accessSettingKinds = ["policy", "acl", "publicAccessBlock"] as const satisfies readonly SettingKind[];
 
 /** A quota would stop the copy before its source, and the targets of notifications belong to one site. */
 export function copiedSettingKinds({ site }: Sited): readonly SettingKind[] {
@@ -162,6 +169,8 @@ export interface SiteBucketStatus {
   readonly lacksSchedule?: boolean | undefined;
   /** At a source with users: up to ten service accounts that do not travel, since they may administer this cluster. */
   readonly withheldAccounts?: readonly string[];
+  /** Up to ten changes to users that the copy has applied only in part, or has given up for the source's version. */
+  readonly userNotes?: readonly string[];
 }
 
 export interface SourceSnapshot {
@@ -203,7 +212,44 @@ export interface UnreachedNode {
 /** Titles, such as `key alice` or `policy readers`. */
 export interface RestoredUsers {
   readonly restored: readonly string[];
+  /** Keys that did not exist at that time. */
+  readonly disabled?: readonly string[];
+  /** Further keys whose groups or policies change. */
+  readonly affected?: readonly string[];
+  /** Only release 0.5.0 deletes keys. */
   readonly deleted: readonly string[];
+}
+
+/** What following the other site would do to access. A title is, for example, `policy readers`. */
+export interface FollowPreview {
+  /** Titles: the other site has missed a change to these that may take rights away. */
+  readonly missed: readonly string[];
+  /** The keys that stop working at both sites for that reason. */
+  readonly disabled: readonly string[];
+  /** Keys that the other site has deleted. */
+  readonly deleted: readonly string[];
+  /** Keys that may lose rights or secrets here. */
+  readonly narrowed: readonly string[];
+  /** Titles: the other site has missed a change to these, and its version replaces them without undoing a revocation. */
+  readonly replaced: readonly string[];
+  /** Which of the bucket's `policy`, `acl` and `publicAccessBlock` differ at the other site. */
+  readonly settings: readonly string[];
+  /** The bucket would allow only what both sites allow. */
+  readonly keepsAccess: boolean;
+}
+
+/** What the replicator finds out for a bucket that is about to follow the peer. */
+export interface FollowChecks {
+  /** Compares its settings for access. Unless it is a dry run, this site's are set aside if they differ. */
+  access(
+    bucket: string,
+    dryRun: boolean,
+  ): Promise<{ readonly settings: readonly string[]; readonly allowsMore: boolean }>;
+  users(bucket: string): Promise<Omit<FollowPreview, "settings" | "keepsAccess"> | undefined>;
+}
+
+export interface AdoptedChanges extends Pick<ItemHistory, "note"> {
+  readonly ids: readonly string[] | undefined;
 }
 
 /** This site's keys, groups and policies, as the replicator needs them. A title is, for example, `key alice`. */
@@ -212,9 +258,12 @@ export interface SiteUsers {
   prepare(titles: readonly string[]): Promise<void>;
   /** Whether this site has deleted that very key while it shared users. */
   wasDeleted(key: string, createdAtMs: number): boolean;
-  lastChange(title: string): string;
+  /** By title, as they are now. */
+  histories(): ReadonlyMap<string, ItemHistory>;
+  /** All of this site's buckets but the internal ones, each with its policy. */
+  bucketPolicies(): ReadonlyMap<string, string | undefined>;
   /** Notes the ids of the changes that have arrived, by title. */
-  adopt(theirs: ReadonlyMap<string, readonly string[] | undefined>): Promise<void>;
+  adopt(theirs: ReadonlyMap<string, AdoptedChanges>): Promise<void>;
   /** At the copy: disables the keys that depend on these changes, and shows the list to the source. */
   reportMissed(missed: readonly MissedChange[]): Promise<void>;
   /** At the source: disables them too. From then on, it has seen the changes. */
@@ -237,8 +286,10 @@ export interface SiteLink {
   meet(answer: readonly SiteBucketStatus[] | QuorumError): Promise<void>;
   /** Set by the replicator: tries to reach the peer's leader and DataNodes. */
   check?: () => Promise<readonly UnreachedNode[]>;
-  /** Set by the replicator: names a bucket's settings that give or limit access, and differ at the peer. */
-  compareAccess?: (bucket: string) => Promise<readonly string[]>;
+  /** Set by the replicator. */
+  beforeFollow?: FollowChecks;
+  /** Ends {@link BucketSite.keepsAccess}. */
+  acceptAccess(bucket: string): Promise<void>;
   /** Locks all earlier replicators out of a copy that still has this `since`. @returns the new turn */
   takeTurn(bucket: string, since: number): Promise<number>;
   /** @param documents a change of settings, as JSON */

@@ -229,7 +229,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     commit: (writes, change) => state.apply(change, writes),
     preparePolicies,
     isShared: () => state.buckets.some(({ site }) => site?.withUsers),
-    newChangeId: () => newChangeId(state.buckets, random),
+    newChangeId: (isRevocation) => newChangeId(state.buckets, { random, isRevocation }),
     changes,
     hasLogins: tlsMode !== "off",
     machinesPair: options.machinesPair,

@@ -17,6 +17,7 @@ import { printable } from "../output/wording.js";
 import type { ClusterAddress } from "../settings.js";
 import { dateAt } from "../adapters/parse-time.js";
 import { obstaclesBetween } from "./site-check.js";
+import { announce, followLines, plannedRestoreLines, restoreLines } from "./site-previews.js";
 import { scheduleText } from "./snapshot-schedule.js";
 
 /** How long `replicate` waits for the first objects to arrive, if they may need named keys. */
@@ -27,6 +28,7 @@ const ownSnapshotsMax = 28;
 
 const text = { type: "string", requiresArg: true } as const;
 const yes = { type: "boolean", default: false, describe: "Do not ask" } as const;
+const dryRun = { type: "boolean", default: false, describe: "Only show whose access would change" } as const;
 const as = { ...text, describe: "This site's name at the other one; default: its context, or main" } as const;
 const oneBucket = { operands: "<bucket>", shape: "BUCKET", completes: ["bucket"], canBeSilent: true } as const;
 
@@ -228,17 +230,31 @@ const follow = command({
   describe: "Make a bucket here the copy of the other site's, and compare all files",
   details:
     "Versions that the other site lacks are moved to the bucket .site-kept, which only operators can read. " +
-    "With --users, keys whose changes the other site has missed are disabled at both; site status there names them.",
+    "If the other site has missed a change that takes rights from keys, they are named first, and disabled at both.",
   options: {
     site: { ...text, describe: "The other site, if there are several" },
-    force: { type: "boolean", default: false, describe: "Accept its bucket policy and public access, if they differ" },
+    force: {
+      type: "boolean",
+      default: false,
+      describe: "Accept its bucket policy and public access, even if they allow more",
+    },
+    "dry-run": dryRun,
     yes,
   },
   examples: [["$0 site follow files", "At a site that is back after the other was promoted"]],
   async run({ operands: [bucket = ""], values }, context) {
-    if (!values.yes) await confirm(context, `Make ${bucket} here read-only, and equal to the other site's?`);
     const { sites } = await context.cluster();
-    await sites.follow(bucket, { ...operationOptions(context), peer: values.site, force: values.force });
+    const options = { ...operationOptions(context), peer: values.site, force: values.force };
+    if (values["dry-run"]) {
+      const preview = await sites.previewFollow(bucket, options);
+      return context.printer.one(preview, followLines(bucket, preview).join("\n") || "nobody would lose access");
+    }
+    await announce(
+      context,
+      sites.previewFollow(bucket, options).then((preview) => followLines(bucket, preview)),
+    );
+    if (!values.yes) await confirm(context, `Make ${bucket} here read-only, and equal to the other site's?`);
+    await sites.follow(bucket, options);
     await showRole(context, bucket);
   },
 });
@@ -251,18 +267,26 @@ const restoreUsers = command({
   describe: "Undo the other site's changes to users, groups and policies since a snapshot",
   details:
     "Run it at a promoted copy, with a snapshot that the copy took itself. Keys get their secrets of that time back, " +
-    "also revoked ones. Keys that arrived later are deleted.",
-  options: { yes },
+    "unless you have revoked them at this site. Keys that arrived later are disabled.",
+  options: {
+    "dry-run": dryRun,
+    undo: { type: "boolean", default: false, describe: "Bring back what restoring this snapshot has replaced" },
+    yes,
+  },
   examples: [["$0 site restore-users files copy-20270131-060000", "After an attack on the source"]],
   async run({ operands: [bucket = "", snapshot = ""], values }, context) {
-    if (!values.yes)
-      await confirm(context, `Undo all changes to users that arrived after ${snapshot}, even revocations?`);
-    const result = await (await context.cluster()).sites.restoreUsers(bucket, snapshot, operationOptions(context));
-    const lines = [
-      ...result.restored.map((title) => `restored ${title}`),
-      ...result.deleted.map((title) => `deleted ${title}`),
-    ];
-    await context.printer.one(result, lines.map(printable).join("\n") || "nothing to undo");
+    const { sites } = await context.cluster();
+    const options = { ...operationOptions(context), undo: values.undo };
+    const preview = sites.restoreUsers(bucket, snapshot, { ...options, dryRun: true });
+    if (values["dry-run"])
+      return context.printer.one(await preview, plannedRestoreLines(await preview).join("\n") || "nothing to undo");
+    await announce(context, preview.then(plannedRestoreLines));
+    const question = values.undo
+      ? `Undo the restore of the users of ${snapshot}?`
+      : `Undo all changes to users that arrived after ${snapshot}, even revocations?`;
+    if (!values.yes) await confirm(context, question, { effect: "changes who has access" });
+    const result = await sites.restoreUsers(bucket, snapshot, options);
+    await context.printer.one(result, restoreLines(result).join("\n") || "nothing to undo");
   },
 });
 
@@ -301,6 +325,7 @@ async function show(context: Context): Promise<void> {
   const lines = [
     ...state.sites.map(({ name, endpoints }) => `site ${name} at ${endpoints.join(", ")}`),
     ...state.buckets.map(siteBucketText),
+    ...new Set(state.buckets.flatMap(({ userNotes = [] }) => userNotes)),
   ];
   await context.printer.one(state, lines.map(printable).join("\n") || "no other site");
 }

@@ -1,5 +1,6 @@
 import {
   checkSnapshotSchedule,
+  type FollowPreview,
   invalidArgument,
   type SiteBucketStatus,
   siteOf,
@@ -83,19 +84,33 @@ export interface Sites {
   promote(bucket: string, options?: OperationOptions & { readonly force?: boolean }): Promise<void>;
   /**
    * Makes the bucket a copy of the source at the other site. What that lacks is moved to the bucket `.site-kept`.
-   * Without `force`, refused if that would change the bucket's policy, ACL or public access block.
+   * If the other site may have missed a change to the bucket's policy, ACL or public access block, only what both sites
+   * allow counts here, unless `force` is set. With users, keys may get disabled: ask {@link previewFollow} first.
    */
   follow(
     bucket: string,
     options?: OperationOptions & Pick<ReplicateOptions, "peer"> & { readonly force?: boolean },
   ): Promise<void>;
+  /** What {@link follow} would do to access now. Changes nothing, and fails before release 0.6.0. */
+  previewFollow(
+    bucket: string,
+    options?: OperationOptions & Pick<ReplicateOptions, "peer"> & { readonly force?: boolean },
+  ): Promise<FollowPreview>;
   /** At a copy: schedules snapshots of its own, over which the source has no say. `null` ends that, and deletes none. */
   schedule(bucket: string, schedule: SnapshotSchedule | null, options?: OperationOptions): Promise<void>;
   /**
    * After a promotion: undoes the other site's changes to keys, groups and policies since a snapshot that the copy took
-   * itself. Keys get their secrets of that time back, also revoked ones. Keys that arrived later are deleted.
+   * itself. Keys get their secrets of that time back, unless they were revoked at this site. Keys that arrived later are
+   * disabled. Both options fail before release 0.6.0.
+   *
+   * @param options.dryRun only tell what would change
+   * @param options.undo bring back what a restore of this snapshot has replaced
    */
-  restoreUsers(bucket: string, snapshot: string, options?: OperationOptions): Promise<RestoredUsers>;
+  restoreUsers(
+    bucket: string,
+    snapshot: string,
+    options?: OperationOptions & { readonly dryRun?: boolean; readonly undo?: boolean },
+  ): Promise<RestoredUsers>;
   /** For the replicator of the cluster with this id. Undefined with release 0.4.0. */
   userChanges(clusterId: string, options?: OperationOptions): Promise<UserChanges | undefined>;
   /** For the servers' own replicator. Fails while the leader's store may be an old copy. */
@@ -112,21 +127,24 @@ export function sitesOf(control: ControlPlane, clock: Clock): Sites {
       toCallOptions(options),
     );
   };
+  /** The SuperNode waits only a moment for the other site. */
+  const untilAnswered = async <Answer>(timeoutMs: number, ask: () => Promise<Answer>): Promise<Answer> => {
+    for (const deadlineMs = clock.nowMs() + timeoutMs; ;) {
+      try {
+        return await ask();
+      } catch (thrown) {
+        const { code, details } = QuorumError.from(thrown);
+        if (code !== "unavailable" || details.retryAfterMs === undefined || clock.nowMs() >= deadlineMs) throw thrown;
+      }
+    }
+  };
   const change =
     (action: string, schedule?: SnapshotSchedule) =>
     async (name: string, options: ReplicateOptions = {}) => {
       const { peer = "", signal: _, timeoutMs: _ms, ...fields } = options;
       const request = SetBucketSiteRequest.fromPartial({ ...fields, peer, name, action, schedule });
       const call = toCallOptions(options);
-      for (const deadlineMs = clock.nowMs() + call.timeoutMs; ;) {
-        try {
-          return void (await control.ask(SiteServiceService.setBucketSite, request, call));
-        } catch (thrown) {
-          // The SuperNode waits only a moment for a handover.
-          const { code, details } = QuorumError.from(thrown);
-          if (code !== "unavailable" || details.retryAfterMs === undefined || clock.nowMs() >= deadlineMs) throw thrown;
-        }
-      }
+      await untilAnswered(call.timeoutMs, () => control.ask(SiteServiceService.setBucketSite, request, call));
     };
   return {
     async add({ login, endpoints, ...site }, options) {
@@ -157,8 +175,21 @@ export function sitesOf(control: ControlPlane, clock: Clock): Sites {
       const list = answer.snapshots.map((one) => ({ ...one, id: required(one.id, "id") }));
       return { list, deleted: answer.deleted?.ids ?? [] };
     },
-    restoreUsers: (bucket, snapshot, options = {}) =>
-      control.ask(SiteServiceService.restoreUsers, { bucket, snapshot }, toCallOptions(options)),
+    async restoreUsers(bucket, snapshot, { dryRun = false, undo = false, ...options } = {}) {
+      const [restore, call] = [{ bucket, snapshot, undo }, toCallOptions(options)];
+      // Release 0.5.0 would take an undo for a restore, and refuses this.
+      if (dryRun || undo) {
+        const { result } = await control.ask(SiteServiceService.previewRestoreUsers, { restore }, call);
+        if (dryRun) return required(result, "result");
+      }
+      return control.ask(SiteServiceService.restoreUsers, restore, call);
+    },
+    previewFollow(name, { peer = "", force = false, ...options } = {}) {
+      const call = toCallOptions(options);
+      return untilAnswered(call.timeoutMs, () =>
+        control.ask(SiteServiceService.previewFollow, { name, peer, force }, call),
+      );
+    },
     async userChanges(usersFor, options = {}) {
       const { users } = await control.ask(SiteServiceService.listSites, { usersFor }, toCallOptions(options));
       return users && { ...users, histories: new Map(users.histories.map(({ title, ids }) => [title, ids])) };

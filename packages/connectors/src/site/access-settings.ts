@@ -1,17 +1,47 @@
-/** Compares what a bucket's settings allow at two sites. */
+/** Compares what a bucket's policy, ACL and public access block allow at two sites. */
 import { isDeepStrictEqual } from "node:util";
-import type { QuorumFs } from "@quorumfs/client";
-import type { Destination } from "../stored-json.js";
+import {
+  accessSettingKinds,
+  allowsNoMore,
+  type BucketSettings,
+  isDenial,
+  withStatements,
+  writtenStatements,
+} from "@quorumfs/core";
+import { coveredPart } from "./permission-merge.js";
 
-/** @returns what messages call the settings that differ */
-export async function differingAccess(
-  bucket: string,
-  { here, there, call }: { here: QuorumFs; there: QuorumFs; call: Destination["call"] },
-): Promise<string[]> {
-  const accessAt = async ({ buckets }: QuorumFs): Promise<Record<string, unknown>> => {
-    const { policy = "null", acl, publicAccessBlock } = (await buckets.settings(bucket, call)).settings;
-    return { policy: JSON.parse(policy) as unknown, ACL: acl, "public access block": publicAccessBlock };
+type Access = { readonly [Kind in (typeof accessSettingKinds)[number]]?: BucketSettings[Kind] | undefined };
+
+/** Each allows all that the ones before it do. */
+const acls = [undefined, "authenticated-read", "public-read", "public-read-write"] as const;
+
+export function differingAccess(own: Access, theirs: Access): string[] {
+  return accessSettingKinds.filter((kind) => !isDeepStrictEqual(own[kind], theirs[kind]));
+}
+
+export function allowsMore(theirs: Access, own: Access): boolean {
+  return differingAccess(commonAccess(own, theirs), theirs).length > 0;
+}
+
+/** Allows only what both allow. Each setting is `theirs` as it is, unless that may allow more. */
+export function commonAccess(own: Access, theirs: Access): Access {
+  return {
+    policy: commonPolicy(own.policy, theirs.policy),
+    acl: acls.find((acl) => acl === own.acl || acl === theirs.acl),
+    publicAccessBlock: commonBlock(own.publicAccessBlock, theirs.publicAccessBlock),
   };
-  const [ours, theirs] = await Promise.all([accessAt(here), accessAt(there)]);
-  return Object.keys(ours).filter((title) => !isDeepStrictEqual(ours[title], theirs[title]));
+}
+
+function commonPolicy(own: string | undefined, theirs: string | undefined): string | undefined {
+  const [ours, offered] = [writtenStatements(own), writtenStatements(theirs)];
+  if (allowsNoMore(offered, ours)) return theirs;
+  if (allowsNoMore(ours, offered)) return own;
+  const common = [...coveredPart(ours, offered, true), ...coveredPart(offered, ours, true)];
+  const statements = [...common.filter((one) => !isDenial(one)), ...[...ours, ...offered].filter(isDenial)];
+  return statements.length > 0 ? withStatements(own, statements) : undefined;
+}
+
+function commonBlock(own: Access["publicAccessBlock"], theirs: Access["publicAccessBlock"]) {
+  const blocked = Object.entries(own ?? {}).filter(([, isOn]) => isOn);
+  return own && blocked.length > 0 ? { ...own, ...theirs, ...Object.fromEntries(blocked) } : theirs;
 }

@@ -26,6 +26,7 @@ import { ClusterBucket } from "../replicate/cluster-bucket.js";
 import { Replicator } from "../replicate/replicator.js";
 import { Retries } from "../replicate/retries.js";
 import { StoredJson } from "../stored-json.js";
+import { allowsMore, commonAccess } from "./access-settings.js";
 import { SiteHistories } from "./histories.js";
 import { progressBucket, SiteBucket } from "./site-bucket.js";
 import type { SiteKeys } from "./site-keys.js";
@@ -338,8 +339,10 @@ export class BucketCopy {
     const own = here.buckets.known().find((one) => one.name === name);
     const revisions = `${info.settingsRevision} ${own?.settingsRevision} ${site?.withSettings}`;
     if (revisions === this.#equalSettings) return;
-    const { settings: wanted } = await there.buckets.settings(name, this.#call);
+    const { settings: offered } = await there.buckets.settings(name, this.#call);
     const { settings: present } = await here.buckets.settings(name, this.#call);
+    const keepsAccess = this.#keepsAccess && site?.withSettings && allowsMore(offered, present);
+    const wanted = keepsAccess ? { ...offered, ...commonAccess(present, offered) } : offered;
     const kinds = copiedSettingKinds(info).filter((kind) => !isDeepStrictEqual(wanted[kind], present[kind]));
     const set = (change: object) => link.setSettings(name, JSON.stringify(change));
     if (kinds.length > 0) {
@@ -353,7 +356,13 @@ export class BucketCopy {
       });
       if (block) await set({ publicAccessBlock: block });
     }
+    if (this.#keepsAccess && !keepsAccess) await link.acceptAccess(name);
     this.#equalSettings = revisions;
+  }
+
+  get #keepsAccess(): boolean {
+    const { link, bucket } = this.#options;
+    return link.buckets().some(({ id, site }) => id === bucket.id && site.keepsAccess);
   }
 
   #report(progress: Parameters<SiteLink["report"]>[2]): void {

@@ -13,8 +13,9 @@ import {
   type SiteLink,
   type UnreachedNode,
 } from "@quorumfs/core";
-import { differingAccess } from "./access-settings.js";
+import { allowsMore, differingAccess } from "./access-settings.js";
 import { BucketCopy, outdated, tickMs, timeoutMs } from "./bucket-copy.js";
+import { keepAccess } from "./kept-access.js";
 import { SiteKeys } from "./site-keys.js";
 import { UserCopy } from "./users.js";
 
@@ -48,7 +49,6 @@ export async function runSite(options: RunSiteOptions): Promise<void> {
   let connected: QuorumFs | undefined;
   const there = async () => connected ?? Promise.reject(outdated());
   const contact = { timeoutMs: contactTimeoutMs, signal };
-  link.compareAccess = async (bucket) => differingAccess(bucket, { here, there: await there(), call: contact });
   const users = new UserCopy({ here, there, link, call: { timeoutMs, signal } });
   const keys = new SiteKeys(new KeyRecord({ cluster: here, clock, call: { timeoutMs, signal } }));
   const ask = async () => {
@@ -65,6 +65,17 @@ export async function runSite(options: RunSiteOptions): Promise<void> {
   };
   try {
     const { clusterId } = await here.sites.status({ signal });
+    link.beforeFollow = {
+      users: (bucket) => users.preview(clusterId, bucket),
+      async access(bucket, dryRun) {
+        const call = { timeoutMs, signal };
+        const { settings: own } = await here.buckets.settings(bucket, call);
+        const { settings: theirs } = await (await there()).buckets.settings(bucket, call);
+        const settings = differingAccess(own, theirs);
+        if (settings.length > 0 && !dryRun) await keepAccess({ cluster: here, call }, `bucket ${bucket}`, own);
+        return { settings, allowsMore: allowsMore(theirs, own) };
+      },
+    };
     for (; !signal.aborted; await pause(clock, tickMs / 2, signal)) {
       const answer = await ask().catch((thrown: unknown) => QuorumError.from(thrown));
       await link.meet(answer);

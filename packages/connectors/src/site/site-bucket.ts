@@ -25,7 +25,7 @@ import { ensureBucket } from "../stored-json.js";
 import { unlessMissing } from "../unless-missing.js";
 
 /** Internal, so that only operators can read it. */
-const keptBucket = ".site-kept";
+export const keptBucket = ".site-kept";
 export const progressBucket = ".site-progress";
 /** Leaves room for the bucket's name and a suffix. */
 const keptPathBytesMax = 900;

@@ -1,30 +1,23 @@
-/**
- * Copies another site's policies, groups and keys. A ledger names what the two sites share, and nothing else is changed
- * or deleted. The other site may be in the wrong hands, so a key whose rights it has chosen is confined to its buckets.
- */
+/** Copies another site's policies, groups and keys: reads both sites, and carries out what `user-plan.ts` decides. */
 import { isDeepStrictEqual } from "node:util";
 import type { QuorumFs } from "@quorumfs/client";
 import {
-  bucketsFromOtherSites,
-  type ChangeHistories,
-  hasSeenChange,
-  isAllowedInCluster,
-  lastChangeOf,
-  mayHaveDroppedChanges,
-  type MissedChange,
-  parseAccessRule,
+  type AdoptedChanges,
   QuorumError,
   roleOfRevocation,
   Semaphore,
   type SiteBucketStatus,
-  siteLedgerName,
   type SiteLink,
   sitePolicyName,
 } from "@quorumfs/core";
 import { digestOf } from "../import/ledger.js";
-import { type Destination, StoredJson } from "../stored-json.js";
+import type { Destination } from "../stored-json.js";
 import { unlessMissing } from "../unless-missing.js";
+import { keepAccess } from "./kept-access.js";
 import { anonymousTitle, type Item, itemsOf } from "./user-items.js";
+import { isCopied, type Ledger, type LedgerEntry, LedgerFile } from "./user-ledger.js";
+import { type Arrival, hasOtherChanges, type Plan, planUsers, type Sides } from "./user-plan.js";
+import { previewOf, type UserPreview } from "./user-preview.js";
 
 interface UserCopyOptions {
   readonly here: QuorumFs;
@@ -33,34 +26,13 @@ interface UserCopyOptions {
   readonly call: Destination["call"];
 }
 
-/**
- * By title: `HASH:ROLES`, the hashes of what was copied last and of the buckets' roles at that time. Release 0.4.0, which
- * confined nobody, wrote no colon. `""`: it was deleted. `null`: it has become an operator there, and may come again.
- */
-type Ledger = Record<string, string | null>;
-
-interface Sides {
-  readonly wanted: ReadonlyMap<string, Item>;
-  readonly present: ReadonlyMap<string, Item>;
-  /** This site's ledger, and the other's. */
-  readonly stored: Readonly<Ledger>;
-  readonly given: Readonly<Ledger>;
-  /** Until when this site could give users to the other; 0 if it has always been the copy. */
-  readonly gaveUntilMs: number;
-  readonly roles: string;
-  /** The other site's. Release 0.4.0 has none. */
-  readonly histories: ChangeHistories | undefined;
+/** Follows the work, and is stored even if that fails. */
+interface Done {
+  readonly ledger: Map<string, LedgerEntry>;
+  readonly adopted: Map<string, AdoptedChanges>;
 }
 
-interface Round {
-  readonly accepted: readonly Item[];
-  /** Offered, but deleted here. */
-  readonly revoked: ReadonlySet<Item>;
-  readonly missed: readonly MissedChange[];
-  /** These two follow the work, and are stored even if it fails. */
-  readonly ledger: Ledger;
-  readonly adopted: Map<string, readonly string[] | undefined>;
-}
+type OwnBuckets = ReturnType<SiteLink["buckets"]>;
 
 export class UserCopy {
   readonly #options: UserCopyOptions;
@@ -94,187 +66,154 @@ export class UserCopy {
     await link.users.revokeSessions(changes.revokedSessions);
   }
 
+  /** What the first round would do if this bucket followed the other site now. Undefined if no users would arrive. */
+  async preview(clusterId: string, bucket: string): Promise<UserPreview | undefined> {
+    const { there, link } = this.#options;
+    const ours = link.buckets().map((one) => {
+      const writableUntil = one.site.role === "copy" ? one.site.writableUntil : Infinity;
+      return one.name === bucket
+        ? { ...one, site: { ...one.site, role: "copy", since: 0, writableUntil } as const }
+        : one;
+    });
+    if (!link.peer.sharesUsers || ours.some(givesUsers)) return undefined;
+    const found = await this.#read(await there(), clusterId, ours);
+    return found && previewOf(planUsers(found.sides), found.sides);
+  }
+
   async #copy(there: QuorumFs, clusterId: string, confirm: () => Promise<unknown>): Promise<string | undefined> {
-    const { here, link, call } = this.#options;
+    const { link } = this.#options;
     if (!link.peer.sharesUsers) throw refusal(`site ${link.peer.name} was added without --users`);
-    const ours = link.buckets();
+    const found = await this.#read(there, clusterId, link.buckets());
+    if (!found) return undefined;
+    const { sides, file, revokedSessions } = found;
+    const plan = planUsers(sides);
+    const done: Done = { ledger: new Map(sides.stored), adopted: new Map() };
+    try {
+      await this.#apply(plan, { sides, done, confirm });
+    } finally {
+      await link.users.adopt(done.adopted);
+      if (!isDeepStrictEqual(done.ledger, sides.stored)) await file.write(done.ledger);
+      await link.users.revokeSessions(revokedSessions.filter(([name]) => mayRevoke(name, done.ledger)));
+    }
+    const [[refused], [hidden]] = [plan.refused, plan.hidden];
+    if (refused) return `${refused.title} was deleted at the copy, and stays so; delete it at the source too`;
+    return (
+      hidden &&
+      `${hidden.title} administers the source, so the copy keeps it as it was; take that right away, or delete it at the copy`
+    );
+  }
+
+  async #read(there: QuorumFs, clusterId: string, ours: OwnBuckets) {
+    const { here, link, call } = this.#options;
     const theirs = (await there.sites.status(call)).buckets.filter(({ site }) => site.peerCluster === clusterId);
     if (ours.some(givesUsers)) {
       // Buckets are handed over one by one.
       if (!theirs.some(givesUsers)) return undefined;
       throw refusal("both sites have a source with --users; turn it off at one with --no-users");
     }
-    const file = new StoredJson<Ledger>({ cluster: here, call }, siteLedgerName(link.peer.clusterId));
-    const common = { call, buckets: bucketsFromOtherSites(ours).map(({ name }) => name) };
+    const isTakenOver = (name: string) => theirs.some((one) => one.name === name && one.site.role === "source");
+    const served = ours
+      .filter(({ name, site }) => site.role === "copy" || (site.role === "demoted" && isTakenOver(name)))
+      .map(({ name }) => name);
+    const file = new LedgerFile({ cluster: here, call }, link.peer.clusterId);
+    const common = { call, buckets: served };
     const theirPolicies = theirs.map(({ site }) => sitePolicyName(site.peer));
-    // Before the items, so that those have every change that it names.
+    // The histories come before the items, so that those have every change that they name.
     const changes = await there.sites.userChanges(clusterId, call);
     const sides: Sides = {
       histories: changes?.histories,
-      stored: (await file.read()) ?? {},
-      given: (await new StoredJson<Ledger>({ cluster: there, call }, siteLedgerName(clusterId)).read()) ?? {},
+      stored: await file.read(),
+      given: await new LedgerFile({ cluster: there, call }, clusterId).read(),
       wanted: await itemsOf({ ...common, cluster: there, sitePolicies: [this.#policy, ...theirPolicies] }),
+      ownHistories: link.users.histories(),
       present: await itemsOf({ ...common, cluster: here, sitePolicies: [this.#policy] }),
+      wasDeleted: (key, createdAtMs) => link.users.wasDeleted(key, createdAtMs),
       gaveUntilMs: Math.max(0, ...ours.map(({ site }) => site.writableUntil ?? 0)),
       // This site may have changed them while it had another role, so a new role compares them all again.
       roles: digestOf(ours.filter(({ site }) => site.withUsers).map(({ site }) => site.since)),
+      buckets: link.users.bucketPolicies(),
+      replicated: ours.map(({ name }) => name),
+      served,
     };
-    const round = this.#plan(sides);
-    try {
-      await this.#align(sides, round, confirm);
-    } finally {
-      await link.users.adopt(round.adopted);
-      if (!isDeepStrictEqual(round.ledger, sides.stored)) await file.write(round.ledger);
-      await link.users.revokeSessions(
-        [...(changes?.revokedSessions ?? [])].filter(([name]) => mayRevoke(name, round.ledger)),
-      );
-    }
-    const [first] = round.revoked;
-    return first && `${first.title} was deleted at the copy, and stays so; delete it at the source too`;
+    return { sides, file, revokedSessions: [...(changes?.revokedSessions ?? [])] };
   }
 
-  #plan(sides: Sides): Round {
-    const offered = [...sides.wanted.values()].filter(({ isLocal }) => !isLocal);
-    const revoked = new Set(offered.filter((item) => this.#isRevoked(item, sides)));
-    const ledger = { ...sides.stored };
-    for (const { title } of revoked) ledger[title] = "";
-    // While the roles last, all changes come from the source, so one that it no longer lists is only old.
-    const hasKeptRoles = Object.values(sides.stored).some((entry) => entry?.endsWith(`:${sides.roles}`));
-    const missed = offered
-      .filter(({ title }) => !(hasKeptRoles && mayHaveDroppedChanges(sides.histories?.get(title))))
-      .filter((item) => revoked.has(item) || overwrites(item, sides))
-      .map(({ title }) => ({ title, id: this.#options.link.users.lastChange(title) }))
-      .filter(({ title, id }) => sides.histories && !hasSeenChange(sides.histories.get(title), id));
-    return { accepted: offered.filter((item) => !revoked.has(item)), revoked, missed, ledger, adopted: new Map() };
-  }
-
-  /** The source may be an older state of itself, or may have taken over without hearing of the deletion. */
-  #isRevoked({ title, key, identity }: Item, sides: Sides): boolean {
-    if (!key || sides.present.get(title)?.identity === identity) return false;
-    const parent = key.parent && sides.wanted.get(`key ${key.parent}`);
-    if (parent && !parent.isLocal && this.#isRevoked(parent, sides)) return true;
-    return sides.stored[title] !== null && this.#options.link.users.wasDeleted(key.name, key.createdAt.getTime());
-  }
-
-  #hasNewChanges(title: string, { histories }: Sides): boolean {
-    return lastChangeOf(histories?.get(title)) !== this.#options.link.users.lastChange(title);
-  }
-
-  async #align(sides: Sides, round: Round, confirm: () => Promise<unknown>): Promise<void> {
-    const { users } = this.#options.link;
-    const { wanted, stored, roles, histories } = sides;
-    const { accepted, missed, ledger, adopted } = round;
-    const gone = [...sides.present.values()].filter((own) => isGone(own, sides) || losesParent(own, sides));
-    const present = new Map(sides.present);
-    for (const { title } of gone) present.delete(title);
-    const changed = accepted.filter(
-      ({ title, hash }) =>
-        stored[title] !== `${hash}:${roles}` || !present.has(title) || this.#hasNewChanges(title, sides),
-    );
+  async #apply(plan: Plan, round: { sides: Sides; done: Done; confirm: () => Promise<unknown> }): Promise<void> {
+    const { here, link, call } = this.#options;
+    const { sides, done, confirm } = round;
+    const { deletedKeys, missed, confined, arrivals, conflict, deletedDocuments } = plan;
+    for (const { title } of plan.refused) done.ledger.set(title, { state: "deleted" });
+    const changing = [...deletedKeys, ...confined, ...arrivals.map(({ item }) => item), ...deletedDocuments];
     // That no bucket is public is a state too.
-    const isClosed = !wanted.has(anonymousTitle) && this.#hasNewChanges(anonymousTitle, sides);
-    if (gone.length + changed.length + missed.length === 0 && !isClosed) return users.reportMissed([]);
-    await confirm();
-    await users.prepare([...gone, ...changed].map(({ title }) => title));
-    const remove = async (own: Item) => {
-      await unlessMissing(own.delete());
-      ledger[own.title] = wanted.has(own.title) ? null : "";
-      // The source shows no history for a deleted key, so the deletion gets an id here.
-      if (own.key && !wanted.has(own.title)) adopted.set(own.title, [`-${own.key.createdAt.getTime()}`]);
-    };
-    for (const own of gone.filter(({ key }) => key)) await remove(own);
-    await users.reportMissed(missed);
+    const isClosed = !sides.wanted.has(anonymousTitle) && hasOtherChanges(anonymousTitle, sides);
+    if (changing.length + missed.length > 0 || isClosed) {
+      await confirm();
+      await link.users.prepare(changing.map(({ title }) => title));
+    }
+    for (const { own, replacesUnseen } of arrivals)
+      if (own && replacesUnseen) await keepAccess({ cluster: here, call }, own.title, keptState(own));
+    for (const own of deletedKeys) await remove(own, sides, done);
+    await link.users.reportMissed(missed);
     if (missed[0])
       throw refusal(`the source has missed a change to ${missed[0].title}, and must reach the copy to hear of it`);
-    await this.#bring(new Set(changed), { ...sides, present }, round);
-    for (const own of gone.filter(({ key }) => !key).toReversed()) await remove(own);
-    if (isClosed) adopted.set(anonymousTitle, histories?.get(anonymousTitle));
-  }
-
-  async #bring(changed: ReadonlySet<Item>, sides: Sides, { accepted, ledger, adopted }: Round): Promise<void> {
-    const { here, call } = this.#options;
-    const { present, roles, histories } = sides;
     // First, since a changed policy or group widens the keys that are here already.
-    for (const item of accepted) {
-      const own = present.get(item.title);
-      if (!own?.key || own.key.parent || isAnother(own, item, sides) || this.#isConfined(own)) continue;
-      if (!keepsRights(own, item, sides))
-        await here.keys.set(own.key.name, { ...call, policies: { add: [this.#policy] } });
-    }
-    for (const item of accepted) {
-      const own = present.get(item.title);
-      // Go no further: under another policy or parent, a key could do more than at its own site.
-      if (own && isAnother(own, item, sides)) throw refusal(`each site has its own ${item.title}; delete one of them`);
-      if (!changed.has(item)) continue;
-      if (own?.hash !== item.hash) await this.#replace(own, item, sides);
-      ledger[item.title] = `${item.hash}:${roles}`;
+    for (const { name } of confined) await here.keys.set(name, { ...call, policies: { add: [this.#policy] } });
+    for (const arrival of arrivals.toSorted((a, b) => rankOf(a) - rankOf(b))) {
+      const { title } = arrival.item;
+      await this.#bring(arrival);
+      done.ledger.set(title, { state: "copied", hash: arrival.hash, roles: sides.roles });
       // Also from release 0.4.0, which would seem to have missed this site's ids once it is upgraded.
-      adopted.set(item.title, histories?.get(item.title));
+      done.adopted.set(title, { ids: sides.histories?.get(title), note: noteOn(arrival) });
     }
+    if (conflict) throw refusal(`each site has its own ${conflict.title}; delete one of them`);
+    for (const own of deletedDocuments) await remove(own, sides, done);
+    if (isClosed) done.adopted.set(anonymousTitle, { ids: sides.histories?.get(anonymousTitle) });
   }
 
-  async #replace(own: Item | undefined, item: Item, sides: Sides): Promise<void> {
+  async #bring({ item, own, permissions, parts, isAtHome }: Arrival): Promise<void> {
+    const { here, call } = this.#options;
+    if (own?.hash === item.hash) return;
     if (own?.key && own.identity !== item.identity) await unlessMissing(own.delete());
-    const isAtHome = own && !this.#isConfined(own) && keepsRights(own, item, sides);
-    await item.copyTo(this.#options.here, isAtHome ? [] : [this.#policy]);
+    for (const [name, policy] of parts) await here.access.setPolicy(name, policy, call);
+    const confinement = item.key && !isAtHome ? [this.#policy] : [];
+    await item.copyTo(here, { ...permissions, policies: [...permissions.policies, ...confinement] });
   }
+}
 
-  #isConfined({ key }: Item): boolean {
-    return key?.policies?.includes(this.#policy) === true;
-  }
+async function remove(own: Item, { wanted, histories }: Sides, { ledger, adopted }: Done): Promise<void> {
+  const { title, key } = own;
+  await unlessMissing(own.delete());
+  ledger.set(title, { state: wanted.has(title) ? "withdrawn" : "deleted" });
+  // The source shows no history for a deleted key, so the deletion gets an id here.
+  adopted.set(title, { ids: key && !wanted.has(title) ? [`-${key.createdAt.getTime()}`] : histories?.get(title) });
+}
+
+/** Keys that get disabled come before other keys, since a restore may have given one of those its secret back. */
+function rankOf({ item, own }: Arrival): number {
+  if (!item.key) return 0;
+  return own?.identity === item.identity && !item.permissions.enabled ? 1 : 2;
+}
+
+function keptState({ key, permissions: { policy, allow, policies, enabled } }: Item): unknown {
+  if (key) return { ...key, lastUsedAt: undefined };
+  return policy ? JSON.parse(policy.trim()) : { allow, policies, enabled };
+}
+
+function noteOn({ item: { title }, isPartial, replacesUnseen }: Arrival): string | undefined {
+  if (replacesUnseen)
+    return `the source has missed a change to ${title}, which the copy keeps in .site-kept; repeat it at the source if it is needed`;
+  if (!isPartial) return undefined;
+  return `at the copy, the source's version of ${title} counts only in the source's buckets; for other buckets, change it at the copy`;
 }
 
 function givesUsers({ site }: Pick<SiteBucketStatus, "site">): boolean {
   return site.withUsers && site.role === "source";
 }
 
-function overwrites(item: Item, sides: Sides): boolean {
-  const own = sides.present.get(item.title);
-  return own ? own.hash !== item.hash && !isAnother(own, item, sides) : item.title === anonymousTitle;
-}
-
 /** The source has no say over the people in the copy's own roles. */
 function mayRevoke(revocation: string, ledger: Ledger): boolean {
   const role = roleOfRevocation(revocation);
-  return role === undefined || Boolean(ledger[`key ${role}`]);
-}
-
-/** The other site's ledger counts only for what this one can have given to it. */
-function isShared({ title, isLocal, key }: Item, { stored, given, gaveUntilMs }: Sides): boolean {
-  if (isLocal) return false;
-  if (stored[title]) return true;
-  // Also a key that it has deleted, which is here again if this site was restored.
-  if (key) return title in given && key.createdAt.getTime() < gaveUntilMs;
-  return gaveUntilMs > 0 && Boolean(given[title]) && !(title in stored);
-}
-
-function isGone(own: Item, sides: Sides): boolean {
-  if (sides.wanted.get(own.title)?.isLocal === false) return false;
-  if (isShared(own, sides)) return true;
-  // Release 0.4.0 has also brought those who are operators through a policy or a group.
-  const isByRule = !own.key || isAllowedInCluster(own.key.allow.map(parseAccessRule), "operate");
-  return !isByRule && cameUnconfined(own, sides);
-}
-
-/** A service account is deleted with its parent, so one that is still offered has to arrive anew. */
-function losesParent({ title, key }: Item, sides: Sides): boolean {
-  const parent = key?.parent ? sides.present.get(`key ${key.parent}`) : undefined;
-  return parent !== undefined && isGone(parent, sides) && sides.wanted.has(title);
-}
-
-function isAnother(own: Item, item: Item, sides: Sides): boolean {
-  return own.isLocal || (own.identity !== item.identity && !isShared(own, sides));
-}
-
-/** Whether the other site leaves a key with the rights that this one has given it. */
-function keepsRights(own: Item, item: Item, sides: Sides): boolean {
-  const isSame = own.identity === item.identity && own.rights === item.rights;
-  return isSame && isShared(own, sides) && !cameUnconfined(own, sides);
-}
-
-/** Release 0.4.0 has brought it, and this site has not been its home since. */
-function cameUnconfined({ title }: Item, { stored, gaveUntilMs }: Sides): boolean {
-  return gaveUntilMs === 0 && /^[^:]+$/.test(stored[title] ?? "");
+  return role === undefined || isCopied(ledger.get(`key ${role}`));
 }
 
 function refusal(reason: string): QuorumError {

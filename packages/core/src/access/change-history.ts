@@ -6,6 +6,18 @@
 /** By title, such as `key alice`: the ids of the item's changes, oldest first. */
 export type ChangeHistories = ReadonlyMap<string, readonly string[]>;
 
+/** What a site remembers of a key, group or policy that it shares with another. */
+export interface ItemHistory {
+  /** Of its changes, oldest first. */
+  readonly ids: readonly string[];
+  /** Until the key's next change: it was disabled for a missed change to the item with this title. */
+  readonly disabledFor?: string | undefined;
+  /** An operator of this site has deleted, disabled or revoked it. */
+  readonly isRevokedHere?: boolean | undefined;
+  /** Until its next change: what the operator should know of how the last one arrived. */
+  readonly note?: string | undefined;
+}
+
 /** A change that a copy has, and its source has never seen. */
 export interface MissedChange {
   readonly title: string;
@@ -27,6 +39,18 @@ const firstId = "0";
 /** After a change of roles, a copy that is further behind on one item takes its own last change for missed. */
 const idsMax = 100;
 const idCharsMax = 16;
+/** Begins the id of a change that takes nothing away. To release 0.5.0, it is an id like any other. */
+export const addingMark = "+";
+
+export function onlyAddsRights(id: string): boolean {
+  return id.startsWith(addingMark);
+}
+
+/** This site's changes since the last one that the other has seen. If some are forgotten, the first id stands for them. */
+export function unseenChanges(own: readonly string[] = [firstId], theirs?: readonly string[]): readonly string[] {
+  const last = own.findLastIndex((id) => hasSeenChange(theirs, id));
+  return last < 0 ? [firstId, ...own] : own.slice(last + 1);
+}
 
 export function lastChangeOf(ids: readonly string[] | undefined): string {
   return ids?.at(-1) ?? firstId;

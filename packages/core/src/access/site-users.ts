@@ -87,7 +87,7 @@ export function sharedUsers<Key extends User>(all: Users<Key>): SharedUsers<Key>
 }
 
 /** For a role, also those that its sessions can have. */
-export function groupsOfUser({ groups = [], trust }: User): readonly string[] {
+export function groupsOfUser({ groups = [], trust }: Pick<User, "groups" | "trust">): readonly string[] {
   return [...groups, ...Object.values(trust?.groupByClaim ?? {})];
 }
 

@@ -279,6 +279,8 @@ export const routePermissions = {
   "/quorumfs.v1.SiteService/SetSite": operate,
   "/quorumfs.v1.SiteService/CheckSite": operate,
   "/quorumfs.v1.SiteService/RestoreUsers": operate,
+  "/quorumfs.v1.SiteService/PreviewRestoreUsers": operate,
+  "/quorumfs.v1.SiteService/PreviewFollow": operate,
 
   "/quorumfs.v1.SuperNodeService/ChangeSuperNodes": operate,
   "/quorumfs.v1.SuperNodeService/JoinGroup": superNodes,

@@ -304,7 +304,7 @@ export class AccessKeys {
         return withoutClientSecret(key);
       const updatedKey = { ...key, enabled };
       this.#checkOperatorsRemain(name, { key: updatedKey, secrets });
-      await this.#put({ key: updatedKey, secrets });
+      await this.#put({ key: updatedKey, secrets }, { isRevocation: !enabled });
       if (enabled) this.#recordEvent("key.enabled", name, "was enabled", by);
       else this.#recordEvent("key.disabled", name, "was disabled", by);
       return withoutClientSecret(updatedKey);
@@ -318,7 +318,7 @@ export class AccessKeys {
       this.#checkOperatorsRemain(name, undefined);
       const names = [name, ...this.state.accountsOf((parent) => parent === name)];
       const tombstones = this.#options.isShared?.() ? names.map((one) => this.get(one).key) : [];
-      await this.state.commit({ keys: new Map(names.map((one) => [one, undefined])), tombstones });
+      await this.state.commit({ keys: new Map(names.map((one) => [one, undefined])), tombstones, isRevocation: true });
       for (const one of names) {
         this.#usage.forget(one);
         this.#recordEvent("key.deleted", one, "was deleted", by);
@@ -378,7 +378,7 @@ export class AccessKeys {
       const enabled = key.enabled && name !== anonymousName;
       const revoked = { key: { ...key, enabled, pairs, revokedAtMs }, secrets: new Map(remainingSecrets) };
       if (!source.isInForce) this.#checkOperatorsRemain(name, revoked);
-      await this.#put(revoked);
+      await this.#put(revoked, { isRevocation: true });
       this.#recordEvent("key.revoked", name, "was revoked", source.by);
     });
   }
@@ -393,7 +393,8 @@ export class AccessKeys {
       if (dryRun || removed.length === 0) return removed;
       const rules = stored.key.rules.filter((rule) => !removed.includes(rule));
       // A key needs a rule.
-      await this.#commit(anonymousName, rules.length === 0 ? undefined : { ...stored, key: { ...stored.key, rules } });
+      const left = rules.length === 0 ? undefined : { ...stored, key: { ...stored.key, rules } };
+      await this.state.commit({ keys: new Map([[anonymousName, left]]), isRevocation: true });
       if (rules.length === 0) this.#recordEvent("key.deleted", anonymousName, "was deleted", by);
       else this.#recordEvent("key.changed", anonymousName, `had its rules for bucket ${bucket} removed`, by);
       return removed;
@@ -436,12 +437,8 @@ export class AccessKeys {
     }
   }
 
-  #put(stored: StoredKey): Promise<void> {
-    return this.#commit(stored.key.name, stored);
-  }
-
-  #commit(name: string, key: StoredKey | undefined): Promise<void> {
-    return this.state.commit({ keys: new Map([[name, key]]) });
+  #put(stored: StoredKey, { isRevocation = false } = {}): Promise<void> {
+    return this.state.commit({ keys: new Map([[stored.key.name, stored]]), isRevocation });
   }
 
   /** Resolves to the check to run under the lock, for a key that is to have more than rules. */

@@ -4,8 +4,10 @@
  */
 import {
   type AccessDocument,
+  addingMark,
   type Clock,
   type Disk,
+  type ItemHistory,
   type Log,
   QuorumError,
   type TableWrite,
@@ -13,7 +15,8 @@ import {
 } from "@quorumfs/core";
 import { type AccessKey, AccessKeySecrets } from "@quorumfs/proto";
 import { Notifier } from "../notifier.js";
-import { type AccessChange, documentKeyOf, type ItemHistory, type Tombstone, KeyStore } from "./key-store.js";
+import { takesNothingAway } from "./change-effect.js";
+import { type AccessChange, documentKeyOf, type Tombstone, KeyStore } from "./key-store.js";
 
 /** The keys are listed in one message, which is limited to 4 MiB, and so are the documents. This is 15,000 users. */
 const bytesMax = 3 * 1024 * 1024;
@@ -27,8 +30,8 @@ export interface AccessStateOptions {
   readonly disk: Disk;
   /** Stores a change. Default: straight to `disk`. */
   readonly commit?: (writes: readonly TableWrite[], change: { readonly hasPolicies: boolean }) => Promise<void>;
-  /** Names a change, while this site gives its users to another. */
-  readonly newChangeId?: () => string | undefined;
+  /** Names a change, if another site must hear of it. */
+  readonly newChangeId?: (isRevocation: boolean) => string | undefined;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -147,16 +150,20 @@ export class AccessState {
     this.changed.announce();
   }
 
-  #historiesAfter({ keys, document, histories }: AccessChange): Map<string, ItemHistory> {
+  #historiesAfter(change: AccessChange): Map<string, ItemHistory> {
+    const { keys, document, histories, isRevocation = false } = change;
     const after = new Map(histories);
+    const random = this.#options.newChangeId?.(isRevocation);
     const titles = [...(keys?.keys() ?? [])].map((name) => `key ${name}`);
-    for (const title of titles) {
-      const before = this.#histories.get(title);
-      if (before?.disabledFor && !after.has(title)) after.set(title, { ids: before.ids });
-    }
-    const id = this.#options.newChangeId?.();
-    if (id === undefined) return after;
     if (document && document.kind !== "revocation") titles.push(`${document.kind} ${document.name}`);
+    for (const title of titles.filter((one) => !after.has(one))) {
+      const before = this.#histories.get(title);
+      const staysRevoked = before?.isRevokedHere && this.#keys.has(title.replace("key ", ""));
+      if (before ?? random)
+        after.set(title, { ids: withChanges(before?.ids, []), isRevokedHere: isRevocation || staysRevoked });
+    }
+    if (random === undefined) return after;
+    const id = !isRevocation && takesNothingAway(change, this) ? addingMark + random : random;
     // An operator's service account travels with rights from its parent.
     if (keys) titles.push(...this.accountsOf((parent) => keys.has(parent)).map((name) => `key ${name}`));
     for (const title of titles) {

@@ -57,7 +57,8 @@ export class Documents {
       if (text === before) return false;
       requireUpgraded();
       if (dryRun) return true;
-      await access.commit({ document: { kind, name, text } });
+      const isRevocation = kind === "group" && text !== "" && parseGroup(text).disabled === true;
+      await access.commit({ document: { kind, name, text }, isRevocation });
       const what = text === "" ? "deleted" : before === "" ? "created" : "changed";
       log.info(`${kind}.changed`, { name, text, by });
       notice(`${kind}.changed`, `${kind} ${name} was ${what} by ${by}`, { fields: { name, what, by } });

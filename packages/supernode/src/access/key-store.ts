@@ -1,5 +1,13 @@
 /** Stores access keys, policies and groups in separate tables, which older SuperNodes ignore. */
-import { type AccessDocument, assert, type Disk, type Log, QuorumError, type TableWrite } from "@quorumfs/core";
+import {
+  type AccessDocument,
+  assert,
+  type Disk,
+  type ItemHistory,
+  type Log,
+  QuorumError,
+  type TableWrite,
+} from "@quorumfs/core";
 import { type AccessKey, AccessKeySecrets } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { StoredRow } from "../cluster/stored-row.js";
@@ -16,6 +24,8 @@ export interface AccessChange<Key = AccessKeySecrets> {
   readonly keys?: ReadonlyMap<string, Key | undefined>;
   /** An empty text deletes it. */
   readonly document?: AccessDocument;
+  /** It deletes, disables or revokes, so another site must hear of it, whichever of them is the source. */
+  readonly isRevocation?: boolean;
   /** The deletions that are remembered for good. */
   readonly tombstones?: readonly Tombstone[];
   /** By title, such as `key alice`. */
@@ -26,14 +36,6 @@ export interface AccessChange<Key = AccessKeySecrets> {
 
 /** The time tells a key from an earlier or later one with its name. */
 export type Tombstone = Pick<AccessKey, "name" | "createdAtMs">;
-
-/** Of a key, group or policy that is shared with another site. */
-export interface ItemHistory {
-  /** Of its changes, oldest first. */
-  readonly ids: readonly string[];
-  /** Until the key's next change: it was disabled for a missed change to the item with this title. */
-  readonly disabledFor?: string | undefined;
-}
 
 const historyPrefix = "history/";
 const revisionKey = Buffer.from("revision");

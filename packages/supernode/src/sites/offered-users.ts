@@ -14,11 +14,16 @@ import { roleTrustOf } from "@quorumfs/security";
 import type { StoredKey } from "../access/access-state.js";
 import type { RightsOptions } from "./rights.js";
 
-/** Undefined unless this site gives users to another. What a copy's replicator writes keeps the source's ids. */
-export function newChangeId(buckets: readonly Bucket[], random: Random): string | undefined {
+/** At a copy, only a revocation gets one. What its replicator writes takes the source's ids. */
+export function newChangeId(
+  buckets: readonly Bucket[],
+  { random, isRevocation }: { readonly random: Random; readonly isRevocation: boolean },
+): string | undefined {
   const roles = new Set(buckets.flatMap(({ site }) => (site?.withUsers ? site.role : [])));
   const givesUsers = roles.has("source") || (roles.size > 0 && !roles.has("copy"));
-  return givesUsers ? Buffer.from(random.bytes(6)).toString("base64url") : undefined;
+  return givesUsers || (isRevocation && roles.size > 0)
+    ? Buffer.from(random.bytes(6)).toString("base64url")
+    : undefined;
 }
 
 export class OfferedUsers {
@@ -61,6 +66,10 @@ export class OfferedUsers {
     const [title, { disabledFor }] = first;
     const more = others.length > 0 ? ` (${countText(others.length, "more key")} too; see quorumfs events)` : "";
     return `${title} is disabled, since the source has missed a change to ${disabledFor}${more}; repeat that change at the source, then run quorumfs key enable or disable`;
+  }
+
+  get notes(): string[] {
+    return [...this.#options.keys.state.histories.values()].flatMap(({ note }) => note ?? []);
   }
 
   /** Whether another site may see the item with this title. */

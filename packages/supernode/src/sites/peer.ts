@@ -47,7 +47,9 @@ export class Peer implements SiteLink {
   /** By bucket name: what a caller that is about to ask again has waited for. */
   readonly #awaited = new Map<string, { readonly contacts: number; readonly untilMs: number }>();
   check?: NonNullable<SiteLink["check"]>;
-  compareAccess?: NonNullable<SiteLink["compareAccess"]>;
+  beforeFollow?: NonNullable<SiteLink["beforeFollow"]>;
+  /** What it says of the users that it gets from here. */
+  userNotes: readonly string[] = [];
 
   constructor(peer: Site, roles: Roles, options: UserLinkOptions) {
     this.peer = peer;
@@ -71,6 +73,7 @@ export class Peer implements SiteLink {
     const ours = answer.filter(({ site }) => site.peerCluster === state.clusterId);
     const nowMs = clock.wallMs();
     this.#theirs = new Map(ours.map(({ name, site }) => [name, site]));
+    this.userNotes = ours.find(({ site }) => site.role === "copy" && site.withUsers)?.userNotes ?? [];
     for (const { name, site, lagMs, isComplete, ...counts } of ours) {
       await this.#roles.meet(name, this.peer, site).catch((thrown: unknown) => {
         log.warn("site.failed", { bucket: name, reason: QuorumError.from(thrown).message });
@@ -128,23 +131,18 @@ export class Peer implements SiteLink {
     throw notYet(`site ${this.peer.name} has not answered yet; try again`);
   }
 
-  /** A difference may be a revocation that never arrived there, and only the operator can tell. */
-  async requireSameAccess(bucket: string): Promise<void> {
-    const site = `site ${this.peer.name}`;
-    if (!this.compareAccess) throw notYet(`${site} has not answered yet; try again`);
-    const differing = await this.compareAccess(bucket);
-    if (differing.length === 0) return;
-    throw refused(
-      `bucket ${bucket} has another ${differing.join(" and ")} at ${site}, so following it could undo a revocation; ` +
-        `compare quorumfs bucket settings ${bucket} at both sites, and repeat your change there with quorumfs bucket set, or accept that site's with --force`,
-    );
+  acceptAccess(bucket: string): Promise<void> {
+    return this.#roles.acceptAccess(bucket);
   }
 
   progressOf(bucket: string, own: BucketSite): CopyProgress {
     const known = this.#progress.get(bucket);
     const isCopyGone = own.role !== "copy" && !this.#theirs.has(bucket);
     const progress = known?.since === own.since && !isCopyGone ? known : noProgress;
-    return { ...progress, problem: this.#problemOf(bucket, own) ?? progress.problem };
+    const keptAccess = own.keepsAccess
+      ? `the source's policy, ACL or public access block allows more than the copy did, and may have missed a change; repeat it at the source, or run at the copy: quorumfs site follow ${bucket} --force`
+      : "";
+    return { ...progress, problem: this.#problemOf(bucket, own) ?? (progress.problem || keptAccess) };
   }
 
   #problemOf(bucket: string, own: BucketSite): string | undefined {

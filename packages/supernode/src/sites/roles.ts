@@ -1,6 +1,8 @@
 /** Stores the changes of a bucket's role between two sites (PROTOCOL.md, "A second site"). */
+import { hash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import {
+  accessSettingKinds,
   type BucketSite,
   checkSnapshotSchedule,
   invalidArgument,
@@ -22,7 +24,7 @@ import {
   type Site,
 } from "@quorumfs/proto";
 import { type Buckets, requireChangeable } from "../buckets/buckets.js";
-import { awaitDataNodes, type SettingsOptions } from "../buckets/settings.js";
+import { awaitDataNodes, parsedSettingsOf, type SettingsOptions } from "../buckets/settings.js";
 import { requireConfirmed } from "../cluster/confirmation.js";
 import type { Snapshots } from "../snapshots/snapshots.js";
 
@@ -115,14 +117,46 @@ export class Roles {
       if (!site || !isReadOnlyHere({ site })) return site;
       // A turn follows the clock, so of two sites that are promoted while cut off, the later one prevails.
       const generation = Math.max(site.generation + 1, above + 1, turn);
-      return { ...site, role: "source", generation, since: turn, isForced, isFenced: false };
+      // Only the settings of a plain copy are the other site's.
+      const promotedAccess = site.role === "copy" && !site.keepsAccess ? this.#accessHash(name) : undefined;
+      const access = { promotedAccess, keepsAccess: undefined };
+      return { ...site, ...access, role: "source", generation, since: turn, isForced, isFenced: false };
     });
     await awaitDataNodes(name, this.#options);
   }
 
-  async follow(name: string, { peer, theirs }: { peer: Site; theirs: BucketSite }, by: string): Promise<void> {
-    await this.#change(name, by, (own, turn) => ({ ...copyOf(theirs, peer, turn), ...ownPart(own, turn) }));
+  async follow(
+    name: string,
+    source: { peer: Site; theirs: BucketSite; keepsAccess: boolean },
+    by: string,
+  ): Promise<void> {
+    await this.#change(name, by, (own, turn) => ({
+      ...copyOf(source.theirs, source.peer, turn),
+      ...ownPart(own, turn),
+      keepsAccess: source.keepsAccess || undefined,
+    }));
     await awaitDataNodes(name, this.#options);
+  }
+
+  /** Whether the other site may lack a change to the bucket's policy, ACL or public access block. */
+  mayHaveMissedAccess(name: string, theirs: BucketSite): Promise<boolean> {
+    const { state, changes } = this.#options;
+    return changes.run(async () => {
+      const { site } = state.requireBucket(name);
+      if (site?.family !== theirs.family) return false;
+      // A copy follows anew if its source has gone back.
+      return site.role === "copy" || theirs.promotedAccess !== this.#accessHash(name);
+    });
+  }
+
+  async acceptAccess(name: string): Promise<void> {
+    await this.#change(name, "", (site) => site && { ...site, keepsAccess: undefined });
+  }
+
+  /** Call only while holding the `changes` lock. */
+  #accessHash(name: string): string {
+    const settings = parsedSettingsOf(this.#options.state.requireBucket(name), this.#options);
+    return hash("sha256", JSON.stringify(accessSettingKinds.map((kind) => settings[kind])), "base64url").slice(0, 22);
   }
 
   async schedule({ name, schedule }: SetBucketSiteRequest, by: string): Promise<void> {
@@ -218,10 +252,11 @@ function copyOf(theirs: BucketSite, { name, clusterId }: Site, turn: number): Bu
 function ownPart(
   own: BucketSite | undefined,
   turn: number,
-): Pick<BucketSite, "schedule" | "writableUntil" | "ruleDocument"> {
+): Pick<BucketSite, "schedule" | "writableUntil" | "ruleDocument" | "keepsAccess"> {
   return {
     schedule: own?.schedule,
     ruleDocument: own?.ruleDocument,
+    keepsAccess: own?.keepsAccess,
     writableUntil: own?.role === "copy" ? own.writableUntil : turn,
   };
 }

@@ -24,7 +24,14 @@ import {
   siteOf,
   unaryRoute,
 } from "@quorumfs/core";
-import { ListSitesResponse, type SetBucketSiteRequest, Site, SiteServiceService } from "@quorumfs/proto";
+import {
+  ListSitesResponse,
+  type PreviewFollowRequest,
+  type PreviewFollowResponse,
+  type SetBucketSiteRequest,
+  Site,
+  SiteServiceService,
+} from "@quorumfs/proto";
 import { parseLogin } from "@quorumfs/security";
 import { SealedTable } from "@quorumfs/storage";
 import type { StoredKey } from "../access/access-state.js";
@@ -47,6 +54,7 @@ const sitesMax = 16;
 const restartAfterMs = 2000;
 const checkEveryMs = 50;
 const withheldAccountsMax = 10;
+const userNotesMax = 10;
 
 export class Sites {
   readonly #options: SitesOptions;
@@ -87,13 +95,18 @@ export class Sites {
           ? ListSitesResponse.fromPartial({ users: this.#userChanges(usersFor, principal) })
           : this.#list(principal),
       ),
-      unaryRoute(SiteServiceService.restoreUsers, async ({ bucket, snapshot }, call) => {
+      unaryRoute(SiteServiceService.restoreUsers, async (request, call) => {
         checkCallersCluster(call, clusterId);
-        const { restored, deleted } = await this.#former.restore(bucket, {
-          snapshot,
-          by: describePrincipal(call.principal),
-        });
-        return { restored: [...restored], deleted: [...deleted] };
+        return this.#former.restore(request, describePrincipal(call.principal));
+      }),
+      unaryRoute(SiteServiceService.previewRestoreUsers, async ({ restore }, call) => {
+        checkCallersCluster(call, clusterId);
+        if (!restore) throw invalidArgument("name a bucket and a snapshot");
+        return { result: await this.#former.preview(restore) };
+      }),
+      unaryRoute(SiteServiceService.previewFollow, async (request, call) => {
+        checkCallersCluster(call, clusterId);
+        return this.#previewFollow(request);
       }),
       unaryRoute(SiteServiceService.setSite, async ({ site, force = false }, call) => {
         checkCallersCluster(call, clusterId);
@@ -170,6 +183,7 @@ export class Sites {
     const isShown = (clusterId: string) => isObserver || siteKeyName(clusterId) === this.#rights.siteKeyOf(principal);
     const sites = [...this.#peers.values()].map(({ peer }) => ({ ...peer, login: "" }));
     const buckets = this.status.filter(({ site }) => isShown(site.peerCluster));
+    const ownNotes = this.#users.notes;
     const withheld = isObserver ? this.#users.withheldAccounts.slice(0, withheldAccountsMax) : [];
     return {
       clusterId: this.#options.state.clusterId,
@@ -178,7 +192,9 @@ export class Sites {
         const { name, site } = bucket;
         const copy = site.role === "copy" ? site : this.#peers.get(site.peer)?.roleOf(name);
         const withheldAccounts = site.role === "source" && site.withUsers ? withheld : [];
-        return { ...bucket, lacksSchedule: copy?.role === "copy" && !copy.schedule, withheldAccounts };
+        const notes = site.role === "copy" ? ownNotes : (this.#peers.get(site.peer)?.userNotes ?? []);
+        const userNotes = site.withUsers ? notes.slice(0, userNotesMax) : [];
+        return { ...bucket, lacksSchedule: copy?.role === "copy" && !copy.schedule, withheldAccounts, userNotes };
       }),
       managesSiteKeys: true,
     };
@@ -263,10 +279,9 @@ export class Sites {
     if ((action === "promote" || action === "schedule") && !state.bucket(name))
       await Promise.all([...this.#peers.values()].map((peer) => peer.freshRoleOf(name)));
     const { site } = state.requireBucket(name);
-    const peerName = request.peer || (site?.role === "off" ? undefined : site?.peer);
     switch (action) {
       case "replicate":
-        return this.#roles.replicate(request, this.#peerNamed(peerName).peer, by);
+        return this.#roles.replicate(request, this.#peerFor(request).peer, by);
       case "stop":
         return this.#roles.stop(name, by);
       case "schedule":
@@ -280,18 +295,42 @@ export class Sites {
         return this.#roles.promote(name, { isForced: request.force, above }, by);
       }
       case "follow":
-        return this.#follow(request, this.#peerNamed(peerName), by);
+        return this.#roles.follow(name, await this.#beforeFollow(request, { dryRun: false }), by);
       default:
         throw invalidArgument("the action must be replicate, stop, demote, promote, follow or schedule");
     }
   }
 
-  async #follow({ name, force }: SetBucketSiteRequest, link: Peer, by: string): Promise<void> {
+  async #beforeFollow(request: PreviewFollowRequest, { dryRun }: { dryRun: boolean }) {
+    const { name, force } = request;
+    const link = this.#peerFor(request);
     const theirs = await link.freshRoleOf(name);
-    if (theirs?.role !== "source")
-      throw refused(`site ${link.peer.name} does not answer, or does not replicate ${name} to this one`);
-    if (theirs.withSettings && !force) await link.requireSameAccess(name);
-    await this.#roles.follow(name, { peer: link.peer, theirs }, by);
+    const { peer, beforeFollow: checks } = link;
+    if (theirs?.role !== "source" || !checks)
+      throw refused(`site ${peer.name} does not answer, or does not replicate ${name} to this one`);
+    const { settings = [], allowsMore = false } = theirs.withSettings ? await checks.access(name, dryRun) : {};
+    const keepsAccess = allowsMore && !force && (await this.#roles.mayHaveMissedAccess(name, theirs));
+    return { peer, theirs, checks, settings, keepsAccess };
+  }
+
+  async #previewFollow(request: PreviewFollowRequest): Promise<PreviewFollowResponse> {
+    const { theirs, checks, settings, keepsAccess } = await this.#beforeFollow(request, { dryRun: true });
+    const users = theirs.withUsers ? await checks.users(request.name) : undefined;
+    const { missed = [], disabled = [], deleted = [], narrowed = [], replaced = [] } = users ?? {};
+    return {
+      missed: [...missed],
+      disabled: [...disabled],
+      deleted: [...deleted],
+      narrowed: [...narrowed],
+      replaced: [...replaced],
+      settings: [...settings],
+      keepsAccess,
+    };
+  }
+
+  #peerFor({ name, peer }: Pick<SetBucketSiteRequest, "name" | "peer">): Peer {
+    const { site } = this.#options.state.requireBucket(name);
+    return this.#peerNamed(peer || (site?.role === "off" ? undefined : site?.peer));
   }
 
   async #awaitHandover(name: string, peer: Peer): Promise<void> {

@@ -1,11 +1,15 @@
 /**
- * Keeps a switch of sites from undoing a revocation. Nobody can tell which of two policies allows less, so changes are
- * never merged: if the source has missed one that its copy has, both disable the keys that depend on it.
+ * Keeps a switch of sites from undoing a revocation. A copy never sets rights at its source, so if the source has missed
+ * a change that may take rights away, both disable the keys that depend on it.
  */
 import {
+  type AdoptedChanges,
   anonymousName,
+  type BucketPolicyDocument,
   hasSeenChange,
+  isInternalBucket,
   isSessionRevocation,
+  type ItemHistory,
   lastChangeOf,
   type MissedChange,
   roleOfRevocation,
@@ -13,7 +17,6 @@ import {
   type UserChanges,
   withChanges,
 } from "@quorumfs/core";
-import type { ItemHistory } from "../access/key-store.js";
 import type { FormerUsers } from "./former-users.js";
 import type { OfferedUsers } from "./offered-users.js";
 import type { RightsOptions, SiteRights } from "./rights.js";
@@ -64,17 +67,32 @@ export class UserLink implements SiteUsers {
     return this.#options.keys.state.wasDeleted({ name, createdAtMs });
   }
 
-  lastChange(title: string): string {
-    return lastChangeOf(this.#idsOf(title));
+  histories(): ReadonlyMap<string, ItemHistory> {
+    return new Map(this.#options.keys.state.histories);
   }
 
-  async adopt(theirs: ReadonlyMap<string, readonly string[] | undefined>): Promise<void> {
+  bucketPolicies(): ReadonlyMap<string, string | undefined> {
+    const { state, keys } = this.#options;
+    const documents = keys.state.bucketPolicies.map(({ text }) => JSON.parse(text) as BucketPolicyDocument);
+    const policies = new Map(documents.map(({ name, policy }) => [name, policy]));
+    return new Map(state.buckets.flatMap(({ name }) => (isInternalBucket(name) ? [] : [[name, policies.get(name)]])));
+  }
+
+  async adopt(theirs: ReadonlyMap<string, AdoptedChanges>): Promise<void> {
     if (theirs.size === 0) return;
-    const { changes, keys } = this.#options;
+    const { changes, keys, notice } = this.#options;
     await changes.run(() => {
-      const merged = [...theirs].map(([title, ids]) => [title, { ids: withChanges(this.#idsOf(title), ids) }] as const);
+      const merged = [...theirs].map(([title, { ids, note }]) => {
+        const own = keys.state.histories.get(title);
+        const isDisabled = keys.state.keys.get(title.replace("key ", ""))?.key.enabled === false;
+        return [
+          title,
+          { ids: withChanges(own?.ids, ids), note, isRevokedHere: own?.isRevokedHere && isDisabled },
+        ] as const;
+      });
       return keys.state.commit({ histories: new Map(merged) });
     });
+    for (const { note } of theirs.values()) if (note) notice("site.changed", note, { fields: { site: this.#site } });
   }
 
   async reportMissed(missed: readonly MissedChange[]): Promise<void> {
@@ -91,7 +109,7 @@ export class UserLink implements SiteUsers {
       if (!offered.has(title) || hasSeenChange(this.#idsOf(title), id)) continue;
       if (title === anonymousTitle) await this.#closeBuckets();
       await changes.run(() => {
-        const ids = withChanges(this.#idsOf(title), [id, this.lastChange(title)]);
+        const ids = withChanges(this.#idsOf(title), [id, lastChangeOf(this.#idsOf(title))]);
         return this.#disableDependents(title, new Map([[title, { ...keys.state.histories.get(title), ids }]]));
       });
       const message = `site ${this.#site} had a change to ${title} that this site lacks; repeat it here`;
@@ -119,7 +137,11 @@ export class UserLink implements SiteUsers {
       .filter(({ key }) => key.enabled);
     for (const { key } of enabled) {
       const own = `key ${key.name}`;
-      histories.set(own, { ids: histories.get(own)?.ids ?? withChanges(this.#idsOf(own), []), disabledFor: title });
+      histories.set(own, {
+        ...keys.state.histories.get(own),
+        ids: histories.get(own)?.ids ?? withChanges(this.#idsOf(own), []),
+        disabledFor: title,
+      });
     }
     if (histories.size === 0) return;
     const disabled = enabled.map(

@@ -12,6 +12,8 @@ const roles = "supernode/src/sites/roles.ts";
 const list = "supernode/src/sites/copied-snapshots.ts";
 const snapshots = "supernode/src/snapshots/snapshots.ts";
 const users = "connectors/src/site/users.ts";
+const plan = "connectors/src/site/user-plan.ts";
+const former = "supernode/src/sites/former-users.ts";
 const routes = "supernode/src/snapshots/snapshot-routes.ts";
 
 /** The rules that each story needs: the rule, its file, its text, and what replaces that. */
@@ -28,48 +30,63 @@ const rules = {
     ["no administrator travels", "core/src/access/site-users.ts", "!administers(policy)", "true"],
   ],
   "the source's users reach only its buckets, until a handover": [
-    ["an arriving key is confined", users, "isAtHome ?", "true ?"],
-    ["a widened key is confined", users, " && own.rights === item.rights", ""],
+    ["an arriving key is confined", users, "!isAtHome ?", "false ?"],
+    ["a policy of a key at home is merged", plan, "home.has(title)", "own.key && home.has(title)"],
   ],
   "the source's users stay out of a bucket that is replicated the other way": [
     ["a site's own bucket is closed to them", core, "site.generation > 0", "true"],
   ],
   "users keep their rights at home, although it was the copy once under release 0.4.0": [
-    ["an old ledger confines nobody at home", users, "gaveUntilMs === 0 && ", ""],
+    ["an old ledger confines nobody at home", plan, "gaveUntilMs === 0 && ", ""],
   ],
   "an administrator that release 0.4.0 has copied goes, and its limited service account stays": [
-    ["an account arrives anew without its parent", users, " || losesParent(own, sides)", ""],
+    ["an account arrives anew without its parent", plan, " || losesParent(own, sides)", ""],
   ],
   "the source's ledger cannot claim the copy's own users": [
-    ["only a former source has given users", users, " && key.createdAt.getTime() < gaveUntilMs", ""],
+    ["only a former source has given users", plan, " && key.createdAt.getTime() < gaveUntilMs", ""],
   ],
   "a deleted user does not return with a restored source": [
-    ["the other site's deletions count", users, "title in given", "Boolean(given[title])"],
+    ["the other site's deletions count", plan, "given.has(title)", "isCopied(given.get(title))"],
   ],
   "revocations that never arrived outlive the switches": [
-    ["a deleted key never arrives", users, "sides.stored[title] !== null", "false"],
+    ["a deleted key never arrives", plan, 'sides.stored.get(title)?.state !== "withdrawn"', "false"],
     ["the source disables keys too", users, "acceptMissed(changes.missed)", "acceptMissed([])"],
   ],
   "a missed change disables the keys that depend on it, whatever the clocks say": [
-    ["a missed change is not overwritten", users, " || overwrites(item, sides)", ""],
+    ["a missed change is not overwritten", plan, "if (replacesUnseen &&", "if (false &&"],
   ],
   "a restored source brings back neither old secrets nor old rights": [
-    ["ids travel with the users", users, "histories?.get(item.title)", "undefined"],
+    ["ids travel with the users", users, "sides.histories?.get(title)", "undefined"],
   ],
   "revoked sessions travel both ways, but not for the copy's own roles": [
     ["only a copied role's people are logged out", users, "role === undefined ||", "true ||"],
   ],
   "many changes during an outage disable nobody": [
-    ["an old change is not a missed one", users, "hasKeptRoles &&", "false &&"],
+    ["an old change is not a missed one", plan, "hasKeptRoles &&", "false &&"],
   ],
   "only the operator gives up a bucket policy that never arrived": [
-    ["following compares the access", "supernode/src/sites/sites.ts", "theirs.withSettings && !force", "false"],
+    ["following compares the access", "supernode/src/sites/sites.ts", "allowsMore && !force", "false"],
   ],
   "the copy's first snapshot waits for the users": [
     ["a first snapshot has users", "supernode/src/snapshots/scheduler.ts", "site.withUsers", "false"],
   ],
   "the copy's operator gets the users of a snapshot back": [
-    ["only the first change is kept", "supernode/src/sites/former-users.ts", "!kept.has(title)", "true"],
+    ["only the first change is kept", former, "!kept.has(title)", "true"],
+  ],
+  "a missed change that only adds rights is reported and kept, and disables nobody": [
+    ["a change tells that it only adds", plan, "!unseen.every(onlyAddsRights)", "true"],
+  ],
+  "a missed change disables nobody if it was repeated, or is about a bucket that stays": [
+    ["only the replicated buckets are compared", plan, " && !permitsNoMore(permissions, own, find)", ""],
+  ],
+  "a key that is disabled at the copy stays so at both sites": [
+    ["a revocation at the copy gets an id", "supernode/src/sites/offered-users.ts", "isRevocation && ", "false && "],
+  ],
+  "a bucket follows the settings that only the promoted site has changed": [
+    ["a promotion notes the settings", roles, "theirs.promotedAccess !== this.#accessHash(name)", "true"],
+  ],
+  "a restore of users undoes no revocation of its own site": [
+    ["a restore knows this site's revocations", former, "isRevokedHere === true", "isRevokedHere === 0"],
   ],
   "so is one whose first site has lost it meanwhile": [
     ["a new copy learns where it began", roles, "!theirs.beganHere", "undefined"],

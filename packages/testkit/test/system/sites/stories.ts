@@ -2,16 +2,18 @@ import assert from "node:assert/strict";
 import { dayMs, noop } from "@quorumfs/core";
 import { all, large } from "../recovery/disaster.js";
 import { protectionStories } from "./protection-stories.js";
+import { recoveryStories } from "./recovery-stories.js";
 import { revocationStories } from "./revocation-stories.js";
 import { story } from "./site.js";
 import { snapshotStories } from "./snapshot-stories.js";
+import { userModel } from "./user-model.js";
 
 const versioned = { bucket: { versioning: "enabled" } };
 const locked = { bucket: { objectLock: { defaultRetention: { mode: "governance", days: 1 } } } };
 const denied = { code: "permission_denied" };
 const refused = { code: "precondition_failed" };
 const policyFor = (Action) =>
-  JSON.stringify({ Version: "2012-10-17", Statement: [{ Effect: "Allow", Action, Resource: "*" }] });
+  JSON.stringify({ Version: "2012-10-17", Statement: [{ Effect: "Allow", Action, Resource: "arn:aws:s3:::box/*" }] });
 
 /** Policies or keys, without the policy that confines the other site's users. */
 function unconfined(items) {
@@ -99,6 +101,8 @@ async function underFaults(a, b, world) {
 }
 
 export const randomStories = {
+  "users follow the three rules through edits, revocations, switches and restores": userModel,
+
   "files under faults": story({ nodes: 3 }, underFaults),
   "versions under faults": story({ ...versioned, nodes: 3 }, underFaults),
 };
@@ -107,6 +111,7 @@ export const stories = {
   ...snapshotStories,
   ...protectionStories,
   ...revocationStories,
+  ...recoveryStories,
 
   "versions, markers, locks and purges arrive with their ids and times": story(locked, async (a, b) => {
     for (const old of [large("second"), null, "third"]) await a.write({ old });

@@ -116,6 +116,8 @@ export interface SiteBucket {
     | undefined;
   /** At a source with users: up to ten service accounts that do not travel, since they may administer this cluster. */
   withheldAccounts: string[];
+  /** Up to ten changes to users that the copy has applied only in part, or has given up for the source's version. */
+  userNotes: string[];
 }
 
 export interface SetBucketSiteRequest {
@@ -131,7 +133,7 @@ export interface SetBucketSiteRequest {
   ruleDocument?:
     | string
     | undefined;
-  /** For "promote": do not wait for a handover. For "follow": accept another policy, ACL or public access block. */
+  /** For "promote": do not wait for a handover. For "follow": accept settings that allow more than here. */
   force: boolean;
   actsFor?:
     | string
@@ -147,12 +149,50 @@ export interface RestoreUsersRequest {
   bucket: string;
   /** One that this site took while the bucket was a copy. */
   snapshot: string;
+  /** Bring back what a restore of that snapshot has replaced. Release 0.5.0 ignores this. */
+  undo?: boolean | undefined;
 }
 
 /** Titles, such as `key alice`. */
 export interface RestoreUsersResponse {
   restored: string[];
+  /** Only release 0.5.0 deletes keys. */
   deleted: string[];
+  disabled: string[];
+  /** Further keys whose groups or policies change. */
+  affected: string[];
+}
+
+export interface PreviewRestoreUsersRequest {
+  restore: RestoreUsersRequest | undefined;
+}
+
+export interface PreviewRestoreUsersResponse {
+  result: RestoreUsersResponse | undefined;
+}
+
+/** As in SetBucketSiteRequest. */
+export interface PreviewFollowRequest {
+  name: string;
+  peer: string;
+  force: boolean;
+}
+
+export interface PreviewFollowResponse {
+  /** Titles: the other site has missed a change to these that may take rights away. */
+  missed: string[];
+  /** The keys that stop working at both sites for that reason. */
+  disabled: string[];
+  /** Keys that the other site has deleted. */
+  deleted: string[];
+  /** Keys that may lose rights or secrets here. */
+  narrowed: string[];
+  /** Titles: the other site has missed a change to these, and its version replaces them without undoing a revocation. */
+  replaced: string[];
+  /** The bucket's settings for access that differ at the other site. */
+  settings: string[];
+  /** The bucket would allow only what both sites allow. */
+  keepsAccess: boolean;
 }
 
 function createBaseSite(): Site {
@@ -1009,6 +1049,7 @@ function createBaseSiteBucket(): SiteBucket {
     pendingSnapshots: 0,
     lacksSchedule: undefined,
     withheldAccounts: [],
+    userNotes: [],
   };
 }
 
@@ -1046,6 +1087,9 @@ export const SiteBucket: MessageFns<SiteBucket> = {
     }
     for (const v of message.withheldAccounts) {
       writer.uint32(170).string(v!);
+    }
+    for (const v of message.userNotes) {
+      writer.uint32(178).string(v!);
     }
     return writer;
   },
@@ -1151,6 +1195,14 @@ export const SiteBucket: MessageFns<SiteBucket> = {
             message.withheldAccounts.push(reader.string());
             continue;
           }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.userNotes.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1181,6 +1233,7 @@ export const SiteBucket: MessageFns<SiteBucket> = {
     message.pendingSnapshots = object.pendingSnapshots ?? 0;
     message.lacksSchedule = object.lacksSchedule ?? undefined;
     message.withheldAccounts = object.withheldAccounts?.map((e) => e) || [];
+    message.userNotes = object.userNotes?.map((e) => e) || [];
     return message;
   },
 };
@@ -1405,7 +1458,7 @@ export const SetBucketSiteResponse: MessageFns<SetBucketSiteResponse> = {
 };
 
 function createBaseRestoreUsersRequest(): RestoreUsersRequest {
-  return { bucket: "", snapshot: "" };
+  return { bucket: "", snapshot: "", undo: undefined };
 }
 
 export const RestoreUsersRequest: MessageFns<RestoreUsersRequest> = {
@@ -1415,6 +1468,9 @@ export const RestoreUsersRequest: MessageFns<RestoreUsersRequest> = {
     }
     if (message.snapshot !== "") {
       writer.uint32(18).string(message.snapshot);
+    }
+    if (message.undo !== undefined) {
+      writer.uint32(24).bool(message.undo);
     }
     return writer;
   },
@@ -1448,6 +1504,14 @@ export const RestoreUsersRequest: MessageFns<RestoreUsersRequest> = {
             message.snapshot = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.undo = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1467,12 +1531,13 @@ export const RestoreUsersRequest: MessageFns<RestoreUsersRequest> = {
     const message = createBaseRestoreUsersRequest();
     message.bucket = object.bucket ?? "";
     message.snapshot = object.snapshot ?? "";
+    message.undo = object.undo ?? undefined;
     return message;
   },
 };
 
 function createBaseRestoreUsersResponse(): RestoreUsersResponse {
-  return { restored: [], deleted: [] };
+  return { restored: [], deleted: [], disabled: [], affected: [] };
 }
 
 export const RestoreUsersResponse: MessageFns<RestoreUsersResponse> = {
@@ -1482,6 +1547,12 @@ export const RestoreUsersResponse: MessageFns<RestoreUsersResponse> = {
     }
     for (const v of message.deleted) {
       writer.uint32(18).string(v!);
+    }
+    for (const v of message.disabled) {
+      writer.uint32(26).string(v!);
+    }
+    for (const v of message.affected) {
+      writer.uint32(34).string(v!);
     }
     return writer;
   },
@@ -1515,6 +1586,22 @@ export const RestoreUsersResponse: MessageFns<RestoreUsersResponse> = {
             message.deleted.push(reader.string());
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.disabled.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.affected.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1534,6 +1621,328 @@ export const RestoreUsersResponse: MessageFns<RestoreUsersResponse> = {
     const message = createBaseRestoreUsersResponse();
     message.restored = object.restored?.map((e) => e) || [];
     message.deleted = object.deleted?.map((e) => e) || [];
+    message.disabled = object.disabled?.map((e) => e) || [];
+    message.affected = object.affected?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBasePreviewRestoreUsersRequest(): PreviewRestoreUsersRequest {
+  return { restore: undefined };
+}
+
+export const PreviewRestoreUsersRequest: MessageFns<PreviewRestoreUsersRequest> = {
+  encode(message: PreviewRestoreUsersRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.restore !== undefined) {
+      RestoreUsersRequest.encode(message.restore, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PreviewRestoreUsersRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePreviewRestoreUsersRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.restore = RestoreUsersRequest.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PreviewRestoreUsersRequest>): PreviewRestoreUsersRequest {
+    return PreviewRestoreUsersRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PreviewRestoreUsersRequest>): PreviewRestoreUsersRequest {
+    const message = createBasePreviewRestoreUsersRequest();
+    message.restore = (object.restore !== undefined && object.restore !== null)
+      ? RestoreUsersRequest.fromPartial(object.restore)
+      : undefined;
+    return message;
+  },
+};
+
+function createBasePreviewRestoreUsersResponse(): PreviewRestoreUsersResponse {
+  return { result: undefined };
+}
+
+export const PreviewRestoreUsersResponse: MessageFns<PreviewRestoreUsersResponse> = {
+  encode(message: PreviewRestoreUsersResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.result !== undefined) {
+      RestoreUsersResponse.encode(message.result, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PreviewRestoreUsersResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePreviewRestoreUsersResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.result = RestoreUsersResponse.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PreviewRestoreUsersResponse>): PreviewRestoreUsersResponse {
+    return PreviewRestoreUsersResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PreviewRestoreUsersResponse>): PreviewRestoreUsersResponse {
+    const message = createBasePreviewRestoreUsersResponse();
+    message.result = (object.result !== undefined && object.result !== null)
+      ? RestoreUsersResponse.fromPartial(object.result)
+      : undefined;
+    return message;
+  },
+};
+
+function createBasePreviewFollowRequest(): PreviewFollowRequest {
+  return { name: "", peer: "", force: false };
+}
+
+export const PreviewFollowRequest: MessageFns<PreviewFollowRequest> = {
+  encode(message: PreviewFollowRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.peer !== "") {
+      writer.uint32(18).string(message.peer);
+    }
+    if (message.force !== false) {
+      writer.uint32(24).bool(message.force);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PreviewFollowRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePreviewFollowRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.peer = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.force = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PreviewFollowRequest>): PreviewFollowRequest {
+    return PreviewFollowRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PreviewFollowRequest>): PreviewFollowRequest {
+    const message = createBasePreviewFollowRequest();
+    message.name = object.name ?? "";
+    message.peer = object.peer ?? "";
+    message.force = object.force ?? false;
+    return message;
+  },
+};
+
+function createBasePreviewFollowResponse(): PreviewFollowResponse {
+  return { missed: [], disabled: [], deleted: [], narrowed: [], replaced: [], settings: [], keepsAccess: false };
+}
+
+export const PreviewFollowResponse: MessageFns<PreviewFollowResponse> = {
+  encode(message: PreviewFollowResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.missed) {
+      writer.uint32(10).string(v!);
+    }
+    for (const v of message.disabled) {
+      writer.uint32(18).string(v!);
+    }
+    for (const v of message.deleted) {
+      writer.uint32(26).string(v!);
+    }
+    for (const v of message.narrowed) {
+      writer.uint32(34).string(v!);
+    }
+    for (const v of message.replaced) {
+      writer.uint32(42).string(v!);
+    }
+    for (const v of message.settings) {
+      writer.uint32(50).string(v!);
+    }
+    if (message.keepsAccess !== false) {
+      writer.uint32(56).bool(message.keepsAccess);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PreviewFollowResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePreviewFollowResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.missed.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.disabled.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.deleted.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.narrowed.push(reader.string());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.replaced.push(reader.string());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.settings.push(reader.string());
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.keepsAccess = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PreviewFollowResponse>): PreviewFollowResponse {
+    return PreviewFollowResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PreviewFollowResponse>): PreviewFollowResponse {
+    const message = createBasePreviewFollowResponse();
+    message.missed = object.missed?.map((e) => e) || [];
+    message.disabled = object.disabled?.map((e) => e) || [];
+    message.deleted = object.deleted?.map((e) => e) || [];
+    message.narrowed = object.narrowed?.map((e) => e) || [];
+    message.replaced = object.replaced?.map((e) => e) || [];
+    message.settings = object.settings?.map((e) => e) || [];
+    message.keepsAccess = object.keepsAccess ?? false;
     return message;
   },
 };
@@ -1592,6 +2001,28 @@ export const SiteServiceService = {
       asBuffer(RestoreUsersResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RestoreUsersResponse => RestoreUsersResponse.decode(value),
   },
+  /** These two change nothing. They are calls of their own, since an earlier release would ignore a flag. */
+  previewRestoreUsers: {
+    path: "/quorumfs.v1.SiteService/PreviewRestoreUsers" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: PreviewRestoreUsersRequest): Buffer =>
+      asBuffer(PreviewRestoreUsersRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): PreviewRestoreUsersRequest => PreviewRestoreUsersRequest.decode(value),
+    responseSerialize: (value: PreviewRestoreUsersResponse): Buffer =>
+      asBuffer(PreviewRestoreUsersResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): PreviewRestoreUsersResponse => PreviewRestoreUsersResponse.decode(value),
+  },
+  previewFollow: {
+    path: "/quorumfs.v1.SiteService/PreviewFollow" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: PreviewFollowRequest): Buffer => asBuffer(PreviewFollowRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): PreviewFollowRequest => PreviewFollowRequest.decode(value),
+    responseSerialize: (value: PreviewFollowResponse): Buffer =>
+      asBuffer(PreviewFollowResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): PreviewFollowResponse => PreviewFollowResponse.decode(value),
+  },
 } as const;
 
 export interface SiteServiceServer extends UntypedServiceImplementation {
@@ -1604,6 +2035,9 @@ export interface SiteServiceServer extends UntypedServiceImplementation {
   setBucketSite: handleUnaryCall<SetBucketSiteRequest, SetBucketSiteResponse>;
   /** Undoes the other site's changes to keys, groups and policies since a snapshot. Safe to repeat. */
   restoreUsers: handleUnaryCall<RestoreUsersRequest, RestoreUsersResponse>;
+  /** These two change nothing. They are calls of their own, since an earlier release would ignore a flag. */
+  previewRestoreUsers: handleUnaryCall<PreviewRestoreUsersRequest, PreviewRestoreUsersResponse>;
+  previewFollow: handleUnaryCall<PreviewFollowRequest, PreviewFollowResponse>;
 }
 
 export interface SiteServiceClient extends Client {
@@ -1685,6 +2119,37 @@ export interface SiteServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RestoreUsersResponse) => void,
+  ): ClientUnaryCall;
+  /** These two change nothing. They are calls of their own, since an earlier release would ignore a flag. */
+  previewRestoreUsers(
+    request: PreviewRestoreUsersRequest,
+    callback: (error: ServiceError | null, response: PreviewRestoreUsersResponse) => void,
+  ): ClientUnaryCall;
+  previewRestoreUsers(
+    request: PreviewRestoreUsersRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: PreviewRestoreUsersResponse) => void,
+  ): ClientUnaryCall;
+  previewRestoreUsers(
+    request: PreviewRestoreUsersRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: PreviewRestoreUsersResponse) => void,
+  ): ClientUnaryCall;
+  previewFollow(
+    request: PreviewFollowRequest,
+    callback: (error: ServiceError | null, response: PreviewFollowResponse) => void,
+  ): ClientUnaryCall;
+  previewFollow(
+    request: PreviewFollowRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: PreviewFollowResponse) => void,
+  ): ClientUnaryCall;
+  previewFollow(
+    request: PreviewFollowRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: PreviewFollowResponse) => void,
   ): ClientUnaryCall;
 }
 

@@ -512,7 +512,15 @@ export interface BucketSite {
     | string
     | undefined;
   /** From the first promotion on: whether this site was the family's first source. Release 0.4.0 did not note it. */
-  beganHere?: boolean | undefined;
+  beganHere?:
+    | boolean
+    | undefined;
+  /** A source: a hash of the policy, ACL and public access block that it had when it was promoted. */
+  promotedAccess?:
+    | string
+    | undefined;
+  /** A copy: the source may have missed a change to those settings, so only what both sites allow counts here. */
+  keepsAccess?: boolean | undefined;
 }
 
 /** As the bucket setting `snapshotSchedule`. */
@@ -2966,6 +2974,8 @@ function createBaseBucketSite(): BucketSite {
     writableUntil: undefined,
     ruleDocument: undefined,
     beganHere: undefined,
+    promotedAccess: undefined,
+    keepsAccess: undefined,
   };
 }
 
@@ -3018,6 +3028,12 @@ export const BucketSite: MessageFns<BucketSite> = {
     }
     if (message.beganHere !== undefined) {
       writer.uint32(128).bool(message.beganHere);
+    }
+    if (message.promotedAccess !== undefined) {
+      writer.uint32(138).string(message.promotedAccess);
+    }
+    if (message.keepsAccess !== undefined) {
+      writer.uint32(144).bool(message.keepsAccess);
     }
     return writer;
   },
@@ -3163,6 +3179,22 @@ export const BucketSite: MessageFns<BucketSite> = {
             message.beganHere = reader.bool();
             continue;
           }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.promotedAccess = reader.string();
+            continue;
+          }
+          case 18: {
+            if (tag !== 144) {
+              break;
+            }
+
+            message.keepsAccess = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3198,6 +3230,8 @@ export const BucketSite: MessageFns<BucketSite> = {
     message.writableUntil = object.writableUntil ?? undefined;
     message.ruleDocument = object.ruleDocument ?? undefined;
     message.beganHere = object.beganHere ?? undefined;
+    message.promotedAccess = object.promotedAccess ?? undefined;
+    message.keepsAccess = object.keepsAccess ?? undefined;
     return message;
   },
 };
