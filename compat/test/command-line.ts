@@ -16,6 +16,8 @@ const parallel = 3;
 
 interface Place {
   readonly directory: string;
+  /** A built clone whose binary runs. Default: this one. */
+  readonly root?: string | undefined;
   readonly environment?: Readonly<Record<string, string>>;
 }
 
@@ -33,7 +35,7 @@ export function run(words: readonly string[], place: Place): Promise<Ended> {
   const binary = binaries.find((each) => each === name);
   if (binary === undefined) throw new Error(`${name} is none of our binaries`);
   return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [binaryScript(binary), ...args], {
+    const child = spawn(process.execPath, [binaryScript(binary, place.root), ...args], {
       ...optionsFor(place),
       stdio: ["ignore", "pipe", "pipe"],
     });

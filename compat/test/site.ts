@@ -43,7 +43,8 @@ export class Site {
     ];
   }
 
-  async start(): Promise<void> {
+  /** @param clone a built release. Default: today's code */
+  async start(clone?: string): Promise<void> {
     const args = ["server", join(this.#directory, this.name), `--address=${this.s3Address}`, `--port=${this.#port}`];
     args.push("--kms-key-file=kms.keys", "--minio-metrics=public");
     if (this.name === "backup") args.push("--encrypt-with=node.key");
@@ -53,7 +54,7 @@ export class Site {
       MINIO_ROOT_USER: root.accessKey,
       MINIO_ROOT_PASSWORD: root.secretKey,
     };
-    this.server = new Program(binaryScript("quorumfs-server"), args, environment, this.#directory);
+    this.server = new Program(binaryScript("quorumfs-server", clone), args, environment, this.#directory);
     await this.server.said(/^ready .*\n/m);
     this.login = await logIn(this.server.address, root);
     writeFileSync(this.loginFile, formatLogin(this.login), { mode: 0o600 });

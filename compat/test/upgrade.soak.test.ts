@@ -5,7 +5,7 @@
 import { execFile } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, expect, test } from "@jest/globals";
 import * as newSdk from "@quorumfs/client";
@@ -13,6 +13,7 @@ import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { buildOnce, ownEnvironment, startCluster } from "@quorumfs/test-support";
 import { contentOf, Load, sizes, throughGateway, throughSdk } from "@quorumfs/test-support/upgrade-load";
+import { builtRelease } from "./built-release.js";
 import { background, binaryScript, compatDirectory, patienceMs } from "./clone.js";
 import { until, untilInSync } from "./until.js";
 
@@ -34,7 +35,7 @@ test(
   `a cluster of ${release} with TLS upgrades node by node, and no request of an old or new client fails`,
   async () => {
     buildOnce();
-    const [oldRoot, newRoot] = [await builtRelease(), join(compatDirectory, "..")];
+    const [oldRoot, newRoot] = [await builtRelease(release, directory), join(compatDirectory, "..")];
     const oldSdk = await import(join(oldRoot, "packages/client/dist/index.js"));
     const port = await freePorts({ host: "127.0.0.1", count: 1 + ids.length, random: systemRandom() });
     const endpoint = `127.0.0.1:${port}`;
@@ -121,16 +122,6 @@ test(
   },
   patienceMs,
 );
-
-async function builtRelease() {
-  const given = process.env["QUORUMFS_TEST_RELEASE"];
-  if (given) return resolve(given);
-  const root = join(directory, release);
-  await run("git", ["clone", "--quiet", "--no-checkout", join(compatDirectory, ".."), root]);
-  await run("git", ["checkout", "--quiet", release], { cwd: root });
-  await run(process.execPath, ["scripts/setup.mjs"], { cwd: root });
-  return root;
-}
 
 /** Stops the server of this name if it runs, and starts the version in `root` on the same data. */
 async function restart(root, name, args) {
