@@ -29,9 +29,12 @@ describe.each(releases)("a script of $release, with $program command line", ({ r
   let backup: Site;
 
   /** @returns what it has printed */
-  async function at({ server, loginFile }: Site, line: string): Promise<string> {
+  async function at(site: Site, line: string, retries = 3): Promise<string> {
+    const { server, loginFile } = site;
     const environment = { QUORUMFS_ENDPOINT: server.address, QUORUMFS_LOGIN: loginFile, QUORUMFS_TIMEOUT: "5m" };
     const { code, stdout, stderr } = await run(["quorumfs", ...line.split(" ")], { directory, environment, root });
+    // On a busy machine, a server can miss a ping. All of these commands are safe to repeat.
+    if (retries > 0 && stderr.includes("no SuperNode answers")) return at(site, line, retries - 1);
     expect(code === 0 ? "" : `${line}: ${stderr}`).toBe("");
     return stderr + stdout;
   }

@@ -112,6 +112,7 @@ export const revocationStories = {
 
   "many changes during an outage disable nobody": story(withUsers, async (a, b, world) => {
     await addReaders(a);
+    await a.fs.access.setPolicy("reading", allowing("s3:GetObject", "arn:aws:s3:::box/first"));
     await b.caughtUp();
     const heal = a.cutFrom(b);
     for (let count = 0; count < 101; count += 1)
@@ -148,6 +149,7 @@ export const revocationStories = {
 
   "a restored source brings back neither old secrets nor old rights": story(withUsers, async (a, b) => {
     await addReaders(a);
+    await a.fs.keys.set("eve", { allow: ["list:box/eve/"] });
     const restore = a.image();
     await a.fs.keys.set("ada", { policies: { remove: ["reading"] } });
     await a.fs.keys.set("eve", { groups: { add: ["staff"] } });
