@@ -98,7 +98,7 @@ export class Snapshots {
       for (const pauseMs of attemptPausesMs) {
         if (pauseMs > 0) await pause(clock, pauseMs, stopping);
         try {
-          const snapshot = await this.#take(list, request, requireUpgraded);
+          const snapshot = await this.#take(list, request, { requireUpgraded, isRetry: failure !== undefined });
           if (!request.arrival) this.record("created", { bucket, snapshot: snapshot.name, by });
           return await this.#publish(list, snapshot);
         } catch (thrown) {
@@ -183,7 +183,11 @@ export class Snapshots {
     });
   }
 
-  async #take(list: SnapshotList, request: CreateRequest, requireUpgraded: () => void): Promise<Snapshot> {
+  async #take(
+    list: SnapshotList,
+    request: CreateRequest,
+    { requireUpgraded, isRetry }: { readonly requireUpgraded: () => void; readonly isRetry: boolean },
+  ): Promise<Snapshot> {
     const { state, clock, stopping } = this.#options;
     const wasAbsent = (node: NodeId) => list.current.list.some(({ absent }) => absent.includes(node));
     // Snapshots that follow each other at once would otherwise keep a node absent for ever.
@@ -198,7 +202,8 @@ export class Snapshots {
       throw unavailable(`DataNodes ${missing.join(", ")} are down, slow, or have not caught up with the last one`);
     };
     const settled = this.#running(voters).filter((node) => !wasAbsent(node));
-    const connected = this.#connected(settled);
+    // The report of a cut link outlasts the cut, so the first attempt is made with all.
+    const connected = isRetry ? this.#connected(settled) : settled;
     const able = isEnough(connected) ? connected : settled;
     // Each record that a present node lacks costs the others a read.
     const upToDate = able.filter((node) => {

@@ -136,7 +136,7 @@ async function addTwoSuperNodes({ cluster }): Promise<void> {
 test("three idle machines keep to their budget of messages and writes, also after a load", () =>
   play(three, async (story) => {
     // For each second, with requests and answers counted apart. The client polls for the leader too.
-    const budget = { ControlVote: 18, FindLeader: 12, Heartbeat: 6.5, WatchLayout: 2.5, others: 2 };
+    const budget = { ControlVote: 18, FindLeader: 12, Heartbeat: 6.5, WatchLayout: 2.5, Relay: 2.1, others: 2 };
     await addTwoSuperNodes(story);
     await story.fs.buckets.create("box");
     for (const files of [0, 20]) {
