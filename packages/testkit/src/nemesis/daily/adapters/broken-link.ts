@@ -16,6 +16,7 @@ export type Break =
 
 /** Time for a server to store what it has received, or to clean up. Too little only makes the test milder. */
 const reactionMs = 300;
+const goOn = "HTTP/1.1 100 Continue\r\n\r\n";
 
 /**
  * Makes one call, whose only retry must succeed.
@@ -46,11 +47,16 @@ export async function overBrokenLink<Result>(
     }
     client.pipe(server);
     if (first) return void server.pipe(client);
+    let answer = "";
     server.on("data", (bytes) => {
-      if (/^HTTP\/1.1 100 .*\r\n\r\n$/.test(bytes.toString("latin1"))) client.write(bytes);
-    });
-    // Without keep-alive, the server closes the connection after its answer.
-    server.once("close", () => {
+      answer += bytes.toString("latin1");
+      if (answer.startsWith(goOn)) {
+        client.write(goOn);
+        answer = answer.slice(goOn.length);
+      }
+      // A slow copy sends its status early, and its outcome in the last chunk.
+      const end = /^transfer-encoding: chunked/im.test(answer) ? "\r\n0\r\n\r\n" : "\r\n\r\n";
+      if (meanwhile || !answer.includes(end)) return;
       meanwhile = fault.meanwhile();
       void meanwhile.catch(noop).then(() => client.destroy());
     });
