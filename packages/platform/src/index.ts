@@ -66,7 +66,6 @@ export {
   type EncryptedPart,
   PartEncryption,
   RangeDecryption,
-  type EncryptedObject,
   type EncryptedRun,
   partsOfRuns,
   plaintextBytesIn,

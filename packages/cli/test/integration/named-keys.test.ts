@@ -149,7 +149,7 @@ test("a restore that has left an unencrypted version out can be continued, up to
 test("bucket set and apply set the default, and SSE-S3 refuses plaintext too unless the disks are encrypted", async () => {
   await fs.buckets.create("declared");
   expect(await run("bucket set declared --encryption aws:kms:a/b")).toMatchObject({ code: 2 });
-  expect((await run("bucket set declared --encryption AES256")).err).toContain("only through S3 gateways");
+  expect((await run("bucket set declared --encryption AES256")).err).toContain("takes only encrypted content");
   await expect(fs.put("declared/a", "plain")).rejects.toThrow("takes only encrypted content");
   await bench.write({ "state.json": JSON.stringify({ buckets: [{ name: "declared", encryption: "aws:kms:other" }] }) });
   expect(await run(`apply ${bench.path("state.json")}`)).toMatchObject({ code: 0 });

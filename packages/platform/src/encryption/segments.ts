@@ -27,7 +27,7 @@ export interface EncryptedRun {
   readonly step: number;
 }
 
-export interface EncryptedObject {
+interface EncryptedObject {
   readonly name: string;
   readonly dataKey: Uint8Array;
   readonly parts: readonly EncryptedRun[];
