@@ -6,8 +6,8 @@ import { Program } from "../processes/program.js";
 import { localPorts } from "./process-cluster.js";
 
 /** One `quorumfs-server`, as users run it. */
-export async function startMachine({ environment = {} }) {
-  const scratch = await temporaryDirectory("quorumfs-test-");
+export async function startMachine({ environment = {}, directory = undefined }) {
+  const scratch = await temporaryDirectory("quorumfs-test-", directory);
   const port = await localPorts(182);
   const args = [`--port=${port}`, `--s3-port=${port + 181}`, `--data-dir=${scratch.path}/data`];
   const endpoint = `127.0.0.1:${port}`;

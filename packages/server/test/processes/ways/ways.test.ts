@@ -1,0 +1,180 @@
+/**
+ * Changes files through S3, the SDK, the command line, the console and a real mount, in a generated order. After each
+ * step, all of them must agree with one model.
+ */
+import { spawnSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { statfs, writeFile } from "node:fs/promises";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { sample, sha256, startCluster, waitUntil } from "@quorumfs/test-support";
+import { smallVolume } from "@quorumfs/test-support/disks";
+import { s3At, send } from "@quorumfs/test-support/s3";
+import { isSoak } from "@quorumfs/test-support/suite";
+import { openWays } from "./ways.js";
+
+const seed = Number(process.env.SEED ?? 1);
+// Without root and /dev/fuse, there is neither a mount nor a small volume. The other four ways are still compared.
+const withMount = spawnSync("unshare", ["-m", "sh", "-c", "test -c /dev/fuse && : <> /dev/fuse"]).status === 0;
+const kinds = { plain: {}, versioned: { versioning: "enabled" }, encrypted: { encryption: "aws:kms" } };
+/** Within a record, at its limit, in one chunk, and in two. */
+const sizes = [1, 3000, 128 * 1024, 200_000, ...(isSoak ? [5_000_000] : [])];
+// Node.js has no name for EDQUOT, which is 122.
+const refusals = {
+  quota: /quota|EDQUOT|error -122/i,
+  disk: /full|ENOSPC/i,
+  rights: /AccessDenied|permission_denied|EACCES/,
+};
+const keys = {};
+let machine, volume, admin, s3;
+let draws = 0;
+
+const draw = () => Number.parseInt(sha256(Buffer.from(`${seed} ${(draws += 1)}`)).slice(0, 7), 16);
+const pick = (items) => items[draw() % items.length];
+const shuffled = (items) =>
+  items
+    .map((item) => [draw(), item])
+    .sort(([a], [b]) => a - b)
+    .map(([, item]) => item);
+const newContent = (size = pick(sizes)) => sample(size, draw()).toString("base64").slice(0, size);
+const hashed = (content) => `${content.length} bytes, ${sha256(Buffer.from(content))}`;
+
+beforeAll(async () => {
+  volume = smallVolume({ bytes: 2 ** 30 });
+  const environment = { QUORUMFS_KMS_SECRET_KEY: `main:${randomBytes(32).toString("base64")}` };
+  machine = await startCluster({ kind: "machine", environment, directory: volume?.path });
+  admin = await machine.client(undefined, { timeoutMs: 60_000 });
+  // All but the rights on tags.
+  const Action = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:ListBucket"];
+  await admin.access.setPolicy(
+    "files",
+    JSON.stringify({ Statement: [{ Effect: "Allow", Action, Resource: "arn:aws:s3:::*" }] }),
+  );
+  keys.root = await admin.keys.create("root", { allow: ["all:*"] });
+  keys.limited = await admin.keys.create("limited", { allow: [], policies: ["files"] });
+  keys.reader = await admin.keys.create("reader", { allow: ["read,list:*"] });
+  s3 = s3At(machine.s3Url, keys.root);
+});
+
+afterAll(async () => {
+  await machine.close();
+  volume?.remove();
+});
+
+/** The model: what a step makes of a file. A write replaces the whole file, but in a mount only its content. */
+function after(file, { way, operation, content }) {
+  if (operation === "append") return { ...file, content: file.content + content };
+  if (operation !== "write") return file;
+  return way === "mount" ? { ...file, content, encoding: undefined } : { content };
+}
+
+/** A new bucket with a few files, and its model. */
+async function openBucket(Bucket, kind, user) {
+  await admin.buckets.create(Bucket);
+  if (kind !== "plain") await admin.buckets.setSettings(Bucket, kinds[kind]);
+  const opened = await openWays(machine, { key: keys[user], bucket: Bucket, withMount });
+  const { ways } = opened;
+  const files = new Map();
+  const newPath = () => `file-${draw()}`;
+
+  async function addFile() {
+    const [Key, file] = [newPath(), { content: newContent(), owner: "ann", tag: "private", encoding: "packed" }];
+    const attributes = {
+      Metadata: { owner: file.owner },
+      Tagging: `class=${file.tag}`,
+      ContentEncoding: file.encoding,
+    };
+    await send(s3, "PutObject", { Bucket, Key, Body: file.content, ...attributes });
+    files.set(Key, file);
+    return Key;
+  }
+
+  async function compare(Key, step) {
+    const file = files.get(Key);
+    for (const [reader, { list, read }] of Object.entries(ways)) {
+      expect([step, reader, await list()]).toEqual([step, reader, [...files.keys()].sort()]);
+      if (!file) continue;
+      const seen = await read(Key);
+      const expected = { step, reader, content: hashed(file.content), size: file.content.length, owner: file.owner };
+      expect({ ...expected, ...seen, content: hashed(seen.content) }).toEqual(expected);
+    }
+    if (!file) return;
+    const [head, { TagSet }] = await Promise.all(
+      ["HeadObject", "GetObjectTagging"].map((name) => send(s3, name, { Bucket, Key })),
+    );
+    expect([step, TagSet[0]?.Value, head.ContentEncoding, head.ServerSideEncryption]).toEqual([
+      step,
+      file.tag,
+      file.encoding,
+      kinds[kind].encryption,
+    ]);
+  }
+
+  /** Each way performs each of these operations that it has. With `refusal`, all must fail, and change nothing. */
+  async function play(operations, refusal = undefined) {
+    const pairs = Object.keys(ways).flatMap((way) =>
+      operations.filter((one) => ways[way][one]).map((one) => [way, one]),
+    );
+    for (const [way, operation] of shuffled(pairs)) {
+      // Only a file that still has its attributes can lose them.
+      const path = pick([...files.keys()].filter((one) => files.get(one).encoding)) ?? (await addFile());
+      const [to, content] = [operation === "rename" ? newPath() : path, newContent()];
+      const step = `seed ${seed}: ${operation} of ${path} through ${way}, ${content.length} bytes`;
+      const outcome = await ways[way][operation](path, operation === "rename" ? to : content).then(
+        () => "done",
+        (error) => Object.keys(refusals).find((one) => refusals[one].test(`${error.code} ${error}`)) ?? String(error),
+      );
+      expect([step, outcome]).toEqual([step, refusal ?? "done"]);
+      if (!refusal) {
+        const changed = after(files.get(path), { way, operation, content });
+        files.delete(path);
+        if (operation !== "delete") files.set(to, changed);
+      }
+      await compare(refusal ? path : to, step);
+    }
+  }
+
+  // One for each way to delete when there is no room for more.
+  await Promise.all(Object.keys(ways).map(addFile));
+  return { ...opened, play };
+}
+
+const changes = ["write", "append", "touch", "rename", "delete"];
+
+describe.each(Object.keys(kinds))("in a bucket that is %s", (kind) => {
+  test.each(["root", "limited"])("each way sees what %s has changed through another", async (user) => {
+    await using bucket = await openBucket(`${kind}-${user}`, kind, user);
+    for (let round = 0; round < (isSoak ? 4 : 1); round += 1) await bucket.play(changes);
+  });
+});
+
+// CI draws one kind of bucket for each refusal.
+const someKinds = () => (isSoak ? Object.keys(kinds) : [pick(Object.keys(kinds))]);
+
+test.each(someKinds())("each way refuses a key that may only read (%s)", async (kind) => {
+  await using bucket = await openBucket(`${kind}-reader`, kind, "reader");
+  await bucket.play(changes, "rights");
+});
+
+test.each(someKinds())("at the quota, each way refuses content, and still deletes (%s)", async (kind) => {
+  const name = `${kind}-capped`;
+  await using bucket = await openBucket(name, kind, "limited");
+  await admin.buckets.setSettings(name, { quotaBytes: 1 });
+  await waitUntil("it is reached", async () => (await admin.buckets.info(name)).full);
+  await bucket.play(["write", "append", "rename"], "quota");
+  await bucket.play(["delete"]);
+});
+
+(withMount ? test : test.skip).each(someKinds())(
+  "on a full disk, each way refuses content, and still deletes (%s)",
+  async (kind) => {
+    const isFull = async () => (await admin.nodes())[0].load.full;
+    await writeFile(`${volume.path}/filler`, "");
+    await waitUntil("the disk has room", async () => !(await isFull()));
+    await using bucket = await openBucket(`${kind}-tight`, kind, "root");
+    const { bavail, bsize } = await statfs(volume.path);
+    spawnSync("fallocate", ["--length", String(bavail * bsize - 16 * 2 ** 20), `${volume.path}/filler`]);
+    await waitUntil("the disk is full", isFull);
+    await bucket.play(["write", "append"], "disk");
+    await bucket.play(["delete"]);
+  },
+);
