@@ -2,6 +2,10 @@
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
 import { SyncState } from "@quorumfs/proto";
 import { MemoryDisk, settle, turnUntil } from "@quorumfs/test-support/fakes";
+import { recordWalk } from "../../src/maintain/scrub/walks.js";
+import { pathOfKey } from "../../src/store/records/record-key.js";
+import { noise } from "../serve/large-files/fixture.js";
+import { LargeClient } from "../serve/large-files/large-client.js";
 import { filesBucket } from "../support/fake-super-node.js";
 import { SmallCluster } from "../support/small-cluster.js";
 
@@ -13,6 +17,8 @@ let disk: MemoryDisk;
 beforeEach(async () => {
   cluster = await SmallCluster.start({ nodes: 1, buckets: [{ ...filesBucket, readQuorum: 1, writeQuorum: 1 }] });
   for (let at = 0; at < files; at += 1) await cluster.files(0).put(`file-${at}`, "x");
+  await cluster.files(0).put("medium", "x".repeat(20_000));
+  await new LargeClient(cluster).write("large", 1, noise(140_000, 1));
   await cluster.stop(0);
   disk = new MemoryDisk(cluster.disks[0]);
   disk.table("node").put(Buffer.from("summarized"), undefined);
@@ -48,4 +54,36 @@ test("a lone node serves, and is in sync, while its scans wait for the disk", as
   }
   await settle();
   expect(records.scannedRows).toBeGreaterThanOrEqual(2 * files);
+});
+
+/** @returns the keys that are fetched of the table from now on */
+function fetchedKeysOf(table: string): Buffer[] {
+  const fetched: Buffer[] = [];
+  const prefetcher = { range: () => undefined, keys: (keys) => void fetched.push(...keys) };
+  Object.assign(disk.table(table), { prefetcher });
+  return fetched;
+}
+
+test("a scrub fetches the content that has a row of its own", async () => {
+  const [, contents] = ["records", "contents"].map(fetchedKeysOf);
+  const walk = recordWalk({ disk, clock: cluster.clock, onDamage: () => undefined });
+  let records = 0;
+  for (let after: Uint8Array | undefined = Buffer.alloc(0); after;) {
+    const step = await walk.step(after, new AbortController().signal);
+    records += step.records;
+    after = step.after;
+  }
+  expect(records).toBe(files + 2);
+  expect(contents.map(pathOfKey)).toEqual(["medium"]);
+});
+
+test("a rebuild of the chunks' digests fetches the entries that it looks up", async () => {
+  const digests = disk.table("chunk-digests");
+  const entries = digests.rows.map(({ key }) => key);
+  expect(entries.length).toBeGreaterThan(0);
+  digests.rows = [];
+  const [, fetched] = ["chunks", "chunk-digests"].map(fetchedKeysOf);
+  await cluster.startNode(0, disk);
+  await turnUntil(() => digests.count() === entries.length);
+  expect(fetched).toEqual(expect.arrayContaining(entries));
 });
