@@ -75,8 +75,8 @@ export class PeerProcesses {
 }
 
 /** Repeats an attempt until the servers are ready for it. */
-export async function retry<T>(attempt: () => Promise<T>, everyMs = retryMs): Promise<T> {
-  for (const deadline = Date.now() + readyTimeoutMs; ; await sleep(everyMs)) {
+export async function retry<T>(attempt: () => Promise<T>, everyMs = retryMs, timeoutMs = readyTimeoutMs): Promise<T> {
+  for (const deadline = Date.now() + timeoutMs; ; await sleep(everyMs)) {
     try {
       return await attempt();
     } catch (error) {

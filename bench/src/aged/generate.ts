@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { connect, logIn, type QuorumFs } from "@quorumfs/client";
 import { inlineBytesMax } from "@quorumfs/core";
 import { ClusterSecret } from "@quorumfs/security";
-import { sleep } from "../load.js";
 import { retry } from "../peer-processes.js";
 import { bucket, S3Client } from "../s3/client.js";
 import { run } from "../s3/workload.js";
@@ -16,6 +15,7 @@ import { writeSmallRecords } from "./small-records.js";
 
 /** For each file of the bucket `history`, which has three versions of it, and a snapshot of the first. */
 const objectsPerVersionedFile = 500;
+const countTimeoutMs = 1_800_000;
 
 interface GenerateOptions {
   readonly volume: string;
@@ -37,12 +37,12 @@ export async function generate(name: StoreName, options: GenerateOptions): Promi
     for (const object of uploaded) await put(client, `${bucket}/${keyOf(object)}`, contentOf(object));
   });
   await writeSmallRecords({ dataDirectory: join(volume, "data/_quorumfs/datanode"), keyFile, objects: small });
-  await withClient(name, options, async (client) => {
-    for (; ; await sleep(1000)) {
-      const { isCounting, missing } = await retry(() => client.checkup.space());
-      if (!isCounting && missing.length === 0) return;
-    }
-  });
+  await withClient(name, options, (client) => retry(() => requireCounted(client), 1000, countTimeoutMs));
+}
+
+async function requireCounted(client: QuorumFs): Promise<void> {
+  const { isCounting, missing } = await client.checkup.space();
+  if (isCounting || missing.length > 0) throw new Error("the server has not counted its records");
 }
 
 async function fillThroughS3(name: StoreName, options: GenerateOptions): Promise<void> {
