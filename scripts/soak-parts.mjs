@@ -20,6 +20,7 @@ export const soakParts = {
   access: packages("core", "security"),
   monitoring: [...packages("console"), "deploy/"],
   daily: testkit("processes/daily"),
+  network: testkit("processes/network"),
   nemesis: testkit("nemesis/"),
   "nemesis-secure": testkit("nemesis/secure"),
   "nemesis-machines": testkit("nemesis/machines"),

@@ -133,7 +133,7 @@ class Run {
     }
     do {
       await this.#check("files", host, round);
-      await pause(clock, roundPauseMs, over);
+      await pause(clock, config.isBrief ? settleMs : roundPauseMs, over);
     } while (!over.aborted);
   }
 
