@@ -24,7 +24,7 @@ import { Connection, type Session } from "./connection.js";
 import { isDirect } from "./direct-call.js";
 import { InProcessClient } from "./in-process/endpoints.js";
 import type { KeepAlive } from "./keep-alive.js";
-import { chunkSilenceMsMax } from "./limits.js";
+import { chunkSilenceMsMax, handshakeGraceMs } from "./limits.js";
 import { isPoll, PollStream, streamedMethod } from "./poll-stream.js";
 import { fromStatus } from "./status.js";
 import { messageOf } from "./system-errors.js";
@@ -76,7 +76,7 @@ export class GrpcChannel implements Channel {
     this.#clock = clock;
     this.#contexts = options.server && contexts;
     const connection = { peer: options, contexts: this.#contexts, clock, neighbors };
-    this.#ordinary = new Connection(connection);
+    this.#ordinary = new Connection({ ...connection, handshakeGraceMs });
     this.#direct = new Connection(connection);
     this.#duplexes = new Connection({
       ...connection,

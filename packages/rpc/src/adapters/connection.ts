@@ -12,6 +12,8 @@ interface ConnectionOptions {
   readonly contexts: TlsContexts | undefined;
   readonly clock: Clock;
   readonly neighbors: Set<KeepAlive>;
+  /** Further time for a server that has accepted the connection, but has not answered yet. Default: none. */
+  readonly handshakeGraceMs?: number;
   /** How long running streams outlast a ping without an answer. Default: `answerTimeoutMs`. */
   readonly silenceMsMax?: number;
 }
@@ -65,7 +67,7 @@ export class Session {
   readonly context: SecureContext | undefined;
   readonly #socket: Socket;
   readonly #http2: ClientHttp2Session;
-  readonly #cancelConnectTimeout: CancelTimer;
+  #cancelConnectTimeout: CancelTimer;
   readonly #waiting = new Set<(failure: unknown) => void>();
   readonly #onEnd: () => void;
   #state: "connecting" | "open" | "retired" | "ended" = "connecting";
@@ -73,7 +75,7 @@ export class Session {
   #streams = 0;
 
   constructor(
-    { peer, contexts, clock, neighbors, silenceMsMax = answerTimeoutMs }: ConnectionOptions,
+    { peer, contexts, clock, neighbors, handshakeGraceMs, silenceMsMax = answerTimeoutMs }: ConnectionOptions,
     onEnd: () => void,
   ) {
     this.#onEnd = onEnd;
@@ -86,9 +88,11 @@ export class Session {
       maxSessionMemory: sessionMemoryMbMax,
     }));
     // The kernel would try for minutes, ever more rarely, and so find a healed link late.
-    this.#cancelConnectTimeout = afterListening(clock, answerTimeoutMs, () =>
-      this.end(new Error("connection timed out")),
-    );
+    const giveUp = (): void => this.end(new Error("connection timed out"));
+    this.#cancelConnectTimeout = afterListening(clock, answerTimeoutMs, () => {
+      if (socket.connecting || handshakeGraceMs === undefined) giveUp();
+      else this.#cancelConnectTimeout = afterListening(clock, handshakeGraceMs, giveUp);
+    });
     http2.once("connect", () => http2.destroyed || http2.setLocalWindowSize(connectionWindowBytes));
     http2.once("remoteSettings", () => {
       if (http2.destroyed) return;

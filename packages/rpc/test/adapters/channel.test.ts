@@ -80,12 +80,15 @@ test.each([
   await call();
 });
 
-test("a call that waits for a connection is sent within 3 s after the link has healed", async () => {
+test("a call gives a server that has accepted its connection 10 s to answer, and then takes a new one", async () => {
   isCut = true;
   const answer = ask();
   await once(firewall, "connection");
   isCut = false;
-  await clock.advance(3000);
+  await once(sockets[0], "data");
+  await clock.advance(9000);
+  expect(sockets).toHaveLength(1);
+  await clock.advance(1000);
   expect(await answer).toEqual({ text: "hello" });
 });
 
