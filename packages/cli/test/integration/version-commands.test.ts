@@ -222,6 +222,6 @@ test("a restored bucket still asks for encryption, with a warning if the DataNod
   await fs.buckets.setSettings("secret", { encryption: "AES256" });
   const place = bench.path("secret-backup");
   await run(`backup create ${place} secret`);
-  expect((await attempt(`backup restore ${place} secret --to restored`)).err).toContain("gateways that have its key");
+  expect((await attempt(`backup restore ${place} secret --to restored`)).err).toContain("SuperNodes need its key");
   expect((await fs.buckets.settings("restored")).settings).toMatchObject({ encryption: "AES256" });
 });

@@ -355,7 +355,7 @@ class BucketRestorer {
       return run.reporter.note(`${bucket} keeps its settings; the backup has encryption ${encryption}`);
     await this.#setDocuments({ encryption });
     if (needsNamedKey(cluster, encryption))
-      run.reporter.note(`${bucket} asks for encryption, so it takes writes only through gateways that have its key`);
+      run.reporter.note(`${bucket} asks for encryption, so the gateways and SuperNodes need its key`);
   }
 
   async #setDocuments(documents: SettingsDocuments, condition: { readonly ifRevision?: number } = {}): Promise<void> {

@@ -30,8 +30,8 @@ export interface OperationSubject {
   readonly path?: string;
   /** For a mutation: the outcome of an earlier attempt is unknown. */
   readonly mayHaveRun?: boolean | undefined;
-  /** For a mutation by the replicator of a second site. */
   readonly isDryRun?: boolean | undefined;
+  /** For a mutation by the replicator of a second site. */
   readonly siteTurn?: number | undefined;
 }
 
