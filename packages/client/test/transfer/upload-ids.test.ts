@@ -20,6 +20,15 @@ test("attempts with the same content share their mutation and their storage clas
   expect(idsOf({ content: "b" }).requestId).not.toEqual(first.requestId);
 });
 
+test("numbered request ids are not taken for attempts of one mutation", () => {
+  const ids = [0, 1, 2].map((number) => new Uint8Array(16).fill(number, 15));
+  const context = { random, view: () => ({ acceptsOwnUploads: true }) };
+  for (const own of ids) {
+    const { upload } = uploadIdsOf(context, { mutation: { requestId: own }, ownUpload: {} });
+    expect(ids.filter((requestId) => isOwnUpload({ upload, requestId }))).toEqual([own]);
+  }
+});
+
 test("for earlier DataNodes, the upload has the request id, which attempts with ciphertext do not share", () => {
   expect(idsOf({ acceptsOwnUploads: false })).toEqual({ ...mutation, upload: mutation.requestId });
   const { upload, requestId } = idsOf({ acceptsOwnUploads: false, ciphertext: true });

@@ -17,7 +17,7 @@ export function uploadIdsOf(
 ): UploadIds {
   const shared = { upload: mutation.requestId, finalMutation: () => mutation };
   if (!ownUpload) return shared;
-  const id = newOwnUpload(mutation.requestId, random);
+  const id = newOwnUpload(mutation.requestId, random, { isFinal: !ownUpload.fingerprint });
   const upload = ownUpload.storageClass === undefined ? id : withStorageClass(id, ownUpload.storageClass);
   if (view().acceptsOwnUploads) return { upload, finalMutation: () => withFingerprint(mutation, ownUpload) };
   // Each attempt has other ciphertext, which a shared upload would refuse.

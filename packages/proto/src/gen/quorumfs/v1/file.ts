@@ -163,7 +163,7 @@ export interface Mutation {
     | undefined;
   /**
    * For a put with a manifest, once all DataNodes have file rules 9: the upload that holds this attempt's chunks, if that
-   * is not request_id. It has 16 bytes: the first 8 of request_id, each XOR 0xa5, and 8 that no other attempt uses.
+   * is not request_id. It has 16 bytes: 8 derived from request_id (see PROTOCOL.md), and 8 that no other attempt uses.
    */
   upload?:
     | Uint8Array
