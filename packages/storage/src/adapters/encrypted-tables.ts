@@ -46,6 +46,11 @@ export class EncryptedTables implements Tables {
   readonly #tables = new Map<string, EncryptedTable>();
   /** Tree rows that are not durable yet. If a write fails, the next one includes them again. */
   readonly #unwrittenRows = new Map<number, Uint8Array | undefined>();
+  /**
+   * Set if damage has stopped a write halfway through the tree. No commit may follow: the first half of a checkpoint says
+   * that the journal has been applied.
+   */
+  #halfwayFailure: QuorumError | undefined;
   /** The last row checked for an old data key. */
   #lastCheckedRow = -1;
   #isRewriteComplete = false;
@@ -92,7 +97,12 @@ export class EncryptedTables implements Tables {
         const some = changes.slice(start, start + itemsPerTurn);
         const keys = some.map(({ key }) => key);
         await prefetchOf(this.#tree, this.#rows).keys(keys, "change");
-        this.#applyToTree(some);
+        try {
+          this.#applyToTree(some);
+        } catch (thrown) {
+          if (start > 0) this.#halfwayFailure = QuorumError.from(thrown);
+          throw thrown;
+        }
       }
       const rows = this.#rowsToWrite();
       const encrypted: LmdbWrite[] = [];
@@ -214,6 +224,7 @@ export class EncryptedTables implements Tables {
 
   /** Sorted by row number, because adjacent rows share a page. */
   #rowsToWrite(): readonly Row[] {
+    if (this.#halfwayFailure) throw this.#halfwayFailure;
     const root = encodeRoot({ treeState: this.#tree.state, tables: this.#states });
     return [...this.#unwrittenRows, [rootRow, root] as const].sort(([a], [b]) => a - b);
   }
