@@ -481,6 +481,9 @@ export interface Uploads {
    * changes the file no longer remembers the upload; a second call then fails or, for content of up to 128 KiB, writes
    * it again.
    *
+   * While that version is current, a second call with other parts fails with `invalid_argument`. Only the total size is
+   * compared for content of up to 128 KiB, and for parts that are encrypted or have no SHA-256.
+   *
    * The etag of a file of several parts is not the SHA-256 of its content, which is never read as a whole. It is
    * derived from the parts, and begins with 16 zeros.
    *

@@ -6,13 +6,14 @@ import {
   extentsBytes,
   firstPageIndex,
   inlineBytesMax,
+  isContentHash,
   type NodeFailure,
   partsEtagPrefixBytes,
   QuorumError,
   invalidArgument,
 } from "@quorumfs/core";
 import type { Mutation } from "@quorumfs/proto";
-import type { PutResult } from "../../model/file.js";
+import type { FileInfo, PutResult } from "../../model/file.js";
 import { toHex } from "../../model/hex.js";
 import type { UploadedPart } from "../../model/uploaded-part.js";
 import type { TransferContext } from "../context.js";
@@ -26,8 +27,29 @@ import { Upload, type UploadScope } from "./upload.js";
 // How many chunk indices the manifest pages can start at. The pages take at most two chunks.
 const firstPageChoices = 2 ** 32 - firstPageIndex - 2;
 
-/** @throws QuorumError the same errors as `put`; `invalid_argument` if a part is not stored any more */
+/**
+ * @throws QuorumError the same errors as `put`; `invalid_argument` if a part is not stored any more, or another
+ * completion has stored other parts
+ */
 export async function completeUpload(
+  context: TransferContext,
+  scope: UploadScope,
+  parts: readonly UploadedPart[],
+  call: CheckedPutOptions,
+): Promise<PutResult> {
+  const result = await voteOnParts(context, scope, parts, call);
+  if (!hasOtherContent(result.file, parts, call)) return result;
+  throw invalidArgument(`this upload of ${scope.name} has been completed with other parts`);
+}
+
+/** Only hashes of plaintext are compared: any other etag changes when the same part is sent again. */
+function hasOtherContent(file: FileInfo, parts: readonly UploadedPart[], { ciphertext }: CheckedPutOptions): boolean {
+  if (file.size !== parts.reduce((sum, { size }) => sum + size, 0)) return true;
+  const isComparable = file.size > inlineBytesMax && !ciphertext && parts.every(({ etag }) => isContentHash(etag));
+  return isComparable && file.etag !== toHex(etagOfParts(parts));
+}
+
+async function voteOnParts(
   context: TransferContext,
   scope: UploadScope,
   parts: readonly UploadedPart[],

@@ -221,7 +221,8 @@ export const stories = {
     withBox({}, async (disaster, fs) => {
       const parts = await sendParts(fs, "box/a", uploadId, [large("1"), large("2")]);
       await fs.uploads.complete("box/a", { uploadId, parts });
-      await fs.uploads.complete("box/a", { uploadId, parts: parts.slice(0, 1) });
+      await assert.rejects(fs.uploads.complete("box/a", { uploadId, parts: parts.toReversed() }), /other parts/);
+      await assert.rejects(fs.uploads.complete("box/a", { uploadId, parts: parts.slice(0, 1) }), /other parts/);
       await untilCopies(disaster, 6);
     }),
 
@@ -231,7 +232,7 @@ export const stories = {
       // These make the next notices wait for each other.
       for (const name of ["box/b", "box/c", "box/d"]) await fs.put(name, large("other"));
       await fs.uploads.complete("box/a", { uploadId, parts: parts.slice(0, 2) });
-      await fs.uploads.complete("box/a", { uploadId, parts: parts.slice(2) });
+      await assert.rejects(fs.uploads.complete("box/a", { uploadId, parts: parts.slice(2) }), /other parts/);
       await untilCopies(disaster, 5);
       assert.equal((await disaster.read("box/a")).length, 2 * large("1").length);
     }),
