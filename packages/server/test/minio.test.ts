@@ -369,3 +369,11 @@ test("our own variables count in an environment file, and other lines are named"
   expect(passedOn.supernode).toContain("--minio-rules=true");
   expect(minio.notices).toEqual([expect.stringMatching(/^line 2 of .* is ignored/)]);
 });
+
+test("an empty variable in the environment file does not turn encryption off", () => {
+  write("blank", "QUORUMFS_ENCRYPT_WITH=\n");
+  const environment = { MINIO_CONFIG_ENV_FILE: join(root, "blank"), QUORUMFS_ENCRYPT_WITH: "node.key" };
+  const context = { environment, files: systemFiles, homeDirectory: root, anyHost: "0.0.0.0" };
+  const command = parseMinioCommand(["server", join(root, "data")]);
+  expect(() => translateMinio(command, context)).toThrow(/leaves QUORUMFS_ENCRYPT_WITH empty/);
+});

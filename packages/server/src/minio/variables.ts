@@ -24,12 +24,14 @@ export class Variables {
   readonly notices: string[] = [];
   /** The `QUORUMFS_*` variables in that file, by their full names. `place` names the line. */
   readonly ours = new Map<string, { readonly value: string; readonly place: string }>();
+  readonly #environment: Environment;
   readonly #files: LocalFiles;
   readonly #values = new Map<string, string>();
   readonly #taken = new Set<string>();
 
   /** @throws QuorumError `invalid_argument` */
   constructor(environment: Environment, files: LocalFiles) {
+    this.#environment = environment;
     this.#files = files;
     for (const [name, value = ""] of Object.entries(environment)) this.#set(name, value);
     // As in MinIO, this file overrides the environment.
@@ -112,10 +114,14 @@ export class Variables {
     if (keepsComment)
       this.notices.push(`the # in ${name} and what follows are part of the secret; give a comment a line of its own`);
     const value = keepsComment ? whole : withoutComment;
-    if (name.startsWith(environmentPrefix)) this.ours.set(name, { value, place });
-    // To take the other value away could bring back the default password.
-    else if (value === "" && this.#values.has(name.slice(prefix.length)))
+    const isOurs = name.startsWith(environmentPrefix);
+    const other = isOurs
+      ? (this.ours.get(name)?.value ?? this.#environment[name])
+      : this.#values.get(name.slice(prefix.length));
+    // To take the other value away could bring back the default password, or turn encryption off.
+    if (value === "" && other)
       throw invalidArgument(`${place} leaves ${name} empty, which is also set to a value; remove one of the two`);
+    if (isOurs) this.ours.set(name, { value, place });
     else this.#set(name, value);
   }
 
