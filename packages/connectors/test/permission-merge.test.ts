@@ -102,3 +102,25 @@ test("neither a variable nor a rule opens a bucket at home, an internal one, or 
   const theirs = { ...noPermissions, allow: ["read,observe:*", "all:.site-kept"] };
   expect(merged(noPermissions, theirs).allow).toEqual(["read:photos", "read:docs"]);
 });
+
+const allowing = (Action, pattern) => ({
+  ...noPermissions,
+  policy: JSON.stringify({ Statement: { Effect: "Allow", Action, Resource: `arn:aws:s3:::${pattern}` } }),
+});
+
+test("a key with all buckets gains no right in the cluster", () => {
+  expect(merged(allowing("s3:*", "*"), allowing(["s3:*", "admin:ServerInfo"], "*")).policy).not.toContain("admin:");
+});
+
+test("a wider policy leaves users their own buckets", () => {
+  const own = allowing("s3:GetObject", "${aws:username}/*");
+  const { policy } = merged(own, allowing("s3:*", "${aws:username}/*"));
+  expect(JSON.parse(policy).Statement).toEqual([
+    { Effect: "Allow", Action: "s3:GetObject", Resource: ["arn:aws:s3:::${aws:username}/*"] },
+  ]);
+});
+
+test("a wider rule leaves a key the buckets that are created later", () => {
+  const { allow } = merged({ ...noPermissions, allow: ["read:*"] }, { ...noPermissions, allow: ["all:*"] });
+  expect(allow).toEqual(["read:*", "all:photos", "all:docs"]);
+});

@@ -48,11 +48,15 @@ export function statementsFor(side: Side, all: readonly WrittenStatement[], buck
             Resource: resources.flatMap((one) => resourcesFor(side, one, buckets) ?? (isDenial(statement) ? one : [])),
           };
     // These actions are about the cluster, and cannot stand beside the names of buckets.
-    const Action = elementOf(statement, "Action").filter((action) => !/^admin:/i.test(action));
+    const Action = elementOf(statement, "Action").filter((action) => !isAdminAction(action));
     const inBuckets = { ...narrowed, ...("Action" in statement && { Action }) };
     if (isValid(inBuckets)) return inBuckets;
     return side === "home" && (hasAllBuckets || resources.length === 0) ? statement : [];
   });
+}
+
+export function isAdminAction(action: string): boolean {
+  return /^admin:/i.test(action);
 }
 
 export function isDivisible(statement: WrittenStatement, buckets: Buckets): boolean {

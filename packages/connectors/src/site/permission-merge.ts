@@ -5,10 +5,12 @@
  */
 import {
   elementOf,
+  everyBucket,
   flattened,
   isCovered,
   noLimit,
   noPermissions,
+  parseAccessRule,
   type Permissions,
   type PermissionsByTitle,
   rulesAllowNoMore,
@@ -17,7 +19,7 @@ import {
   writtenStatements,
 } from "@quorumfs/core";
 import { digestOf } from "../import/ledger.js";
-import { type Buckets, isDivisible, rulesFor, type Side, statementsFor } from "./bucket-scope.js";
+import { type Buckets, isAdminAction, isDivisible, rulesFor, type Side, statementsFor } from "./bucket-scope.js";
 
 interface MergeOptions {
   readonly buckets: Buckets;
@@ -70,12 +72,17 @@ export function merge(own: Permissions, theirs: Permissions, options: MergeOptio
     policies: added.policies.filter((name) => !isHarmless({ policies: [name] })),
     groups: added.groups.filter((name) => !isHarmless({ groups: [name] })),
   };
-  const sides = [partOf("home", flat(removed, before), buckets), partOf("served", flat(withheld, after), buckets)];
+  // Divided, a rule for all buckets would lose those that are created later.
+  const widened = removed.allow.filter(
+    (rule) => parseAccessRule(rule).bucket === everyBucket && rulesAllowNoMore([rule], theirs.allow),
+  );
+  const lost = without(removed, { ...noPermissions, allow: widened });
+  const sides = [partOf("home", flat(lost, before), buckets), partOf("served", flat(withheld, after), buckets)];
   const parts = new Map(sides.flatMap(({ texts }) => texts).map((text) => [partName(text), text]));
   const kept = without(theirs, withheld);
   const permissions = {
     ...limited,
-    allow: [...new Set([...kept.allow, ...sides.flatMap(({ allow }) => allow)])],
+    allow: [...new Set([...kept.allow, ...widened, ...sides.flatMap(({ allow }) => allow)])],
     policies: [...new Set([...kept.policies, ...parts.keys()])],
     groups: [...kept.groups, ...removed.groups.filter(isNamed)],
   };
@@ -85,7 +92,8 @@ export function merge(own: Permissions, theirs: Permissions, options: MergeOptio
 function mergeTexts(own: string, theirs: string, buckets: Buckets): string {
   if (isSameAtHome({ allow: [], texts: [own] }, { allow: [], texts: [theirs] }, buckets)) return theirs;
   const [ours, offered] = [writtenStatements(own), writtenStatements(theirs)];
-  const common = coveredPart(offered, ours, true);
+  const indivisible = ours.filter((statement) => !isDivisible(statement, buckets));
+  const common = [...coveredPart(offered, ours, true), ...coveredPart(indivisible, offered, true)];
   return withStatements(own, [
     ...common,
     ...statementsFor("home", coveredPart(ours, common, false), buckets),
@@ -125,6 +133,8 @@ function isSameAtHome(one: Flat, other: Flat, buckets: Buckets): boolean {
       rulesAllowNoMore(rulesFor("home", part.allow, buckets), whole.allow) &&
       // An Allow that cannot be divided is on neither side, and so must not pass for harmless.
       further.every((statement) => isDivisible(statement, buckets)) &&
+      // Dividing also drops the actions that are about the cluster.
+      (buckets.home.length === 0 || !further.some((statement) => elementOf(statement, "Action").some(isAdminAction))) &&
       statementsFor("home", further, buckets).every((statement) => isCovered(statement, statements))
     );
   };

@@ -7,6 +7,7 @@ import {
   isAllowedInCluster,
   type ItemHistory,
   lastChangeOf,
+  leavesDeniedGroup,
   mayHaveDroppedChanges,
   type MissedChange,
   noPermissions,
@@ -139,12 +140,14 @@ function mergeOptions(served: readonly string[], after: ReadonlyMap<string, Perm
 }
 
 /** Whether the source's version may permit something that this site's does not, in a bucket that both have. */
-function givesBack(item: Item, { permissions, parts }: Merged, { present, wanted }: Sides): boolean {
+function givesBack(item: Item, { permissions, parts }: Merged, sides: Sides): boolean {
+  const { present, wanted, buckets, replicated } = sides;
   const find = (title: string) => {
     const policy = parts.get(title.replace("policy ", ""));
     return policy ? { ...noPermissions, policy } : (present.get(title) ?? wanted.get(title))?.permissions;
   };
   const own = present.get(item.title)?.permissions ?? noPermissions;
+  if (leavesDeniedGroup(item.permissions, own, () => replicated.map((name) => buckets.get(name)))) return true;
   return !permitsNoMore(item.permissions, own, find) && !permitsNoMore(permissions, own, find);
 }
 

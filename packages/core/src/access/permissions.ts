@@ -1,5 +1,5 @@
 /** One form for what a key, a group or a policy permits, so that two states of any of them can be compared. */
-import { allowsNoMore, withStatements, writtenStatements } from "../policy/inclusion.js";
+import { allowsNoMore, isDenial, withStatements, writtenStatements } from "../policy/inclusion.js";
 import type { RoleTrust } from "./access-key-set.js";
 import { isAllowed, isAllowedInCluster, parseAccessRule } from "./access-rule.js";
 
@@ -72,6 +72,23 @@ export function permitsNoMore(after: Permissions, before: Permissions, find: Per
     allowsNoMore(now.texts.flatMap(writtenStatements), then.texts.flatMap(writtenStatements)) &&
     (!before.limit || allowsNoMore(writtenStatements(after.limit || noLimit), writtenStatements(before.limit)))
   );
+}
+
+/** Whether `after` lacks a group of `before` that a Deny in one of these bucket policies names. */
+export function leavesDeniedGroup(
+  after: Permissions,
+  before: Permissions,
+  bucketPolicies: () => readonly (string | undefined)[],
+): boolean {
+  const left = before.groups.filter((group) => !after.groups.includes(group));
+  if (left.length === 0) return false;
+  const denied = JSON.stringify(
+    bucketPolicies()
+      .flatMap(writtenStatements)
+      .filter(isDenial)
+      .map(({ Principal }) => Principal),
+  );
+  return left.some((group) => denied.includes(`:group/${group}"`));
 }
 
 export function rulesAllowNoMore(after: readonly string[], before: readonly string[]): boolean {

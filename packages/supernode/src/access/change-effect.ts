@@ -1,5 +1,13 @@
 /** Tells whether a change only adds rights. Later, when two sites differ, nobody has the state before it any more. */
-import { type AccessDocument, noPermissions, parseGroup, type Permissions, permitsNoMore } from "@quorumfs/core";
+import {
+  type AccessDocument,
+  type BucketPolicyDocument,
+  leavesDeniedGroup,
+  noPermissions,
+  parseGroup,
+  type Permissions,
+  permitsNoMore,
+} from "@quorumfs/core";
 import type { AccessKeySecrets } from "@quorumfs/proto";
 import { roleTrustOf } from "@quorumfs/security";
 import { type AccessChange, documentKeyOf } from "./key-store.js";
@@ -7,14 +15,18 @@ import { type AccessChange, documentKeyOf } from "./key-store.js";
 interface State {
   readonly keys: ReadonlyMap<string, AccessKeySecrets>;
   readonly documents: ReadonlyMap<string, AccessDocument>;
+  readonly bucketPolicies: readonly AccessDocument[];
 }
 
 export function takesNothingAway({ keys = new Map(), document }: AccessChange, state: State): boolean {
   const find = (title: string) => ofDocument(state.documents.get(title.replace(" ", "/")));
+  const bucketPolicies = () =>
+    state.bucketPolicies.map(({ text }) => (JSON.parse(text) as BucketPolicyDocument).policy);
   const states = [...keys].map(([name, key]) => [ofKey(state.keys.get(name)), ofKey(key)]);
   if (document) states.push([ofDocument(state.documents.get(documentKeyOf(document))), ofDocument(document)]);
   return states.every(([before, after]) => {
     if (!before || !after) return after !== undefined;
+    if (leavesDeniedGroup(before, after, bucketPolicies)) return false;
     // What is taken from a disabled key counts once it is enabled again.
     return permitsNoMore({ ...before, enabled: true }, { ...after, enabled: after.enabled || !before.enabled }, find);
   });

@@ -79,6 +79,9 @@ const rules = {
   "a missed change disables nobody if it was repeated, or is about a bucket that stays": [
     ["only the replicated buckets are compared", plan, " && !permitsNoMore(permissions, own, find)", ""],
   ],
+  "a missed move into a group that the bucket denies is not lost": [
+    ["a group can take rights away", plan, "if (leavesDeniedGroup(", "if (false && leavesDeniedGroup("],
+  ],
   "a key that is disabled at the copy stays so at both sites": [
     ["a revocation at the copy gets an id", "supernode/src/sites/offered-users.ts", "isRevocation && ", "false && "],
   ],

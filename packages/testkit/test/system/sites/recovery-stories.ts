@@ -93,6 +93,19 @@ export const recoveryStories = {
     },
   ),
 
+  "a missed move into a group that the bucket denies is not lost": story(withApp, async (a, b) => {
+    const Principal = { AWS: "arn:aws:iam:::group/suspended" };
+    const Statement = [{ Effect: "Deny", Principal, Action: "s3:GetObject", Resource: arns(["box/*"]) }];
+    await a.fs.access.setGroup("suspended", { allow: ["list:box"] });
+    await a.fs.buckets.setSettings("box", { policy: JSON.stringify({ Statement }) });
+    await b.caughtUp();
+    const heal = a.cutFrom(b);
+    await a.fs.keys.set("app", { groups: ["suspended"] });
+    assert(!(await reads(a, "app", "box/a")));
+    await failOver(a, b, heal);
+    for (const at of [a, b]) assert.deepEqual(await enabledAt(at), []);
+  }),
+
   "a key that is disabled at the copy stays so at both sites": story(withApp, async (a, b, world) => {
     await b.fs.keys.disable("app");
     await a.fs.keys.set("app", { allow: ["list:box"] });
