@@ -27,7 +27,7 @@ import {
   resultingGrants,
   type Sources,
 } from "./keys.js";
-import { checkReferences, type CurrentAccess, mightOperate } from "./references.js";
+import { checkReferences, type CurrentAccess, mightOperate, withoutOtherSites } from "./references.js";
 import type { PlanContext, Step } from "./step.js";
 
 interface NamedEntry {
@@ -100,8 +100,10 @@ export async function plan(declaration: Declaration, planning: PlanContext): Pro
     buckets: buckets ? await fs.buckets.list({ ...options, internal: true }) : [],
     ...((policies ?? groups ?? keys ?? roles) ? await currentAccess(planning) : { policies: [], groups: [], keys: [] }),
   };
+  const sources = fs.buckets.known().flatMap(({ site }) => (site?.withUsers && site.role === "copy" ? site.peer : []));
+  const own = withoutOtherSites(current, sources);
   // Deleting a key that can operate the cluster might lock its administrators out.
-  const prunable = prune ? current.keys.filter((key) => !isInternalKey(key) && !mightOperate(key, current)) : [];
+  const prunable = prune ? own.keys.filter((key) => !isInternalKey(key) && !mightOperate(key, current)) : [];
   const remove = {
     key: (name: string) => fs.keys.delete(name, options),
     group: (name: string) => fs.access.deleteGroup(name, options),
@@ -127,8 +129,8 @@ export async function plan(declaration: Declaration, planning: PlanContext): Pro
       prunable.filter(({ trust }) => trust),
       remove.key,
     ),
-    ...deletions("group", groups, prune ? current.groups : [], remove.group),
-    ...deletions("policy", policies, prune ? current.policies : [], remove.policy),
+    ...deletions("group", groups, prune ? own.groups : [], remove.group),
+    ...deletions("policy", policies, prune ? own.policies : [], remove.policy),
   ];
   checkOutcome(declaration, current, { deleted: accessDeletions, prune });
   const parentsFirst = keys && {

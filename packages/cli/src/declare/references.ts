@@ -4,9 +4,11 @@ import {
   anonymousName,
   compilePolicy,
   isAllowedInCluster,
+  isSiteKeyName,
   parseAccessRule,
   QuorumError,
   type Question,
+  sitePolicyName,
 } from "@quorumfs/core";
 import { parseJsonText } from "./documents.js";
 import type { Entry } from "./entry.js";
@@ -42,6 +44,26 @@ export function checkReferences(after: Readonly<Record<keyof CurrentAccess, read
       throw new QuorumError({ code: "precondition_failed", message });
     }
   }
+}
+
+/**
+ * Leaves out other sites' own keys, the keys that these sources have sent, and what those need. Deleting such a key
+ * would disable it at its source.
+ */
+export function withoutOtherSites(
+  { keys, groups, policies }: CurrentAccess,
+  sources: readonly string[],
+): CurrentAccess {
+  const marks = sources.map(sitePolicyName);
+  const users = keys.filter((key) => key.policies?.some((name) => marks.includes(name)));
+  const [userNames, groupNames] = [new Set(users.map(({ name }) => name)), new Set(users.flatMap(groupsOf))];
+  const holders = [...users, ...groups.filter(({ name }) => groupNames.has(name))];
+  const policyNames = new Set(holders.flatMap((holder) => holder.policies ?? []));
+  return {
+    keys: keys.filter(({ name, parent }) => !userNames.has(parent ?? name) && !isSiteKeyName(name)),
+    groups: groups.filter(({ name }) => !groupNames.has(name)),
+    policies: policies.filter(({ name }) => !policyNames.has(name)),
+  };
 }
 
 /** Whether a key, or a session of it, might operate the cluster. Conditions, limits and Deny statements are ignored. */

@@ -5,6 +5,7 @@ import type { QuorumFs } from "@quorumfs/client";
 import { type Cluster, startCluster } from "@quorumfs/test-support";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { CliBench } from "@quorumfs/test-support/cli";
+import { plan } from "../../src/declare/declaration.js";
 
 jest.setTimeout(120_000);
 
@@ -144,4 +145,22 @@ test("--prune takes from a key what the file does not give it, and spares those 
     "deleted key alice-laptop",
     "deleted key alice",
   ]);
+});
+
+test("--prune at a copy spares what came from the source", async () => {
+  await using cluster = await startCluster({ nodes: 1, superNode: { partitions: 16 } });
+  const { keys, access } = await cluster.client();
+  const text = JSON.stringify({ Statement: { Effect: "Allow", Action: "s3:GetObject", Resource: "*" } });
+  for (const name of ["from-site-main", "reading", "unused"]) await access.setPolicy(name, text);
+  await access.setGroup("apps", { policies: ["reading"] });
+  await keys.create("copied", { groups: ["apps"], policies: ["from-site-main"] });
+  await keys.create("account", { parent: "copied" });
+  for (const name of ["local", "site-0123456789abcdef"]) await keys.create(name, { allow: ["read:docs"] });
+  const buckets = { known: () => [{ site: { role: "copy", peer: "main", withUsers: true } }] };
+  const nothing = { items: [] };
+  const planned = await plan(
+    { keys: nothing, groups: nothing, policies: nothing },
+    { fs: { keys, access, buckets }, options: {}, prune: true },
+  );
+  expect(planned.map(({ name }) => name)).toEqual(["local", "unused"]);
 });
