@@ -1,7 +1,7 @@
 /**
  * Restores the policies, groups and keys that the cluster lacks, and changes none that it has. A key that would get
  * other rights that way than it had, and so perhaps escape a Deny, comes back disabled. So does that of another
- * cluster secret, which whoever has the lost machine knows.
+ * cluster secret or root user, which whoever has the lost machine knows.
  */
 import { isDeepStrictEqual } from "node:util";
 import type { ExportedAccessKey, QuorumFs } from "@quorumfs/client";
@@ -103,10 +103,14 @@ async function restoreKeys(
     if (sameNameKey) for (let count = 1; takenNames.has(name); count += 1) name = replacementName(key.name, count);
     takenNames.add(name);
     presentNames.set(key.name, name);
+    const isOperator = isAllowedInCluster(key.allow.map(parseAccessRule), "operate");
+    // As in MinIO, another root user replaces the earlier one.
+    const isOfOldMachine = isOfClusterSecret(key) || (isOperator && key.name === "root" && sameNameKey !== undefined);
     // Service accounts work only while their parent does.
-    const needsNewSecret = isOfClusterSecret(key) && keys.some((one) => one.parent === key.name);
+    const needsNewSecret = isOfOldMachine && keys.some((one) => one.parent === key.name);
     const pairs = key.pairs.map((pair) => (needsNewSecret ? { ...pair, ...newKeyPair(random) } : pair));
-    const doubt = key.enabled ? doubtAbout({ ...key, pairs }, { name, different, snapshot }) : undefined;
+    const exposure = isOfOldMachine && !needsNewSecret ? "whoever has the old machine knows its secret" : undefined;
+    const doubt = key.enabled ? (exposure ?? doubtAbout(key, { name, different, snapshot })) : undefined;
     const enabled = key.enabled && doubt === undefined;
     if (!dryRun) await cluster.keys.import({ ...key, name, enabled, pairs, ...(parent && { parent }) }, call);
     if (sameNameKey)
@@ -114,9 +118,9 @@ async function restoreKeys(
     if (doubt) reporter.note(`access key ${name} is disabled, because ${doubt}; \`quorumfs key enable\` accepts that`);
     if (needsNewSecret)
       reporter.note(
-        `access key ${name} gets a new secret in place of the old cluster secret; its service accounts keep theirs`,
+        `access key ${name} gets a new secret in place of the old machine's; its service accounts keep theirs`,
       );
-    else if (enabled && pairs.length > 0 && isAllowedInCluster(key.allow.map(parseAccessRule), "operate"))
+    else if (enabled && pairs.length > 0 && isOperator)
       reporter.note(`access key ${name} is an operator again; if the old disks may be in the wrong hands, revoke it`);
     // "anonymous" holds the rules for requests without a key, so it needs no secret.
     if (key.pairs.length === 0 && name !== anonymousName) {
@@ -130,10 +134,9 @@ async function restoreKeys(
 
 /** Why the key should not work under the name that it gets, such as that it might be allowed more than it was. */
 function doubtAbout(
-  { name: oldName, groups = [], policies = [], trust, pairs }: ExportedAccessKey,
+  { name: oldName, groups = [], policies = [], trust }: ExportedAccessKey,
   { name, different, snapshot }: { name: string; different: ReadonlySet<string>; snapshot: Snapshot },
 ): string | undefined {
-  if (isOfClusterSecret({ pairs })) return "whoever has the old cluster secret could log in with it";
   const document = [
     ...policies.map((policy) => `policy ${policy}`),
     ...[...groups, ...Object.values(trust?.groupByClaim ?? {})].map((group) => `group ${group}`),

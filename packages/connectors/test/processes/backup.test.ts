@@ -314,17 +314,20 @@ describe("access keys", () => {
     expect(await restore()).toMatchObject({ code: 0, keys: [] });
   });
 
-  test("of an old cluster secret do not work again, but their service accounts do", async () => {
+  test("of an old cluster secret or root user do not work again, but their service accounts do", async () => {
     const pairOf = (name) => new ClusterSecret(name.repeat(10), "the test").key;
     for (const name of ["machines", "parent"])
       await fs.keys.create(name, { allow: ["all,operate:*"], pair: pairOf(name) });
     const { secretKey } = await fs.keys.create("account", { parent: "parent" });
+    for (const { keys } of [fs, restored]) await keys.create("root", { allow: ["all,operate:*"] });
     await backup("create", [bucket, "--plain-secrets"]);
     expect(await backup("restore", [], { on: target })).toMatchObject({ code: 0 });
     expect(await backup("restore", [], { on: target })).toMatchObject({ code: 0, keys: [] });
     const keys = Object.fromEntries((await restored.keys.export()).map((key) => [key.name, key]));
     expect(keys).toMatchObject({
       machines: { enabled: false },
+      root: { enabled: true },
+      "root-restored": { enabled: false },
       parent: { enabled: true, pairs: [{}] },
       account: { enabled: true, pairs: [{ secretKey }] },
     });
