@@ -696,11 +696,16 @@ declare class Jobs {
   /** Waits for the running passes to end. Waking a worker has no effect afterwards. Idempotent. */
   close(): Promise<void>;
 }
-/** Measures commit latency and the size of commit groups. */
+/** Measures commit latency, the size of commit groups, and reads. */
 declare class StoreMeter {
   readonly seconds: Histogram;
   readonly writes: Histogram;
   bytes: number;
+  /** Reads of the tables that may have gone to the disk. */
+  readonly reads: {
+    prefetched: number;
+    blocking: number;
+  };
   /** How much of each kind is encrypted with the current key, 0 to 1; undefined if the node does not encrypt. */
   encrypted:
     | {

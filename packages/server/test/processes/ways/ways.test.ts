@@ -90,10 +90,10 @@ async function openBucket(Bucket, kind, user) {
 
   async function compare(Key, step) {
     const file = files.get(Key);
-    for (const [reader, { list, read }] of Object.entries(ways)) {
-      expect([step, reader, await list()]).toEqual([step, reader, [...files.keys()].sort()]);
+    for (const [reader, way] of Object.entries(ways)) {
+      expect([step, reader, await way.list()]).toEqual([step, reader, [...files.keys()].sort()]);
       if (!file) continue;
-      const seen = await read(Key);
+      const seen = await way.read(Key);
       const expected = { step, reader, content: hashed(file.content), size: file.content.length, owner: file.owner };
       expect({ ...expected, ...seen, content: hashed(seen.content) }).toEqual(expected);
     }
