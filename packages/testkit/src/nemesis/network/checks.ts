@@ -91,8 +91,8 @@ export async function checkDoctor(host: Host, site: Site, diagnosis: Fault["diag
   if (!diagnosis) {
     expectThat(complaints.length === 0, `it complains:${said}`);
     expectThat(
-      findings.some(({ message }) => message.includes("machines reach each other")),
-      "it has not tried all links",
+      findings.some(({ check }) => check === "links"),
+      "it has tried no link",
     );
     return said;
   }
