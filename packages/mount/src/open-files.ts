@@ -85,6 +85,8 @@ export class OpenFiles {
     return inode.exclusive(caller, async () => {
       if (!inode.isRemoved) await this.#validate(inode, caller);
       if (mode.writes && !inode.isRemoved) await this.#checkWritable(inode, mode, caller);
+      // `cp` would put the empty placeholder in the place of a good file, as a rename would.
+      if (!mode.writes && inode.size === 0) inode.checkSaved();
       if (inode.writers === 0) inode.expireClaim();
       if (mode.truncates) await inode.truncate(0, caller);
       // Store the truncation now: other machines cannot append to a local draft.

@@ -335,6 +335,12 @@ describe("when the cluster refuses writes", () => {
     expect(await b.text("latest")).toBe("again");
   });
 
+  test("the empty file that a failed save has left cannot be copied", async () => {
+    const { a, disk } = await begin();
+    await failSave({ a, disk }, "t");
+    expect(await outcome(a.open("t", "r"))).toBe("ENOSPC");
+  });
+
   test("its directory does not move either, until another machine has written the file", async () => {
     const { a, b, disk } = await begin();
     await a.mkdir("new");
