@@ -1,3 +1,4 @@
+import { setMaxListeners } from "node:events";
 import { QuorumError } from "@quorumfs/core";
 import { findMinioSurprises, type MinioSurprise } from "./check-minio-rules.js";
 import type {
@@ -93,6 +94,8 @@ const plaintextWindowMs = 5 * 60 * 1000;
  */
 export async function gatherFacts(options: GatherOptions): Promise<Facts> {
   const { cluster, here, withDisks, call, onWaiting } = options;
+  // Each query listens to it.
+  setMaxListeners(0, call.signal);
   const pendingQueries = new Set<string>();
   const track = async <Result>(queryName: string, runQuery: () => Promise<Result>): Promise<Result> => {
     pendingQueries.add(queryName);
