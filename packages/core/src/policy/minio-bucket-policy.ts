@@ -28,11 +28,22 @@ export function denialsOfKeys(policy: string): readonly Statement[] {
   );
 }
 
-/** Statements for named users, which MinIO ignores, still count. @throws QuorumError `invalid_argument` */
-export function fromMinioBucketPolicy(policy: string, bucket: string): string {
+/**
+ * Statements for named users, which MinIO ignores, still count. Without `policyMeaning`, only the present policy has
+ * MinIO's meaning, so a Deny that is new binds everybody.
+ *
+ * @throws QuorumError `invalid_argument`
+ */
+export function fromMinioBucketPolicy(policy: string, bucket: string, present: BucketSettings): string {
+  const known =
+    present.policy === undefined
+      ? []
+      : statementsIn(toMinioBucketPolicy(present.policy)).filter(isForEverybody).map(essenceOf);
+  const maySpareKeys = (one: Statement) =>
+    present.policyMeaning === "minio" || one["Effect"] === "Allow" || known.includes(essenceOf(one));
   const document = toMinioPolicy(policy);
   const Statement = document.Statement.map((one) =>
-    isForEverybody(one) && !(callerType in equalities(one)) ? onlyWithoutKey(one) : one,
+    isForEverybody(one) && !(callerType in equalities(one)) && maySpareKeys(one) ? onlyWithoutKey(one) : one,
   );
   return fromMinioPolicy(JSON.stringify({ ...document, Statement }), bucket);
 }
@@ -52,6 +63,17 @@ export function toMinioBucketPolicy(policy: string): string {
 export function onlyWithoutKey(statement: Statement): Statement {
   const StringEquals = { ...equalities(statement), [callerType]: "Anonymous" };
   return { ...statement, Condition: { ...conditionsOf(statement), StringEquals } };
+}
+
+/** The same for all spellings of a statement: MinIO turns single values into lists, and keeps no order. */
+function essenceOf({ Sid: _, Principal: _principal, ...statement }: Statement): string {
+  const plain = (value: unknown): unknown =>
+    isRecord(value)
+      ? Object.keys(value)
+          .sort()
+          .map((name) => [name, plain(value[name])])
+      : [value].flat().map(String).sort();
+  return JSON.stringify(plain(statement));
 }
 
 function isMinioBucketPolicy(policy: string): boolean {

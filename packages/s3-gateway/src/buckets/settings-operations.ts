@@ -139,7 +139,9 @@ async function policyToStore(body: Uint8Array, call: Call): Promise<string | nul
   const { settings } = await call.fs.buckets.settings(call.bucket);
   if (!takesMinioPolicy(settings)) return isClientOfMinio(call) ? cappedBucketPolicy(policy) : policy;
   // As in an import, one that just makes files public gets no condition, so that every tool can still edit it.
-  return isBasicPolicy(policy, call.bucket) ? cappedBucketPolicy(policy) : fromMinioBucketPolicy(policy, call.bucket);
+  return isBasicPolicy(policy, call.bucket)
+    ? cappedBucketPolicy(policy)
+    : fromMinioBucketPolicy(policy, call.bucket, settings);
 }
 
 /** Applications close a bucket by saving its policy without the last statement. */

@@ -149,5 +149,8 @@ describe("by default", () => {
     expect(await statusAfter({ policy: null })).toBe(200);
     // As in an imported bucket, only the policy itself has MinIO's meaning now.
     expect(await statusAfter({ policyMeaning: null })).toBe(200);
+    const respelled = { ...statement("Deny", "s3:ListBucket", "app"), Principal: "*", Action: "s3:ListBucket" };
+    await ask("PUT /app?policy", policyOf(respelled, statement("Deny", "s3:DeleteObject", "app/*")));
+    expect([(await ask("GET /app")).status, (await ask("DELETE /app/a")).status]).toEqual([200, 403]);
   });
 });
