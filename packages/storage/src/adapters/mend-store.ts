@@ -7,7 +7,7 @@
  */
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
-import { closeSync, existsSync, openSync, statSync } from "node:fs";
+import { closeSync, existsSync, fdatasyncSync, openSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { type Disk, type Log, QuorumError } from "@quorumfs/core";
 import { lockDirectory } from "@quorumfs/platform";
@@ -23,6 +23,7 @@ import { decodeNode } from "../tree/tree-node.js";
 import { rowKeyBytes, rowKeyOf, rowsTable } from "../tree/tree-root.js";
 import { tolerantPages } from "./damaged-store.js";
 import { EncryptedTables } from "./encrypted-tables.js";
+import { writeAllSync } from "./journal-file.js";
 import { checkLmdbHeader } from "./lmdb-header.js";
 import { checkedAtStartBytesMax, markDamaged, pageFile, readMark, removeMark } from "./lmdb-page-file.js";
 import type { LmdbWrite, Tables } from "./lmdb-tables.js";
@@ -121,6 +122,7 @@ class Mender {
       // A missing row of an encrypted tree needs no note, since its node still names it.
       if (this.#options.keys) requireFewLostRows(bad);
       else if (bad.lost.length > 0) await this.#noteLoss(table, bad);
+      overwriteAbandoned(this.#path, bad);
       const { commit, file } = this.#read(table, (suspect) => suspect);
       const target = {
         path: this.#path,
@@ -185,6 +187,17 @@ class Mender {
     } finally {
       closeSync(descriptor);
     }
+  }
+}
+
+/** Writes whole pages, since the kernel would have to read the rest of one. */
+function overwriteAbandoned(path: string, { abandoned }: BadLeaf): void {
+  const descriptor = openSync(path, "r+");
+  try {
+    for (const { page, bytes } of abandoned) writeAllSync(descriptor, bytes, page * bytes.length);
+    fdatasyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
   }
 }
 

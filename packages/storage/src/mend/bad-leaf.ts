@@ -4,7 +4,7 @@
  * A damaged branch can make a good leaf look bad, and mending that would destroy its rows. So whatever does not point
  * clearly at the leaf throws `TreeDamage`, and is left to the check of the whole store.
  */
-import type { Buffer } from "node:buffer";
+import { Buffer } from "node:buffer";
 import { checkKeysAcrossSectors, sectorBytes } from "../lmdb/garbled-keys.js";
 import type { RowCheck } from "../lmdb/page-cache.js";
 import type { PageSet } from "../lmdb/page-set.js";
@@ -20,6 +20,7 @@ import { bitsOfPage, bitsOfParent, withFlipped } from "../lmdb/tree-mend.js";
 import {
   type Bounds,
   compareBytes,
+  isOverflowHeader,
   nodeHeaderBytes,
   numberAt,
   type Overflow,
@@ -72,6 +73,11 @@ export interface BadLeaf extends LeafPath {
   readonly lost: readonly LostRange[];
   /** Intact rows that may have been replaced or deleted. Only counting all rows of the table would tell. */
   readonly unproven: readonly SalvagedRow[];
+  /**
+   * Pages that will be neither free nor reached, and what to write over them. If a bad sector became readable again,
+   * they would pass for current. The bytes are those that were read, so a bent pointer harms no sound page.
+   */
+  readonly abandoned: readonly { readonly page: number; readonly bytes: Buffer }[];
 }
 
 /** @returns undefined if the leaves near the key are sound, and so are their values. @throws TreeDamage */
@@ -135,7 +141,7 @@ function remainsOf(table: SuspectTable, path: LeafPath): Omit<BadLeaf, keyof Lea
   const range = { start: bounds.low ?? allKeys.start, end: bounds.high };
   if (unlessDamaged(() => numberAt(bytes, 0)) !== number) {
     requireTrustedPointer(path);
-    return headlessRemains(table, bytes, range);
+    return { ...headlessRemains(table, bytes, range), abandoned: [{ page: number, bytes }] };
   }
   const nodes = listedNodes(bytes, range);
   if (!nodes || bytes.readUInt16LE(18) !== pageFlags.leaf || numberAt(bytes, 8) > txn)
@@ -145,7 +151,20 @@ function remainsOf(table: SuspectTable, path: LeafPath): Omit<BadLeaf, keyof Lea
   const { intact, lost, misplaced } = judgeNodes(nodes, { file, range, check });
   if (misplaced.size > 0 || listedNodes(bytes, allKeys)?.some(isIntactOutside))
     throw new TreeDamage(`page ${number} has a row that belongs elsewhere`);
-  return { rows: intact.map((node) => rowOf(table, node)), rowCount: nodes.length, lost, unproven: [] };
+  const rows = intact.map((node) => rowOf(table, node));
+  // Only an encrypted value names its own key. Any other is found by its hash, and so is never outdated.
+  const copied = table.isProven ? intact.filter((_, index) => Buffer.isBuffer(rows[index]?.value)) : [];
+  const abandoned = copied.flatMap((node) => firstPageWithoutHeader(table, node));
+  return { rows, rowCount: nodes.length, lost, unproven: [], abandoned };
+}
+
+function firstPageWithoutHeader(table: SuspectTable, node: LeafNode): BadLeaf["abandoned"] {
+  const { tolerant, commit } = table;
+  const value = overflowOf(table, node);
+  if (!value || value.page < metaPages || value.page > commit.lastPage) return [];
+  const bytes = tolerant.read(value.page, 1);
+  if (unlessDamaged(() => isOverflowHeader(bytes, value, commit.txn))) bytes.fill(0, 0, pageHeaderBytes);
+  return [{ page: value.page, bytes }];
 }
 
 function withoutFlippedBit(file: PageFile, { leaf, branches: [parent] }: LeafPath): PageFile {
@@ -162,7 +181,11 @@ function requireTrustedPointer({ branches: [parent] }: LeafPath): void {
     throw new TreeDamage("a pointer that may be garbled");
 }
 
-function headlessRemains(table: SuspectTable, bytes: Buffer, range: LostRange): Omit<BadLeaf, keyof LeafPath> {
+function headlessRemains(
+  table: SuspectTable,
+  bytes: Buffer,
+  range: LostRange,
+): Omit<BadLeaf, keyof LeafPath | "abandoned"> {
   const [rows, unproven]: [Row<Overflow>[], SalvagedRow[]] = [[], []];
   for (const node of [...chainedNodes(bytes, range)].sort(byKey)) {
     const [{ key }, value, row] = [node, valueOf(table, node), rowOf(table, node)];
@@ -172,12 +195,15 @@ function headlessRemains(table: SuspectTable, bytes: Buffer, range: LostRange): 
   return { rows, rowCount: undefined, lost: [range], unproven };
 }
 
+function overflowOf({ file }: SuspectTable, { value: page, valueBytes: bytes }: LeafNode): Overflow | undefined {
+  const pages = Math.ceil((pageHeaderBytes + bytes) / file.pageBytes);
+  return typeof page === "number" ? { kind: "overflow", page, pages, bytes } : undefined;
+}
+
 function rowOf(table: SuspectTable, node: LeafNode): Row<Overflow> {
-  const { value: page, valueBytes: bytes } = node;
-  const pages = Math.ceil((pageHeaderBytes + bytes) / table.file.pageBytes);
-  const shared =
-    typeof page === "number" && unlessDamaged(() => checkedValue(table, { kind: "overflow", page, pages, bytes }));
-  return { key: node.key.toString("latin1"), value: shared || valueOf(table, node) };
+  const value = overflowOf(table, node);
+  const shared = value && unlessDamaged(() => checkedValue(table, value));
+  return { key: node.key.toString("latin1"), value: shared ?? valueOf(table, node) };
 }
 
 function valueOf({ tolerant }: SuspectTable, node: LeafNode): Buffer {

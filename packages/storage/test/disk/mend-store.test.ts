@@ -1,9 +1,10 @@
 /** A large store that meets a bad leaf is mended there, without reading the rest. */
 import { createHash } from "node:crypto";
-import { cpSync, existsSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import fs, { cpSync, existsSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { type Disk, silentLog } from "@quorumfs/core";
 import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
 import { countBit, inMemory, pathTo } from "@quorumfs/test-support/disks";
@@ -31,6 +32,34 @@ function recordOf(index: number, run = 1): Buffer {
   const row = noise(`${index} ${run}`, index < 1000 ? 150 : 1100);
   row.writeUInt32LE(crc32(row.subarray(4), crc32(keyOf(index))));
   return row;
+}
+
+/** Reads of one sector of a file fail while `action` runs, or until the sector is written. */
+async function withUnreadableSector(path: string, at: number, action: () => Promise<void>): Promise<void> {
+  const { readSync, writeSync } = fs;
+  let isBad = true;
+  const hits = ([descriptor, , , length, position]: number[]) =>
+    isBad && position <= at && at < position + length && fs.fstatSync(descriptor).ino === fs.statSync(path).ino;
+  const spies = [
+    jest.spyOn(fs, "readSync").mockImplementation((...call) => {
+      if (!hits(call)) return readSync(...call);
+      const [descriptor, into, offset, , position] = call;
+      // A read ends early just before a bad sector.
+      if (position < at) return readSync(descriptor, into, offset, at - position, position);
+      throw Object.assign(new Error("i/o error"), { code: "EIO" });
+    }),
+    jest.spyOn(fs, "writeSync").mockImplementation((...call) => {
+      if (hits(call)) isBad = false;
+      return writeSync(...call);
+    }),
+  ];
+  syncBuiltinESMExports();
+  try {
+    await action();
+  } finally {
+    for (const spy of spies) spy.mockRestore();
+    syncBuiltinESMExports();
+  }
 }
 
 describe.each([
@@ -147,6 +176,32 @@ describe.each([
     using store = readDamagedStore({ directory, keys, rowChecks });
     expect(store.damage).toEqual([]);
     expect(range(rowCount).filter((index) => isLost(store.table("records"), keyOf(index)))).toEqual(lost);
+  });
+
+  test("takes no outdated row from a sector that is readable again after its mend", async () => {
+    const path = join(directory, file);
+    spoil(() => undefined);
+    await withUnreadableSector(path, offsets["records"][500].leaf, async () => {
+      expect([await scan(), await mend()]).toEqual([true, true]);
+      // The first mend has only copied the damaged node.
+      if (keys) expect([await scan(), await mend()]).toEqual([true, true]);
+    });
+    await write("records", range(100, 450), (index) => recordOf(index, 2));
+    const bytes = readFileSync(path);
+    {
+      using store = readDamagedStore({ directory, keys });
+      const { leaf } = [...store.table("records").rows()].find(({ key }) => key.equals(keyOf(500))).place;
+      const rows = [...(store.file.encryptedRows?.rows() ?? [])];
+      const node = rows.find(({ key }) => key.equals(rowKeyOf(leaf)))?.place;
+      const at = pageBytes * (node?.value ?? node?.leaf ?? leaf);
+      writeFileSync(path, bytes.fill(0, at, at + pageBytes));
+    }
+    using store = readDamagedStore({ directory, keys, rowChecks, search: { byCheck: rowChecks, byHash: {} } });
+    const records = store.table("records");
+    expect(range(100, 450).filter((index) => records.get(keyOf(index))?.equals(recordOf(index)))).toEqual([]);
+    expect(isLost(records, keyOf(500))).toBe(true);
+    // No scan takes a page that does not show its own number.
+    expect(bytes.readUInt32LE(offsets["records"][500].leaf)).toBe(0);
   });
 
   test("keeps a write to the bad leaf that only its journal has", async () => {
