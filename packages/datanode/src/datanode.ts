@@ -130,10 +130,12 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const changedBuckets = new ChangedBuckets({ next: digests, runId: local.identity.runId });
   const owedFiles = new OwedFiles({ disk, clock });
   jobs.get("owner-checks").watch(() => ({ items: owedFiles.count }));
+  const isStoreRebuilt = options.earlierEvents?.some(({ kind }) => kind === "store.rebuilt");
   const spare: SpareRecords | undefined =
     options.spareDirectory &&
     new SpareRecords({
       directory: options.spareDirectory,
+      isStoreRebuilt,
       disk,
       local,
       replica: () => replica,
@@ -238,7 +240,6 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     countsOperations: options.countsOperations ?? true,
   });
   const feed = new Feed({ ...shared, vote, changeLog });
-  const isStoreRebuilt = options.earlierEvents?.some(({ kind }) => kind === "store.rebuilt");
   const maintain: Maintenance = new Maintenance({
     ...shared,
     ...content,
@@ -297,7 +298,6 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
 
   try {
     await spare?.open();
-    if (isStoreRebuilt) spare?.compare();
     // `guard` rejects calls until the node votes; `protect` rejects callers that are not authorized.
     const gatedRoutes = cluster.guard([
       ...time.guard(serve.routes),

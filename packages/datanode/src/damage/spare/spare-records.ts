@@ -79,6 +79,8 @@ export interface SpareDirectory {
 
 export interface SpareRecordsOptions extends Omit<RowCopierOptions, "onPutBack"> {
   readonly directory: SpareDirectory;
+  /** This is the first run on a store that was mended or rebuilt. */
+  readonly isStoreRebuilt?: boolean | undefined;
   readonly next: RecordChanges;
   readonly job: Job;
   readonly events: Pick<EventOutbox, "notice">;
@@ -349,16 +351,21 @@ export class SpareRecords implements RecordChanges {
 
   /** Goes on where the previous run has ended. @returns undefined if nothing says what the spare lacks */
   #resume(state: SpareState | undefined): Coverage | undefined {
-    const { local } = this.#options;
-    if (state?.completeRun === local.identity.incarnation - 1) return { kind: "complete" };
+    const { local, isStoreRebuilt = false } = this.#options;
     const { incarnation, summarizedSince } = local.identity;
-    // A rebuild, which resets `summarizedSince`, may have cost the end of the log.
+    // A loss of records resets `summarizedSince`, which still shows if the start that found it was killed.
+    const mayHaveLostRows = isStoreRebuilt || summarizedSince >= incarnation;
+    // The first state that this run saves must already owe the comparison.
+    if (state?.completeRun === local.identity.incarnation - 1)
+      return mayHaveLostRows ? fromStart("verifying") : { kind: "complete" };
+    // A rebuild may have cost the end of the log.
     const hasLog = state?.position?.incarnation === incarnation - 1 && summarizedSince < incarnation;
     const keys = hasLog && state?.logRow !== undefined ? this.#log.keysOfPreviousRun(state.logRow) : undefined;
     if (!state || !keys) return undefined;
     for (const key of keys) this.#changed.set(key.toString("latin1"), key);
     this.#isBehind = keys.length > 0;
     const { comparison } = state;
+    if (mayHaveLostRows) return fromStart(comparison?.kind ?? "verifying");
     return comparison ? { kind: comparison.kind, from: Buffer.from(comparison.from, "hex") } : { kind: "complete" };
   }
 

@@ -23,6 +23,7 @@ class MemorySpare implements SpareDirectory {
   disk: MemoryDisk | undefined;
   isFull = false;
   setAsideCount = 0;
+  onCommit: (() => void) | undefined;
 
   exists(): boolean {
     return this.disk !== undefined;
@@ -30,7 +31,10 @@ class MemorySpare implements SpareDirectory {
 
   open() {
     if (this.isFull) throw new QuorumError({ code: "unavailable", message: "the disk is full" });
-    return Object.assign((this.disk = new MemoryDisk(this.disk)), { rewriteSome: async () => undefined });
+    const disk = (this.disk = new MemoryDisk(this.disk));
+    const commit = disk.commit.bind(disk);
+    if (this.onCommit) disk.commit = (writes) => commit(writes).finally(this.onCommit);
+    return Object.assign(disk, { rewriteSome: async () => undefined });
   }
 
   remove(): void {
@@ -101,6 +105,15 @@ async function startWorld(nodes: number, bucket: Bucket) {
 
 function garble(disk: MemoryDisk, path: string): MemoryDisk {
   void disk.commit([{ table: disk.table("records"), key: recordKey(owner.bucket, path).bytes, value: noise(200, 2) }]);
+  return disk;
+}
+
+/** Leaves no key behind, so only a comparison with the spare finds the record. */
+function loseRecord(disk: MemoryDisk, path: string): MemoryDisk {
+  void disk.commit([
+    { table: disk.table("records"), key: recordKey(owner.bucket, path).bytes, value: undefined },
+    ...new LostRanges(disk).add([{ start: Buffer.alloc(0), end: undefined }], [owner.bucket]),
+  ]);
   return disk;
 }
 
@@ -258,6 +271,31 @@ export const stories: Readonly<Record<string, () => Promise<void>>> = {
       await client.get("a").catch(() => wait());
       assert.deepEqual(await client.read("a").catch(String), Buffer.from(bytes), "it was not put back");
       assert.doesNotMatch(reports()[0]?.message ?? "may be", /may be/);
+    }),
+
+  "the comparison after a rebuild is still owed after a kill": () =>
+    onCluster(1, async ({ cluster, spare, client, stop, start }) => {
+      await client.write("a", 1, bytes);
+      const earlierEvents = [{ kind: "store.rebuilt", message: "rebuilt" }] as const;
+      const disk = loseRecord(await stop(), "a");
+      const killed = new Promise<readonly [MemoryDisk, MemoryDisk]>((resolve) => {
+        spare.onCommit = () => resolve([new MemoryDisk(disk), new MemoryDisk(spare.disk)]);
+      });
+      await cluster.startNode(0, disk, { spareDirectory: spare, earlierEvents });
+      await stop();
+      const [store, unclosed] = await killed;
+      spare.disk = unclosed;
+      await start(store, spare);
+      assert.equal(store.table("records").count(), 1, "it was not put back");
+    }),
+
+  "a comparison follows a mend whose start was killed before it opened the spare": () =>
+    onCluster(1, async ({ spare, client, stop, start }) => {
+      await client.write("a", 1, bytes);
+      const disk = loseRecord(await stop(), "a");
+      await disk.commit([new SealedTable(disk.table("node")).write(Buffer.from("summarized"), undefined)]);
+      await start(disk, spare);
+      assert.equal(disk.table("records").count(), 1, "it was not put back");
     }),
 
   "a comparison gives garbled neighbors their names back, and passes over a garbled key of the spare": () =>
