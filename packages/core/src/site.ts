@@ -250,6 +250,8 @@ export interface FollowChecks {
 
 export interface AdoptedChanges extends Pick<ItemHistory, "note"> {
   readonly ids: readonly string[] | undefined;
+  /** This site's last change before they arrived. Any later one stays the newest, so that the source hears of it. */
+  readonly after?: string | undefined;
 }
 
 /** This site's keys, groups and policies, as the replicator needs them. A title is, for example, `key alice`. */
@@ -262,6 +264,9 @@ export interface SiteUsers {
   histories(): ReadonlyMap<string, ItemHistory>;
   /** All of this site's buckets but the internal ones, each with its policy. */
   bucketPolicies(): ReadonlyMap<string, string | undefined>;
+  lastChange(title: string): string;
+  /** While `write` runs, the item can only be revoked, unless its last change is still the one with this id. */
+  ifUnchanged(title: string, id: string, write: () => Promise<unknown>): Promise<void>;
   /** Notes the ids of the changes that have arrived, by title. */
   adopt(theirs: ReadonlyMap<string, AdoptedChanges>): Promise<void>;
   /** At the copy: disables the keys that depend on these changes, and shows the list to the source. */

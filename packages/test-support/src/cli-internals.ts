@@ -1,1 +1,1 @@
-export { readDeclaration } from "../../cli/src/declare/declaration.js";
+export { plan, readDeclaration } from "../../cli/src/declare/declaration.js";

@@ -25,6 +25,7 @@ import {
   readKey,
   readRole,
   resultingGrants,
+  sitePolicies,
   type Sources,
 } from "./keys.js";
 import { checkReferences, type CurrentAccess, mightOperate, withoutOtherSites } from "./references.js";
@@ -104,6 +105,8 @@ export async function plan(declaration: Declaration, planning: PlanContext): Pro
   const own = withoutOtherSites(current, sources);
   // Deleting a key that can operate the cluster might lock its administrators out.
   const prunable = prune ? own.keys.filter((key) => !isInternalKey(key) && !mightOperate(key, current)) : [];
+  const confining = sitePolicies(planning);
+  const ownPolicies = own.policies.filter(({ name }) => !confining.includes(name));
   const remove = {
     key: (name: string) => fs.keys.delete(name, options),
     group: (name: string) => fs.access.deleteGroup(name, options),
@@ -130,7 +133,7 @@ export async function plan(declaration: Declaration, planning: PlanContext): Pro
       remove.key,
     ),
     ...deletions("group", groups, prune ? own.groups : [], remove.group),
-    ...deletions("policy", policies, prune ? own.policies : [], remove.policy),
+    ...deletions("policy", policies, prune ? ownPolicies : [], remove.policy),
   ];
   checkOutcome(declaration, current, { deleted: accessDeletions, prune });
   const parentsFirst = keys && {

@@ -4,7 +4,14 @@
  */
 import { dirname, resolve } from "node:path";
 import type { AccessKeyInfo, KeyGrants, SetAccessKeyOptions } from "@quorumfs/client";
-import { anonymousName, checkAnonymousRules, checkKeyName, checkKeyPair, parseAccessRule } from "@quorumfs/core";
+import {
+  anonymousName,
+  checkAnonymousRules,
+  checkKeyName,
+  checkKeyPair,
+  parseAccessRule,
+  sitePolicyName,
+} from "@quorumfs/core";
 import { readSecret } from "../adapters/read-text.js";
 import type { Context } from "../context.js";
 import { parseExpiry } from "../options/moment.js";
@@ -111,6 +118,11 @@ async function readValue(entry: Entry, { environment, terminal, file: declaratio
   throw env.error(`the environment variable ${env.text()} is not set`);
 }
 
+/** The policies by which this cluster confines the keys from other sites, also after a promotion. */
+export function sitePolicies({ fs }: Pick<PlanContext, "fs">): string[] {
+  return fs.buckets.known().flatMap(({ site }) => (site ? sitePolicyName(site.peer) : []));
+}
+
 /** The grants that a key will have. */
 export function resultingGrants({ grants }: DeclaredKey, key: KeyGrants | undefined, prune: boolean) {
   const { groups = [], policies = [], limit = "" } = { ...(!prune && key), ...grants };
@@ -144,7 +156,9 @@ export async function planKey(
   }
   // Compared here, since the SuperNode would refuse groups and policies that only earlier steps create. What is equal
   // is not sent, so that a file without any of it also fits a cluster of an earlier release.
-  const { groups, policies, limit } = resultingGrants(declared, key, prune);
+  const { groups, policies: named, limit } = resultingGrants(declared, key, prune);
+  // A file that is applied at both sites must not open this one's own buckets to the other's keys.
+  const policies = [...new Set([...named, ...sitePolicies({ fs }).filter((one) => key.policies?.includes(one))])];
   const change = {
     ...(!isSameSet(groups, key.groups) && { groups }),
     ...(!isSameSet(policies, key.policies) && { policies }),

@@ -54,6 +54,8 @@ export interface Arrival extends Merged {
   readonly isPartial: boolean;
   /** It replaces a change that the source has never seen. */
   readonly replacesUnseen: boolean;
+  /** An operator of this site has deleted a user of this name. The other site cannot give it its home back. */
+  readonly replacesDeleted: boolean;
 }
 
 /** In the order in which it is carried out. */
@@ -98,7 +100,7 @@ export function planUsers(sides: Sides): Plan {
     } else if (own && (own.isLocal || (own.identity !== item.identity && !isShared(own, sides)))) {
       conflict ??= item;
     } else if (!own || !isCurrent(item, sides)) {
-      const isAtHome = own !== undefined && home.has(title) && (!own.key || own.identity === item.identity);
+      const isAtHome = own !== undefined && home.has(title) && (!own.key || isSameKey(own, item));
       const mergedFor = (served: readonly string[]): Merged =>
         isAtHome && own.hash !== item.hash
           ? merge(own.permissions, item.permissions, mergeOptions(served, after, sides))
@@ -110,7 +112,8 @@ export function planUsers(sides: Sides): Plan {
       const merged = mergedFor(sides.served);
       const isPartial = digestOf(merged.permissions) !== digestOf(item.permissions);
       const hash = isPartial ? partialHash(item, sides) : item.hash;
-      arrivals.push({ ...merged, item, own, hash, isAtHome, isPartial, replacesUnseen });
+      const replacesDeleted = Boolean(!own && item.key && !item.permissions.parent && ours?.isRevokedHere);
+      arrivals.push({ ...merged, item, own, hash, isAtHome, isPartial, replacesUnseen, replacesDeleted });
       after.set(title, merged.permissions);
       for (const [name, policy] of merged.parts) after.set(`policy ${name}`, { ...noPermissions, policy });
     }
@@ -127,6 +130,12 @@ export function planUsers(sides: Sides): Plan {
     deletedDocuments: unusedDocuments(after, sides),
     hidden: homeKeys.filter((own) => isShared(own, sides) && wanted.get(own.title)?.isLocal),
   };
+}
+
+/** A restore brings a deleted key back with a new time of creation, but with its old pairs. */
+function isSameKey(own: Item, item: Item): boolean {
+  const pairsOf = ({ permissions }: Item) => permissions.pairs.map((one) => `${one.accessKey} ${one.createdAtMs}`);
+  return own.identity === item.identity || pairsOf(own).some((pair) => pairsOf(item).includes(pair));
 }
 
 function mergeOptions(served: readonly string[], after: ReadonlyMap<string, Permissions>, { buckets, present }: Sides) {

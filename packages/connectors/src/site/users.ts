@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { QuorumFs } from "@quorumfs/client";
 import {
   type AdoptedChanges,
+  lastChangeOf,
   QuorumError,
   roleOfRevocation,
   Semaphore,
@@ -66,16 +67,19 @@ export class UserCopy {
     await link.users.revokeSessions(changes.revokedSessions);
   }
 
-  /** What the first round would do if this bucket followed the other site now. Undefined if no users would arrive. */
+  /**
+   * What the first round would do if this bucket followed the other site now. That round waits for the other buckets
+   * with users, whose switch may have no preview, so they count as switched. Undefined if no users would arrive.
+   */
   async preview(clusterId: string, bucket: string): Promise<UserPreview | undefined> {
     const { there, link } = this.#options;
     const ours = link.buckets().map((one) => {
       const writableUntil = one.site.role === "copy" ? one.site.writableUntil : Infinity;
-      return one.name === bucket
+      return one.name === bucket || givesUsers(one)
         ? { ...one, site: { ...one.site, role: "copy", since: 0, writableUntil } as const }
         : one;
     });
-    if (!link.peer.sharesUsers || ours.some(givesUsers)) return undefined;
+    if (!link.peer.sharesUsers) return undefined;
     const found = await this.#read(await there(), clusterId, ours);
     return found && previewOf(planUsers(found.sides), found.sides);
   }
@@ -160,23 +164,29 @@ export class UserCopy {
     for (const { name } of confined) await here.keys.set(name, { ...call, policies: { add: [this.#policy] } });
     for (const arrival of arrivals.toSorted((a, b) => rankOf(a) - rankOf(b))) {
       const { title } = arrival.item;
-      await this.#bring(arrival);
+      const after = await this.#bring(arrival, sides);
       done.ledger.set(title, { state: "copied", hash: arrival.hash, roles: sides.roles });
       // Also from release 0.4.0, which would seem to have missed this site's ids once it is upgraded.
-      done.adopted.set(title, { ids: sides.histories?.get(title), note: noteOn(arrival) });
+      done.adopted.set(title, { ids: sides.histories?.get(title), after, note: noteOn(arrival, this.#policy) });
     }
     if (conflict) throw refusal(`each site has its own ${conflict.title}; delete one of them`);
     for (const own of deletedDocuments) await remove(own, sides, done);
     if (isClosed) done.adopted.set(anonymousTitle, { ids: sides.histories?.get(anonymousTitle) });
   }
 
-  async #bring({ item, own, permissions, parts, isAtHome }: Arrival): Promise<void> {
-    const { here, call } = this.#options;
-    if (own?.hash === item.hash) return;
+  /** Fails if the item was revoked here since the plan was made. @returns `AdoptedChanges.after` */
+  async #bring({ item, own, permissions, parts, isAtHome }: Arrival, sides: Sides): Promise<string | undefined> {
+    const { here, link, call } = this.#options;
+    const planned = lastChangeOf(sides.ownHistories.get(item.title)?.ids);
+    if (own?.hash === item.hash) return planned;
     if (own?.key && own.identity !== item.identity) await unlessMissing(own.delete());
     for (const [name, policy] of parts) await here.access.setPolicy(name, policy, call);
     const confinement = item.key && !isAtHome ? [this.#policy] : [];
-    await item.copyTo(here, { ...permissions, policies: [...permissions.policies, ...confinement] });
+    const policies = [...permissions.policies, ...confinement];
+    // The round's own revocations get ids too: when it deletes a key of this name, and when it disables a group.
+    const last = item.key && own?.identity !== item.identity ? link.users.lastChange(item.title) : planned;
+    await link.users.ifUnchanged(item.title, last, () => item.copyTo(here, { ...permissions, policies }));
+    return !item.key && !permissions.enabled ? undefined : last;
   }
 }
 
@@ -199,7 +209,12 @@ function keptState({ key, permissions: { policy, allow, policies, enabled } }: I
   return policy ? JSON.parse(policy.trim()) : { allow, policies, enabled };
 }
 
-function noteOn({ item: { title }, isPartial, replacesUnseen }: Arrival): string | undefined {
+function noteOn(
+  { item: { title }, isPartial, replacesUnseen, replacesDeleted }: Arrival,
+  policy: string,
+): string | undefined {
+  if (replacesDeleted)
+    return `${title} was deleted at the copy, and has come back confined; if that site is its home, check its rights and detach the policy ${policy} there`;
   if (replacesUnseen)
     return `the source has missed a change to ${title}, which the copy keeps in .site-kept; repeat it at the source if it is needed`;
   if (!isPartial) return undefined;

@@ -8,6 +8,7 @@ import {
   type Clock,
   type Disk,
   type ItemHistory,
+  lastChangeOf,
   type Log,
   QuorumError,
   type TableWrite,
@@ -44,6 +45,7 @@ export class AccessState {
   readonly #keys: Map<string, StoredKey>;
   readonly #documents: Map<string, AccessDocument>;
   readonly #histories: Map<string, ItemHistory>;
+  readonly #conditions = new Set<{ readonly title: string; readonly id: string }>();
   #bucketPolicies: readonly AccessDocument[] = [];
   readonly #bytes = { keys: 0, documents: 0 };
   #revision: number;
@@ -116,10 +118,18 @@ export class AccessState {
     return bytesMax - this.#bytes[kind];
   }
 
-  /** Call only while holding the `changes` lock. @throws QuorumError `resource_exhausted` */
+  /** See `SiteUsers.ifUnchanged`. The replicator writes through ordinary calls, so it cannot hold the lock itself. */
+  async ifUnchanged(title: string, id: string, write: () => Promise<unknown>): Promise<void> {
+    const condition = { title, id };
+    this.#conditions.add(condition);
+    await write().finally(() => this.#conditions.delete(condition));
+  }
+
+  /** Call only while holding the `changes` lock. @throws QuorumError `resource_exhausted`; `precondition_failed` */
   async commit(change: AccessChange<StoredKey>): Promise<void> {
     const { disk, commit = (writes) => disk.commit(writes), clock } = this.#options;
     const { keys = new Map<string, undefined>(), document } = change;
+    if (!change.isRevocation) this.#checkConditions(change);
     const bytes = { ...this.#bytes };
     for (const [name, key] of keys) bytes.keys += bytesOfKey(key) - bytesOfKey(this.#keys.get(name));
     if (document)
@@ -150,12 +160,19 @@ export class AccessState {
     this.changed.announce();
   }
 
+  #checkConditions(change: AccessChange): void {
+    for (const { title, id } of this.#conditions) {
+      if (!titlesOf(change).includes(title) || lastChangeOf(this.#histories.get(title)?.ids) === id) continue;
+      const message = `${title} was changed at the copy while the source's version arrived`;
+      throw new QuorumError({ code: "precondition_failed", message });
+    }
+  }
+
   #historiesAfter(change: AccessChange): Map<string, ItemHistory> {
-    const { keys, document, histories, isRevocation = false } = change;
+    const { keys, histories, isRevocation = false } = change;
     const after = new Map(histories);
     const random = this.#options.newChangeId?.(isRevocation);
-    const titles = [...(keys?.keys() ?? [])].map((name) => `key ${name}`);
-    if (document && document.kind !== "revocation") titles.push(`${document.kind} ${document.name}`);
+    const titles = titlesOf(change);
     for (const title of titles.filter((one) => !after.has(one))) {
       const before = this.#histories.get(title);
       const staysRevoked = before?.isRevokedHere && this.#keys.has(title.replace("key ", ""));
@@ -172,6 +189,12 @@ export class AccessState {
     }
     return after;
   }
+}
+
+function titlesOf({ keys, document }: AccessChange): string[] {
+  const titles = [...(keys?.keys() ?? [])].map((name) => `key ${name}`);
+  if (document && document.kind !== "revocation") titles.push(`${document.kind} ${document.name}`);
+  return titles;
 }
 
 /** A key as callers may see it, without the client secret of a role. */

@@ -78,17 +78,24 @@ export class UserLink implements SiteUsers {
     return new Map(state.buckets.flatMap(({ name }) => (isInternalBucket(name) ? [] : [[name, policies.get(name)]])));
   }
 
+  lastChange(title: string): string {
+    return lastChangeOf(this.#idsOf(title));
+  }
+
+  ifUnchanged(title: string, id: string, write: () => Promise<unknown>): Promise<void> {
+    return this.#options.keys.state.ifUnchanged(title, id, write);
+  }
+
   async adopt(theirs: ReadonlyMap<string, AdoptedChanges>): Promise<void> {
     if (theirs.size === 0) return;
     const { changes, keys, notice } = this.#options;
     await changes.run(() => {
-      const merged = [...theirs].map(([title, { ids, note }]) => {
+      const merged = [...theirs].map(([title, { ids, note, after }]) => {
         const own = keys.state.histories.get(title);
         const isDisabled = keys.state.keys.get(title.replace("key ", ""))?.key.enabled === false;
-        return [
-          title,
-          { ids: withChanges(own?.ids, ids), note, isRevokedHere: own?.isRevokedHere && isDisabled },
-        ] as const;
+        const later = own && after ? own.ids.slice(own.ids.indexOf(after) + 1) : [];
+        const isRevokedHere = own?.isRevokedHere && (isDisabled || later.length > 0);
+        return [title, { ids: withChanges(withChanges(own?.ids, ids), later), note, isRevokedHere }] as const;
       });
       return keys.state.commit({ histories: new Map(merged) });
     });

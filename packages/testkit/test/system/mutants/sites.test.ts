@@ -2,6 +2,7 @@
 import { expect, test } from "@jest/globals";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { mutantLoader } from "../../patched-sources.js";
+import { applyStory } from "../sites/apply-story.js";
 import { randomStories, stories } from "../sites/stories.js";
 
 const core = "core/src/site.ts";
@@ -84,6 +85,15 @@ const rules = {
   ],
   "a key that is disabled at the copy stays so at both sites": [
     ["a revocation at the copy gets an id", "supernode/src/sites/offered-users.ts", "isRevocation && ", "false && "],
+  ],
+  "a revocation at the copy outlasts the round that is bringing the key": [
+    [
+      "an arrival overwrites no later revocation",
+      "supernode/src/access/access-state.ts",
+      "!change.isRevocation",
+      "false",
+    ],
+    ["a later revocation stays the newest change", "supernode/src/sites/user-link.ts", "own && after", "false"],
   ],
   "a bucket follows the settings that only the promoted site has changed": [
     ["a promotion notes the settings", roles, "theirs.promotedAccess !== this.#accessHash(name)", "true"],
@@ -193,6 +203,8 @@ const load = mutantLoader(
 const seeds = Array.from({ length: isSoak ? 25 : 1 }, (_, index) => index + 1);
 
 test.each(Object.keys(stories))("%s", (story) => stories[story]());
+
+test("apply leaves the source's keys confined", () => applyStory());
 
 test.each(seeds.flatMap((seed) => Object.keys(randomStories).map((story) => [story, seed])))(
   "%s, seed %d",

@@ -22,6 +22,15 @@ const withApp = {
   },
 };
 
+/** The source deletes `app`; the copy takes over, and brings it back. */
+async function restoreDeletedApp(a, b): Promise<void> {
+  await b.snapshot("good");
+  await a.fs.keys.delete("app");
+  await b.caughtUp();
+  await b.fs.sites.promote("box", { force: true });
+  await b.fs.sites.restoreUsers("box", "good");
+}
+
 export const recoveryStories = {
   "a change from the other site counts only in its buckets, also after the switch back": story(
     withApp,
@@ -110,6 +119,63 @@ export const recoveryStories = {
     await b.fs.keys.disable("app");
     await a.fs.keys.set("app", { allow: ["list:box"] });
     await world.sleep(6000);
+    for (const at of [a, b]) assert.deepEqual(await enabledAt(at), []);
+  }),
+
+  "a revocation at the copy outlasts the round that is bringing the key": story(withUsers, async (a, b, world) => {
+    const names = Array.from({ length: 16 }, (_, index) => `key${10 + index}`);
+    for (const name of names) await a.fs.keys.create(name, { allow: ["read:box"] });
+    await b.caughtUp();
+    for (const verb of ["disable", "delete", "revoke"]) {
+      const rule = `read:box/${verb}/`;
+      const arrived = async () => (await b.fs.keys.list()).filter(({ allow }) => allow.includes(rule)).length;
+      const heal = a.cutFrom(b);
+      for (const name of names) await a.fs.keys.set(name, { allow: [rule] });
+      heal();
+      while ((await arrived()) === 0) await world.sleep(5);
+      // The first key has arrived, and the last is about to.
+      await Promise.all([names.shift(), names.pop()].map((name) => b.fs.keys[verb](name)));
+      assert((await arrived()) < names.length, "the round is still running");
+      await world.sleep(8000);
+      for (const at of [a, b]) assert.deepEqual(await enabledAt(at), names);
+    }
+  }),
+
+  "a restored key stays at home where it still exists": story(withApp, async (a, b) => {
+    const goBack = a.image();
+    await restoreDeletedApp(a, b);
+    await b.fs.keys.set("app", { allow: ["read:private"] });
+    await goBack();
+    await a.fs.sites.follow("box");
+    await a.caughtUp();
+    assert.deepEqual(await readable(a, "app", "box/a", "logs", "private"), [true, true, false]);
+  }),
+
+  "a restored key that its home has deleted waits there for the operator": story(withApp, async (a, b) => {
+    await restoreDeletedApp(a, b);
+    await a.fs.sites.follow("box");
+    await a.caughtUp();
+    assert.deepEqual(await readable(a, "app", "box/a", "logs"), [true, false]);
+    assert.match((await a.status()).userNotes.join(), /key app .* detach the policy from-site-other/);
+    await a.fs.keys.set("app", { policies: { remove: ["from-site-other"] } });
+    await b.fs.keys.rotate("app");
+    await a.caughtUp();
+    assert.deepEqual([await reads(a, "app", "logs"), (await a.status()).userNotes], [true, []]);
+  }),
+
+  "the preview names keys while another bucket with users has yet to switch": story(withApp, async (a, b, world) => {
+    await a.fs.sites.replicate("logs", withUsers.rule);
+    await world.sleep(6000);
+    const heal = a.cutFrom(b);
+    await a.fs.access.setPolicy("apps", reading("logs/*"));
+    await b.fs.sites.promote("box", { force: true });
+    heal();
+    await a.until(({ site }) => site.role === "demoted");
+    assert.deepEqual((await a.fs.sites.previewFollow("box")).disabled, ["app"]);
+    await a.fs.sites.follow("box");
+    await a.fs.sites.demote("logs");
+    await world.sleep(6000);
+    await b.fs.sites.promote("logs");
     for (const at of [a, b]) assert.deepEqual(await enabledAt(at), []);
   }),
 
