@@ -244,7 +244,7 @@ export class MemoryCluster implements QuorumFs {
   }
 
   get buckets(): Buckets {
-    throw new Error("there is one bucket, and it is there");
+    return { encryptionOf: () => undefined } as Buckets;
   }
 
   setAttributes(name: string, attributes: Stored["attributes"], options: PutOptions = {}): Promise<PutResult> {
