@@ -264,6 +264,14 @@ const likeMinio: Cases = {
       expect(server.stdout + server.stderr).not.toContain(namedKey);
     },
   ],
+  "minio-rules": [
+    true,
+    async () => {
+      await put("/slashed", "x");
+      const { Contents } = await s3.send(new aws.ListObjectsV2Command({ Bucket: "uploads" }));
+      expect(Contents.map(({ Key }) => Key)).toContain("slashed");
+    },
+  ],
   "one-process": [true, () => expect(childrenOf(server)).toEqual([])],
   quiet: [true, () => expect(server.stderr).not.toContain('"level":"info"')],
 };

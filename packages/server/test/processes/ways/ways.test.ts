@@ -141,10 +141,13 @@ async function openBucket(Bucket, kind, user) {
 const changes = ["write", "append", "touch", "rename", "delete"];
 
 describe.each(Object.keys(kinds))("in a bucket that is %s", (kind) => {
-  test.each(["root", "limited"])("each way sees what %s has changed through another", async (user) => {
-    await using bucket = await openBucket(`${kind}-${user}`, kind, user);
-    for (let round = 0; round < (isSoak ? 4 : 1); round += 1) await bucket.play(changes);
-  });
+  test.each(isSoak ? ["root", "limited"] : [kind === "versioned" ? "root" : "limited"])(
+    "each way sees what %s has changed through another",
+    async (user) => {
+      await using bucket = await openBucket(`${kind}-${user}`, kind, user);
+      for (let round = 0; round < (isSoak ? 4 : 1); round += 1) await bucket.play(changes);
+    },
+  );
 });
 
 // CI draws one kind of bucket for each refusal.

@@ -36,7 +36,8 @@ export function describeServerFlags(installation): void {
 
     step("docs/ENCRYPTION.md", "--encryption aws:kms", "set a bucket's default encryption", async (block) => {
       await host(11).run(block);
-      expect(await host(11).run("echo a | quorumfs put - files/a 2>&1 || true")).toContain("only encrypted content");
+      expect(await host(11).run("echo a | quorumfs put - files/a")).toContain("of ciphertext");
+      expect(await host(11).run("quorumfs cat files/a")).toBe("a\n");
     });
 
     step("docs/ENCRYPTION.md", "kms rewrap", "rewrap the data keys", async (block) => {
