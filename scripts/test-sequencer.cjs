@@ -1,8 +1,8 @@
 // The order of a run of several projects. Jest would go by size alone in a new clone, and start the longest test almost last.
 const { statSync } = require("node:fs");
 
-// The installation takes longest. Simulations are long too, however short their files are.
-const first = /install\.test\.ts$|testkit\/test\/(simulation|system)\//;
+// The installation takes longest. Drills and simulations are long too, however short their files are.
+const first = /(install|site-drill|site-scripts)\.test\.ts$|testkit\/test\/(simulation|system)\//;
 const weightOf = ({ path }) => statSync(path).size + (first.test(path) ? 2 ** 32 : 0);
 
 module.exports = class LongestFirst {
