@@ -8,8 +8,8 @@ import { checkHosts } from "./hosts.js";
 import { parseJoin, readJoinToken } from "./join-token.js";
 import { certificateNameIn, fingerprintOf, hasAuthorityKeyIdentifier } from "./key-pair.js";
 
-/** A live SuperNode answers sooner, and a dead one must not delay a start for long. */
-const lockOutTimeoutMs = 3000;
+/** Enough to find the leader and ask it, on busy machines. A SuperNode that hangs delays a start by as much. */
+const lockOutTimeoutMs = 10_000;
 
 /** Durable, private storage for a node's certificate. */
 export interface CertificateFiles {
