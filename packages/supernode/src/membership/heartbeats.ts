@@ -76,7 +76,11 @@ export class Heartbeats {
   inheritHealth(): void {
     const { state, events } = this.#options;
     for (const { id, role } of state.members) {
-      if (role === "lost" || events.reportedHealth(id) !== "up") continue;
+      if (role === "lost") continue;
+      const health = events.reportedHealth(id);
+      // A disk that hangs may silence a node first, and end the term of the leader beside it a moment later.
+      if (health === "suspect") this.#running.add(id);
+      if (health !== "up") continue;
       this.joined(id, "again");
       this.#membership.allowForTakeover(id);
       this.#presumedUp.add(id);
