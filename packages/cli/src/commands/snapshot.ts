@@ -44,7 +44,13 @@ const list = command({
   completes: ["bucket"],
   describe: "List a bucket's snapshots, oldest first, with the space that each holds",
   details: "HOLDS counts its files that were changed or deleted since. ALONE is the part that no other snapshot has.",
-  options: { space: { type: "boolean", describe: "Count the space, however long that takes; --no-space is faster" } },
+  options: {
+    space: {
+      type: "boolean",
+      defaultDescription: "true",
+      describe: "Count the space. Without this flag, a table waits only ten seconds for it",
+    },
+  },
   examples: [["$0 snapshot list photos", "All its snapshots"]],
   async run({ operands: [bucket = ""], values }, context) {
     const listed = await listSnapshots(context, bucket, values.space);
