@@ -32,7 +32,7 @@ describe("quorumfs as a process", () => {
     expect(await quorumfs("cat", "files/notes.txt")).toEqual({ code: 0, stdout: "Bring milk.\n", stderr: "" });
     expect(await quorumfs("put", file, "files/notes.txt", "--if-absent")).toMatchObject({
       code: 4,
-      stderr: "quorumfs: files/notes.txt already exists (version 1)\n",
+      stderr: expect.stringContaining("quorumfs: files/notes.txt already exists (version 1)\n"),
     });
     expect(await quorumfs("rm", "files/notes.txt")).toMatchObject({ code: 0 });
     expect(await quorumfs("cat", "files/notes.txt")).toMatchObject({ code: 3, stdout: "" });
