@@ -65,7 +65,7 @@ export class ClusterVersions<Options extends VersionsOptions = VersionsOptions> 
       ...call,
       ...options,
       keepOnFailure: false,
-      // Whoever adds a version has decided on its encryption.
+      // A caller that adds a version has decided on its encryption.
       ciphertext: true,
       ...((retention ?? legalHold) && { lock: { legalHold, ...(retention && { retention: retentionOf(retention) }) } }),
       // DataNodes read the class from the id under which the content is uploaded.

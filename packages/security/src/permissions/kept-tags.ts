@@ -77,7 +77,7 @@ export function tagKeeperOfPut(
   const hiddenIn = hiddenAttributesFor(atSource, source);
   if (!hiddenIn && asked.every((request) => may(atTarget, request))) return undefined;
 
-  // Whoever can choose the tags in one place must not get around the policy of another by moving the file there.
+  // A user who can set tags in one place must not get around the policy of another by moving the file there.
   const couldChoose = (action: Action): boolean =>
     may(atSource, { action, ...source, isPartial: true, existing: "later" }) ||
     (source.bucket !== put.bucket && may(atSource, { action: "s3:PutBucketPolicy", bucket: source.bucket }));

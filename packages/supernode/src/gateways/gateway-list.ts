@@ -36,7 +36,7 @@ interface Report extends Identity {
   readonly receivedAtMs: number;
   /** It comes from the store, and has the time of this leader's start. */
   readonly isInherited: boolean;
-  /** Who has sent it, as `gatewayCallerOf` says. */
+  /** The sender, as `gatewayCallerOf` identifies it. */
   readonly caller?: string | undefined;
 }
 

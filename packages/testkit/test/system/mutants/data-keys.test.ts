@@ -1,4 +1,4 @@
-/** Who gets a data key from the SuperNode, and that each of its checks is needed. */
+/** The SuperNode checks callers before it gives them a data key, and each check is needed. */
 import { randomBytes } from "node:crypto";
 import { expect, jest, test } from "@jest/globals";
 import { attributeOfEnvelope } from "@quorumfs/core";
