@@ -25,6 +25,18 @@ const optionalTracing = {
   },
 };
 
+// To import one of its own modules, Node.js reads all its exports. Since version 22, those of node:http include WebSocket,
+// which loads all of fetch. `require` leaves them alone.
+const requiredHttp = {
+  name: "required-http",
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^node:http$/ }, ({ path, kind }) =>
+      kind === "import-statement" ? { path, namespace: "required" } : undefined,
+    );
+    onLoad({ filter: /^/, namespace: "required" }, () => ({ contents: 'module.exports = require("node:http");' }));
+  },
+};
+
 /** Native, or loaded only on demand. */
 export const unbundled = [
   "@node-rs/crc32",
@@ -85,7 +97,7 @@ async function bundleCommand(root, { name, home, isServer = false, forks = {} })
     lineLimit: 200,
     sourcemap: isServer && "external",
     sourcesContent: false,
-    plugins: [wrapAtWords, optionalTracing],
+    plugins: [wrapAtWords, optionalTracing, requiredHttp],
     legalComments: "none",
     logLevel: "warning",
     metafile: true,
