@@ -1,7 +1,6 @@
-import { setFlagsFromString } from "node:v8";
 import { connect } from "@quorumfs/client";
 import { noop } from "@quorumfs/core";
-import { installedVersion, systemClock, systemRandom } from "@quorumfs/platform";
+import { installedVersion, setV8Flag, systemClock, systemRandom } from "@quorumfs/platform";
 import { createLog } from "@quorumfs/service/log";
 import { runBinary } from "@quorumfs/service/process";
 import { connectPostgres } from "./adapters/postgres.js";
@@ -9,7 +8,7 @@ import { runCatalog } from "./catalog.js";
 import { binaryConfigOf, flags } from "./config.js";
 
 // On a machine with much memory, V8 would let the garbage of a scan grow to several times what is in use.
-setFlagsFromString("--heap-growing-percent=50");
+setV8Flag("--heap-growing-percent=50");
 
 await runBinary({
   name: "quorumfs-catalog",

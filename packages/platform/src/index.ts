@@ -27,6 +27,7 @@ export {
 export { parseKeyText, readKey, readKeyFile } from "./adapters/key-source.js";
 export { isInTheWay, isMissing, isNodeError, localError } from "./adapters/local-error.js";
 export { isMemoryScarce, withinMemoryLimit } from "./adapters/memory-limit.js";
+export { compactHeap, deviceSocket, garbageCollector, setOnRead, setV8Flag } from "./adapters/node-internals.js";
 export { outerAddress } from "./adapters/outer-address.js";
 export { LocalSockets } from "./adapters/local-sockets.js";
 export { privateFile, type PrivateFile } from "./adapters/private-file.js";

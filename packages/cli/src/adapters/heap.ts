@@ -1,10 +1,10 @@
-import { setFlagsFromString } from "node:v8";
+import { setV8Flag } from "@quorumfs/platform";
 
 /**
  * bin/quorumfs.js sets the heap up for large transfers. With many small requests, what they allocate outlives its tiny
  * young heap, and the old heap then grows to four times what is in use.
  */
 export function tuneHeap(load: "small requests" | "large transfers"): void {
-  setFlagsFromString(`--semi-space-growth-factor=${load === "small requests" ? 16 : 1}`);
-  setFlagsFromString(`--heap-growing-percent=${load === "small requests" ? 50 : 300}`);
+  setV8Flag(`--semi-space-growth-factor=${load === "small requests" ? 16 : 1}`);
+  setV8Flag(`--heap-growing-percent=${load === "small requests" ? 50 : 300}`);
 }

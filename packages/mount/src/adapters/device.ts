@@ -1,16 +1,11 @@
 /** Reads and writes `/dev/fuse`. */
 import { writev, writevSync } from "node:fs";
-import { Socket, type SocketConstructorOpts } from "node:net";
+import type { Socket } from "node:net";
 import { promisify } from "node:util";
 import { type Log, noop, QuorumError } from "@quorumfs/core";
-import { isNodeError } from "@quorumfs/platform";
+import { deviceSocket, isNodeError } from "@quorumfs/platform";
 import { requestBytesMax } from "../fuse/messages.js";
 import type { Channel } from "../fuse/session.js";
-
-interface PipeBinding {
-  readonly Pipe: new (type: number) => { open(fd: number): number };
-  readonly constants: { readonly SOCKET: number };
-}
 
 // With more pending notifications than this, name invalidations are dropped, and the kernel's entries expire by timeout
 // instead.
@@ -35,15 +30,12 @@ export class Device implements Channel {
    * Passes each request to `receive`, and resolves when the file system has been unmounted.
    *
    * Reads through a socket, which polls: `fs.read` would cost three times as much, and its blocked thread would keep
-   * the process from exiting. `net.Socket` rejects the descriptor of a device, so we pass it a pipe handle instead.
+   * the process from exiting.
    */
   serve(receive: (request: Uint8Array) => void): Promise<void> {
-    const { Pipe, constants } = (process as unknown as { binding(name: string): PipeBinding }).binding("pipe_wrap");
-    const handle = new Pipe(constants.SOCKET);
-    if (handle.open(this.#fd) !== 0) throw new QuorumError({ code: "internal", message: "cannot poll /dev/fuse" });
     const buffer = Buffer.allocUnsafeSlow(requestBytesMax);
-    const onread = { buffer, callback: (length: number) => void receive(buffer.subarray(0, length)) };
-    const socket = new Socket({ handle, onread, readable: true, writable: false } as SocketConstructorOpts);
+    const socket = deviceSocket(this.#fd, { buffer, callback: (length) => void receive(buffer.subarray(0, length)) });
+    if (!socket) throw new QuorumError({ code: "internal", message: "cannot poll /dev/fuse" });
     this.#socket = socket;
     socket.on("error", (error) => {
       this.#isOpen = false;

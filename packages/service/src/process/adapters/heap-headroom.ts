@@ -5,9 +5,9 @@
  *
  * For a larger heap it is too much: V8 lets it grow fourfold, and its garbage holds on to as many bytes of buffers.
  */
-import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
+import { getHeapSpaceStatistics } from "node:v8";
 import { alignedMs, routineOf } from "@quorumfs/core";
-import { isMemoryScarce, processClock } from "@quorumfs/platform";
+import { isMemoryScarce, processClock, setV8Flag } from "@quorumfs/platform";
 
 const headroomBytes = 64 * 2 ** 20;
 
@@ -27,7 +27,7 @@ export function keepHeapHeadroom(): void {
   const check = (): void => {
     const old = getHeapSpaceStatistics().find((space) => space.space_name === "old_space");
     const percent = growthPercentFor(old?.space_used_size ?? 0);
-    if (percent !== lastPercent) setFlagsFromString(`--heap-growing-percent=${percent}`);
+    if (percent !== lastPercent) setV8Flag(`--heap-growing-percent=${percent}`);
     lastPercent = percent;
     routine.after(alignedMs(clock, checkEveryMs), check);
   };

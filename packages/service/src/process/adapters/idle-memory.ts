@@ -4,7 +4,7 @@
  */
 import { getHeapStatistics } from "node:v8";
 import { type Clock, noop } from "@quorumfs/core";
-import { sharedBuffers } from "@quorumfs/platform";
+import { compactHeap, sharedBuffers } from "@quorumfs/platform";
 
 /** Longer than the hash threads and the pools keep their memory. */
 const checkEveryMs = 15_000;
@@ -24,7 +24,7 @@ export function shrinkWhenIdle(clock: Clock): void {
       const { user, system } = process.cpuUsage(before);
       const isIdle = (user + system) / 1000 < idleShare * (clock.nowMs() - sinceMs);
       const isWorthIt = heldBytes() - shrunkBytes > growthBytesMin && getHeapStatistics().used_heap_size < heapBytesMax;
-      if (isIdle && isWorthIt) shrink().then(() => (shrunkBytes = heldBytes()), noop);
+      if (isIdle && isWorthIt) compactHeap().then(() => (shrunkBytes = heldBytes()), noop);
       wait();
     });
   };
@@ -34,16 +34,4 @@ export function shrinkWhenIdle(clock: Clock): void {
 function heldBytes(): number {
   const heap = getHeapStatistics();
   return heap.total_physical_size + heap.external_memory + sharedBuffers.garbageBytes;
-}
-
-/** Unlike `gc()`, this also compacts the heap and unmaps its free pages. The session opens no port. */
-async function shrink(): Promise<void> {
-  const session = new (process.getBuiltinModule("node:inspector/promises").Session)();
-  session.connect();
-  try {
-    await session.post("HeapProfiler.collectGarbage");
-  } finally {
-    // V8 holds a lock while it answers, which disconnecting needs too.
-    setImmediate(() => session.disconnect());
-  }
 }

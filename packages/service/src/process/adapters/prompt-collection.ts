@@ -2,9 +2,8 @@
  * V8 frees receive buffers in batches of 32 MiB or more, and does not know that other processes share its memory limit.
  * Under a small limit, a process therefore asks for collections itself.
  */
-import { getHeapStatistics, setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
-import { processClock } from "@quorumfs/platform";
+import { getHeapStatistics } from "node:v8";
+import { garbageCollector, processClock, setV8Flag } from "@quorumfs/platform";
 
 /** Growth beyond these leads to a collection of the young generation, or of everything. */
 const minorBytes = 2 * 2 ** 20;
@@ -13,8 +12,7 @@ const checkEveryMs = { busy: 5, idle: 100 };
 
 /** Collects garbage as soon as a few MiB of buffers may be unused, for the rest of the process's life. */
 export function collectPromptly(): void {
-  setFlagsFromString("--expose-gc");
-  const collect = runInNewContext("gc") as (options?: { readonly type: "minor" }) => void;
+  const collect = garbageCollector();
   const clock = processClock();
   const bufferBytes = (): number => getHeapStatistics().external_memory;
   let [afterMinor, afterMajor, waitMs] = [0, 0, checkEveryMs.busy];
@@ -33,9 +31,9 @@ export function collectPromptly(): void {
     clock.after(waitMs, check);
   };
   // Otherwise another thread frees the buffers, some time after the collection.
-  setFlagsFromString("--no-concurrent-array-buffer-sweeping");
-  setFlagsFromString("--heap-growing-percent=25");
+  setV8Flag("--no-concurrent-array-buffer-sweeping");
+  setV8Flag("--heap-growing-percent=25");
   // The maximum in `serverRuntime` replaces the one that V8 would derive from the limit.
-  setFlagsFromString("--semi-space-growth-factor=1");
+  setV8Flag("--semi-space-growth-factor=1");
   check();
 }

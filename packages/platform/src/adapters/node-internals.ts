@@ -1,0 +1,90 @@
+/**
+ * All that we use of Node.js and V8 beyond their stable interfaces. `test/processes/node-internals.test.ts` tries each item on
+ * the tests' Node.js and on the image's, and fails if another file uses such things.
+ *
+ * Three items are tested there but cannot be here:
+ *
+ * - The options with which servers start: `serverRuntime` and `frugalRuntime` in installation.ts.
+ * - Two of the flags below, which cli/bin/quorumfs.js sets before it loads anything.
+ * - That V8 aligns certain buffers to pages: `alignedBuffer` in buffer-pool.ts.
+ *
+ * The image also relies on the folders of Node.js's compile cache (deploy/docker/bytecode.cjs), which its own test checks.
+ */
+import { Socket, type SocketConstructorOpts } from "node:net";
+
+/** The flags that V8 still reads after its start. */
+type V8Flag =
+  | `--heap-growing-percent=${number}`
+  | `--semi-space-growth-factor=${number}`
+  | "--no-concurrent-array-buffer-sweeping"
+  | "--expose-gc";
+
+/** Holds for all threads. From then on, V8 rejects bytecode that was cached with other flags, so load code first. */
+export function setV8Flag(flag: V8Flag): void {
+  process.getBuiltinModule("node:v8").setFlagsFromString(flag);
+}
+
+type Collect = (options?: { readonly type: "minor" }) => void;
+
+/** V8's `gc`, without a flag on the command line. */
+export function garbageCollector(): Collect {
+  setV8Flag("--expose-gc");
+  return process.getBuiltinModule("node:vm").runInNewContext("gc") as Collect;
+}
+
+/** Unlike `gc()`, this also unmaps the heap's free pages. It needs `process.features.inspector`, but opens no port. */
+export async function compactHeap(): Promise<void> {
+  const session = new (process.getBuiltinModule("node:inspector/promises").Session)();
+  session.connect();
+  try {
+    await session.post("HeapProfiler.collectGarbage");
+  } finally {
+    // V8 holds a lock while it answers, which disconnecting needs too.
+    setImmediate(() => session.disconnect());
+  }
+}
+
+/**
+ * Gives an accepted socket the option `onread`, which Node.js offers only in `net.connect`, by setting the same private fields.
+ *
+ * @returns false, and changes nothing, if the socket lacks them
+ */
+export function setOnRead(
+  socket: Socket,
+  onread: { readonly buffer: () => Uint8Array; readonly callback: (bytes: number) => void },
+): boolean {
+  const symbols = Object.getOwnPropertySymbols(socket);
+  const [buffer, callback, generator] = ["kBuffer", "kBufferCb", "kBufferGen"].map((name) =>
+    symbols.find(({ description }) => description === name),
+  );
+  const handle: unknown = Reflect.get(socket, "_handle");
+  if (socket.destroyed || !buffer || !callback || !generator || !supportsUserBuffer(handle)) return false;
+  const first = onread.buffer();
+  Object.assign(socket, { [buffer]: first, [callback]: onread.callback, [generator]: onread.buffer });
+  handle.useUserBuffer(first);
+  return true;
+}
+
+function supportsUserBuffer(handle: unknown): handle is { useUserBuffer(buffer: Uint8Array): void } {
+  return typeof handle === "object" && handle !== null && "useUserBuffer" in handle;
+}
+
+interface PipeBinding {
+  readonly Pipe: new (type: number) => { open(fd: number): number };
+  readonly constants: { readonly SOCKET: number };
+}
+
+/**
+ * A socket that polls and reads a device. `net.Socket` rejects the descriptor of one, so it gets a pipe's handle instead.
+ *
+ * @returns undefined if the handle cannot take the descriptor
+ */
+export function deviceSocket(
+  fd: number,
+  onread: { readonly buffer: Uint8Array; readonly callback: (bytes: number) => void },
+): Socket | undefined {
+  const { Pipe, constants } = (process as unknown as { binding(name: string): PipeBinding }).binding("pipe_wrap");
+  const handle = new Pipe(constants.SOCKET);
+  if (handle.open(fd) !== 0) return undefined;
+  return new Socket({ handle, onread, readable: true, writable: false } as SocketConstructorOpts);
+}

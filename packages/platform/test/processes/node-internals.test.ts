@@ -1,0 +1,136 @@
+import { spawnSync } from "node:child_process";
+import { readdirSync, readFileSync } from "node:fs";
+import { describe, expect, test } from "@jest/globals";
+import { imageNode, pathOf } from "@quorumfs/test-support";
+import { frugalRuntime, serverRuntime } from "../../src/index.js";
+
+const packages = new URL("../../../", import.meta.url);
+const built = (name: string) => JSON.stringify(new URL(`platform/dist/adapters/${name}.js`, packages));
+const prelude = `
+  import * as internals from ${built("node-internals")};
+  const [fs, net, v8] = ["fs", "net", "v8"].map((name) => process.getBuiltinModule(name));
+  const print = (value) => (fs.writeSync(1, JSON.stringify(value)), process.exit());
+  const mebibytes = (count) => Array.from({ length: count * 128 }, () => new Array(1024).fill(0));
+  const youngMiBAfterLoad = () => {
+    const survivors = [];
+    for (let index = 0; index < 2e4; index += 1) survivors[index % 2e3] = new Array(512).fill(0);
+    return v8.getHeapSpaceStatistics().find((space) => space.space_name === "new_space").space_size / 2 ** 20;
+  };
+`;
+
+describe.each([process.execPath, pathOf(`node@${imageNode}`) ?? []].flat())("%s", (node) => {
+  function printedBy(body: string, options: readonly string[] = []) {
+    const args = [...options, "--input-type=module", "--eval", prelude + body];
+    const { stdout, stderr } = spawnSync(node, args, { encoding: "utf8", env: {}, timeout: 240_000 });
+    // Unknown flags and deprecations are only reported there.
+    expect(stderr).toBe("");
+    return JSON.parse(stdout);
+  }
+
+  test("accepts the options for a small memory limit, which keep the young generation small", () => {
+    expect(printedBy("print(youngMiBAfterLoad())", frugalRuntime.nodeOptions)).toBeLessThan(4);
+  });
+
+  test("--semi-space-growth-factor stops and resumes the young generation's growth, up to a server's maximum", () => {
+    const body = `print([1, 16].map((factor) => {
+      internals.setV8Flag("--semi-space-growth-factor=" + factor);
+      return youngMiBAfterLoad();
+    }))`;
+    const [stopped, resumed] = printedBy(body, serverRuntime.nodeOptions);
+    expect(stopped).toBeLessThan(resumed / 2);
+    expect(resumed).toBeLessThanOrEqual(32);
+  });
+
+  test("--heap-growing-percent decides when the next full collection comes", () => {
+    const body = `
+      const collect = internals.garbageCollector();
+      globalThis.kept = mebibytes(16);
+      print([1000, 10].map((percent) => {
+        internals.setV8Flag("--heap-growing-percent=" + percent);
+        collect();
+        const profiler = new v8.GCProfiler();
+        profiler.start();
+        mebibytes(80);
+        return profiler.stop().statistics.some(({ gcType }) => gcType === "MarkSweepCompact");
+      }));
+    `;
+    // Incremental marking would make the outcome depend on time.
+    expect(printedBy(body, ["--no-incremental-marking", "--max-semi-space-size=1"])).toEqual([false, true]);
+  });
+
+  test("a minor collection can be asked for, and frees buffers before it returns", () => {
+    const { kinds, freedMiB } = printedBy(`
+      const collect = internals.garbageCollector();
+      internals.setV8Flag("--no-concurrent-array-buffer-sweeping");
+      collect();
+      (() => void new ArrayBuffer(8 * 2 ** 20))();
+      const before = v8.getHeapStatistics().external_memory;
+      const profiler = new v8.GCProfiler();
+      profiler.start();
+      collect({ type: "minor" });
+      const freedMiB = (before - v8.getHeapStatistics().external_memory) / 2 ** 20;
+      print({ freedMiB, kinds: profiler.stop().statistics.map(({ gcType }) => gcType) });
+    `);
+    expect(kinds).toEqual(["Scavenge"]);
+    expect(freedMiB).toBeGreaterThan(7);
+  });
+
+  test("compacting the heap returns its free pages", () => {
+    const heapMiB = printedBy(`
+      mebibytes(48);
+      setInterval(() => {}, 10);
+      await internals.compactHeap();
+      setImmediate(() => print(process.memoryUsage().heapTotal / 2 ** 20));
+    `);
+    expect(heapMiB).toBeLessThan(24);
+  });
+
+  test("an accepted socket reads into the buffers that it is given", () => {
+    const pieces = printedBy(`
+      const server = net.createServer((socket) => {
+        const buffers = [];
+        const buffer = () => (buffers[buffers.length] = Buffer.alloc(1));
+        const callback = () => void (buffers.length === 2 && print(buffers.map(String)));
+        if (!internals.setOnRead(socket, { buffer, callback })) print("no such fields");
+        socket.on("data", () => print("copied"));
+      });
+      server.listen(0, "127.0.0.1", () => net.connect(server.address().port, "127.0.0.1").end("ok"));
+    `);
+    expect(pieces).toEqual(["o", "k"]);
+  });
+
+  // Mounts and direct I/O are only for Linux.
+  const testOnLinux = process.platform === "linux" ? test : test.skip;
+
+  testOnLinux("a socket reads a device", () => {
+    const body = `internals.deviceSocket(fs.openSync("/dev/random"), { buffer: Buffer.alloc(4), callback: print }).resume()`;
+    expect(printedBy(body)).toBe(4);
+  });
+
+  testOnLinux.each([
+    ["with", serverRuntime.nodeOptions],
+    ["without", []],
+  ])("an aligned buffer begins at a page, %s the options of a server", (_, options) => {
+    // This file shows the arguments of the very call that reads it, and so the buffer's address.
+    const body = `
+      const buffer = (await import(${built("buffer-pool")})).alignedBuffer(5000);
+      fs.readSync(fs.openSync("/proc/thread-self/syscall"), buffer);
+      print(Buffer.from(buffer).toString().split(" ")[2]);
+    `;
+    expect(printedBy(body, options)).toMatch(/^0x\w+000$/);
+  });
+});
+
+test("no other file reaches into Node.js", () => {
+  const reaches =
+    /setFlagsFromString|\.binding\(|\b_(handle|readableState|writableState)\b|getOwnPropertySymbols|"node:(vm|inspector)/;
+  const files = readdirSync(packages, { withFileTypes: true })
+    .filter((entry) => entry.isDirectory() && !entry.name.startsWith("test"))
+    .flatMap(({ name }) => readdirSync(new URL(name, packages)).map((folder) => `${name}/${folder}`))
+    .filter((folder) => /\/(src|bin)$/.test(folder))
+    .flatMap((folder) =>
+      readdirSync(new URL(folder, packages), { recursive: true, encoding: "utf8" }).map((file) => `${folder}/${file}`),
+    )
+    .filter((file) => /\.[jt]s$/.test(file) && reaches.test(readFileSync(new URL(file, packages), "utf8")));
+  expect(files).toEqual(["cli/bin/quorumfs.js", "platform/src/adapters/node-internals.ts"]);
+});
