@@ -13,7 +13,6 @@ import {
   makeJoinToken,
   type TokenKind,
 } from "@quorumfs/security";
-import { issueCertificate } from "./adapters/certificates.js";
 
 export interface AuthorityOptions {
   /** The certificate and key that sign the cluster's certificates. */
@@ -56,6 +55,8 @@ export class Authority {
   async issue({ role, id, hosts, publicKey, days = nodeCertificateDays }: IssueOptions): Promise<IssuedCertificate> {
     const { own, clusterId, clock, random } = this.#options;
     const name: CertificateName = { clusterId, role, id: id ?? Buffer.from(random.bytes(idBytes)).toString("hex") };
+    // This module takes 200 ms to load, so it is loaded only in clusters with TLS.
+    const { issueCertificate } = await import("./adapters/certificates.js");
     const chain = await issueCertificate(own, { name, hosts, publicKey, days, wallMs: clock.wallMs() });
     return { chain, authority: own.chain };
   }

@@ -1,6 +1,5 @@
 import { type Clock, type Log, type OwnCertificate, QuorumError, type Random, type TlsSource } from "@quorumfs/core";
 import { CertificateKeeper, newCertificateKeys } from "@quorumfs/security";
-import { createAuthority } from "./adapters/certificates.js";
 import { Authority } from "./authority.js";
 
 /** Durable storage for a cluster's certificate authority. */
@@ -103,6 +102,7 @@ export class SuperNodeTls implements TlsSource {
       throw new QuorumError({ code: "invalid_argument", message });
     }
     if (stored?.clusterId !== undefined) return stored.own;
+    const { createAuthority } = await import("./adapters/certificates.js");
     const own = stored?.own ?? (await createAuthority({ clusterId, wallMs: clock.wallMs() }));
     await files.write({ own, clusterId });
     return own;
