@@ -2,6 +2,9 @@ import type { Prefetcher, Table, TableRange } from "@quorumfs/core";
 import type { FramedValue } from "./frame.js";
 import { latin1, type Layer, type LayerEntry } from "./layer.js";
 
+/** A table with this many rows stays in the page cache, so its count is always exact. */
+const exactCountMax = 10_000;
+
 interface Entry {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -59,8 +62,9 @@ export class LayeredTable implements Table {
   }
 
   /** Costs one lookup per key in the layers, a few thousand at most. Results are cached, except during a checkpoint. */
-  count(): number {
+  count({ mayLag } = { mayLag: false }): number {
     let count = this.#base.count();
+    if (mayLag && count > exactCountMax) return count;
     this.#layers().forEach((layer, index, layers) => {
       const below = layers[index + 1];
       for (const entry of layer.entries(this.name)) {

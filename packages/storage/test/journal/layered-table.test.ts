@@ -1,4 +1,4 @@
-import { describe, expect, test } from "@jest/globals";
+import { describe, expect, jest, test } from "@jest/globals";
 import type { Table, TableRange } from "@quorumfs/core";
 import { MemoryDisk } from "@quorumfs/test-support/fakes";
 import fc from "fast-check";
@@ -36,6 +36,22 @@ function hex(bytes: Uint8Array): string {
 }
 
 describe("layered table", () => {
+  test.each([
+    { rows: 100, counted: 101, reads: 1 },
+    { rows: 12_000, counted: 12_000, reads: 0 },
+  ])("a count that may lag takes $reads reads in a table of $rows rows", async ({ rows, counted, reads }) => {
+    const disk = new MemoryDisk();
+    const table = disk.table("t");
+    const value = Buffer.of(1);
+    await disk.commit(Array.from({ length: rows }, (_, row) => ({ table, key: Buffer.from(`${1e5 + row}`), value })));
+    const layers = [layerOf(table, [{ changes: [{ key: Buffer.from("new"), value }] }])];
+    const layered = new LayeredTable(table, () => layers);
+    const get = jest.spyOn(table, "get");
+    expect(layered.count({ mayLag: true })).toBe(counted);
+    expect(get).toHaveBeenCalledTimes(reads);
+    expect(layered.count()).toBe(rows + 1);
+  });
+
   test("an on-disk table with in-memory layers on top behaves like one sorted map", async () => {
     const range = fc.record({ start: key, end: fc.option(key, { nil: undefined }), reverse: fc.boolean() });
     await fc.assert(

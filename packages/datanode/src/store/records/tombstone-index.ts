@@ -36,8 +36,9 @@ export class TombstoneIndex {
     this.#records = disk.table("records");
   }
 
+  /** A large number lags by a few seconds. */
   get count(): number {
-    return this.#table.count();
+    return this.#table.count({ mayLag: true });
   }
 
   /** Adds to `writes` what the replacement of a record does to the index. */

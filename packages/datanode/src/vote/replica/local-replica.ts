@@ -99,9 +99,9 @@ export class LocalReplica {
     return this.#state.damageCount;
   }
 
-  /** Number of stored records. Takes constant time. */
+  /** Number of stored records. In a large store, it lags by a few seconds. */
   get recordCount(): number {
-    return this.#state.files.records.count();
+    return this.#state.files.records.count({ mayLag: true });
   }
 
   /** Resolves when all votes so far are durable. @throws QuorumError `unavailable`: the disk failed */
