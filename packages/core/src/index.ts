@@ -82,6 +82,7 @@ export * from "./file/s3-upload-records.js";
 export { quoteJson } from "./file/quote.js";
 export * from "./flow/back-off.js";
 export * from "./flow/cancel-source.js";
+export * from "./flow/generation-cache.js";
 export * from "./flow/keyed-queue.js";
 export * from "./flow/latency-estimate.js";
 export * from "./flow/noop.js";

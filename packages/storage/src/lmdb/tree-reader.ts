@@ -13,7 +13,7 @@
  * A key counts as absent only if its leaf has an intact row of that table, and no row whose checksum fits the key. At
  * the edge of a leaf, the next leaf must pass as well.
  */
-import type { Buffer } from "node:buffer";
+import { Buffer } from "node:buffer";
 import { checkKeysAcrossSectors } from "./garbled-keys.js";
 import type { PageCache, RowCheck, SoundPage } from "./page-cache.js";
 import type { PageFetcher } from "./page-fetcher.js";
@@ -256,7 +256,8 @@ export class TreeReader {
       const bytes = this.#fromReadAhead(number) ?? file.read(number, 1);
       sound = pages.unchanged(number, bytes);
       if (!sound) {
-        const page = new TreePage(bytes, expected);
+        // A branch is kept for long, and would keep the memory of all pages that were read beside it.
+        const page = new TreePage(expected.isLeaf ? bytes : Buffer.from(bytes), expected);
         page.checkOrder(expected);
         return pages.add(number, page, { mayEvict: !isScan });
       }

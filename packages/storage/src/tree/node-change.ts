@@ -78,7 +78,7 @@ function sliceOf(node: TreeNode, start: number, end: number): TreeNode {
 }
 
 /**
- * Merges two siblings if one has become small and the result has room to spare.
+ * Merges two siblings if the result has room to spare.
  *
  * @param options.bKey the lower bound of `b`, which a branch does not necessarily store
  */
@@ -89,8 +89,7 @@ export function mergeSiblings(options: {
   readonly bytesMax: number;
 }): TreeNode | undefined {
   const { a, b, bKey, bytesMax } = options;
-  const [aBytes, bBytes] = [nodeBytes(a), nodeBytes(b)];
-  if (Math.min(aBytes, bBytes) > bytesMax / 4 || aBytes + bBytes > bytesMax * 0.8) return undefined;
+  if (nodeBytes(a) + nodeBytes(b) > bytesMax * 0.8) return undefined;
   if (a.kind === "leaf" && b.kind === "leaf")
     return { kind: "leaf", keys: [...a.keys, ...b.keys], values: [...a.values, ...b.values] };
   if (a.kind === "branch" && b.kind === "branch")

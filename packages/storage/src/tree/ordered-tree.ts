@@ -7,7 +7,8 @@
  * continue after any change.
  */
 import { Buffer } from "node:buffer";
-import { assert, QuorumError } from "@quorumfs/core";
+import { assert, GenerationCache, QuorumError } from "@quorumfs/core";
+import { withinMemoryLimit } from "@quorumfs/platform";
 import type { DamagePlace } from "../lmdb/tree-page.js";
 import type { LeafChanges, TreeChange } from "./node-change.js";
 import { packedLeaves } from "./packed-leaves.js";
@@ -23,8 +24,11 @@ import {
 import { type FetchableTree, TreePrefetch } from "./tree-prefetch.js";
 import { TreeUpdate } from "./tree-update.js";
 
-/** Nodes per cache generation, 16 MiB. There are at most two generations. */
-const cachedMax = 2048;
+/**
+ * A node takes some 16 KiB in memory. Branches have their own limit, enough for a few million files, because random
+ * reads would otherwise replace them with leaves that are not read again.
+ */
+const cachedMax = { leaf: withinMemoryLimit(4096), branch: withinMemoryLimit(4096) };
 
 /** Packing so many takes a few milliseconds. */
 const packedLeavesMax = 32;
@@ -63,8 +67,10 @@ export class OrderedTree {
   /** Nodes that are not durable yet. */
   readonly #dirtyNodes = new Map<number, TreeNode>();
   readonly #dirtyValues = new Map<number, Buffer>();
-  #youngCache = new Map<number, TreeNode>();
-  #oldCache = new Map<number, TreeNode>();
+  readonly #caches = {
+    leaf: new GenerationCache<number, TreeNode>({ entriesMax: cachedMax.leaf }),
+    branch: new GenerationCache<number, TreeNode>({ entriesMax: cachedMax.branch }),
+  };
 
   constructor(rows: TreeRows, state: TreeState) {
     this.#rows = rows;
@@ -136,7 +142,7 @@ export class OrderedTree {
   prefetch({ isCold, fetch }: Pick<FetchableTree, "isCold" | "fetch">): TreePrefetch {
     return new TreePrefetch({
       root: () => this.#state.root,
-      cached: (id) => this.#dirtyNodes.get(id) ?? this.#youngCache.get(id) ?? this.#oldCache.get(id),
+      cached: (id) => this.#cached(id),
       node: (id) => this.#node(id),
       isCold,
       fetch,
@@ -214,7 +220,7 @@ export class OrderedTree {
 
   /** Call once all changes so far are durable. */
   markDurable(): void {
-    for (const [id, node] of this.#dirtyNodes) this.#cache(id, node);
+    for (const [id, node] of this.#dirtyNodes) this.#caches[node.kind].set(id, node);
     this.#dirtyNodes.clear();
     this.#dirtyValues.clear();
   }
@@ -281,18 +287,18 @@ export class OrderedTree {
   }
 
   #node(id: number): TreeNode {
-    const cached = this.#dirtyNodes.get(id) ?? this.#youngCache.get(id);
+    const cached = this.#cached(id);
     if (cached) return cached;
-    const row = this.#oldCache.has(id) ? undefined : this.#rows.read(id);
-    const node = this.#oldCache.get(id) ?? (row && decodeNode(row));
+    const row = this.#rows.read(id);
+    const node = row && decodeNode(row);
     if (!node) throw this.#rows.onDamage?.(damagedRowError(id), this.#placeOf(id)) ?? damagedRowError(id);
-    this.#cache(id, node);
+    this.#caches[node.kind].set(id, node);
     return node;
   }
 
   /** The branches above a node were read just before it, so they are in memory. */
   #placeOf(row: number): NodePlace {
-    const nodes = [...this.#dirtyNodes, ...this.#youngCache, ...this.#oldCache];
+    const nodes = [...this.#dirtyNodes, ...this.#caches.branch];
     const parentOf = (id: number) =>
       nodes.find(([, node]) => node.kind === "branch" && node.children.includes(id))?.[0];
     const ancestors: number[] = [];
@@ -300,18 +306,14 @@ export class OrderedTree {
     return { kind: "node", row, ancestors };
   }
 
-  #cache(id: number, node: TreeNode): void {
-    if (this.#youngCache.size >= cachedMax) {
-      this.#oldCache = this.#youngCache;
-      this.#youngCache = new Map();
-    }
-    this.#youngCache.set(id, node);
+  #cached(id: number): TreeNode | undefined {
+    return this.#dirtyNodes.get(id) ?? this.#caches.branch.get(id) ?? this.#caches.leaf.get(id);
   }
 
   #evict(id: number): void {
     this.#dirtyNodes.delete(id);
-    this.#youngCache.delete(id);
-    this.#oldCache.delete(id);
+    this.#caches.branch.delete(id);
+    this.#caches.leaf.delete(id);
   }
 }
 

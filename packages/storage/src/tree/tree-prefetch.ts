@@ -1,6 +1,7 @@
 /** Finds and fetches the rows that reads and changes of an ordered tree will need, one level at a time. */
 import { trialsMax } from "../lmdb/page-fetcher.js";
-import { lowerBound, type TreeNode } from "./tree-node.js";
+import { lowerBound, nodeBytes, type TreeNode } from "./tree-node.js";
+import { inlineValueBytesMax, smallNodeBytesMax } from "./tree-update.js";
 
 /** A full leaf has at least this many keys. */
 const keysPerLeafMin = 8;
@@ -31,10 +32,11 @@ export class TreePrefetch {
     this.#tree = tree;
   }
 
-  /** @param purpose a change needs no old values, but may merge each node with its neighbors */
+  /** @param purpose a change needs no old values, but may merge a small node with its neighbors */
   keys(keys: readonly string[], purpose: "read" | "change"): Promise<void> | undefined {
     return this.#repeat(() => {
-      for (const key of keys) this.#visitKey(key, purpose);
+      const changeCounts = purpose === "change" ? new Map<TreeNode, number>() : undefined;
+      for (const key of keys) this.#visitKey(key, changeCounts);
     });
   }
 
@@ -65,14 +67,23 @@ export class TreePrefetch {
     });
   }
 
-  #visitKey(key: string, purpose: "read" | "change"): void {
+  /** @param changeCounts for a change: how many of its keys each leaf has had so far */
+  #visitKey(key: string, changeCounts: Map<TreeNode, number> | undefined): void {
+    const neighbors: (number | undefined)[] = [];
     let node = this.#node(this.#tree.root());
     while (node?.kind === "branch") {
       const index = childFor(node, key);
-      if (purpose === "change") for (const side of [-1, 1]) this.#node(node.children[index + side]);
+      if (changeCounts) neighbors.push(node.children[index - 1], node.children[index + 1]);
       node = this.#node(node.children[index]);
     }
-    if (!node || purpose === "change") return;
+    if (!node) return;
+    if (changeCounts) {
+      const changes = (changeCounts.get(node) ?? 0) + 1;
+      changeCounts.set(node, changes);
+      const mayBecomeSmall = nodeBytes(node) - changes * (key.length + inlineValueBytesMax) <= smallNodeBytesMax;
+      if (mayBecomeSmall) for (const id of neighbors) this.#node(id);
+      return;
+    }
     const index = lowerBound(node.keys, key);
     const value = node.keys[index] === key ? node.values[index] : undefined;
     if (value && "row" in value) this.#want(value.row);

@@ -1,12 +1,15 @@
 import { Buffer } from "node:buffer";
 import { splitNode, mergeSiblings, type LeafChanges, mergedLeaf, type TreeChange } from "./node-change.js";
-import type { Branch, Leaf, ExternalValue, TreeNode } from "./tree-node.js";
+import { type Branch, type ExternalValue, type Leaf, nodeBytes, type TreeNode } from "./tree-node.js";
 
 /**
  * A node of this size fills two 4 KiB LMDB pages, including the encryption overhead and LMDB's header. Smaller nodes
  * would encrypt faster; larger ones would waste less space.
  */
 export const nodeBytesMax = 8100;
+
+/** A node up to this size is merged with a sibling that has room. */
+export const smallNodeBytesMax = nodeBytesMax / 4;
 
 /** Longer values get their own rows, so that they and their neighbours are not rewritten together. */
 export const inlineValueBytesMax = 1024;
@@ -87,16 +90,19 @@ export class TreeUpdate {
       else children.push(...this.#update(child, changes.slice(from, to)));
       from = to;
     }
-    return this.#store(target, branchOf(this.#mergeSmall(children)));
+    const merged = this.#mergeSmall(children);
+    // A child keeps its row, so most changes leave the branch as it is.
+    const isSame = merged.length === node.children.length && merged.every(({ id }, at) => id === node.children[at]);
+    return isSame ? [target] : this.#store(target, branchOf(merged));
   }
 
-  /** Merges small nodes with a sibling. Only considers nodes that are being written anyway. */
+  /** Merges small nodes with a sibling. Only considers those that are being written anyway, since a sibling costs a read. */
   #mergeSmall(children: readonly Child[]): readonly Child[] {
     const result: Child[] = [];
     for (const child of children) {
       const previous = result.at(-1);
-      const isWritten = this.nodes.has(child.id) || (previous && this.nodes.has(previous.id));
-      const [a, b] = previous && isWritten ? [this.#node(previous.id), this.#node(child.id)] : [];
+      const mayMerge = previous && (this.#isWrittenAndSmall(previous) || this.#isWrittenAndSmall(child));
+      const [a, b] = mayMerge ? [this.#node(previous.id), this.#node(child.id)] : [];
       const mergedNode = a && b && mergeSiblings({ a, b, bKey: child.key, bytesMax: nodeBytesMax });
       if (previous && mergedNode) {
         this.nodes.set(previous.id, mergedNode);
@@ -104,6 +110,11 @@ export class TreeUpdate {
       } else result.push(child);
     }
     return result;
+  }
+
+  #isWrittenAndSmall({ id }: Child): boolean {
+    const node = this.nodes.get(id);
+    return node !== undefined && nodeBytes(node) <= smallNodeBytesMax;
   }
 
   #store(target: Child, node: TreeNode): readonly Child[] {

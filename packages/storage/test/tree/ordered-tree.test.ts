@@ -6,8 +6,10 @@ import { emptyTree, OrderedTree, type TreeState } from "../../src/tree/ordered-t
 class Rows {
   readonly stored = new Map<number, Buffer>();
   treeState: TreeState = emptyTree;
+  reads = 0;
 
   read(id: number): Buffer | undefined {
+    this.reads += 1;
     return this.stored.get(id);
   }
 
@@ -114,6 +116,31 @@ describe("ordered tree", () => {
     }
     expect(bytesIn()).toBeLessThan(1000 * 146 * 6);
     expect(entriesOf(tree, "", "\xff")).toEqual(expected(model, "", "\xff"));
+  });
+
+  test("a change within a leaf reads only the path to it, and writes only that leaf", () => {
+    const rows = new Rows();
+    const entries = Array.from({ length: 1000 }, (_, index) => [String(1000 + index), "x".repeat(100)] as const);
+    rows.write(new OrderedTree(rows, emptyTree), new Map(), entries);
+    const tree = new OrderedTree(rows, rows.treeState);
+    expect(tree.change([{ key: "1500a", value: Buffer.from("new") }], () => {}).size).toBe(1);
+    expect(rows.reads).toBe(2);
+  });
+
+  test("reading more leaves than the cache holds does not evict the branches", () => {
+    const rows = new Rows();
+    const keys = Array.from({ length: 36_000 }, (_, index) => String(100_000 + index));
+    const value = "x".repeat(1000);
+    rows.write(
+      new OrderedTree(rows, emptyTree),
+      new Map(),
+      keys.map((key) => [key, value] as const),
+    );
+    const tree = new OrderedTree(rows, rows.treeState);
+    tree.check();
+    rows.reads = 0;
+    expect(tree.get("100000")?.toString()).toBe(value);
+    expect(rows.reads).toBe(1);
   });
 
   test("a range scan continues from its position while the tree changes", () => {

@@ -4,11 +4,11 @@ import {
   bulkPieceBytesMax,
   checksumOfBlocks,
   type ContentFiles,
+  GenerationCache,
   invalidArgument,
   QuorumError,
 } from "@quorumfs/core";
 import { alignedBuffers, crc32c, pageBytes, plainBuffers } from "@quorumfs/platform";
-import { GenerationCache } from "../records/generation-cache.js";
 import type { ChunkDamage } from "./chunk-damage.js";
 import {
   blocksIn,

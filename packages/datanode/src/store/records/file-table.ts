@@ -5,6 +5,7 @@ import {
   compareBallots,
   type Content,
   type Disk,
+  GenerationCache,
   highestUnder,
   type Register,
   sameBallot,
@@ -12,6 +13,7 @@ import {
   type TableWrite,
   zeroBallot,
 } from "@quorumfs/core";
+import { withinMemoryLimit } from "@quorumfs/platform";
 import { classifyRow, type Evidence } from "../../damage/classify.js";
 import { LostRanges } from "../../damage/lost-ranges.js";
 import { allFetched } from "../all-fetched.js";
@@ -19,7 +21,6 @@ import type { RowEntry } from "../chunks/row-range.js";
 import { asBuffer } from "./as-buffer.js";
 import type { Ceiling } from "./ceiling.js";
 import type { FileState } from "./file-state.js";
-import { GenerationCache } from "./generation-cache.js";
 import { encodePromise, openPromise } from "./promise-row.js";
 import { noRecordListener, type RecordChanges } from "./record-changes.js";
 import { type RecordKey, recordKey } from "./record-key.js";
@@ -31,7 +32,7 @@ import { TombstoneIndex } from "./tombstone-index.js";
  * Large enough that an ACCEPT finds the state from its PREPARE, and that a busy directory is read from memory. Small
  * compared with the rest of the process (about 45 MiB with contents of 1 KiB).
  */
-const cachedFilesMax = 24_576;
+const cachedFilesMax = withinMemoryLimit(24_576);
 
 /** Larger records are not cached. */
 const cachedBytesMax = 4096;

@@ -1,5 +1,4 @@
-import { assert, type Ballot, type Kept, type Register, sameBallot } from "@quorumfs/core";
-import { GenerationCache } from "../../store/records/generation-cache.js";
+import { assert, type Ballot, GenerationCache, type Kept, type Register, sameBallot } from "@quorumfs/core";
 
 // About 150 bytes each, with the file's name.
 const keptMaxDefault = 16_384;

@@ -1,5 +1,4 @@
-import { type KnownMarks, MarkHistory, ringSizeMax, type Value } from "@quorumfs/core";
-import { GenerationCache } from "../../store/records/generation-cache.js";
+import { GenerationCache, type KnownMarks, MarkHistory, ringSizeMax, type Value } from "@quorumfs/core";
 import { ringSizeOf } from "../../store/records/recorded-value.js";
 
 // Tracks files that are rewritten within this many other writes. Their histories take at most 30 MB.

@@ -7,6 +7,7 @@ import {
   type Clock,
   type Disk,
   filePartition,
+  GenerationCache,
   type Log,
   QuorumError,
   type TableWrite,
@@ -16,7 +17,6 @@ import { nameOf } from "../../store/records/file-name.js";
 import type { FileState } from "../../store/records/file-state.js";
 import { FileTable } from "../../store/records/file-table.js";
 import { Floors } from "../../store/records/floors.js";
-import { GenerationCache } from "../../store/records/generation-cache.js";
 import type { RecordChanges } from "../../store/records/record-changes.js";
 import { describeKey } from "../../store/records/record-key.js";
 import { type VoteBatch, VoteBatches } from "../../store/records/vote-batches.js";

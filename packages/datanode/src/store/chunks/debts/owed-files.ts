@@ -13,6 +13,7 @@ import {
   type BucketId,
   type Clock,
   type Disk,
+  GenerationCache,
   hasBlock,
   inlineBytesMax,
   isTwinBucketId,
@@ -22,7 +23,6 @@ import {
   type TableWrite,
   type Value,
 } from "@quorumfs/core";
-import { GenerationCache } from "../../records/generation-cache.js";
 import type { StoredRecord } from "../../records/record.js";
 import { type FileOwner, ownerKeyBytes, ownerKeyOf } from "../chunk-key.js";
 import { pagesOf, prefixRange } from "../row-range.js";

@@ -14,6 +14,7 @@ import {
   type Clock,
   expiryTimeMs,
   fateOf,
+  GenerationCache,
   hasEnded,
   isAbortable,
   isNews,
@@ -25,7 +26,6 @@ import {
   type UploadStanding,
   zeroBallot,
 } from "@quorumfs/core";
-import { GenerationCache } from "../../records/generation-cache.js";
 import type { ChosenVersion } from "../chunk.js";
 import { allFetched } from "../../all-fetched.js";
 import type { ChunkIndex } from "../chunk-index.js";

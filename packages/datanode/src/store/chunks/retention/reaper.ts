@@ -1,9 +1,16 @@
 import { Buffer } from "node:buffer";
-import { type Clock, clockToleranceMs, type ContentFiles, invalidArgument, type Log, routineOf } from "@quorumfs/core";
+import {
+  type Clock,
+  clockToleranceMs,
+  type ContentFiles,
+  GenerationCache,
+  invalidArgument,
+  type Log,
+  routineOf,
+} from "@quorumfs/core";
 import type { Job } from "../../../jobs/job.js";
 import { Jobs } from "../../../jobs/jobs.js";
 import type { Worker } from "../../../jobs/worker.js";
-import { GenerationCache } from "../../records/generation-cache.js";
 import type { ChunkIndex } from "../chunk-index.js";
 import { ownerPartOf, uploadIdBytes, uploadPartOf } from "../chunk-key.js";
 import type { ChunkReader } from "../chunk-reader.js";

@@ -1,4 +1,4 @@
-import { TransientMap } from "@quorumfs/core";
+import { TransientMap } from "./transient-map.js";
 
 /**
  * A bounded cache that approximates LRU at the cost of a plain map. It has two generations. When the young one is full
@@ -54,6 +54,11 @@ export class GenerationCache<Key, Value extends object> {
     for (const generation of [this.#young, this.#old]) {
       for (const [key, value] of generation) if (isUnwanted(value, key)) generation.delete(key);
     }
+  }
+
+  *[Symbol.iterator](): Generator<readonly [Key, Value]> {
+    yield* this.#young;
+    yield* this.#old;
   }
 
   #rotate(): void {

@@ -1,6 +1,6 @@
 import { expect, test } from "@jest/globals";
 import fc from "fast-check";
-import { GenerationCache } from "../../../src/store/records/generation-cache.js";
+import { GenerationCache } from "../../src/flow/generation-cache.js";
 
 test("stays within its limit, never returns a stale value, and keeps the newest half", () => {
   const operations = fc.array(
