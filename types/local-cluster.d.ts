@@ -148,8 +148,12 @@ interface Table {
     readonly key: Uint8Array;
     readonly value: Uint8Array;
   }>;
-  /** Number of keys; cheap enough to call every second. */
-  count(): number;
+  /**
+   * Number of keys. It may cost a read for each write of the last seconds.
+   *
+   * @param options.mayLag lets a large table leave those writes out, so that a gauge does not wait for the disk
+   */
+  count(options?: { readonly mayLag: boolean }): number;
   /** Present only while reads are likely to wait for the disk. That can change with any read. */
   readonly prefetcher?: Prefetcher | undefined;
 }
