@@ -9,4 +9,5 @@ export { measureVolumes, volumeIdOf, type VolumeMeasurement } from "./adapters/m
 export { hasParent } from "./adapters/parent.js";
 export { type SharedStart, startInProcess } from "./adapters/shared-process.js";
 export { shrinkWhenIdle } from "./adapters/idle-memory.js";
+export { claimMemoryLimit } from "./adapters/prompt-collection.js";
 export { conserveMemory } from "./adapters/thread-memory.js";

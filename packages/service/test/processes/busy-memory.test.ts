@@ -11,7 +11,7 @@ async function printedBy(body: string, { limitBytes = 0 } = {}): Promise<unknown
     import v8 from "node:v8";
     import { syncBuiltinESMExports } from "node:module";
     process.constrainedMemory = () => ${limitBytes};
-    const { conserveMemory, keepHeapHeadroom } = await import(${JSON.stringify(library)});
+    const { claimMemoryLimit, conserveMemory, keepHeapHeadroom } = await import(${JSON.stringify(library)});
     const print = (value) => process.stdout.write(JSON.stringify(value), () => process.exit());
     ${body}
   `;
@@ -41,6 +41,30 @@ test("under a small memory limit, the young generation does not grow to its 32 M
   `;
   expect(await printedBy(body, { limitBytes: 256 * 2 ** 20 })).toBeLessThan(24);
 });
+
+test.each([
+  { limitMib: 256, isAlone: true, isForced: true },
+  { limitMib: 512, isAlone: false, isForced: true },
+  { limitMib: 512, isAlone: true, isForced: false },
+])(
+  "40 MiB of buffers force a full collection only where memory is tight: %j",
+  async ({ limitMib, isAlone, isForced }) => {
+    const body = `
+    const { constants, PerformanceObserver } = await import("node:perf_hooks");
+    const { setTimeout } = await import("node:timers/promises");
+    conserveMemory();
+    if (${isAlone}) claimMemoryLimit();
+    const collections = [];
+    new PerformanceObserver((list) => collections.push(...list.getEntries())).observe({ type: "gc" });
+    globalThis.kept = [];
+    while (kept.push(Buffer.alloc(4 * 2 ** 20)) < 10) await setTimeout(50);
+    await setTimeout(50);
+    const { NODE_PERFORMANCE_GC_MAJOR: major, NODE_PERFORMANCE_GC_FLAGS_FORCED: forced } = constants;
+    print(collections.some(({ detail }) => detail.kind === major && detail.flags & forced));
+  `;
+    expect(await printedBy(body, { limitBytes: limitMib * 2 ** 20 })).toBe(isForced);
+  },
+);
 
 test("a large heap may grow by a smaller share between collections than a small one", async () => {
   const flags = await printedBy(`

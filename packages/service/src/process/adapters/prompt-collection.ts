@@ -3,11 +3,24 @@
  * Under a small limit, a process therefore asks for collections itself.
  */
 import { getHeapStatistics } from "node:v8";
-import { garbageCollector, processClock, setV8Flag } from "@quorumfs/platform";
+import { garbageCollector, isMemoryScarce, processClock, setV8Flag } from "@quorumfs/platform";
 
-/** Growth beyond these leads to a collection of the young generation, or of everything. */
-const minorBytes = 2 * 2 ** 20;
-const majorBytes = 8 * 2 ** 20;
+const mib = 2 ** 20;
+
+/**
+ * Growth of the buffers beyond `minorBytes` leads to a collection of the young generation, and beyond `majorBytes` to one
+ * of everything. That stops the process for about 100 ms, so with room, V8's incremental collections come first.
+ */
+const paces = {
+  tight: { minorBytes: 2 * mib, majorBytes: 8 * mib, heapGrowthPercent: 25, youngGrowthFactor: 1 },
+  roomy: { minorBytes: 8 * mib, majorBytes: 80 * mib, heapGrowthPercent: 50, youngGrowthFactor: 2 },
+} as const;
+type Pace = (typeof paces)[keyof typeof paces];
+let pace: Pace = paces.tight;
+
+/** The roomy pace takes about 100 MiB more. This still leaves page cache, and room for a command beside the server. */
+const roomyLimitBytesMin = 480 * mib;
+
 const checkEveryMs = { busy: 5, idle: 100 };
 
 /** Collects garbage as soon as a few MiB of buffers may be unused, for the rest of the process's life. */
@@ -19,9 +32,9 @@ export function collectPromptly(): void {
   const check = (): void => {
     afterMinor = Math.min(afterMinor, bufferBytes());
     afterMajor = Math.min(afterMajor, afterMinor);
-    const hasGrown = bufferBytes() - afterMinor > minorBytes;
+    const hasGrown = bufferBytes() - afterMinor > pace.minorBytes;
     if (hasGrown) {
-      const isMajor = afterMinor - afterMajor > majorBytes;
+      const isMajor = afterMinor - afterMajor > pace.majorBytes;
       if (isMajor) collect();
       else collect({ type: "minor" });
       afterMinor = bufferBytes();
@@ -32,8 +45,18 @@ export function collectPromptly(): void {
   };
   // Otherwise another thread frees the buffers, some time after the collection.
   setV8Flag("--no-concurrent-array-buffer-sweeping");
-  setV8Flag("--heap-growing-percent=25");
-  // The maximum in `serverRuntime` replaces the one that V8 would derive from the limit.
-  setV8Flag("--semi-space-growth-factor=1");
+  setPace(pace);
   check();
+}
+
+/** Says that no other process of ours shares the memory limit. If that leaves room, collections become rarer. */
+export function claimMemoryLimit(): void {
+  if (isMemoryScarce && process.constrainedMemory() >= roomyLimitBytesMin) setPace(paces.roomy);
+}
+
+function setPace(next: Pace): void {
+  pace = next;
+  setV8Flag(`--heap-growing-percent=${pace.heapGrowthPercent}`);
+  // The maximum in `serverRuntime` replaces the one that V8 would derive from the limit.
+  setV8Flag(`--semi-space-growth-factor=${pace.youngGrowthFactor}`);
 }
