@@ -352,6 +352,11 @@ test.each([
 test.each([
   "MINIO_ROOT_USER: boss",
   "- MINIO_ROOT_USER=boss",
+  "Environment=MINIO_ROOT_USER=boss",
+  'Environment="QUORUMFS_ENCRYPT_WITH=boss"',
+  "export TZ=UTC MINIO_ROOT_USER=boss",
+  "export MINIO_UPDATE=off MINIO_ROOT_USER=boss",
+  'MINIO_UPDATE="off" MINIO_ROOT_USER="boss"',
   "minio_root_user=boss",
   "MINIO_ROOT_USER=",
   "M\0I\0N\0I\0O\0",
@@ -363,7 +368,7 @@ test.each([
 });
 
 test("our own variables count in an environment file, and other lines are named", async () => {
-  write("mixed", "\uFEFFQUORUMFS_ENCRYPT_WITH=node.key\nTZ=UTC\nQUORUMFS_MINIO_RULES=true\n");
+  write("mixed", "\uFEFFQUORUMFS_ENCRYPT_WITH=node.key\nTZ=UTC # was MINIO_TZ=CET\nQUORUMFS_MINIO_RULES=true\n");
   const { passedOn, minio } = await configOf("server ~/data", `${user} CONFIG_ENV_FILE=~/mixed`);
   expect(passedOn.datanode).toContain("--encrypt-with=node.key");
   expect(passedOn.supernode).toContain("--minio-rules=true");

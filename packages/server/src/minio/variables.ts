@@ -14,6 +14,9 @@ const optionalFiles = ["access_key", "secret_key", "kms_master_key", "config.env
 /** Secrets that may contain any character. */
 const freeSecret = /^MINIO_(ROOT_PASSWORD|SECRET_KEY|\w+_(AUTH_TOKEN|CLIENT_SECRET)(_\w+)?)$/;
 
+/** A variable later in a line, as after systemd's `Environment=`, or in an `export` of several. */
+const furtherVariable = /(?:^|[\s;])["']?((?:MINIO|QUORUMFS)_\w+)=/;
+
 export function isOff(value: string | undefined): boolean {
   return /^(off|f|false|no|0|disabled)$/i.test(value ?? "");
 }
@@ -101,7 +104,12 @@ export class Variables {
     if (line === "" || /^[#;]/.test(line)) return;
     if (line.includes("\0")) throw invalidArgument(`${place} is not text in UTF-8; save the file in that encoding`);
     const [, name = "", text = ""] = /^(?:export\s+)?(\w[\w.-]*)\s*=(.*)$/s.exec(line) ?? [];
-    if (!name.startsWith(prefix) && !name.startsWith(environmentPrefix)) {
+    const isKnown = name.startsWith(prefix) || name.startsWith(environmentPrefix);
+    // A quoted value, such as a command, may contain anything.
+    const rest = isKnown ? text.replace(/^\s*(["']).*?\1/, "") : text;
+    const further = furtherVariable.exec(rest.replace(/\s#.*/, ""))?.[1];
+    if (further) throw invalidArgument(`${place} must have only one variable; give ${further}=VALUE a line of its own`);
+    if (!isKnown) {
       const meant = /\b(MINIO|QUORUMFS)_\w+/i.exec(name || line)?.[0];
       if (meant) throw invalidArgument(`${place} must have the form ${meant.toUpperCase()}=VALUE`);
       this.notices.push(`${place} is ignored, because it sets no variable of MinIO or QuorumFS`);
