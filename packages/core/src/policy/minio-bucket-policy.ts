@@ -15,10 +15,13 @@ const callerType = "aws:PrincipalType";
 export const minioSettings = { leadingSlash: "drop", policyMeaning: "minio" } as const satisfies BucketSettings;
 
 /** Whether the next policy that arrives through S3 means what it does in MinIO. */
-export function takesMinioPolicy({ policy, policyMeaning }: BucketSettings): boolean {
-  if (policy === undefined) return policyMeaning === "minio";
-  // Clients read a policy, add to it, and save it again. That must not lift a Deny from anybody.
-  return denialsOfKeys(policy).length === 0 && (policyMeaning === "minio" || isMinioBucketPolicy(policy));
+export function takesMinioPolicy(settings: BucketSettings): boolean {
+  return maySpareKeysFromAnyDeny(settings) || (settings.policy !== undefined && isMinioBucketPolicy(settings.policy));
+}
+
+/** Clients read a policy, add to it, and save it again. That must not lift a Deny from anybody. */
+function maySpareKeysFromAnyDeny({ policy, policyMeaning }: BucketSettings): boolean {
+  return policyMeaning === "minio" && (policy === undefined || denialsOfKeys(policy).length === 0);
 }
 
 /** The Deny statements for `*` that bind callers with a key too, which they would not in MinIO. */
@@ -35,12 +38,12 @@ export function denialsOfKeys(policy: string): readonly Statement[] {
  * @throws QuorumError `invalid_argument`
  */
 export function fromMinioBucketPolicy(policy: string, bucket: string, present: BucketSettings): string {
-  const known =
-    present.policy === undefined
-      ? []
-      : statementsIn(toMinioBucketPolicy(present.policy)).filter(isForEverybody).map(essenceOf);
-  const maySpareKeys = (one: Statement) =>
-    present.policyMeaning === "minio" || one["Effect"] === "Allow" || known.includes(essenceOf(one));
+  const stored = present.policy === undefined ? [] : toMinioPolicy(present.policy).Statement.filter(isForEverybody);
+  const sparing = stored.filter(isOnlyWithoutKey).map(withoutCallerType).map(essenceOf);
+  const binding = stored.filter((one) => !isOnlyWithoutKey(one)).map(essenceOf);
+  const known = sparing.filter((essence) => !binding.includes(essence));
+  const sparesAll = maySpareKeysFromAnyDeny(present);
+  const maySpareKeys = (one: Statement) => sparesAll || one["Effect"] === "Allow" || known.includes(essenceOf(one));
   const document = toMinioPolicy(policy);
   const Statement = document.Statement.map((one) =>
     isForEverybody(one) && !(callerType in equalities(one)) && maySpareKeys(one) ? onlyWithoutKey(one) : one,
@@ -52,17 +55,23 @@ export function fromMinioBucketPolicy(policy: string, bucket: string, present: B
 export function toMinioBucketPolicy(policy: string): string {
   if (!isMinioBucketPolicy(policy)) return policy;
   const document = toMinioPolicy(policy);
-  const Statement = document.Statement.map((one) => {
-    if (!isForEverybody(one)) return one;
-    const { [callerType]: _, ...others } = equalities(one);
-    return { ...one, Condition: unlessEmpty({ ...conditionsOf(one), StringEquals: unlessEmpty(others) }) };
-  });
+  const Statement = document.Statement.map((one) =>
+    isForEverybody(one) && isOnlyWithoutKey(one) ? withoutCallerType(one) : one,
+  );
   return JSON.stringify({ ...document, Statement });
 }
 
 export function onlyWithoutKey(statement: Statement): Statement {
   const StringEquals = { ...equalities(statement), [callerType]: "Anonymous" };
   return { ...statement, Condition: { ...conditionsOf(statement), StringEquals } };
+}
+
+function withoutCallerType(statement: Statement): Statement {
+  const { [callerType]: _type, ...others } = equalities(statement);
+  const { StringEquals: _equalities, ...conditions } = conditionsOf(statement);
+  const { Condition: _conditions, ...rest } = statement;
+  const Condition = { ...conditions, ...(hasFields(others) && { StringEquals: others }) };
+  return { ...rest, ...(hasFields(Condition) && { Condition }) };
 }
 
 /** The same for all spellings of a statement: MinIO turns single values into lists, and keeps no order. */
@@ -76,9 +85,11 @@ function essenceOf({ Sid: _, Principal: _principal, ...statement }: Statement): 
   return JSON.stringify(plain(statement));
 }
 
+/** It may also have a Deny that was added later, and binds everybody. */
 function isMinioBucketPolicy(policy: string): boolean {
   const isMarked = ({ Sid }: Statement) => Sid === twinSid || String(Sid).startsWith(minioSid);
-  return statementsIn(policy).every((one) => isMarked(one) && (!isForEverybody(one) || isOnlyWithoutKey(one)));
+  const allowsAllKeys = (one: Statement) => one["Effect"] === "Allow" && isForEverybody(one) && !isOnlyWithoutKey(one);
+  return statementsIn(policy).every((one) => isMarked(one) && !allowsAllKeys(one));
 }
 
 function isForEverybody({ Principal }: Statement): boolean {
@@ -98,8 +109,8 @@ function equalities(statement: Statement): Statement {
   return isRecord(StringEquals) ? StringEquals : {};
 }
 
-function unlessEmpty(record: Statement): Statement | undefined {
-  return Object.values(record).some((value) => value !== undefined) ? record : undefined;
+function hasFields(record: Statement): boolean {
+  return Object.keys(record).length > 0;
 }
 
 /** For those who expected MinIO's behavior of a bucket. */

@@ -86,11 +86,11 @@ export class KeptSlashes {
 }
 
 async function explainMiss({ address, access, fs, head }: Call, thrown: unknown): Promise<never> {
-  const { code, message, elements, headers } = S3Error.from(thrown);
+  const { code, elements, headers } = S3Error.from(thrown);
   if (code !== "NoSuchKey" || head.method !== "GET") throw thrown;
   const [bucket, path] = [address.bucket ?? "", `/${address.key}`];
   const mayRead = await access.allows({ action: "s3:GetObject", bucket, path });
   if (!mayRead || !(await fs.stat(`${bucket}/${path}`).catch(() => undefined))) throw thrown;
-  const hint = `It exists with a leading slash; ${minioAdvice.slash(bucket)}`;
-  throw new S3Error(code, `${message} ${hint}`, { elements, headers, cause: thrown });
+  const message = `The key exists only with a leading slash; ${minioAdvice.slash(bucket)}`;
+  throw new S3Error(code, message, { elements, headers, cause: thrown });
 }

@@ -1,6 +1,7 @@
 /** Requests that surprised applications which came from MinIO. A real MinIO gives the same answers. */
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import aws4 from "aws4";
+import { silentLog } from "@quorumfs/core";
 import { isInstalled, startCluster, waitUntil } from "@quorumfs/test-support";
 import { CliBench } from "@quorumfs/test-support/cli";
 import { startOtherStore } from "@quorumfs/test-support/s3";
@@ -30,7 +31,8 @@ const statement = (Effect, action, resource) => ({
 });
 const unlisted = (bucket) =>
   policyOf(statement("Deny", "s3:ListBucket", bucket), statement("Allow", "s3:GetObject", `${bucket}/*`));
-const start = (hasMinioRules) => startCluster({ nodes: 1, s3: true, superNode: { partitions: 8, hasMinioRules } });
+const start = (hasMinioRules, log = silentLog) =>
+  startCluster({ nodes: 1, log, s3: true, superNode: { partitions: 8, hasMinioRules } });
 
 describe.each(["--minio-rules", ...(isInstalled("minio") ? ["MinIO"] : [])])("with %s", (name) => {
   let store, ask;
@@ -111,10 +113,12 @@ test("--minio-rules covers the first bucket, but no copy of another, and no inte
 });
 
 describe("by default", () => {
+  const warnings = {};
+  const log = { ...silentLog, child: () => log, warn: (event, fields) => (warnings[event] = fields) };
   let cluster, fs, ask;
 
   beforeAll(async () => {
-    cluster = await start(false);
+    cluster = await start(false, log);
     [fs, ask] = [await cluster.client(), callerOf(cluster.s3)];
     await ask("PUT /app");
     await ask("PUT /app?policy", unlisted("app"));
@@ -122,12 +126,15 @@ describe("by default", () => {
   });
   afterAll(() => cluster.close());
 
-  test("the refusals and doctor name the setting", async () => {
+  test("the refusals, the log and doctor name the setting", async () => {
     const text = expect.stringContaining("--minio-rules");
     expect(await ask("GET /app")).toMatchObject({ status: 403, text });
-    expect(await ask("GET /app/users/1.png", anonymous)).toMatchObject({ status: 404, text });
+    const missed = await ask("GET /app/users/1.png", anonymous);
+    expect(missed).toMatchObject({ status: 404, text });
+    expect(missed.text).toContain("<Message>The key exists only with a leading slash;");
     expect(await ask("GET /app", anonymous)).not.toMatchObject({ text });
     expect(await ask("GET /app/missing")).not.toMatchObject({ text });
+    expect(warnings).toMatchObject({ "s3.key-denied": { reason: text }, "s3.slash-kept": { reason: text } });
     const bench = new CliBench(fs);
     await waitUntil("doctor has found both", async () => {
       const { out } = await bench.run(["doctor", "-o", "json"], { connectTo: () => cluster.client() });
@@ -150,7 +157,17 @@ describe("by default", () => {
     // As in an imported bucket, only the policy itself has MinIO's meaning now.
     expect(await statusAfter({ policyMeaning: null })).toBe(200);
     const respelled = { ...statement("Deny", "s3:ListBucket", "app"), Principal: "*", Action: "s3:ListBucket" };
-    await ask("PUT /app?policy", policyOf(respelled, statement("Deny", "s3:DeleteObject", "app/*")));
-    expect([(await ask("GET /app")).status, (await ask("DELETE /app/a")).status]).toEqual([200, 403]);
+    const extended = policyOf(respelled, statement("Deny", "s3:DeleteObject", "app/*"));
+    const statusesAfter = async (policy) => {
+      expect(await ask("PUT /app?policy", policy)).toMatchObject({ status: 204 });
+      return [(await ask("GET /app")).status, (await ask("DELETE /app/a")).status];
+    };
+    expect(await statusesAfter(extended)).toEqual([200, 403]);
+    // Many applications save their policy at each start.
+    expect(await statusesAfter(extended)).toEqual([200, 403]);
+    const { text: body } = await ask("GET /app?policy");
+    expect(JSON.parse(body)).toEqual(JSON.parse(extended.body));
+    await fs.buckets.setSettings("app", { policyMeaning: "minio" });
+    expect(await statusesAfter({ body })).toEqual([200, 403]);
   });
 });
