@@ -20,7 +20,7 @@ services:
 
   new:
     image: ${QUORUMFS_IMAGE:-quorumfs}
-    command: [server, /data]
+    command: [server, /data, --minio-rules]
     environment: *root
     volumes:
       - new:/data

@@ -69,10 +69,11 @@ export async function createBucket(
   { cluster, call }: Destination,
   { name, interim }: SourceBucket,
 ): Promise<PresentBucket> {
-  const { versioning, objectLock } = interim;
+  const { versioning, objectLock, leadingSlash } = interim;
   const info = await cluster.buckets.create(name, {
     ...call,
-    ignoresMinioRules: true,
+    // Only buckets from MinIO have this setting. Those from other stores follow AWS, whatever the server's default.
+    ignoresMinioRules: leadingSlash === undefined,
     ...(versioning && { versioning }),
     ...(objectLock && { objectLock }),
   });
@@ -122,7 +123,7 @@ export async function admit(
 export function claim(ledger: Ledger, source: SourceBucket, present: PresentBucket): void {
   const id = `bucket/${present.info.id}`;
   ledger.adopt(id, true);
-  for (const kind of ["versioning", "objectLock"] as const) {
+  for (const kind of ["versioning", "objectLock", "leadingSlash"] as const) {
     const setting = present.settings[kind];
     if (setting && isSame(setting, source.interim[kind])) ledger.adopt(`${id}/${kind}`, setting);
   }

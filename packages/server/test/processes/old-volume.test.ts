@@ -70,5 +70,7 @@ describeProgram("minio")("compose.from-minio.yaml", () => {
     expect(await run(services.import.command, services.import.environment)).toMatch(/^compared .*: no differences/m);
     const MC_HOST_app = `http://app:app-secret@${addresses.new}`;
     expect(await run(["mc", "cat", "app/notes/a"], { MC_HOST_app })).toBe("Bring milk.\n");
+    const { settings: imported } = JSON.parse(await run(["quorumfs", "bucket", "settings", "notes", "-o", "json"]));
+    expect(imported).toMatchObject({ leadingSlash: "drop", policyMeaning: "minio" });
   });
 });
