@@ -1,6 +1,6 @@
 /** Finds out why DataNodes are not yet up and in sync. A rolling restart waits for this before each machine. */
 import type { ClusterStatus, NodeInfo, OperationOptions, QuorumFs, SyncInfo } from "@quorumfs/client";
-import { formatBytes } from "@quorumfs/core";
+import { countText, formatBytes } from "@quorumfs/core";
 
 /** A reason to keep waiting. `what` stays the same while the figures in `detail` change. */
 export interface Obstacle {
@@ -52,8 +52,8 @@ export function lacksOnlyCopies({ replicas }: ClusterStatus, { state, load }: No
 /** Formats a node's backlog, such as `120 records, 3 chunks (4.2 MiB)`, or `?` while it is not known. */
 export function behindText({ state, behindRecords, behindBytes, behindChunks }: SyncInfo): string {
   const parts = [
-    ...(behindRecords > 0 ? [`${behindRecords} records`] : []),
-    ...(behindChunks > 0 ? [`${behindChunks} chunks`] : []),
+    ...(behindRecords > 0 ? [countText(behindRecords, "record")] : []),
+    ...(behindChunks > 0 ? [countText(behindChunks, "chunk")] : []),
   ];
   if (parts.length > 0) return `${parts.join(", ")}${behindBytes > 0 ? ` (${formatBytes(behindBytes)})` : ""}`;
   return state === "comparing" ? "?" : "nothing";

@@ -53,7 +53,7 @@ afterEach(() => bench.close());
 const wait = (flags: readonly string[] = [], connectTo = async () => cluster): Promise<Outcome> =>
   clock.settle(bench.run(["wait", "--in-sync", ...flags], { clock, connectTo }));
 
-const behind = { state: "catching_up" } as const;
+const behind = { state: "catching_up", behindChunks: 1 } as const;
 
 it("waits for shards to be checked, repaired, converted and dropped, but not for chunks that are too new", async () => {
   const idle = { scanning: false, degraded: [], convertingBytes: 0, leavingBytes: 0, waitingBytes: 9 };
@@ -92,7 +92,7 @@ describe("wait --in-sync", () => {
       out: "up and in sync: DataNodes 1, 2\n",
       err:
         "quorumfs: waiting: DataNode 2 is down\n" +
-        "quorumfs: waiting: DataNode 2 is catching up (120 records, 3 chunks (4 KiB) to fetch)\n",
+        "quorumfs: waiting: DataNode 2 is catching up (120 records, 1 chunk (4 KiB) to fetch)\n",
     });
   });
 
