@@ -2,7 +2,7 @@
  * Real mounts, used by real programs. It needs `/dev/fuse`. The mounts and their processes live in
  * namespaces of their own, so none can be left behind.
  */
-import { execFile, spawn, spawnSync } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -11,15 +11,15 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { commandScript } from "@quorumfs/platform";
 import { buildOnce, isInstalled, startCluster } from "@quorumfs/test-support";
+import { canMountIn, mountNamespaces } from "@quorumfs/test-support/fuse";
 import { isSoak } from "@quorumfs/test-support/suite";
 
 const timeoutMs = 300_000;
 jest.setTimeout(timeoutMs);
 const rounds = isSoak ? 100 : 10;
 const isRoot = process.getuid?.() === 0;
-const namespaces = [...(isRoot ? [] : ["--map-root-user"]), "-m", "--pid", "--fork", "--mount-proc"];
-// Containers often lack the device, or forbid namespaces. file-system.test.ts covers the logic without them.
-const canMount = spawnSync("unshare", [...namespaces, "sh", "-c", "test -c /dev/fuse && : <> /dev/fuse"]).status === 0;
+const namespaces = [...(isRoot ? [] : ["--map-root-user"]), ...mountNamespaces];
+const canMount = canMountIn(namespaces);
 // These tests run third-party programs on the mount, and are skipped if the program is not installed.
 const testWith = (name) => (isInstalled(name) ? test : test.skip);
 let cluster, client, directory, namespace;

@@ -1,5 +1,5 @@
 /** Generated policies and requests get the same answer at every door, and from a real MinIO. SEED chooses others. */
-import { execFile, spawnSync } from "node:child_process";
+import { execFile } from "node:child_process";
 import { writeFile } from "node:fs/promises";
 import { promisify } from "node:util";
 import {
@@ -32,6 +32,7 @@ import {
 import { decodeManifest, grpcNetwork } from "@quorumfs/rpc";
 import { knownAuthority, proveAccess } from "@quorumfs/security";
 import { isInstalled, startCluster, waitUntil } from "@quorumfs/test-support";
+import { canMountIn, mountNamespaces } from "@quorumfs/test-support/fuse";
 import { allow, arn, deny } from "@quorumfs/test-support/policies";
 import { s3At, sessionOf, startOtherStore, stsAt } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
@@ -53,9 +54,7 @@ jest.setTimeout(isSoak ? 1_800_000 : 300_000);
 
 const generated = policyCases(isSoak ? 60 : 5, isSoak ? 30 : 14);
 const hasMinio = ["minio", "mc"].every(isInstalled);
-/** A mount ends with its namespaces, so none can be left behind. */
-const namespaces = ["-m", "--pid", "--fork", "--mount-proc"];
-const canMount = spawnSync("unshare", [...namespaces, "sh", "-c", "test -c /dev/fuse && : <> /dev/fuse"]).status === 0;
+const canMount = canMountIn(mountNamespaces);
 let cluster, url, login, cli;
 let count = 0;
 
@@ -408,7 +407,7 @@ async function inMount({ bucket, key: { accessKey, secretKey } }, commands) {
   await writeFile(cli.path("login"), formatLogin({ ...login, key: { accessKey, secretKey } }), { mode: 0o600 });
   const script = `mkdir -p mount; "$0" "$1" mount ${bucket} mount --daemon >&2; cd mount; ${commands}`;
   const env = { PATH: process.env.PATH, HOME: cli.directory, QUORUMFS_LOGIN: cli.path("login") };
-  const args = [...namespaces, "sh", "-c", script, process.execPath, commandScript("quorumfs")];
+  const args = [...mountNamespaces, "sh", "-c", script, process.execPath, commandScript("quorumfs")];
   return (await promisify(execFile)("unshare", args, { cwd: cli.directory, env })).stdout;
 }
 

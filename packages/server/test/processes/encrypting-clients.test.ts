@@ -1,5 +1,5 @@
 /** The SDK, the command line and the mount in encrypted buckets of one `quorumfs-server`, compared with S3. */
-import { execFile, spawnSync } from "node:child_process";
+import { execFile } from "node:child_process";
 import { hash, randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -12,6 +12,7 @@ import { AccessServiceService } from "@quorumfs/proto";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { knownAuthority, proveAccess } from "@quorumfs/security";
 import { buildTimeoutMs, startCluster, waitUntil } from "@quorumfs/test-support";
+import { canMountIn, mountNamespaces } from "@quorumfs/test-support/fuse";
 import { arn, deny } from "@quorumfs/test-support/policies";
 import { s3At, send } from "@quorumfs/test-support/s3";
 
@@ -31,9 +32,7 @@ const mib = 2 ** 20;
 const large = randomBytes(5 * mib + 7);
 const medium = large.subarray(0, 600_000);
 const denied = { code: "permission_denied" };
-/** A mount ends with its namespaces, so none can be left behind. */
-const namespaces = ["-m", "--pid", "--fork", "--mount-proc"];
-const canMount = spawnSync("unshare", [...namespaces, "sh", "-c", "test -c /dev/fuse && : <> /dev/fuse"]).status === 0;
+const canMount = canMountIn(mountNamespaces);
 /** `other` has none of the keys that `fs` has cached, and `keyless` acts like an earlier release. */
 let cluster, login, fs, other, keyless, s3;
 
@@ -267,7 +266,7 @@ test("the command line writes, reads and compares plaintext", async () => {
     exec 3<> a/old/rotated; mv a/old/rotated a/rotated; printf X >&3; exec 3>&-
     echo $(stat -c %s b/moved b/empty) $(cat b/link b/empty) $(tail -c 3 b/moved)
     sync a/rotated a/old/mounted; umount a b`;
-  expect(await shell(script, ["unshare", ...namespaces])).toBe(`${large.length + 3} 0 onetw end`);
+  expect(await shell(script, ["unshare", ...mountNamespaces])).toBe(`${large.length + 3} 0 onetw end`);
   await expectStored("kms/moved", "X", large.subarray(1), "end");
   const chosen = await fs.get("auto/chosen");
   expect([await textOf(chosen), envelopeOf(chosen.file).key]).toEqual(["Xbc", "second"]);

@@ -7,6 +7,7 @@ import { randomBytes } from "node:crypto";
 import { statfs, writeFile } from "node:fs/promises";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { sample, sha256, startCluster, waitUntil } from "@quorumfs/test-support";
+import { canMountIn } from "@quorumfs/test-support/fuse";
 import { smallVolume } from "@quorumfs/test-support/disks";
 import { s3At, send } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
@@ -14,7 +15,7 @@ import { openWays } from "./ways.js";
 
 const seed = Number(process.env.SEED ?? 1);
 // Without root and /dev/fuse, there is neither a mount nor a small volume. The other four ways are still compared.
-const withMount = spawnSync("unshare", ["-m", "sh", "-c", "test -c /dev/fuse && : <> /dev/fuse"]).status === 0;
+const withMount = canMountIn(["-m"]);
 const kinds = { plain: {}, versioned: { versioning: "enabled" }, encrypted: { encryption: "aws:kms" } };
 /** Within a record, at its limit, in one chunk, and in two. */
 const sizes = [1, 3000, 128 * 1024, 200_000, ...(isSoak ? [5_000_000] : [])];
