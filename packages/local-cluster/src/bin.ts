@@ -134,7 +134,8 @@ async function start(config: LocalConfig & { readonly kms: Variables | undefined
       onEvent: (event) => progress.show(event),
     });
     progress.done();
-    process.stdout.write(overview({ cluster, config, dataDir }));
+    const clone = process.env["npm_package_name"] === "quorumfs" ? process.env["npm_config_local_prefix"] : undefined;
+    process.stdout.write(overview({ cluster, config, dataDir, clone }));
     return {
       ready: `after ${((performance.now() - startedMs) / 1000).toFixed(1)} s: ${cluster.endpoints.join(",")}`,
       close: async () => {

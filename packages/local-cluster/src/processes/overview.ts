@@ -1,4 +1,4 @@
-import { isAbsolute, relative } from "node:path";
+import { isAbsolute, join, relative } from "node:path";
 import Table from "cli-table3";
 import { partyName } from "../faults/party.js";
 import type { LocalConfig } from "./local-config.js";
@@ -8,9 +8,16 @@ const defaultPort = 7000;
 const plainStyle = { head: [], border: [] };
 const withoutLinesBetween = { mid: "", "left-mid": "", "mid-mid": "", "right-mid": "" };
 
+interface OverviewOptions {
+  readonly cluster: ProcessCluster;
+  readonly config: LocalConfig;
+  readonly dataDir: string;
+  /** The directory of the clone, if npm has started the cluster there. */
+  readonly clone: string | undefined;
+}
+
 /** The summary printed after startup: addresses, logs and next steps. */
-export function overview(options: { cluster: ProcessCluster; config: LocalConfig; dataDir: string }): string {
-  const { cluster, config, dataDir } = options;
+export function overview({ cluster, config, dataDir, clone }: OverviewOptions): string {
   const table = new Table({
     head: ["process", "listens on", "pid", "log"],
     style: plainStyle,
@@ -22,6 +29,8 @@ export function overview(options: { cluster: ProcessCluster; config: LocalConfig
   const consoleUrls = cluster.superNodes.flatMap(({ consoleUrl }) => consoleUrl ?? []);
   const dataLifetime = config.ephemeral ? "removed at the end" : "kept for the next start";
   const examplePid = cluster.dataNodes.at(-1)?.pid;
+  // In a clone, npx takes seconds: it reads every installed package before it runs a command of the root package.
+  const npx = clone ? "" : "npx ";
   return [
     table.toString(),
     ...consoleUrls.map((url) => `console  ${url}`),
@@ -33,9 +42,10 @@ export function overview(options: { cluster: ProcessCluster; config: LocalConfig
     ...(config.port === defaultPort && cluster.endpoints.length === 1
       ? []
       : [`  export QUORUMFS_ENDPOINT=${cluster.endpoints.join(",")}`]),
-    "  echo hello | npx quorumfs put - files/hello",
-    "  npx quorumfs ls files",
-    "  npx quorumfs-workload --mode balanced --ops 20000 --verify",
+    ...(clone ? [`  export PATH="${join(clone, "node_modules/.bin")}:$PATH"`] : []),
+    `  echo hello | ${npx}quorumfs put - files/hello`,
+    `  ${npx}quorumfs ls files`,
+    `  ${npx}quorumfs-workload --mode balanced --ops 20000 --verify`,
     `  kill -9 ${examplePid ?? "PID"}      # meanwhile: the others keep working, and it restarts by itself`,
     "Ctrl-C stops the cluster.",
     "",

@@ -15,6 +15,7 @@ export function describeOneMachine(installation: Installation): void {
       const [start, tests] = block.split(2);
       expect(tests.text).toMatch(/^npm test /); // Not run here, since CI runs this very command.
       cluster = await host(11).serve(inClone(start.text));
+      expect(await cluster.said(/export PATH="(.*)"/)).toContain("/clone/node_modules/.bin:$PATH");
     });
 
     step("README.md", "Bring milk", "run put, cat and a verified workload", async (block) => {
