@@ -78,6 +78,8 @@ export async function buildPackages() {
   for (const folder of packages.values()) {
     for (const output of [join(folder, "dist"), join("cjs", folder, "dist")]) removeOthers(output, kept);
   }
+  // Bundled files are named after their content, so the bytecode of earlier builds would pile up.
+  rmSync(join(root, "node_modules/.cache/quorumfs-bytecode"), { recursive: true, force: true });
 }
 
 /** Removes stale output whose sources no longer exist. */

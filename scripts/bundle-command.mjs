@@ -48,9 +48,12 @@ export const unbundled = [
   "pg",
 ];
 
+/** A module of its own, because it has to run before Node.js compiles the others. */
+const compileCache = { "compile-cache": "../../platform/dist/adapters/compile-cache.js" };
+
 /** `forks`: the modules that a command starts as processes, or instead of itself. It looks for them beside its own code. */
 const commands = [
-  { name: "quorumfs", home: "packages/cli", forks: { mc: "mc.js" } },
+  { name: "quorumfs", home: "packages/cli", forks: { mc: "mc.js", ...compileCache } },
   { name: "quorumfs-catalog", home: "packages/catalog", isServer: true },
   { name: "quorumfs-local", home: "packages/local-cluster" },
   {
@@ -63,6 +66,7 @@ const commands = [
       "quorumfs-supernode": "supernode/bin.js",
       "quorumfs-datanode": "../../datanode/dist/bin.js",
       "quorumfs-s3": "../../s3-gateway/dist/bin.js",
+      ...compileCache,
     },
   },
   { name: "quorumfs-workload", home: "packages/workload-generator", forks: { worker: "adapters/worker.js" } },

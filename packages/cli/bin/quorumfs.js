@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 import { setFlagsFromString } from "node:v8";
+import "../dist/bundle/compile-cache.js";
 
 // During large transfers, these keep the young heap small and full collections rare. They are set here because a shebang
 // can pass flags only with `env -S`, which BusyBox lacks.

@@ -2,6 +2,8 @@
 ":" //; export UV_THREADPOOL_SIZE="${UV_THREADPOOL_SIZE:-64}" MALLOC_ARENA_MAX="${MALLOC_ARENA_MAX:-2}"
 ":" //; export MINIO_DROPPED_BY_SHELL="$({ tr '\0' '\n' < /proc/$$/environ | grep '^MINIO_[^=]*[-.]'; } 2> /dev/null)"
 ":" //; exec node --initial-old-space-size=64 --max-semi-space-size=16 --disable-wasm-trap-handler "$0" "$@"
-// A shell runs the lines above, and Node.js the one below. The launchers that package managers write do not understand a
+// A shell runs the lines above, and Node.js those below. The launchers that package managers write do not understand a
 // shebang that sets variables. `serverRuntime` and `threadPool` in packages/platform explain the settings.
-import "../dist/bundle/quorumfs-server.js";
+import "../dist/bundle/compile-cache.js";
+
+await import("../dist/bundle/quorumfs-server.js");

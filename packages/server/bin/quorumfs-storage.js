@@ -1,2 +1,4 @@
 // Not a command: only `quorumfs-server` starts this.
-import "../dist/bundle/quorumfs-storage.js";
+import "../dist/bundle/compile-cache.js";
+
+await import("../dist/bundle/quorumfs-storage.js");

@@ -1,0 +1,37 @@
+/** What keeps a start cheap on the image's Node.js. Version 20 has no compile cache, and no fetch in node:http. */
+import { spawnSync } from "node:child_process";
+import { statSync } from "node:fs";
+import { expect, test } from "@jest/globals";
+import { type CommandName, commandScript } from "@quorumfs/platform";
+import { clone, imageNode, pathOf } from "@quorumfs/test-support";
+
+const node = pathOf(`node@${imageNode}`);
+// That Node.js is installed only where micromamba is.
+const testOnImageNode = node ? test : test.skip;
+
+/** @returns the compile cache's log, and the names of Node.js's own modules that were loaded */
+function start(command: CommandName, uid = statSync(clone).uid): string {
+  const preload = `process.getuid = () => ${uid}; process.on("exit", () => console.log(process.moduleLoadList.join()))`;
+  const args = [`--import=data:text/javascript,${preload}`, commandScript(command), "--version"];
+  const { status, stdout, stderr } = spawnSync(node, args, {
+    encoding: "utf8",
+    env: { NODE_DEBUG_NATIVE: "COMPILE_CACHE" },
+  });
+  expect(status).toBe(0);
+  return stdout + stderr;
+}
+
+testOnImageNode.each(["quorumfs", "quorumfs-server"] as const)(
+  "%s starts again from cached bytecode, without fetch",
+  (command) => {
+    start(command);
+    const output = start(command);
+    expect(output).toContain(`bundle/${command}.js was accepted`);
+    expect(output).toContain("NativeModule net");
+    expect(output).not.toContain("deps/undici");
+  },
+);
+
+testOnImageNode("only the installation's owner uses its cache", () => {
+  expect(start("quorumfs", statSync(clone).uid + 1)).not.toContain("quorumfs-bytecode");
+});
