@@ -7,7 +7,7 @@
  *
  * A start also creates files, so the empty ones in `ballast.d` hold inodes in the same way.
  */
-import { randomBytes } from "node:crypto";
+import { randomFillSync } from "node:crypto";
 import { rmSync } from "node:fs";
 import { mkdir, open, readdir, stat, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -64,9 +64,11 @@ async function adjustBallast(directory: string): Promise<string | undefined> {
   if (freeBytes < 3 * bytes) return "the volume is nearly full; make room, or a start may fail once it is quite full";
   const file = await open(path, "a", 0o600);
   try {
+    // One buffer for all pieces: the allocator would keep the memory of many.
+    const piece = Buffer.allocUnsafeSlow(pieceBytes);
     // Random, because zeros take no room on a file system that compresses.
     for (let written = presentBytes; written < bytes; written += pieceBytes) {
-      await file.appendFile(randomBytes(Math.min(pieceBytes, bytes - written)));
+      await file.appendFile(randomFillSync(piece).subarray(0, bytes - written));
     }
     await file.datasync();
   } finally {
