@@ -19,6 +19,7 @@ const usage = `npm run bench -- idle [options]
 Starts \`quorumfs-server server DIR\` and \`minio server DIR\` in turns, on empty directories, and times each until it has
 created a bucket, stored an object and returned it. Then leaves them alone. Needs Linux, unshare and ip.
 
+  --drives N       give each server N directories, as DIR{1...N} (default 1)
   --three          instead, leave three machines of QuorumFS alone after a load
   --uploads N      that load, in objects of 256 KiB (default 2000)
   --rounds N       starts of each (default 5)
@@ -26,7 +27,7 @@ created a bucket, stored an object and returned it. Then leaves them alone. Need
   --seconds N      how long that lasts (default 40)
   --baseline DIR   also measure the built clone there
   --directory DIR  where the data goes meanwhile (default: the system's temporary directory)
-  --name NAME      write bench/results/NAME.json (default: idle, or idle-three)
+  --name NAME      write bench/results/NAME.json (default: idle, idle-N-drives or idle-three)
 `;
 
 const credentials = { accessKey: "benchmark", secretKey: randomBytes(16).toString("hex") };
@@ -44,6 +45,7 @@ export async function benchIdle(args: readonly string[]): Promise<void> {
   const { values } = parseArgs({
     args: [...args],
     options: {
+      drives: { type: "string", default: "1" },
       three: { type: "boolean", default: false },
       uploads: { type: "string", default: "2000" },
       rounds: { type: "string", default: "5" },
@@ -55,7 +57,12 @@ export async function benchIdle(args: readonly string[]): Promise<void> {
       help: { type: "boolean", default: false },
     },
   });
-  const plan = { rounds: Number(values.rounds), settle: Number(values.settle), seconds: Number(values.seconds) };
+  const plan = {
+    drives: Number(values.drives),
+    rounds: Number(values.rounds),
+    settle: Number(values.settle),
+    seconds: Number(values.seconds),
+  };
   const uploads = Number(values.uploads);
   if (values.help || ![uploads, ...Object.values(plan)].every((value) => Number.isInteger(value) && value > 0)) {
     process.stderr.write(usage);
@@ -85,14 +92,14 @@ export async function benchIdle(args: readonly string[]): Promise<void> {
   const starts: Start[] = [];
   for (let round = 1; round < plan.rounds; round++) {
     for (const contender of contenders) {
-      await using server = await start(contender, values.directory);
+      await using server = await start(contender, values.directory, plan.drives);
       starts.push(server.start);
     }
   }
   // The servers of the last round stay, and idle side by side.
   const servers: Awaited<ReturnType<typeof start>>[] = [];
   try {
-    for (const contender of contenders) servers.push(await start(contender, values.directory));
+    for (const contender of contenders) servers.push(await start(contender, values.directory, plan.drives));
     starts.push(...servers.map((server) => server.start));
     await sleep(plan.settle * 1000);
     const rows = await Promise.all(
@@ -108,7 +115,8 @@ export async function benchIdle(args: readonly string[]): Promise<void> {
           `idle: ${idleText(row)}\n`,
       );
     }
-    await writeResults(values.name ?? "idle", { machine: describeMachine(), minio, ...plan, rows, starts });
+    const name = values.name ?? (plan.drives === 1 ? "idle" : `idle-${plan.drives}-drives`);
+    await writeResults(name, { machine: describeMachine(), minio, ...plan, rows, starts });
   } finally {
     for (const server of servers) await server[Symbol.asyncDispose]();
   }
@@ -120,15 +128,20 @@ interface Start {
   readonly cpuMs: number;
 }
 
-function start({ name, program, port }: Contender, parent: string) {
+function start({ name, program, port }: Contender, parent: string, drives: number) {
   const address = `127.0.0.1:${port + 900}`;
-  const args = ["server", "data", "--address", address, "--console-address", `127.0.0.1:${port + 901}`];
+  const data = drives === 1 ? "data" : `data{1...${drives}}`;
+  const args = ["server", data, "--address", address, "--console-address", `127.0.0.1:${port + 901}`];
   return PeerProcesses.start(program, parent, async (processes) => {
     const sinceMs = performance.now();
     const pid = processes.spawn(program === "minio" ? args : [...args, `--port=${port}`], {
       MINIO_ROOT_USER: credentials.accessKey,
       MINIO_ROOT_PASSWORD: credentials.secretKey,
       MINIO_UPDATE: "off",
+      // With several drives, QuorumFS has its working directory there.
+      HOME: processes.directory,
+      // MinIO would refuse several drives on the system's disk.
+      ...(drives > 1 && program === "minio" && { MINIO_CI_CD: "on" }),
       // With this, each Node.js process would first parse all the certificates that it trusts.
       NODE_EXTRA_CA_CERTS: undefined,
     });
