@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import { systemClock, installedVersion } from "@quorumfs/platform";
 import { type FlagValues, gatewayKmsFlags, kmsSettingsOf, Secret } from "@quorumfs/service/flags";
 import { logLevels } from "@quorumfs/service/log";
-import { runBinary, type Running } from "@quorumfs/service/process";
+import { closeTimeoutMsFor, runBinary, type Running } from "@quorumfs/service/process";
 import { environmentName } from "@quorumfs/service/settings";
 import { temporaryDirectory } from "./adapters/temporary-directory.js";
 import { checkLocalSettings, defaultDataDir, type LocalConfig } from "./processes/local-config.js";
@@ -138,6 +138,8 @@ async function start(config: LocalConfig & { readonly kms: Variables | undefined
     process.stdout.write(overview({ cluster, config, dataDir, clone }));
     return {
       ready: `after ${((performance.now() - startedMs) / 1000).toFixed(1)} s: ${cluster.endpoints.join(",")}`,
+      // The gateway, the DataNodes, the other SuperNodes and the first one.
+      closeTimeoutMs: closeTimeoutMsFor(4),
       close: async () => {
         await cluster.close();
         progress.done();

@@ -3,17 +3,19 @@ import { homedir, hostname, networkInterfaces } from "node:os";
 import { addressOf, isLoopback, type Log } from "@quorumfs/core";
 import { exposureWarning, installedVersion, outerAddress, systemClock, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
-import { healthRoute, type HttpHandler, sendJson, serveHttp } from "@quorumfs/service/http";
+import { askGateway, healthRoute, type HttpHandler, sendJson, serveHttp } from "@quorumfs/service/http";
 import { createLog } from "@quorumfs/service/log";
-import { keepBallast, runBinary, type Running } from "@quorumfs/service/process";
+import { closeTimeoutMsFor, keepBallast, runBinary, type Running } from "@quorumfs/service/process";
 import { DataDirectory } from "./adapters/data-directory.js";
-import { handshakePath, handshakeRoute } from "./adapters/handshake.js";
+import { askPeer, handshakePath, handshakeRoute } from "./adapters/handshake.js";
 import { leaveHealthCheckNote } from "./adapters/health-check-note.js";
 import { onMountedVolume } from "./adapters/mounted-volume.js";
-import { stopGraceMs } from "./adapters/role-process.js";
-import { addressAt, type Peer, portOffsets, type ServerConfig, serverConfigOf } from "./config.js";
+import { systemPlaces } from "./adapters/places.js";
+import { ClusterAccess } from "./cluster-access.js";
+import { addressAt, endpointsOf, type Peer, portOffsets, type ServerConfig, serverConfigOf } from "./config.js";
 import { flags } from "./flags.js";
 import { imageVolumesVariable } from "./image-volume.js";
+import { FolderBuckets } from "./minio/adapters/folder-buckets.js";
 import { SecretExchange } from "./minio/adapters/secret-exchange.js";
 import { systemFiles } from "./minio/adapters/system-files.js";
 import { parseMinioCommand } from "./minio/command.js";
@@ -91,7 +93,14 @@ async function start(config: ServerConfig): Promise<Running> {
     if (apiLine && logFormat !== "json" && !process.stderr.isTTY) process.stderr.write(apiLine);
     process.stdout.write(`${disks ? `storage ${disks}\n` : ""}${outsideAddressLine(config)}${lines}`);
   };
-  const server = new Server({ config, secret, directory, onReady, clock: systemClock(), random: systemRandom(), log });
+  const system = { clock: systemClock(), random: systemRandom(), log };
+  const access = new ClusterAccess({ endpoints: endpointsOf(config), key: secret.key, directory });
+  const drive = config.minio?.bucketDirectory;
+  // With --data-dir on the drive itself, the directories there are the server's own.
+  const folders = drive === undefined || drive === config.dataDirectory ? undefined : new FolderBuckets(drive, system);
+  const places = systemPlaces(config, directory);
+  const askPeers = () => Promise.all(config.peers.filter((peer) => peer !== self).map((peer) => askPeer(peer, secret)));
+  const server = new Server({ ...system, config, directory, access, folders, places, askPeers, askGateway, onReady });
   const readyz: HttpHandler = async (_request, response) => {
     const waitingFor = await server.waitingFor();
     if (waitingFor === undefined) sendJson(response, { status: "ready" });
@@ -106,17 +115,17 @@ async function start(config: ServerConfig): Promise<Running> {
       "/healthz": healthRoute(() => "serving"),
       "/readyz": readyz,
       [handshakePath]: handshakeRoute(secret, () => server.state),
-      ...exchange?.routes((root) => server.admitsRoot(root)),
+      ...exchange?.routes((root) => access.admitsRoot(root)),
     },
     log,
   });
   leaveHealthCheckNote(listen, http.port, log);
-  // Closing stops up to three roles, one after the other.
   return {
     ended: server.run(),
-    closeTimeoutMs: 3 * stopGraceMs + 5000,
+    closeTimeoutMs: closeTimeoutMsFor(places.plan.length),
     close: async () => {
       await server.close();
+      await access.close();
       await http.close();
       await log.close();
     },

@@ -3,12 +3,14 @@ import { connect, logIn, type QuorumFs } from "@quorumfs/client";
 import { type KeyPair, QuorumError } from "@quorumfs/core";
 import { firstAnswer } from "@quorumfs/security";
 import type { DataDirectory } from "./adapters/data-directory.js";
+import { isCurrentRoot, type RootUser } from "./minio/root-user.js";
+import { shortTimeout } from "./readiness.js";
 
 export interface ClusterAccessOptions {
   /** HOST:PORT of SuperNodes. */
   readonly endpoints: readonly string[];
   readonly key: KeyPair;
-  readonly directory: Pick<DataDirectory, "clusterId" | "setClusterId">;
+  readonly directory: Pick<DataDirectory, "isEmpty" | "clusterId" | "setClusterId">;
 }
 
 export class ClusterAccess {
@@ -25,6 +27,13 @@ export class ClusterAccess {
       this.#client = undefined;
       throw error;
     }));
+  }
+
+  /** Whether the secret may go to a machine that knows this root user. Before the first layout, there is no root yet. */
+  async admitsRoot(root: RootUser): Promise<boolean> {
+    if (this.#options.directory.isEmpty) return true;
+    const cluster = await this.client();
+    return (await cluster.status(shortTimeout)).layout === undefined || isCurrentRoot(cluster, root);
   }
 
   async close(): Promise<void> {

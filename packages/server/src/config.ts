@@ -15,6 +15,7 @@ import { environmentName, type Settings } from "@quorumfs/service/settings";
 import { type ownFlags, passedFlags, type Role } from "./flags.js";
 import type { RootUser } from "./minio/root-user.js";
 import { type MinioSettings, urlOf } from "./minio/settings.js";
+import { type MachineSettings, planMachine, usualFacts } from "./plan.js";
 
 /** A machine of the cluster. */
 export interface Peer {
@@ -45,7 +46,7 @@ export function endpointsOf({ superNodes }: ServerConfig): readonly string[] {
 }
 
 /** The settings of the process, as `--print-config` shows them. */
-export interface ServerConfig extends LogConfig {
+export interface ServerConfig extends LogConfig, MachineSettings, Summary {
   /** One of `peers`, unless this machine is not listed. */
   readonly self: Peer;
   readonly peers: readonly Peer[];
@@ -55,13 +56,6 @@ export interface ServerConfig extends LogConfig {
   readonly s3Port: number;
   /** `--public-url`, if it was given. */
   readonly publicUrl?: string | undefined;
-  readonly s3Processes: number;
-  /** Whether all roles start on the server's main thread. */
-  readonly isOneProcess: boolean;
-  /** Whether the gateway runs in the server's process, even if the other roles do not. */
-  readonly hostsGateway: boolean;
-  /** The roles that start together on a second thread. */
-  readonly storageRoles: readonly Role[];
   /** The number of copies for a new cluster, and the number that `--rebalance` raises it to. */
   readonly replicas: number;
   readonly rebalances: boolean;
@@ -72,24 +66,30 @@ export interface ServerConfig extends LogConfig {
   readonly firstKey: { readonly accessKey: string; readonly secretKey: Secret } | undefined;
   readonly buckets: readonly string[];
   readonly tlsNames: readonly string[];
-  readonly dataDirectory: string;
   /** In a container: why the data is not where the settings say, or is not safe there. */
   readonly volumeNotice?: string | undefined;
   /** Whether the server has chosen `dataDirectory` itself, beside MinIO's drives. It may be gone at the next start. */
   readonly hasWorkingDirectory: boolean;
-  readonly disks: readonly string[];
-  readonly metadataDirectory?: string | undefined;
   readonly areDisksDrives: boolean;
   /** Whether each disk gets a copy of the SuperNode's store, the secret and the authority. */
   readonly keepsCopiesOnDisks: boolean;
   /** Whether the SuperNode is to rebuild its store from the DataNodes. */
   readonly reseeds: boolean;
-  /** The arguments that are passed unchanged to each process. */
-  readonly passedOn: Readonly<Record<Role, readonly string[]>>;
-  /** The variables of the gateway, for settings that must not be among its arguments. */
-  readonly gatewaySecrets: Readonly<Record<string, Secret>>;
+  /** A role's flags that do not have their default. A function, so that the secrets among them are never printed. */
+  readonly givenFor: (role: Role) => Readonly<Record<string, unknown>>;
   /** Set if the server was started with MinIO's command. */
   readonly minio: MinioSettings | undefined;
+}
+
+/** For people to read, in `--print-config` and in the command for a further machine. No role starts from these. */
+interface Summary {
+  /** What the plan of a new machine has on the main thread, and on the second one. */
+  readonly isOneProcess: boolean;
+  readonly hostsGateway: boolean;
+  readonly storageRoles: readonly Role[];
+  /** `givenFor` as arguments, and its secrets as variables. */
+  readonly passedOn: Readonly<Record<Role, readonly string[]>>;
+  readonly gatewaySecrets: Readonly<Record<string, Secret>>;
 }
 
 /** This machine's host name and addresses, by which it finds itself in `--peers`. */
@@ -160,20 +160,25 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
   const publicUrl =
     values["public-url"] || (minio && urlOf(minio, { host: minio.s3Host, port: s3Port, machine: self.host }));
   const superNodes = peers.slice(0, supernodes);
-  // With --metadata-dir, a disk that stops the DataNode need not stop the SuperNode.
-  const storageRoles: Role[] = values["metadata-dir"] ? ["datanode"] : ["supernode", "datanode"];
+  const settings: MachineSettings = {
+    isAlone,
+    isSuperNode: superNodes.includes(self),
+    oneProcess: values["one-process"],
+    hasProcesses: Boolean(values["processes"]),
+    s3Processes: values["s3-processes"],
+    dataDirectory,
+    metadataDirectory: values["metadata-dir"] as string | undefined,
+    disks,
+  };
+  const givenFor = (role: Role) => givenOf(passedFlags[role], { ...values, "public-url": publicUrl });
   return {
+    ...settings,
     self,
     peers,
     superNodes,
     listen: listen ?? (self.host === "localhost" ? "127.0.0.1" : isIP(self.host) === 0 ? "0.0.0.0" : self.host),
     s3Port,
     publicUrl: values["public-url"] as string | undefined,
-    s3Processes: values["s3-processes"],
-    // A DataNode reads its records on the main thread. If its disk hangs, a gateway there could not turn to other machines.
-    isOneProcess: values["one-process"] ?? (isAlone && !hasSeveralProcesses),
-    hostsGateway: values["one-process"] ?? !hasSeveralProcesses,
-    storageRoles: values["one-process"] === undefined && !isAlone && !hasSeveralProcesses ? storageRoles : [],
     replicas,
     rebalances: values.rebalance,
     secretFile: secretFile === undefined ? undefined : resolve(secretFile),
@@ -181,20 +186,13 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
     firstKey: firstKeyOf(values),
     buckets: listOf(values.buckets).map((name) => (checkBucketName(name), name)),
     tlsNames: parseTlsNames(values["tls-name"]),
-    dataDirectory,
     hasWorkingDirectory,
-    disks,
-    metadataDirectory: values["metadata-dir"] as string | undefined,
     areDisksDrives,
     // The copies have secrets, which an encrypted disk of --disks is trusted not to give away.
     keepsCopiesOnDisks: areDisksDrives || (isAlone && disks.length > 1 && !values["encrypt-with"]),
     reseeds: listOf(values["reseed-from"]).length > 0,
-    passedOn: {
-      supernode: argumentsOf(passedFlags.supernode, values),
-      datanode: argumentsOf(passedFlags.datanode, values),
-      s3: argumentsOf(passedFlags.s3, { ...values, "public-url": publicUrl }),
-    },
-    gatewaySecrets: secretsOf(passedFlags.s3, values),
+    givenFor,
+    ...summaryOf(settings, givenFor),
     minio,
     ...logConfigOf({ ...values, "log-dir": values["log-dir"] ?? join(dataDirectory, "logs") }),
   };
@@ -248,16 +246,26 @@ function firstKeyOf({ "access-key": accessKey, "secret-key": secretKey }: Values
   return { accessKey, secretKey: new Secret(secretKey) };
 }
 
-function secretsOf(flags: Settings, values: Values): Readonly<Record<string, Secret>> {
-  const given = Object.entries(flags).filter(([name, { secret }]) => secret && values[name]);
-  return Object.fromEntries(given.map(([name]) => [environmentName(name), new Secret(String(values[name]))]));
+function givenOf(flags: Settings, values: Values): Readonly<Record<string, unknown>> {
+  const isGiven = (name: string) =>
+    values[name] !== undefined && !isDeepStrictEqual(values[name], flags[name]?.default);
+  return Object.fromEntries(Object.keys(flags).flatMap((name) => (isGiven(name) ? [[name, values[name]]] : [])));
 }
 
-/** Turns flags back into arguments, and leaves out those that have their default value. */
-function argumentsOf(flags: Settings, values: Values): readonly string[] {
-  return Object.entries(flags).flatMap(([name, flag]) => {
-    const value = values[name];
-    if (value === undefined || flag.secret || isDeepStrictEqual(value, flag.default)) return [];
-    return [value].flat().map((item: unknown) => `--${name}=${String(item)}`);
-  });
+function summaryOf(settings: MachineSettings, givenFor: ServerConfig["givenFor"]): Summary {
+  const plan = planMachine(settings, usualFacts);
+  const argumentsOf = (role: Role) =>
+    Object.entries(givenFor(role)).flatMap(([name, value]) =>
+      passedFlags[role][name]?.secret ? [] : [value].flat().map((item) => `--${name}=${String(item)}`),
+    );
+  const secrets = Object.entries(givenFor("s3")).filter(([name]) => passedFlags.s3[name]?.secret);
+  return {
+    isOneProcess: plan.every(({ place }) => place === "here"),
+    hostsGateway: plan.some(({ role, place }) => role === "s3" && place === "here"),
+    storageRoles: plan.flatMap(({ role, place }) => (place === "thread" ? role : [])),
+    passedOn: { supernode: argumentsOf("supernode"), datanode: argumentsOf("datanode"), s3: argumentsOf("s3") },
+    gatewaySecrets: Object.fromEntries(
+      secrets.map(([name, text]) => [environmentName(name), new Secret(String(text))]),
+    ),
+  };
 }

@@ -1,18 +1,19 @@
-/** Decides how each process starts: whether it founds the cluster, joins with a token, or reopens its store. */
+/** Decides how each role starts: whether it founds the cluster, joins with a token, or reopens its store. */
 import { type Clock, invalidArgument, noop, pause } from "@quorumfs/core";
-import { releaseBallastIfFull } from "@quorumfs/service/process";
+import type { Launch, Values } from "@quorumfs/service/process";
 import type { DataDirectory } from "./adapters/data-directory.js";
-import type { Launch } from "./adapters/role-process.js";
 import type { Changes } from "./changes.js";
 import type { ClusterAccess } from "./cluster-access.js";
-import { commandLine, roleEnvironment } from "./command-lines.js";
 import { endpointsOf, type ServerConfig } from "./config.js";
 import type { Role } from "./flags.js";
+import { dataNodeSettings, gatewaySettings, superNodeSettings } from "./role-settings.js";
 
 export interface LaunchOptions {
   readonly config: ServerConfig;
   readonly directory: DataDirectory;
   readonly access: ClusterAccess;
+  /** Resolves when it is worth asking for a join token. */
+  readonly mayJoin: Promise<void>;
   /** Resolves when the access key and the buckets in the settings exist. */
   readonly bootstrapped: Promise<void>;
   readonly changes: Changes;
@@ -23,20 +24,23 @@ const retryMs = 500;
 /** An enrolled process needs a token only for a new disk or an expired certificate, so it waits no longer than this. */
 const enrolledWaitMs = 10_000;
 
-/** @throws if the signal is aborted meanwhile */
-export async function prepareLaunch(role: Role, options: LaunchOptions, signal: AbortSignal): Promise<Launch> {
+/** @param signal aborted when the role is about to be stopped, or has exited; it then gets no further settings */
+export function prepareLaunch(role: Role, options: LaunchOptions, signal: AbortSignal): Launch {
   const { config, directory, clock } = options;
-  const { secretFile } = directory;
-  releaseBallastIfFull(config.dataDirectory);
-  const args = commandLine(role, config, { isFounding: false, secretFile });
-  const environment = roleEnvironment(role, config);
   const patience = directory.isEnrolled(role) ? [pause(clock, enrolledWaitMs, signal)] : [];
-  if (role !== "supernode") {
+  const unlessAborted = <Value>(value: Value) => (signal.aborted ? new Promise<never>(noop) : value);
+  const token = () => joinWithToken(role, options, { stopping: signal, patience }).then(unlessAborted);
+  if (role === "supernode") return { values: superNodeValues(options, token) };
+  return {
+    values: token().then((join) => ({ ...(role === "s3" ? gatewaySettings : dataNodeSettings)(config), join })),
     // Scripts send their first request as soon as the gateway passes a health check.
-    const mayServe = Promise.race([options.bootstrapped, ...patience]);
-    return { args, environment, join: joinWithToken(role, options, { stopping: signal, patience }), mayServe };
-  }
-  const atOnce = (join: string) => ({ environment, join: Promise.resolve(join), mayServe: Promise.resolve() });
+    mayServe: Promise.race([options.bootstrapped, ...patience]).then(unlessAborted),
+  };
+}
+
+async function superNodeValues({ config, directory }: LaunchOptions, token: () => Promise<string>): Promise<Values> {
+  const role = "supernode";
+  const { secretFile } = directory;
   // A single machine has nobody to join. With its authority, the SuperNode says how to rebuild a store that is gone.
   const hasStore = directory.hasSuperNodeStore || (config.peers.length === 1 && directory.isEnrolled(role));
   // The SuperNode joins nobody if it founds the cluster, rebuilds its store, or has a store to reopen.
@@ -44,7 +48,7 @@ export async function prepareLaunch(role: Role, options: LaunchOptions, signal: 
     // A crash may have interrupted the founding. The founding is complete once the authority is stored.
     // A machine that knows its cluster has no authority because that is being replaced.
     const isFounding = !config.reseeds && directory.clusterId === "" && !directory.has(role, "authority", "cluster-id");
-    return { args: commandLine(role, config, { isFounding, secretFile }), ...atOnce("") };
+    return superNodeSettings(config, { isFounding, secretFile });
   }
   if (config.peers.length === 1 && !directory.isSuperNodeJoining) {
     throw invalidArgument(
@@ -53,18 +57,15 @@ export async function prepareLaunch(role: Role, options: LaunchOptions, signal: 
     );
   }
   // A SuperNode that already has the cluster's authority needs only the addresses of the others.
-  const join = directory.isEnrolled(role)
-    ? endpointsOf(config).join(",")
-    : await joinWithToken(role, options, { stopping: signal, patience });
-  signal.throwIfAborted();
+  const join = directory.isEnrolled(role) ? endpointsOf(config).join(",") : await token();
   await directory.setSuperNodeJoining(true);
-  return { args, ...atOnce(join) };
+  return { ...superNodeSettings(config, { isFounding: false, secretFile }), join };
 }
 
 /** @returns `TOKEN@HOST:PORT,...`; empty if no SuperNode has answered when `stopping` or `patience` ends the wait */
 async function joinWithToken(
   role: Role,
-  { access, changes, clock }: LaunchOptions,
+  { access, mayJoin, changes, clock }: LaunchOptions,
   { stopping, patience }: { readonly stopping: AbortSignal; readonly patience: readonly Promise<void>[] },
 ): Promise<string> {
   const done = new AbortController();
@@ -75,6 +76,7 @@ async function joinWithToken(
     return `${token}@${cluster.superNodes.known().join(",")}`;
   };
   const requestWithRetries = async (): Promise<string> => {
+    await mayJoin;
     while (!signal.aborted) {
       const changed = changes.next;
       // The readiness check gets the same error, and logs it.

@@ -1,11 +1,11 @@
 import { expect, test } from "@jest/globals";
 import { parseSettings } from "@quorumfs/service/settings";
-import { commandLine } from "../src/command-lines.js";
 import { serverConfigOf } from "../src/config.js";
 import { flags } from "../src/flags.js";
 import { prepareLaunch } from "../src/launcher.js";
+import { faultsPerMapping, planMachine, usualFacts } from "../src/plan.js";
 import { runsOnMachine } from "../src/readiness.js";
-import { faultsPerMapping } from "../src/storage/adapters/storage-host.js";
+import { dataNodeSettings, gatewaySettings, superNodeSettings } from "../src/role-settings.js";
 
 const machine = { name: "n2", addresses: ["127.0.0.1", "10.0.0.12"] };
 
@@ -47,14 +47,41 @@ test.each([
 });
 
 test.each([
-  ["n1,n2", ["supernode", "datanode"]],
-  ["n2", []],
-  ["n1,n2 --metadata-dir ssd", ["datanode"]],
-  ["n1,n2 --disks a", []],
-  ["n1,n2 --processes 2", []],
-  ["n1,n2 --no-one-process", []],
-])("with --peers %s, the second thread is for %j", async (line, storageRoles) => {
-  expect(await configOf(`--secret-file s --peers ${line}`)).toMatchObject({ storageRoles });
+  ["", {}, "here here here"],
+  ["--metadata-dir ssd", {}, "here here here"],
+  ["", { isMemoryScarce: true, hasLargePool: false }, "here here here"],
+  ["", { hasSeveralStores: true }, "here children here"],
+  ["--no-one-process", {}, "child child child"],
+  ["--processes 2", {}, "child children child"],
+  ["--s3-processes 2", {}, "child child child"],
+  ["--disks a,b,c,d", {}, "here children here"],
+  ["--disks a,b,c,d", { isMemoryScarce: true }, "here children here"],
+  ["--disks a,b,c,d", { hasLargePool: false }, "child children child"],
+  ["--disks a,b --data-dir a/_server/work", {}, "child children child"],
+  ["--disks a,b --no-one-process", {}, "child children child"],
+  ["--peers n1,n2", {}, "thread thread here"],
+  ["--peers n1,n2", { isMemoryScarce: true }, "shared-child shared-child here"],
+  ["--peers n1,n2", { hasLargePool: false }, "shared-child shared-child here"],
+  ["--peers n1,n2", { faultsPerMapping: false }, "shared-child shared-child here"],
+  ["--peers n1,n2 --one-process", {}, "here here here"],
+  ["--peers n1,n2 --no-one-process", {}, "child child child"],
+  ["--peers n1,n2 --processes 2", {}, "child children child"],
+  ["--peers n1,n2 --metadata-dir ssd", {}, "child thread here"],
+  ["--peers n1,n2 --disks a,b", {}, "thread children here"],
+  ["--peers n1,n2 --supernodes 1", {}, "none thread here"],
+  ["--peers n1,n2 --supernodes 1", { hasSuperNodeStore: true }, "thread thread here"],
+])("with %j and %j, the places of SuperNode, DataNodes and gateway are: %s", async (line, facts, places) => {
+  const plan = planMachine(await configOf(`--secret-file s ${line}`), { ...usualFacts, ...facts });
+  const placeOf = (name: string) => plan.find(({ role }) => role === name)?.place ?? "none";
+  expect(["supernode", "datanode", "s3"].map(placeOf).join(" ")).toBe(places);
+});
+
+test("the plan names each role's disks, and keeps a role that has failed away from the others", async () => {
+  expect(planMachine(await configOf("--data-dir /d --disks /a,/b"), usualFacts)).toMatchObject([
+    { role: "supernode", directories: ["/d/supernode"], placeAfterFailure: "child" },
+    { role: "datanode", directories: ["/a", "/b"], placeAfterFailure: "children" },
+    { role: "s3", directories: ["/d/s3"], placeAfterFailure: "child" },
+  ]);
 });
 
 test.each([
@@ -64,15 +91,18 @@ test.each([
   ["linux", "6.12.38+deb13-amd64", true],
   ["linux", "7.0.0", true],
   ["darwin", "24.1.0", false],
-])("on %s %s, that thread may be in the gateway's process: %s", (platform, kernel, expected) => {
+])("on %s %s, a second thread may be in the gateway's process: %s", (platform, kernel, expected) => {
   expect(faultsPerMapping(platform, kernel)).toBe(expected);
 });
 
 test("in a container without a name, only the DataNodes use its id, and those with a former id are still its own", async () => {
   const config = await configOf("--listen 0.0.0.0", {}, "0123456789ab");
-  const roles = ["supernode", "datanode", "s3"] as const;
-  const args = roles.flatMap((role) => commandLine(role, config, { isFounding: false, secretFile: "s" }));
-  expect(args.filter((arg) => arg.includes("0123456789ab"))).toEqual(["--advertise=0123456789ab:7001"]);
+  const settings = [superNodeSettings, dataNodeSettings, gatewaySettings].flatMap((of) =>
+    Object.entries(of(config, {})),
+  );
+  expect(settings.filter(([, value]) => String(value).includes("0123456789ab"))).toEqual([
+    ["advertise", "0123456789ab:7001"],
+  ]);
   const isOwn = (address: string) => runsOnMachine(config.self, { address });
   expect(["0123456789ab:7001", "ba9876543210:7002", "n3:7001"].map(isOwn)).toEqual([true, true, false]);
 });
@@ -88,20 +118,20 @@ test("each process gets the settings that are meant for it, and no secret is pri
     datanode: ["--processes=2", "--direct-io=false"],
     s3: ["--allow-http=true", "--domain=a", "--domain=b"],
   });
+  expect(dataNodeSettings(config)).toMatchObject({ processes: "2", "direct-io": false });
+  expect(gatewaySettings(config)).toMatchObject({ processes: 1, "allow-http": true, domain: ["a", "b"] });
   expect(JSON.stringify(config)).not.toContain("not-to-be-printed");
 });
 
 test("passes --replicas to the SuperNode only when founding, since the number may change later", async () => {
   const config = await configOf("--peers n1,n2,n3,n4 --secret-file s");
-  expect(commandLine("supernode", config, { isFounding: true, secretFile: "s" })).toContain("--replicas=3");
-  expect(commandLine("supernode", config, { isFounding: false, secretFile: "s" }).join(" ")).not.toContain(
-    "--replicas",
-  );
+  expect(superNodeSettings(config, { isFounding: true })).toHaveProperty("replicas", 3);
+  expect(superNodeSettings(config, { isFounding: false })).not.toHaveProperty("replicas");
 });
 
 test("a machine whose authority is being replaced does not pass the replicas of a new cluster", async () => {
   const config = await configOf("--disks a,b,c");
-  const argsWith = async (clusterId: string) => {
+  const replicasWith = async (clusterId: string) => {
     const directory = {
       clusterId,
       secretFile: "s",
@@ -109,8 +139,8 @@ test("a machine whose authority is being replaced does not pass the replicas of 
       isEnrolled: () => false,
       has: () => false,
     };
-    return (await prepareLaunch("supernode", { config, directory }, new AbortController().signal)).args;
+    return (await prepareLaunch("supernode", { config, directory }, new AbortController().signal).values).replicas;
   };
-  expect(await argsWith("")).toContain("--replicas=3");
-  expect(await argsWith("known")).not.toContain("--replicas=3");
+  expect(await replicasWith("")).toBe(3);
+  expect(await replicasWith("known")).toBeUndefined();
 });

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "@jest/globals";
 import { parseSettings } from "@quorumfs/service/settings";
-import { commandLine, roleEnvironment } from "../src/command-lines.js";
+import { dataNodeSettings, gatewaySettings, superNodeSettings } from "../src/role-settings.js";
 import { serverConfigOf } from "../src/config.js";
 import { formatServerCopy } from "../src/disks/server-copy.js";
 import { flags } from "../src/flags.js";
@@ -58,8 +58,12 @@ async function configOf(line: string, variables = user) {
   const binary = { name: "server", description: "", version: "", settings: flags, examples: [] };
   const { values } = await parseSettings(binary, command.ourArgs, environment);
   const config = serverConfigOf(values, { name: "minio2", addresses: [] }, minio);
-  const argsOf = (role) => commandLine(role, config, { isFounding: false, secretFile: "s" });
-  return { ...config, minio, s3: argsOf("s3"), supernode: argsOf("supernode") };
+  const asFlags = (settings: object) =>
+    Object.entries(settings).flatMap(([name, value]) =>
+      value === "" || flags[name]?.secret ? [] : [value].flat().map((item) => `--${name}=${item}`),
+    );
+  const supernode = asFlags(superNodeSettings(config, { isFounding: false, secretFile: "s" }));
+  return { ...config, minio, s3: asFlags(gatewaySettings(config)), supernode };
 }
 
 test.each([
@@ -261,9 +265,9 @@ test.each([`KMS_SECRET_KEY=${namedKey}`, "KMS_SECRET_KEY_FILE=~/kms"])(
   async (variable) => {
     const config = await configOf("server ~/data", `${variable} KMS_AUTO_ENCRYPTION=on`);
     const isFile = variable.includes("_FILE");
-    expect(roleEnvironment("s3", config)).toEqual(isFile ? {} : { QUORUMFS_KMS_SECRET_KEY: namedKey });
+    expect(gatewaySettings(config)["kms-secret-key"]).toBe(isFile ? undefined : namedKey);
     expect(config.passedOn.s3.some((flag) => flag.startsWith("--kms-secret-key-file="))).toBe(isFile);
-    expect(roleEnvironment("datanode", config)).toEqual({});
+    expect(JSON.stringify(dataNodeSettings(config))).not.toContain(namedKey);
     expect(config.passedOn.s3).toContain("--kms-auto-encryption=true");
     expect(JSON.stringify(config)).not.toContain(namedKey);
   },

@@ -2,7 +2,6 @@ import { join } from "node:path";
 import { addressOf, type Log, noop, QuorumError, type Tracer } from "@quorumfs/core";
 import { installedVersion, ownDirectory, systemClock, systemRandom } from "@quorumfs/platform";
 import type { HttpServing } from "@quorumfs/service/http";
-import { createLog, type ProcessLog } from "@quorumfs/service/log";
 import { Metrics } from "@quorumfs/service/metrics";
 import {
   hasParent,
@@ -27,12 +26,13 @@ import {
 } from "@quorumfs/storage";
 import { grpcNetwork, probePort } from "@quorumfs/rpc";
 import { type CertificateKeeper, certificateFiles, certificateHosts, nodeCertificate } from "@quorumfs/security";
-import { type BinaryConfig, binaryConfigOf, configFor, flags } from "../config.js";
+import { type BinaryConfig, binaryConfigOf, flags } from "../config.js";
 import { type DataNode, startDataNode } from "../datanode.js";
 import { mainStore, spareStore } from "../machine/adapters/machine-directory.js";
 import { locateStore } from "../machine/adapters/metadata-directory.js";
-import type { Slot } from "../machine/adapters/node-process.js";
+import type { Slot } from "../machine/process-count.js";
 import { setStoresAside } from "./retire-store.js";
+import { openLog } from "../machine/adapters/node-processes.js";
 import { startMachine } from "../machine/adapters/start-machine.js";
 import { finishMend, mendDamagedStore, rebuildDamagedStore, saveIdentityCopy } from "../rebuild/adapters/rebuild.js";
 import { restoreIfLost, spareDirectoryAt } from "../damage/spare/adapters/spare-directory.js";
@@ -68,24 +68,10 @@ export const dataNodeRole: Binary<typeof flags, BinaryConfig> = {
     ["$0 --supernode s1:7000 --host n1 --disks /mnt/a,/mnt/b,/mnt/c", "Use three disks of this machine"],
   ],
   configOf: binaryConfigOf,
-  start: (config, _mayServe, host) =>
-    startMachine({
-      // Further processes would run this process's command. With more stores, the start fails, and gets its own.
-      processes: host.isShared ? 1 : config.processes,
-      disks: config.disks,
-      machine: config.node.machine,
-      dataDirectory: config.dataDirectory,
-      configFor: (slot) => configFor(slot, config),
-      startNode: (ofSlot, slot) => startNode(ofSlot, slot, host),
-      openLog: () => openLog(config, `${config.node.port}-main`),
-    }),
+  start: (config, _mayServe, host) => startMachine(config, host, (ofSlot, slot) => startNode(ofSlot, slot, host)),
 };
 
-function openLog({ logDirectory, logLevel, logFormat }: BinaryConfig, id: string | number): ProcessLog {
-  return createLog({ component: "datanode", id, directory: logDirectory, level: logLevel, console: logFormat });
-}
-
-async function startNode(config: BinaryConfig, { number, disk }: Slot, host: Host): Promise<Running> {
+async function startNode(config: BinaryConfig, { number, count, disk }: Slot, host: Host): Promise<Running> {
   const { cleanup, isShared } = host;
   const { port } = config.node;
   // The log is named after the port. Processes that pick any free port are told apart by their number.
@@ -104,8 +90,8 @@ async function startNode(config: BinaryConfig, { number, disk }: Slot, host: Hos
   releaseBallastIfFull(storesDirectory);
   const releaseDirectory = ownDirectory(dataDirectory, { stores: [join(storesDirectory, mainStore)] });
   if (isShared) cleanup.defer(releaseDirectory);
-  // One for each volume with a store. A parent keeps that of the data directory.
-  if (disk || (number === 1 && (metadataDirectory || !(hasParent() || isShared))))
+  // One for each volume with a store. A server keeps that of its only DataNode's data directory.
+  if (disk || (number === 1 && (metadataDirectory || count > 1 || !(hasParent() || isShared))))
     void keepBallast(storesDirectory, log);
   const keyRing = await openEncryption(config.encryption, { dataDirectory, storesDirectory, mainStore, log });
   cleanup.defer(() => keyRing?.close());

@@ -3,6 +3,21 @@ import { invalidArgument } from "@quorumfs/core";
 /** The value of `--processes`. If undefined, one process runs for each store in the data directory. */
 export type ProcessesSetting = number | "auto" | undefined;
 
+/** Which of a machine's processes this is. */
+export interface Slot {
+  /** The process's number, starting at 1. */
+  readonly number: number;
+  readonly count: number;
+  readonly machine: string | undefined;
+  /** Present with `--disks`. The child fills in the fields that the main process does not know at spawn time. */
+  readonly disk?: {
+    readonly path: string;
+    /** How many of the machine's admitted disks, this one included, share its volume and therefore its capacity. */
+    readonly onVolume?: number;
+    readonly joinToken?: string | undefined;
+  };
+}
+
 /** Keeps the nodes' ports below the metrics ports, which start 100 higher. */
 export const processesMax = 64;
 

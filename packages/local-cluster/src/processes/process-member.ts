@@ -17,12 +17,6 @@ export interface ProcessMemberOptions {
   readonly onUnexpectedExit: (member: ProcessMember, exit: Exit, wasReady: boolean) => void;
 }
 
-/**
- * A server shuts down within a few seconds. `runBinary` allows twice this period for the whole cluster: once for the
- * DataNodes and once for the SuperNode.
- */
-const stopGraceMs = 6_000;
-
 /** A cluster member that runs as a child process. Each restart creates a new process. */
 export class ProcessMember {
   readonly party: Party;
@@ -101,7 +95,7 @@ export class ProcessMember {
     if (!child?.running) return;
     // Resume first, because a paused process cannot handle SIGTERM.
     this.resume();
-    await child.stop(stopGraceMs);
+    await child.stop();
   }
 
   /** Sends SIGKILL. The process is not restarted automatically. */

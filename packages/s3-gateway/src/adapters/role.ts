@@ -15,7 +15,7 @@ import {
 } from "@quorumfs/service/http";
 import { createLog, type ProcessLog } from "@quorumfs/service/log";
 import { Metrics, metricsText, processMetrics } from "@quorumfs/service/metrics";
-import { type Binary, type Host, keepHeapHeadroom, type Running } from "@quorumfs/service/process";
+import { type Binary, closeTimeoutMsFor, type Host, keepHeapHeadroom, type Running } from "@quorumfs/service/process";
 import { openTracing } from "@quorumfs/service/tracing";
 import { answerMetricsRequests, isWorker, startWorkers, type WorkerProcesses } from "./worker-processes.js";
 import { actsFor } from "../auth/acting-for.js";
@@ -46,12 +46,17 @@ export const gatewayRole: Binary<typeof flags, BinaryConfig> = {
       console: config.logFormat,
     });
     return config.processes > 1 && !isWorker
-      ? serveWithWorkers(config, log, mayServe)
+      ? serveWithWorkers(config, log, mayServe, host)
       : serve(config, log, mayServe, host);
   },
 };
 
-async function serveWithWorkers(config: BinaryConfig, log: ProcessLog, mayServe: Promise<void>): Promise<Running> {
+async function serveWithWorkers(
+  config: BinaryConfig,
+  log: ProcessLog,
+  mayServe: Promise<void>,
+  { values = {} }: Host,
+): Promise<Running> {
   // Do this before starting the workers, or each would request its own certificate.
   const tls = await openGatewayTls(config, log);
   // The metrics page opens first, and reports `starting` until the workers are there.
@@ -63,10 +68,11 @@ async function serveWithWorkers(config: BinaryConfig, log: ProcessLog, mayServe:
     s3Port: () => started.workers?.port,
   });
   await mayServe;
-  const workers = await startWorkers({ count: config.processes, websitePort: config.gateway.websitePort, log });
+  const workers = await startWorkers({ count: config.processes, values, log });
   started.workers = workers;
   return {
     ready: addressOf(config.gateway.host, workers.port),
+    closeTimeoutMs: closeTimeoutMsFor(1),
     close: async () => {
       await workers.close();
       await page?.close();

@@ -1,12 +1,19 @@
 /**
  * Runs several gateways behind one port, since one process uses only one core. The primary process only distributes
- * connections. The workers run the same command line and are independent of each other.
+ * connections. The workers get the same settings and are independent of each other.
  */
 import cluster, { type Worker } from "node:cluster";
-import { type Log, QuorumError } from "@quorumfs/core";
+import { type Log, noop, QuorumError } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { mergeMetricsTexts } from "@quorumfs/service/metrics";
-import { type Supervised, Supervisor } from "@quorumfs/service/process";
+import {
+  carrierOf,
+  hostedEnvironment,
+  hostRole,
+  type Supervised,
+  Supervisor,
+  type Values,
+} from "@quorumfs/service/process";
 
 const metricsTimeoutMs = 2_000;
 
@@ -25,15 +32,15 @@ export const isWorker = cluster.isWorker;
 /** @throws QuorumError if the first worker cannot start; the worker prints details to stderr */
 export async function startWorkers({
   count,
-  websitePort,
+  values,
   log,
 }: {
   readonly count: number;
-  readonly websitePort: number | undefined;
+  readonly values: Values;
   readonly log: Log;
 }): Promise<WorkerProcesses> {
   // A worker of `quorumfs-server` takes the end of its input for the end of its parent, so it gets a pipe.
-  cluster.setupPrimary({ stdio: ["pipe", "ignore", "inherit", "ipc"] });
+  cluster.setupPrimary({ args: [], stdio: ["pipe", "ignore", "inherit", "ipc"] });
   let isClosing = false;
   /**
    * The workers by number, from 1 to `count`. A replacement reuses its predecessor's number, to avoid new metric
@@ -45,10 +52,10 @@ export async function startWorkers({
     random: systemRandom(),
     onExit: ({ number }, { message }) => log.warn("s3.worker-ended", { worker: number, reason: message }),
   });
-  const spawners = Array.from({ length: count }, (_, index) => () => forkWorker(index + 1, serving, websitePort));
-  const [port] = await supervisor.startAll(spawners);
+  const spawners = Array.from({ length: count }, (_, index) => () => forkWorker(index + 1, serving, values));
+  const [address = ""] = await supervisor.startAll(spawners);
   return {
-    port: Number(port),
+    port: Number(address.slice(address.lastIndexOf(":") + 1)),
     get areServing() {
       return serving.size > 0 && !isClosing;
     },
@@ -70,36 +77,18 @@ interface WorkerProcess extends Supervised {
   readonly number: number;
 }
 
-/** Starts a worker and keeps it in `serving` while it listens. The result's `ready` resolves with the port. */
-function forkWorker(number: number, serving: Map<number, Worker>, websitePort: number | undefined): WorkerProcess {
-  const worker = cluster.fork();
-  const exited = new Promise<QuorumError>((resolve) => {
-    worker.once("exit", (exitCode, signal) => {
-      serving.delete(number);
-      const message = `worker ${number} exited with ${signal ?? `code ${exitCode}`}; see its message above`;
-      resolve(new QuorumError({ code: "unavailable", message }));
-    });
-    // Handing a connection to a worker that has just died fails with EPIPE, which must not end the primary. `exit`
-    // follows such an error, unless the process never started.
-    worker.on("error", (cause) => {
-      if (worker.process.pid !== undefined) return;
-      const message = `worker ${number} could not be started: ${cause.message}`;
-      resolve(new QuorumError({ code: "unavailable", message, cause }));
-    });
+/** Starts a worker and keeps it in `serving` while it listens. */
+function forkWorker(number: number, serving: Map<number, Worker>, values: Values): WorkerProcess {
+  // Handing a connection to a worker that has just died fails with EPIPE, which must not end the primary.
+  const worker = cluster.fork(hostedEnvironment).on("error", noop);
+  const hosted = hostRole(carrierOf(worker.process), { values: Promise.resolve(values) }, { clock: systemClock() });
+  hosted.ready.then(() => serving.set(number, worker), noop);
+  const exited = hosted.exited.then((exit) => {
+    serving.delete(number);
+    // Its settings have worked before, so no failure is permanent.
+    return new QuorumError({ code: "unavailable", message: QuorumError.from(exit).message });
   });
-  const ready = new Promise<string>((resolve, reject) => {
-    void exited.then(reject);
-    worker.on("listening", ({ port }) => {
-      if (port === websitePort) return;
-      serving.set(number, worker);
-      resolve(String(port));
-    });
-  });
-  const stop = async (): Promise<void> => {
-    worker.process.kill("SIGTERM");
-    await exited;
-  };
-  return { number, ready, exited, stop };
+  return { ...hosted, number, exited };
 }
 
 function metricsTextOf(worker: Worker): Promise<string> {

@@ -1,72 +1,35 @@
-/** The thread or the process behind `sharedStorage`: it runs the roles that the server asks for, and reports on each. */
+/**
+ * The thread or process that a SuperNode and a DataNode share. Its arguments name the roles. Each starts, fails, leaves
+ * and stops by itself; a crash ends both.
+ */
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
-import { invalidArgument, noop } from "@quorumfs/core";
-import { installedVersion } from "@quorumfs/platform";
+import { assert, noop } from "@quorumfs/core";
 import { serveOtherThread } from "@quorumfs/rpc";
-import { conserveMemory, runBinary, type Supervised } from "@quorumfs/service/process";
-import { startRole, thisProcess } from "../adapters/role-process.js";
+import { conserveMemory, followParent, guestOf, linkOf } from "@quorumfs/service/process";
+import { startHere } from "../adapters/start-here.js";
 import type { Role } from "../flags.js";
-import type { Command, Report } from "./messages.js";
 
-const roles = new Map<Role, Supervised & { readonly setJoin: (join: string) => void }>();
+let stopAll: () => void = noop;
+const allStop = new Promise<void>((resolve) => (stopAll = resolve));
+const channel = parentPort
+  ? { events: parentPort, post: (message: object) => parentPort?.postMessage(message) }
+  : followParent(stopAll);
+assert(channel !== undefined, "only quorumfs-server starts this");
+if (parentPort) serveOtherThread(workerData as MessagePort);
+else for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.once(signal, stopAll);
+process.stderr.on("error", noop);
+conserveMemory();
 
-if (parentPort) {
-  serveOtherThread(workerData as MessagePort);
-  conserveMemory();
-  parentPort.on("message", obey);
-} else {
-  await runBinary({
-    name: "quorumfs-storage",
-    description: "Runs the SuperNode and the DataNode of a quorumfs-server.",
-    version: installedVersion(),
-    settings: {},
-    examples: [],
-    configOf: noop,
-    start: () => {
-      if (!process.send) throw invalidArgument("only quorumfs-server can start this process");
-      process.on("message", obey);
-      const close = async () => {
-        process.off("message", obey);
-        await Promise.all([...roles.values()].map((role) => role.stop()));
-      };
-      return Promise.resolve({ ready: "for commands", close });
-    },
+const roles = new Set(process.argv.slice(2) as Role[]);
+for (const role of roles) {
+  const guest = guestOf(linkOf(role, channel));
+  const running = startHere(role, { values: guest.start.then(({ values }) => values) });
+  running.ready.then(guest.reportReady, noop);
+  const stopped = Promise.race([guest.stop, allStop]).then(() => running.stop());
+  void Promise.race([running.exited.then(guest.reportEnding), stopped]).then(() => {
+    roles.delete(role);
+    // Unlike `terminate`, this lets a thread run its exit listeners, which release locks.
+    if (roles.size === 0) process.exit(0);
+    guest.reportClosed();
   });
-}
-
-function obey(command: Command): void {
-  switch (command.kind) {
-    case "start":
-      return start(command);
-    case "join":
-      return roles.get(command.role)?.setJoin(command.join);
-    case "stop":
-      return void stop(command.role);
-    case "exit":
-      process.exit(0);
-  }
-}
-
-function start({ role, args, environment }: Command & { readonly kind: "start" }): void {
-  let setJoin: (join: string) => void = noop;
-  const join = new Promise<string>((resolve) => (setJoin = resolve));
-  const launch = { args, environment, join, mayServe: Promise.resolve() };
-  const running = startRole(role, thisProcess, () => Promise.resolve(launch));
-  roles.set(role, { ...running, setJoin });
-  running.ready.then(() => report({ role, kind: "ready" }), noop);
-  void running.exited.then((exit) =>
-    report(exit === "left" ? { role, kind: "left" } : { role, kind: "exited", code: exit.code, message: exit.message }),
-  );
-}
-
-/** A role that is still starting ends only with the process, so this does not wait for `exited`. */
-async function stop(role: Role): Promise<void> {
-  await roles.get(role)?.stop();
-  report({ role, kind: "exited", code: "cancelled", message: "it was stopped" });
-}
-
-/** If the server has died, the roles must still stop in good order, so a failure is ignored. */
-function report(message: Report): void {
-  if (parentPort) parentPort.postMessage(message);
-  else process.send?.(message, noop);
 }

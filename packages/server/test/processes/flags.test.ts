@@ -15,7 +15,7 @@ import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals
 import * as aws from "@aws-sdk/client-s3";
 import { type QuorumFs } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
-import { installedVersion, systemRandom } from "@quorumfs/platform";
+import { commandScript, installedVersion, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { binary, buildOnce, buildTimeoutMs, clone, connectAs, Program, waitUpTo } from "@quorumfs/test-support";
 
@@ -413,7 +413,11 @@ function argumentsOf(cases: Cases, names = Object.keys(cases)): readonly string[
 }
 
 async function launch(args: readonly string[], started = /^ready /m): Promise<void> {
-  server = new Program(script, args, args[0] === "server" ? { MINIO_KMS_SECRET_KEY: `of-minio:${namedKey}` } : {});
+  server = new Program(script, args, {
+    NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ""} --require "${join(import.meta.dirname, "../support/note-settings.cjs")}"`,
+    TEST_SETTINGS: at("settings"),
+    ...(args[0] === "server" && { MINIO_KMS_SECRET_KEY: `of-minio:${namedKey}` }),
+  });
   await Promise.race([
     server.said(started),
     server.said(/(process-exited[^]*?){6}/).then(() => Promise.reject(new Error(server.stderr))),
@@ -432,15 +436,17 @@ function childrenOf({ pid }: Program): readonly string[] {
 
 const printedSettings = new Map<string, unknown>();
 
-/** Compares with what the command line of the server's running process means to it. */
+/** Compares with what the settings that the server has sent to its running process mean to that. */
 function expectSettings(role: "supernode" | "datanode" | "s3", expected: Record<string, unknown>): void {
-  const commandLines = childrenOf(server).map((pid) => readFileSync(`/proc/${pid}/cmdline`, "utf8"));
-  const commandLine = commandLines.find((line) => line.includes(`/quorumfs-${role}.js\0`)) ?? "";
-  if (!printedSettings.has(commandLine)) {
-    const args = [...commandLine.split("\0").slice(1, -1), "--print-config"];
-    printedSettings.set(commandLine, JSON.parse(execFileSync(process.execPath, args, { encoding: "utf8" })));
+  const pid = childrenOf(server).find((one) =>
+    readFileSync(`/proc/${one}/cmdline`, "utf8").includes(`/quorumfs-${role}.js\0`),
+  );
+  const file = at(`settings.${pid}`);
+  if (!printedSettings.has(file)) {
+    const args = [commandScript(`quorumfs-${role}`), `--config=${file}`, "--print-config"];
+    printedSettings.set(file, JSON.parse(execFileSync(process.execPath, args, { encoding: "utf8" })));
   }
-  expect(printedSettings.get(commandLine)).toMatchObject(expected);
+  expect(printedSettings.get(file)).toMatchObject(expected);
 }
 
 function expectKms(kms: Record<string, unknown>) {

@@ -11,7 +11,7 @@ import { ClusterSecret, formatLogin } from "@quorumfs/security";
 import { binary, buildOnce, buildTimeoutMs, isAlive, Program, waitUpTo } from "@quorumfs/test-support";
 import { type FreezableVolume, freezableVolume } from "@quorumfs/test-support/disks";
 import { isSoak } from "@quorumfs/test-support/suite";
-import { faultsPerMapping } from "../../src/storage/adapters/storage-host.js";
+import { faultsPerMapping } from "../../src/plan.js";
 
 jest.setTimeout(600_000);
 beforeAll(buildOnce, buildTimeoutMs);

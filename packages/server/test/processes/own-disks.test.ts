@@ -146,6 +146,22 @@ describe("four drives", () => {
     await untilTolerance("4 disks, 3 copies of each file: 1 disk may fail");
   });
 
+  test("only the disks have processes, and the others serve while one of those hangs", async () => {
+    // It finds the processes in /proc.
+    if (process.platform !== "linux") return;
+    const [{ pid, stderr }] = programs;
+    const children = (await readFile(`/proc/${pid}/task/${pid}/children`, "utf8")).match(/\d+/g);
+    expect(new Set(children)).toEqual(new Set(stderr.match(/(?<=machine\.process-started .*pid=)\d+/g)));
+    expect(children).toHaveLength(4);
+    process.kill(Number(children[0]), "SIGSTOP");
+    try {
+      await expectAllServed();
+    } finally {
+      process.kill(Number(children[0]), "SIGCONT");
+    }
+    await untilWhole();
+  });
+
   // The last test of this group goes without disk2.
   test.each(isSoak ? ["disk1", "disk2", "disk3", "disk4"] : ["disk1"])(
     "without %s, a new container serves all objects and keys",

@@ -6,8 +6,12 @@ export { type Binary, type Host, printError, runBinary, type Running } from "./a
 export { type Supervised, Supervisor } from "./supervisor.js";
 export { keepBallast, releaseBallastIfFull } from "./adapters/ballast.js";
 export { measureVolumes, volumeIdOf, type VolumeMeasurement } from "./adapters/measure-volumes.js";
-export { hasParent } from "./adapters/parent.js";
-export { type SharedStart, startInProcess } from "./adapters/shared-process.js";
+export { followParent, hasParent } from "./adapters/parent.js";
+export { hostHere, type SharedStart, startInProcess } from "./adapters/shared-process.js";
 export { shrinkWhenIdle } from "./adapters/idle-memory.js";
 export { claimMemoryLimit } from "./adapters/prompt-collection.js";
 export { conserveMemory } from "./adapters/thread-memory.js";
+export { carrierOf, hostedEnvironment, spawnHosted } from "./adapters/child.js";
+export { guestOf } from "./guest.js";
+export { type Carrier, closeTimeoutMsFor, hostRole } from "./host.js";
+export { type Launch, linkOf, type Values } from "./messages.js";

@@ -118,6 +118,7 @@ export class Supervisor<Child extends Supervised> {
   }
 
   #spawn(spawner: () => Child): Child {
+    this.#closing.signal.throwIfAborted();
     const child = spawner();
     this.#children.set(spawner, child);
     child.ready.then(this.#onServing, noop);

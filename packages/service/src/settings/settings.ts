@@ -19,12 +19,12 @@ export function environmentName(flag: string): string {
  */
 export function settingsFromEnvironment(
   settings: Settings,
-  environment: Readonly<Record<string, string | undefined>>,
+  environment: Readonly<Record<string, unknown>>,
 ): Record<string, string | string[]> {
   const values: Record<string, string | string[]> = {};
   for (const [flag, option] of Object.entries(settings)) {
     const value = environment[environmentName(flag)];
-    if (value === undefined || value === "") continue;
+    if (typeof value !== "string" || value === "") continue;
     values[flag] = isList(option) ? value.split(",") : value;
   }
   return values;
@@ -33,4 +33,13 @@ export function settingsFromEnvironment(
 /** Whether the flag takes several values: repeated on the command line, or comma-separated in the environment. */
 export function isList(option: Options): boolean {
   return option.type === "array" || option.array === true;
+}
+
+/** Completes values that have been parsed elsewhere. `given` may also have the variables of these settings. */
+export function withDefaults<S extends Settings>(settings: S, given: Readonly<Record<string, unknown>>): FlagValues<S> {
+  const values = Object.entries(settings).map(([flag, option]): [string, unknown] => [
+    flag,
+    given[flag] ?? option.default,
+  ]);
+  return { ...Object.fromEntries(values), ...settingsFromEnvironment(settings, given) } as FlagValues<S>;
 }

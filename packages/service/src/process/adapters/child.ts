@@ -5,10 +5,12 @@
  * child exits when that closes. If the parent exits normally without stopping the child, it kills it. The child has its
  * own process group, so terminal signals do not reach it and the parent can stop its children in order.
  */
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, spawn, type StdioOptions } from "node:child_process";
 import { createInterface } from "node:readline";
-import { assert, type ErrorCode, errorCodes, exitCodeOf, QuorumError } from "@quorumfs/core";
-import { frugalRuntime, isMemoryScarce, serverRuntime, threadPool } from "@quorumfs/platform";
+import { assert, type ErrorCode, errorCodes, exitCodeOf, noop, QuorumError } from "@quorumfs/core";
+import { frugalRuntime, isMemoryScarce, serverRuntime, systemClock, threadPool } from "@quorumfs/platform";
+import { type Carrier, hostRole } from "../host.js";
+import { linkOf, onlyRole, type Report } from "../messages.js";
 import { exitWithParentVariable, waitForParentVariable } from "./parent.js";
 
 export interface Exit {
@@ -31,8 +33,8 @@ export interface Child {
   kill(signal: "SIGTERM" | "SIGKILL" | "SIGSTOP" | "SIGCONT"): void;
   /** Needs `onMessage`. A message to a child that has exited is dropped. */
   send(message: object): void;
-  /** Asks the child to stop, and kills it if that takes longer than `graceMs`. Resolves when it has exited. */
-  stop(graceMs: number): Promise<void>;
+  /** Asks the child to stop, and kills it if that takes longer than `graceMs`, by default 16 s. */
+  stop(graceMs?: number): Promise<void>;
 }
 
 export interface ChildOptions {
@@ -59,71 +61,100 @@ function killAll(): void {
   for (const child of liveChildren) child.kill("SIGKILL");
 }
 
-export function startChild(script: string, args: readonly string[], options: ChildOptions = {}): Child {
+/** Makes a child wait for the orders of `hostRole`. */
+export const hostedEnvironment = { [waitForParentVariable]: "1" };
+
+function spawnScript(script: string, args: readonly string[], stdio: StdioOptions, environment: object): ChildProcess {
   const runtime = isMemoryScarce ? frugalRuntime : serverRuntime;
   const child = spawn(process.execPath, [...runtime.nodeOptions, script, ...args], {
     detached: true,
-    stdio: ["pipe", "pipe", "pipe", options.onMessage ? "ipc" : "ignore"],
+    stdio,
     env: {
       ...runtime.environment,
       ...threadPool.environmentOf(script),
       ...inheritedEnvironment(),
-      ...options.environment,
+      ...environment,
       [exitWithParentVariable]: "1",
-      ...(options.later && { [waitForParentVariable]: "1" }),
     },
   });
-  const { stdin, stdout, stderr } = child;
-  assert(stdin !== null && stdout !== null && stderr !== null, "a child has its pipes");
-  if (options.onMessage) child.on("message", options.onMessage);
   // The pipe breaks when the child exits.
-  stdin.on("error", () => undefined);
-  void options.later?.then(async ({ environment, mayServe }) => {
-    stdin.write(`${JSON.stringify(environment)}\n`);
-    await mayServe;
-    stdin.write("\n");
-  });
+  child.stdin?.on("error", noop);
+  if (child.pid === undefined) return child;
   if (liveChildren.size === 0) process.prependListener("exit", killAll);
   liveChildren.add(child);
-  let running = true;
+  return child.once("exit", () => {
+    liveChildren.delete(child);
+    if (liveChildren.size === 0) process.off("exit", killAll);
+  });
+}
+
+function exitOf(child: ChildProcess, lastLine?: () => string | undefined): Promise<Exit> {
+  return new Promise((resolve) => {
+    // Any other error is that of a message or signal to a child that has just died.
+    child.on("error", ({ message }) => child.pid ?? resolve({ code: null, signal: null, lastLine: message }));
+    // "close" comes after the last message and the last line of output.
+    child.once("close", (code, signal) => resolve({ code, signal, lastLine: lastLine?.() }));
+  });
+}
+
+/** Starts a process for {@link carrierOf}. It writes to this process's stderr. */
+export function spawnHosted(script: string, args: readonly string[] = []): ChildProcess {
+  return spawnScript(script, args, ["pipe", "ignore", "inherit", "ipc"], hostedEnvironment);
+}
+
+export function carrierOf(child: ChildProcess, role = onlyRole): Carrier {
+  return {
+    ...linkOf(role, { events: child, post: (message) => child.connected && child.send(message, noop) }),
+    pid: child.pid,
+    exited: exitOf(child).then(errorOfExit),
+    kill: () => child.kill("SIGKILL"),
+  };
+}
+
+/**
+ * Hosts a command line, as a person would type it. The script may be that of any release, so its printed lines stand in
+ * for the reports, and SIGTERM for the order to stop.
+ */
+export function startChild(script: string, args: readonly string[], options: ChildOptions = {}): Child {
+  const { environment, later, onLine, onMessage } = options;
+  const stdio: StdioOptions = ["pipe", "pipe", "pipe", (later ?? onMessage) ? "ipc" : "ignore"];
+  const child = spawnScript(script, args, stdio, { ...environment, ...(later && hostedEnvironment) });
+  const { stdout, stderr } = child;
+  assert(stdout !== null && stderr !== null, "a child has its pipes");
+  if (onMessage) child.on("message", onMessage);
   let lastLine: string | undefined;
   createInterface({ input: stderr }).on("line", (line) => {
     if (line.trim() !== "") lastLine = line;
-    options.onLine?.(line);
+    onLine?.(line);
   });
-
-  const exited = new Promise<Exit>((resolve) => {
-    child.once("error", (error) => {
-      running = false;
-      resolve({ code: null, signal: null, lastLine: error.message });
-    });
-    // "close" comes after the last line of output.
-    child.once("close", (code, signal) => resolve({ code, signal, lastLine }));
-    child.once("exit", () => {
-      running = false;
-      liveChildren.delete(child);
-      if (liveChildren.size === 0) process.off("exit", killAll);
-    });
-  });
+  const exited = exitOf(child, () => lastLine);
   let consoleUrl: string | undefined;
   let hasEnded = false;
-  const printedReady = new Promise<void>((resolve) => {
-    createInterface({ input: stdout }).on("line", (line) => {
-      if (line.startsWith(consolePrefix)) consoleUrl = line.slice(consolePrefix.length);
-      if (line.startsWith("ready")) resolve();
-      if (line === "ended") hasEnded = true;
-    });
+  let report: (report: Report) => void = noop;
+  createInterface({ input: stdout }).on("line", (line) => {
+    if (line.startsWith(consolePrefix)) consoleUrl = line.slice(consolePrefix.length);
+    if (line.startsWith("ready")) report({ kind: "ready", address: line.slice("ready ".length) });
+    if (line === "ended") hasEnded = true;
   });
-  const ready = Promise.race([printedReady, exited.then((exit) => Promise.reject(errorOfExit(exit)))]);
+  const byLines: Partial<Carrier> = { listen: (listener) => (report = listener), send: () => child.kill("SIGTERM") };
+  const hosted = hostRole(
+    { ...carrierOf(child), ...(!later && byLines), exited: exited.then(errorOfExit) },
+    {
+      values: Promise.resolve(later).then((late) => ({ ...late?.environment })),
+      mayServe: later?.then((late) => late.mayServe),
+    },
+    { clock: systemClock() },
+  );
+  const ready = hosted.ready.then(noop);
   // Callers that await `ready` still get the error; this avoids an unhandled rejection if none does.
-  ready.catch(() => undefined);
+  ready.catch(noop);
 
   return {
     pid: child.pid ?? 0,
     ready,
     exited,
     get running() {
-      return running;
+      return liveChildren.has(child);
     },
     get consoleUrl() {
       return consoleUrl;
@@ -131,21 +162,13 @@ export function startChild(script: string, args: readonly string[], options: Chi
     get hasEnded() {
       return hasEnded;
     },
-    kill: (signal) => {
-      if (running) child.kill(signal);
-    },
-    send: (message) => void child.send(message, () => undefined),
-    async stop(graceMs) {
-      if (!running) return;
-      child.kill("SIGTERM");
-      const timer = setTimeout(() => child.kill("SIGKILL"), graceMs);
-      await exited;
-      clearTimeout(timer);
-    },
+    kill: (signal) => void child.kill(signal),
+    send: (message) => void child.send(message, noop),
+    stop: (graceMs) => hosted.stop(graceMs),
   };
 }
 
-/** Children are configured by flags and must not inherit the parent's `QUORUMFS_` settings. */
+/** Children get their settings from the parent, and must not inherit its `QUORUMFS_` variables. */
 function inheritedEnvironment(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("QUORUMFS_")));
 }

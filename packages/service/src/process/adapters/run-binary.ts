@@ -2,9 +2,12 @@ import { type Clock, exitCodeOf, QuorumError } from "@quorumfs/core";
 import { processClock } from "@quorumfs/platform";
 import type { InferredOptionTypes } from "yargs";
 import { withSourceLines } from "../../log/adapters/source-lines.js";
-import { type ParseOptions, parseSettings } from "../../settings/adapters/parse-settings.js";
-import { type Settings, settingsFromEnvironment } from "../../settings/settings.js";
+import type { Parsed, ParseOptions } from "../../settings/adapters/parse-settings.js";
+import { type Settings, withDefaults } from "../../settings/settings.js";
 import { Cleanup } from "../cleanup.js";
+import { type Guest, guestOf } from "../guest.js";
+import { closeTimeoutMs as closeTimeoutMsDefault } from "../host.js";
+import { type Launch, linkOf, onlyRole, type Values } from "../messages.js";
 import { followParent, hasParent } from "./parent.js";
 import { conserveMemory } from "./thread-memory.js";
 
@@ -21,7 +24,9 @@ export interface Running {
 }
 
 /** What a service gets from the process that it runs in. */
-export interface Host {
+export interface Host extends Pick<Launch, "slot" | "admit"> {
+  /** The settings behind its configuration, for the processes that it starts. */
+  readonly values?: Values;
   /** Whether other services run on the same thread. */
   readonly isShared: boolean;
   /** Its pace belongs to this service. */
@@ -46,13 +51,10 @@ export interface Binary<S extends Settings, Config> extends ParseOptions<S> {
   readonly start: (config: Config, mayServe: Promise<void>, host: Host) => Promise<Running>;
 }
 
-/** Longer than any server's own grace period; a process that is still running by then is stuck. */
-const closeTimeoutMsDefault = 15_000;
-
 /**
  * The lifecycle of all our binaries: parse settings, start, print `ready`, wait for SIGINT, SIGTERM or SIGHUP, close,
  * exit 0. A second signal ends the process at once. An error prints one line on stderr and exits with the status for
- * its error code.
+ * its error code. Under a host, the settings come parsed, and the host is told of each step.
  */
 export async function runBinary<S extends Settings, Config>(binary: Binary<S, Config>): Promise<void> {
   // The reader of our output may have gone, which is no reason to stop serving.
@@ -61,26 +63,43 @@ export async function runBinary<S extends Settings, Config>(binary: Binary<S, Co
     if (error instanceof Error && error.stack) Reflect.set(error, "stack", withSourceLines(error.stack));
   });
   conserveMemory();
+  // Until the service is up there is nothing to shut down gracefully, so a signal exits at once.
+  const signalWatch = new SignalWatch();
+  const channel = followParent(signalWatch.stop);
+  const guest = channel && guestOf(linkOf(onlyRole, channel));
+  void guest?.stop.then(signalWatch.stop);
+  const order = await guest?.start;
   try {
-    const parent = followParent();
     const given = { args: process.argv.slice(2), environment: process.env };
-    const { args, environment } = binary.translate?.(given) ?? given;
-    const parsed = await parseSettings(binary, args, environment);
-    if (parsed.kind === "text") return print(parsed.text);
-    const lateValues = settingsFromEnvironment(binary.settings, await parent.environment);
-    const config = binary.configOf({ ...parsed.values, ...lateValues });
-    if (parsed.printConfig) return print(JSON.stringify(config, undefined, 2));
-    // Until the service is up there is nothing to shut down gracefully, so a signal exits at once.
-    const signalWatch = new SignalWatch();
+    const parsed = order && given.args.length === 0 ? undefined : await parse(binary, given);
+    if (parsed?.kind === "text") return print(parsed.text);
+    const values = { ...parsed?.values, ...withDefaults(binary.settings, { ...parsed?.values, ...order?.values }) };
+    const config = binary.configOf(values);
+    if (parsed?.printConfig) return print(JSON.stringify(config, undefined, 2));
+    signalWatch.begin();
     // Keep the process alive: the clock's timers do not, and a binary may be waiting only for a retry or a signal.
     setInterval(() => undefined, 2 ** 30);
-    const host = { isShared: false, clock: processClock(), cleanup: new Cleanup(), print };
-    await serve(await binary.start(config, parent.mayServe, host), signalWatch);
+    const ofHost = { values, slot: order?.slot, admit: guest?.admit };
+    const host = { ...ofHost, isShared: false, clock: processClock(), cleanup: new Cleanup(), print };
+    await serve(await binary.start(config, guest?.mayServe ?? Promise.resolve(), host), signalWatch, guest);
     // Exit explicitly, since timers and sockets in libraries could keep the process alive.
     process.exit(0);
   } catch (thrown) {
-    exitWithError(binary.name, thrown);
+    const error = QuorumError.from(thrown);
+    guest?.reportEnding(error);
+    // The host logs the reason. A dead disk fails again and again, and must not fill a JSON log with plain lines.
+    if (order?.slot !== undefined && error.code !== "internal") process.exit(exitCodeOf(error.code));
+    exitWithError(binary.name, error);
   }
+}
+
+/** Loads the parser only now, because a role under a host has no need of it. */
+export async function parse<S extends Settings, Config>(
+  binary: Binary<S, Config>,
+  given: Invocation,
+): Promise<Parsed<S>> {
+  const { args, environment } = binary.translate?.(given) ?? given;
+  return (await import("../../settings/adapters/parse-settings.js")).parseSettings(binary, args, environment);
 }
 
 export function printError(name: string, thrown: unknown): QuorumError {
@@ -108,8 +127,14 @@ const signals = [
  */
 class SignalWatch {
   #onSignal: (exitCode: number) => void = quit;
+  #isClosing = false;
 
-  constructor() {
+  /** Like a first SIGTERM. It never counts as a second signal. */
+  readonly stop = (): void => {
+    if (!this.#isClosing) this.#onSignal(143);
+  };
+
+  begin(): void {
     for (const [signal, exitCode] of signals) process.on(signal, () => this.#onSignal(exitCode));
   }
 
@@ -117,7 +142,7 @@ class SignalWatch {
   next(): Promise<void> {
     return new Promise((resolve) => {
       this.#onSignal = () => {
-        this.#onSignal = quit;
+        this.quitFromNowOn();
         resolve();
       };
     });
@@ -125,6 +150,7 @@ class SignalWatch {
 
   /** Any signal ends the process at once. */
   quitFromNowOn(): void {
+    this.#isClosing = true;
     this.#onSignal = quit;
   }
 }
@@ -133,17 +159,20 @@ function quit(exitCode: number): never {
   process.exit(exitCode);
 }
 
-async function serve(running: Running, signalWatch: SignalWatch): Promise<void> {
+async function serve(running: Running, signalWatch: SignalWatch, guest: Guest | undefined): Promise<void> {
   const signalled = signalWatch.next();
   if (running.ready !== undefined) print(`ready ${running.ready}`);
+  guest?.reportReady(running.ready ?? "");
   let failure: { readonly thrown: unknown } | undefined;
   try {
     const hasEnded = await Promise.race([signalled.then(() => false), running.ended?.then(() => true) ?? signalled]);
     // Print `ended`, so that the parent does not restart us. The exit code is not enough, since it is also 0 after a
     // signal.
     if (hasEnded && running.ready !== undefined && hasParent()) print("ended");
+    if (hasEnded) guest?.reportEnding("left");
   } catch (thrown) {
     failure = { thrown };
+    guest?.reportEnding(QuorumError.from(thrown));
   }
   signalWatch.quitFromNowOn();
   await closeInTime(running);

@@ -1,10 +1,11 @@
 /** Runs one of our binaries inside this process, beside others, so that a supervisor can treat it like a child. */
-import { assert, type Clock, noop, QuorumError } from "@quorumfs/core";
-import { parseSettings } from "../../settings/adapters/parse-settings.js";
-import { type Settings, settingsFromEnvironment } from "../../settings/settings.js";
+import { assert, type Clock, noop, type QuorumError } from "@quorumfs/core";
+import { type Settings, withDefaults } from "../../settings/settings.js";
 import { Cleanup } from "../cleanup.js";
+import { stoppedError } from "../host.js";
+import type { Launch } from "../messages.js";
 import type { Supervised } from "../supervisor.js";
-import { type Binary, closeInTime, exitWithError, printError } from "./run-binary.js";
+import { type Binary, closeInTime, exitWithError, parse, printError } from "./run-binary.js";
 
 /** If a service fails to stop, the other services get this long to stop in good order. */
 const othersStopMs = 35_000;
@@ -21,37 +22,36 @@ export interface SharedStart {
  * When `exited` resolves, the service's ports and stores are free. If it cannot be closed, that takes the end of the
  * process. A service that is stopped before it is ready is not waited for, as a child would exit at once.
  */
-export function startInProcess<S extends Settings, Config>(
-  binary: Binary<S, Config>,
-  options: SharedStart,
+export function hostHere<S extends Settings, Config>(
+  loading: Promise<Binary<S, Config>>,
+  launch: Launch,
+  clock: Clock,
 ): Supervised {
+  let name = "quorumfs";
   const cleanup = new Cleanup();
   const stopping = new AbortController();
   const stopped = new Promise<QuorumError>((resolve) => {
-    stopping.signal.onabort = () => resolve(new QuorumError({ code: "cancelled", message: "it was stopped" }));
+    stopping.signal.onabort = () => resolve(stoppedError());
   });
   let isStarting = true;
   const start = async () => {
-    const { args, environment, mayServe, clock } = options;
-    const parsed = await parseSettings(binary, args, {});
-    assert(parsed.kind === "settings", "a service is not started with --help");
-    const config = binary.configOf({
-      ...parsed.values,
-      ...settingsFromEnvironment(binary.settings, await environment),
-    });
+    const { mayServe = Promise.resolve() } = launch;
+    const [binary, values] = await Promise.all([loading, launch.values]);
+    ({ name } = binary);
+    const config = binary.configOf({ ...values, ...withDefaults(binary.settings, values) });
     stopping.signal.throwIfAborted();
     const unlessStopped = mayServe.then(() => (stopping.signal.aborted ? new Promise<void>(noop) : undefined));
     return binary.start(config, unlessStopped, { isShared: true, clock, cleanup, print: noop });
   };
   const onStuck = (thrown: unknown): void => {
-    if (!stopping.signal.aborted) exitWithError(binary.name, thrown);
-    printError(binary.name, thrown);
-    setTimeout(() => exitWithError(binary.name, thrown), othersStopMs);
+    if (!stopping.signal.aborted) exitWithError(name, thrown);
+    printError(name, thrown);
+    setTimeout(() => exitWithError(name, thrown), othersStopMs);
   };
   const started = start().finally(() => (isStarting = false));
   const exited = started
     .then(({ ended }) => Promise.race([stopped, ended?.then(() => "left" as const) ?? stopped]))
-    .catch((thrown: unknown) => (thrown === stopping.signal.reason ? stopped : printError(binary.name, thrown)))
+    .catch((thrown: unknown) => (stopping.signal.aborted ? stopped : printError(name, thrown)))
     .then(async (exit) => {
       await closeInTime({ close: cleanup.run }).catch(onStuck);
       return exit;
@@ -66,4 +66,16 @@ export function startInProcess<S extends Settings, Config>(
       if (!isStarting) await exited;
     },
   };
+}
+
+/** {@link hostHere} for a command line. */
+export function startInProcess<S extends Settings, Config>(
+  binary: Binary<S, Config>,
+  options: SharedStart,
+): Supervised {
+  const values = parse(binary, { args: options.args, environment: {} }).then(async (parsed) => {
+    assert(parsed.kind === "settings", "a service is not started with --help");
+    return { ...parsed.values, ...(await options.environment) };
+  });
+  return hostHere(Promise.resolve(binary), { values, mayServe: options.mayServe }, options.clock);
 }

@@ -1,0 +1,91 @@
+/** Starts each role at the place that the plan gives it. */
+import type { ChildProcess } from "node:child_process";
+import { release } from "node:os";
+import { MessageChannel, Worker } from "node:worker_threads";
+import { QuorumError } from "@quorumfs/core";
+import { binaryConfigOf, flags } from "@quorumfs/datanode/config";
+import { NodeProcesses } from "@quorumfs/datanode/processes";
+import { commandScript, isMemoryScarce, systemClock, threadPool } from "@quorumfs/platform";
+import { callOtherThread } from "@quorumfs/rpc";
+import { withDefaults } from "@quorumfs/service/flags";
+import {
+  type Carrier,
+  carrierOf,
+  claimMemoryLimit,
+  hostRole,
+  keepHeapHeadroom,
+  linkOf,
+  printError,
+  releaseBallastIfFull,
+  spawnHosted,
+} from "@quorumfs/service/process";
+import type { ServerConfig } from "../config.js";
+import type { Role } from "../flags.js";
+import { faultsPerMapping, planMachine } from "../plan.js";
+import { dataNodeSettings } from "../role-settings.js";
+import type { Places } from "../roles.js";
+import type { DataDirectory } from "./data-directory.js";
+import { startHere } from "./start-here.js";
+
+const storage = "quorumfs-storage";
+
+/** @throws QuorumError `invalid_argument` */
+export function systemPlaces(config: ServerConfig, directory: DataDirectory): Places {
+  const plan = planMachine(config, {
+    hasSuperNodeStore: directory.hasSuperNodeStore,
+    hasSeveralStores: directory.has("datanode", "process-2"),
+    hasLargePool: threadPool.isShareable,
+    isMemoryScarce,
+    faultsPerMapping: faultsPerMapping(process.platform, release()),
+  });
+  const dataNodes = binaryConfigOf(withDefaults(flags, dataNodeSettings(config)));
+  // A gateway leaves this to the DataNode in its process.
+  if (plan.some(({ place }) => place === "children")) keepHeapHeadroom();
+  if (plan.every(({ place }) => place === "here")) claimMemoryLimit();
+  const options = { clock: systemClock() };
+  let thread: ((role: Role) => Carrier) | undefined;
+  let sharedChild: ChildProcess | undefined;
+  const start: Places["start"] = (role, place, launch) => {
+    releaseBallastIfFull(config.dataDirectory);
+    const rolesThere = plan.flatMap((planned) => (planned.place === place ? planned.role : []));
+    switch (place) {
+      case "here":
+        return startHere(role, launch);
+      case "thread":
+        thread ??= startThread(rolesThere);
+        return hostRole(thread(role), launch, options);
+      case "shared-child":
+        sharedChild ??= spawnHosted(commandScript(storage), rolesThere);
+        return hostRole(carrierOf(sharedChild, role), launch, options);
+      case "child":
+        return hostRole(carrierOf(spawnHosted(commandScript(`quorumfs-${role}`))), launch, options);
+      case "children":
+        return new NodeProcesses(dataNodes, launch.values);
+    }
+  };
+  return { plan, start };
+}
+
+/** The gateway calls the roles on this thread without a socket. */
+function startThread(roles: Role[]): (role: Role) => Carrier {
+  const { port1, port2 } = new MessageChannel();
+  callOtherThread(port1);
+  const worker = new Worker(commandScript(storage), { argv: roles, workerData: port2, transferList: [port2] });
+  // The process usually outlives a crash, but Node.js aborts if a new HTTP/2 stream arrives while the thread ends.
+  let crash: QuorumError | undefined;
+  worker.on("error", (thrown) => (crash = printError(storage, thrown)));
+  // A thread exits only after its last call to the disk, so its successor cannot overlap with it.
+  const exited = new Promise<QuorumError>((resolve) => {
+    worker.once("exit", (code) => {
+      resolve(new QuorumError({ code: "internal", message: `its thread ended: ${crash?.message ?? `code ${code}`}` }));
+    });
+  });
+  // Nothing interrupts a thread in a system call, and `process.exit` would wait for it. In a container, process 1
+  // ignores its own signal, and the engine sends one after its grace period.
+  const kill = (): void => {
+    process.stderr.write(`${storage}: its thread hangs, so the server kills itself\n`);
+    process.kill(process.pid, "SIGKILL");
+  };
+  const channel = { events: worker, post: (message: object) => worker.postMessage(message) };
+  return (role) => ({ ...linkOf(role, channel), pid: undefined, exited, kill });
+}

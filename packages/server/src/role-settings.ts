@@ -1,0 +1,91 @@
+/** The settings of each role: those that the server chooses, and those that it passes on. Pure. */
+import { join } from "node:path";
+import type { flags as dataNodeFlags } from "@quorumfs/datanode/config";
+import type { flags as gatewayFlags } from "@quorumfs/s3-gateway/config";
+import type { FlagValues } from "@quorumfs/service/flags";
+import type { flags as superNodeFlags } from "@quorumfs/supernode/config";
+import { addressAt, endpointsOf, isWildcard, portOffsets, type ServerConfig } from "./config.js";
+import { copyDirectoryName } from "./disks/server-copy.js";
+import type { Role } from "./flags.js";
+import { joinCommand } from "./join-command.js";
+import type { consoleFlags } from "./supernode/console-flags.js";
+
+/**
+ * After a start, a DataNode waits for its peers before it votes. Other machines may still be booting, but a machine's
+ * own disks start together, and a dead one should not keep the others from serving for a minute.
+ */
+const ownDisksWait = "10s";
+
+export function superNodeSettings(
+  config: ServerConfig,
+  { isFounding, secretFile }: { readonly isFounding: boolean; readonly secretFile: string },
+): Partial<FlagValues<typeof superNodeFlags & typeof consoleFlags>> {
+  const { self, listen, minio, disks } = config;
+  return {
+    ...sharedSettings("supernode", config),
+    port: self.port,
+    advertise: addressAt(self),
+    tls: "required",
+    "tls-name": [...config.tlsNames],
+    "secret-file": secretFile,
+    // Only when founding: the number that the cluster has stored may have changed since.
+    ...(isFounding && { replicas: config.replicas }),
+    "initial-nodes": config.peers.length,
+    "copy-dir": config.keepsCopiesOnDisks ? disks.map((disk) => join(disk, copyDirectoryName)).join(",") : "",
+    "console-host": minio?.console.host ?? listen,
+    "console-port": String(consolePortOf(config)),
+    "console-join-command": joinCommand(config),
+    "console-login": minio?.root.isEnabled ? "root-user" : config.firstKey ? "first-key" : "key",
+  };
+}
+
+export function dataNodeSettings(config: ServerConfig): Partial<FlagValues<typeof dataNodeFlags>> {
+  const { self, listen, isAlone, disks } = config;
+  return {
+    ...(isAlone && disks.length > 1 && { "witness-wait": ownDisksWait }),
+    ...sharedSettings("datanode", config),
+    port: self.port + portOffsets.datanode,
+    advertise: addressAt(self, "datanode"),
+    supernode: endpointsOf(config).join(","),
+    "socket-dir": join(config.dataDirectory, "sockets"),
+    "metrics-host": listen,
+    "metrics-port": String(self.port + portOffsets.dataNodeMetrics),
+  };
+}
+
+export function gatewaySettings(config: ServerConfig): Partial<FlagValues<typeof gatewayFlags>> {
+  const { self, listen, minio } = config;
+  return {
+    ...sharedSettings("s3", config),
+    host: minio?.s3Host ?? listen,
+    port: config.s3Port,
+    processes: config.s3Processes,
+    endpoint: [...endpointsOf(config)],
+    "console-url": consoleUrlOf(config, consolePortOf(config)),
+    "socket-dir": join(config.dataDirectory, "sockets"),
+    "tls-name": [...config.tlsNames, self.host],
+    "metrics-host": listen,
+    "metrics-port": String(self.port + portOffsets.s3Metrics),
+  };
+}
+
+function sharedSettings(role: Role, config: ServerConfig) {
+  return {
+    ...config.givenFor(role),
+    host: config.listen,
+    "data-dir": join(config.dataDirectory, role),
+    "log-dir": config.logDirectory,
+    "log-level": config.logLevel,
+    "log-format": config.logFormat,
+  };
+}
+
+function consolePortOf({ minio, self }: ServerConfig): number | "off" {
+  return minio?.console.port ?? self.port + portOffsets.console;
+}
+
+/** A browser keeps the host by which it has reached S3, so the console must listen there too. */
+function consoleUrlOf({ minio }: ServerConfig, port: number | "off"): string {
+  const listensThere = !minio || isWildcard(minio.console.host) || minio.console.host === minio.s3Host;
+  return minio?.redirectUrl ?? (listensThere ? `:${port}` : "");
+}
