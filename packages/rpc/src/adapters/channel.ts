@@ -10,21 +10,22 @@ import {
   type ConnectOptions,
   type Duplex,
   type Method,
-  noop,
   QuorumError,
   type TlsSource,
 } from "@quorumfs/core";
 import type { LocalSockets, TlsContexts } from "@quorumfs/platform";
 import { ControlServiceService } from "@quorumfs/proto";
-import { Answers, onlyAnswer } from "./answers.js";
 import { BulkClient } from "./bulk/bulk-client.js";
 import { ClientDuplex } from "./client-duplex.js";
-import { codecOf, withEncoded } from "./codec.js";
+import { codecOf, encodeRequest } from "./codec.js";
 import { Connection, type Session } from "./connection.js";
-import { isDirect } from "./direct-call.js";
+import { callOnce, isDirect } from "./direct-call.js";
+import { GrpcJsTransport } from "./grpc-js-transport.js";
+import { Http2Transport } from "./http2-transport.js";
 import { InProcessClient } from "./in-process/endpoints.js";
 import type { KeepAlive } from "./keep-alive.js";
 import { chunkSilenceMsMax, handshakeGraceMs } from "./limits.js";
+import { withPadding } from "./padding.js";
 import { isPoll, PollStream, streamedMethod } from "./poll-stream.js";
 import { fromStatus } from "./status.js";
 import { messageOf } from "./system-errors.js";
@@ -43,10 +44,7 @@ interface ChannelContext {
 }
 
 interface StreamOptions extends CallOptions {
-  /** How much of the timeout was spent on connecting. */
-  readonly waitedMs?: number;
   readonly onBulkOffer?: () => void;
-  readonly onStatus?: () => void;
 }
 
 /**
@@ -61,9 +59,9 @@ export class GrpcChannel implements Channel {
   readonly #contexts: TlsContexts | undefined;
   /** The TLS context of the polls' streams. */
   #pollContext: SecureContext | undefined;
-  readonly #ordinary: Connection;
-  readonly #duplexes: Connection;
-  readonly #direct: Connection;
+  readonly #ordinary: Connection<GrpcJsTransport>;
+  readonly #duplexes: Connection<Http2Transport>;
+  readonly #direct: Connection<Http2Transport>;
   readonly #polls = new Map<string, PollStream>();
   readonly #bulk: BulkClient;
   readonly #inProcess: InProcessClient | undefined;
@@ -75,11 +73,13 @@ export class GrpcChannel implements Channel {
     this.#options = options;
     this.#clock = clock;
     this.#contexts = options.server && contexts;
-    const connection = { peer: options, contexts: this.#contexts, clock, neighbors };
-    this.#ordinary = new Connection({ ...connection, handshakeGraceMs });
-    this.#direct = new Connection(connection);
+    const onSilence = (): void => this.#bulk.dropSuspects();
+    const connection = { peer: options, contexts: this.#contexts, clock, neighbors, onSilence };
+    this.#ordinary = new Connection({ ...connection, transport: GrpcJsTransport, handshakeGraceMs });
+    this.#direct = new Connection({ ...connection, transport: Http2Transport });
     this.#duplexes = new Connection({
       ...connection,
+      transport: Http2Transport,
       ...(options.purpose === "bulk" && { silenceMsMax: chunkSilenceMsMax }),
     });
     this.#bulk = new BulkClient(options, this.#contexts, local);
@@ -132,14 +132,17 @@ export class GrpcChannel implements Channel {
     request: Request,
     options: CallOptions,
   ): Promise<Response> {
+    if (!isDirect(method)) {
+      // The call may have to wait, and its caller is free to change the request meanwhile.
+      const call = { ...options, method, request: encodeRequest(method, request) };
+      return this.#whenOpen(options, (transport, waitedMs) => transport.unary({ ...call, waitedMs }));
+    }
     const { signal, ...deadline } = options;
     if (signal?.aborted) throw this.#errorOf(Status.CANCELLED, { sent: false });
     // The signal only ends the wait for a direct call. Most writes give up on their slowest replica, and Node.js closes a
     // connection that keeps resetting more than 33 streams a second.
-    const stream = isDirect(method)
-      ? send(this.#open(this.#direct.session(), method, deadline), request)
-      : await this.#callOrdinarily(method, request, options);
-    return onlyAnswer(stream, { signal, cancelled: () => this.#errorOf(Status.CANCELLED, { sent: true }) });
+    const stream = this.#open(this.#direct.session(), method, deadline);
+    return callOnce(stream, request, { signal, cancelled: () => this.#errorOf(Status.CANCELLED, { sent: true }) });
   }
 
   async *serverStream<Request, Response>(
@@ -147,9 +150,8 @@ export class GrpcChannel implements Channel {
     request: Request,
     options: CallOptions,
   ): AsyncGenerator<Response, void, undefined> {
-    const { signal } = options;
-    const answers = new Answers<Response>({ signal, cancelled: () => this.#errorOf(Status.CANCELLED, { sent: true }) });
-    yield* answers.of(await this.#callOrdinarily(method, request, { ...options, onStatus: () => answers.takeRest() }));
+    const call = { ...options, method, request: encodeRequest(method, request) };
+    yield* await this.#whenOpen(options, (transport, waitedMs) => transport.serverStream({ ...call, waitedMs }));
   }
 
   duplex<Request, Response>(method: Method<Request, Response>, options: CallOptions): Duplex<Request, Response> {
@@ -173,27 +175,24 @@ export class GrpcChannel implements Channel {
     this.#inProcess?.close();
   }
 
-  /** Such a call may not be safe to repeat, so it is sent only to a server that has answered. */
-  async #callOrdinarily<Request, Response>(
-    method: Method<Request, Response>,
-    request: Request,
-    options: StreamOptions,
-  ): Promise<Duplex<Request, Response>> {
-    const encoded = withEncoded(method, request);
+  /** An ordinary call may not be safe to repeat, so it is sent only to a server that has answered. */
+  async #whenOpen<Result>(
+    options: CallOptions,
+    send: (transport: GrpcJsTransport, waitedMs: number) => Result | Promise<Result>,
+  ): Promise<Result> {
     const startedAtMs = this.#clock.nowMs();
     const { signal, timeoutMs = Infinity } = options;
     for (let waitedMs = 0; ; waitedMs = this.#clock.nowMs() - startedAtMs) {
       if (signal?.aborted) throw this.#errorOf(Status.CANCELLED, { sent: false });
       if (waitedMs >= timeoutMs) throw this.#errorOf(Status.DEADLINE_EXCEEDED, { sent: false, timeoutMs });
       const session = this.#ordinarySession();
-      if (session.isOpen)
-        return send(this.#open(session, encoded, { ...options, waitedMs, onBulkOffer: noop }), request);
+      if (session.isOpen) return send(session.transport, waitedMs);
       const cause = await this.#awaitAttempt(session, { signal, timeoutMs: timeoutMs - waitedMs });
       if (cause) throw this.#errorOf(Status.UNAVAILABLE, { sent: false, cause });
     }
   }
 
-  #ordinarySession(): Session {
+  #ordinarySession(): Session<GrpcJsTransport> {
     let cause: unknown;
     try {
       const session = this.#ordinary.session();
@@ -207,7 +206,7 @@ export class GrpcChannel implements Channel {
 
   /** @returns why the attempt to connect has failed, if it has */
   async #awaitAttempt(
-    session: Session,
+    session: Session<GrpcJsTransport>,
     { signal, timeoutMs }: { readonly signal: CallOptions["signal"]; readonly timeoutMs: number },
   ): Promise<unknown> {
     const wait = new CancelSource();
@@ -221,17 +220,17 @@ export class GrpcChannel implements Channel {
   }
 
   #open<Request, Response>(
-    session: Session | undefined,
+    session: Session<Http2Transport> | undefined,
     method: Method<Request, Response>,
-    { signal, timeoutMs, waitedMs = 0, onBulkOffer = this.#bulk.onOffer, onStatus }: StreamOptions,
+    { signal, timeoutMs, onBulkOffer = this.#bulk.onOffer }: StreamOptions,
   ): Duplex<Request, Response> {
     const { address, credentials } = this.#options;
     if (!session) {
       const message = `the channel to ${address} was closed`;
       return new EndedDuplex(new QuorumError({ code: "cancelled", message, details: { mayHaveRun: false } }));
     }
-    const leftMs = timeoutMs === undefined ? undefined : Math.min(timeoutMs - waitedMs, timeoutMsMax);
-    const stream = session.request({
+    const leftMs = timeoutMs === undefined ? undefined : Math.min(timeoutMs, timeoutMsMax);
+    const stream = session.transport.request({
       ...this.#headers,
       ...(credentials && Object.fromEntries(credentials())),
       ...(leftMs !== undefined && { "grpc-timeout": timeoutToHeader(leftMs) }),
@@ -242,14 +241,13 @@ export class GrpcChannel implements Channel {
     else signal?.addEventListener("abort", cancel, { once: true });
     stream.once("close", () => signal?.removeEventListener("abort", cancel));
     return new ClientDuplex<Request, Response>(stream, {
-      codec: codecOf(method),
+      codec: codecOf(withPadding(method, this.#clock)),
       timeoutMs: leftMs,
       onBulkOffer,
-      onStatus,
       translate: (failure, cause) =>
         fromStatus(
           failure,
-          { address, timeoutMs, cancelled: signal?.aborted === true, sent: session.hasConnected },
+          { address, timeoutMs, cancelled: signal?.aborted === true, sent: session.transport.hasConnected },
           cause,
         ),
     });
@@ -263,12 +261,6 @@ export class GrpcChannel implements Channel {
     const call = { address: this.address, timeoutMs, cancelled: code === Status.CANCELLED, sent };
     return fromStatus({ code, details: messageOf(cause) ?? "", detail: undefined }, call, cause);
   }
-}
-
-function send<Request, Response>(stream: Duplex<Request, Response>, request: Request): Duplex<Request, Response> {
-  stream.write(request);
-  stream.end();
-  return stream;
 }
 
 /** A stream that failed before it could be opened. */

@@ -35,8 +35,6 @@ export class ClientDuplex<Out, In> implements Duplex<Out, In> {
       readonly translate: (failure: FailureStatus, cause: unknown) => QuorumError;
       /** Called if the server's response headers say that it accepts bulk connections. */
       readonly onBulkOffer: () => void;
-      /** Called when the server has ended the call. A paused reader that resumes now gets all its messages first. */
-      readonly onStatus?: (() => void) | undefined;
     },
   ) {
     this.#stream = stream;
@@ -50,10 +48,7 @@ export class ClientDuplex<Out, In> implements Duplex<Out, In> {
       // A call that ends before its first message has its status in the headers.
       else if ((flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0) this.#recordStatus(headers);
     });
-    stream.on("trailers", (trailers: IncomingHttpHeaders) => {
-      this.#recordStatus(trailers);
-      options.onStatus?.();
-    });
+    stream.on("trailers", (trailers: IncomingHttpHeaders) => this.#recordStatus(trailers));
     stream.on("error", (error) => {
       this.#error = error;
     });

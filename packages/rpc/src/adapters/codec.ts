@@ -39,18 +39,10 @@ export function codecOf<Request, Response>(method: Method<Request, Response>): C
   };
 }
 
-/**
- * The method for a call that may have to wait. Its request is encoded now, so the caller is free to change it.
- *
- * @throws QuorumError `invalid_argument`, as for a number that is out of its field's range
- */
-export function withEncoded<Request, Response>(
-  method: Method<Request, Response>,
-  request: Request,
-): Method<Request, Response> {
+/** @throws QuorumError `invalid_argument`, as for a number that is out of its field's range */
+export function encodeRequest<Request, Response>(method: Method<Request, Response>, request: Request): Buffer {
   try {
-    const pieces = [method.requestSerialize(request)];
-    return { ...method, requestPieces: () => pieces };
+    return asBuffer(method.requestSerialize(request));
   } catch (cause) {
     const message = `the request could not be encoded: ${QuorumError.from(cause).message}`;
     throw new QuorumError({ code: "invalid_argument", message, cause });

@@ -1,13 +1,34 @@
-import { type ClientHttp2Session, type ClientHttp2Stream, connect, type OutgoingHttpHeaders } from "node:http2";
 import type { Socket } from "node:net";
 import type { SecureContext } from "node:tls";
-import { type CancelSignal, type CancelTimer, type Clock, type ConnectOptions, noop } from "@quorumfs/core";
+import { assert, type CancelSignal, type CancelTimer, type Clock, type ConnectOptions } from "@quorumfs/core";
 import type { TlsContexts } from "@quorumfs/platform";
-import { dial } from "./dial.js";
 import { afterListening, KeepAlive } from "./keep-alive.js";
-import { answerTimeoutMs, connectionWindowBytes, sessionMemoryMbMax, streamWindowBytes } from "./limits.js";
+import { answerTimeoutMs } from "./limits.js";
 
-interface ConnectionOptions {
+/** Speaks gRPC on one socket. Its session decides when that is pinged, and when it is given up. */
+export interface Transport {
+  /** May be undefined until it has connected. */
+  readonly socket: Socket | undefined;
+  /** Whether new calls would fail, as after the server has announced that it stops. */
+  readonly isClosing: boolean;
+  ping(onAnswer: () => void): void;
+  /** Ends the socket and its calls. */
+  destroy(error?: Error): void;
+}
+
+export interface TransportOptions {
+  readonly peer: ConnectOptions;
+  readonly context: SecureContext | undefined;
+  /** The server has sent its first frame. */
+  readonly onOpen: () => void;
+  readonly onLost: (error?: unknown) => void;
+  readonly onCall: () => void;
+  readonly onAnswer: () => void;
+  readonly onCallEnd: () => void;
+}
+
+interface ConnectionOptions<Carrier> {
+  readonly transport: new (options: TransportOptions) => Carrier;
   readonly peer: ConnectOptions;
   readonly contexts: TlsContexts | undefined;
   readonly clock: Clock;
@@ -16,30 +37,32 @@ interface ConnectionOptions {
   readonly handshakeGraceMs?: number;
   /** How long running streams outlast a ping without an answer. Default: `answerTimeoutMs`. */
   readonly silenceMsMax?: number;
+  /** Called when a ping has gone unanswered for `answerTimeoutMs`. */
+  readonly onSilence?: () => void;
 }
 
 /**
  * An HTTP/2 connection to a peer (PROTOCOL.md, "Connections"). It is opened on demand, and again on demand if it was
  * lost. There is one attempt at a time; callers pause between their calls.
  */
-export class Connection {
-  readonly #options: ConnectionOptions;
+export class Connection<Carrier extends Transport> {
+  readonly #options: ConnectionOptions<Carrier>;
   /** Includes those that only finish their streams. */
-  readonly #sessions = new Set<Session>();
-  #current: Session | undefined;
+  readonly #sessions = new Set<Session<Carrier>>();
+  #current: Session<Carrier> | undefined;
   #isClosed = false;
 
-  constructor(options: ConnectionOptions) {
+  constructor(options: ConnectionOptions<Carrier>) {
     this.#options = options;
   }
 
   /** The session for new streams, which may still be connecting; undefined after `close`. */
-  session(): Session | undefined {
+  session(): Session<Carrier> | undefined {
     if (this.#isClosed) return undefined;
     // A session keeps the certificate that it started with.
     if (this.#current?.takesStreams && this.#current.context === this.#options.contexts?.context) return this.#current;
     this.#current?.retire();
-    const session = new Session(this.#options, () => this.#sessions.delete(session));
+    const session: Session<Carrier> = new Session(this.#options, () => this.#sessions.delete(session));
     this.#sessions.add(session);
     return (this.#current = session);
   }
@@ -62,11 +85,11 @@ export class Connection {
   }
 }
 
-/** One socket. It keeps the process alive only while somebody uses it or waits for it. */
-export class Session {
+/** One socket. Once it is open, it keeps the process alive only while it carries calls. */
+export class Session<Carrier extends Transport> {
   readonly context: SecureContext | undefined;
-  readonly #socket: Socket;
-  readonly #http2: ClientHttp2Session;
+  readonly transport: Carrier;
+  readonly #options: ConnectionOptions<Carrier>;
   #cancelConnectTimeout: CancelTimer;
   readonly #waiting = new Set<(failure: unknown) => void>();
   readonly #onEnd: () => void;
@@ -74,47 +97,36 @@ export class Session {
   #keepAlive: KeepAlive | undefined;
   #streams = 0;
 
-  constructor(
-    { peer, contexts, clock, neighbors, handshakeGraceMs, silenceMsMax = answerTimeoutMs }: ConnectionOptions,
-    onEnd: () => void,
-  ) {
+  constructor(options: ConnectionOptions<Carrier>, onEnd: () => void) {
+    const { peer, contexts, clock, handshakeGraceMs } = (this.#options = options);
     this.#onEnd = onEnd;
     this.context = contexts?.context;
-    const socket = (this.#socket = dial(peer, "h2", this.context));
-    // Each stream names the server in its headers.
-    const http2 = (this.#http2 = connect(peer.server ? "https://quorumfs" : "http://quorumfs", {
-      createConnection: () => socket,
-      settings: { initialWindowSize: streamWindowBytes, enablePush: false },
-      maxSessionMemory: sessionMemoryMbMax,
-    }));
+    this.transport = new options.transport({
+      peer,
+      context: this.context,
+      onOpen: () => this.#onOpen(),
+      onLost: (error = new Error("connection lost")) => {
+        this.#markEnded();
+        this.#wake(error);
+      },
+      onCall: () => {
+        this.#streams += 1;
+        this.#onUseChanged();
+        this.keepAlive?.noteCall();
+      },
+      onAnswer: () => this.keepAlive?.noteAnswer(),
+      onCallEnd: () => {
+        this.#streams -= 1;
+        this.#onUseChanged();
+      },
+    });
     // The kernel would try for minutes, ever more rarely, and so find a healed link late.
     const giveUp = (): void => this.end(new Error("connection timed out"));
     this.#cancelConnectTimeout = afterListening(clock, answerTimeoutMs, () => {
-      if (socket.connecting || handshakeGraceMs === undefined) giveUp();
+      const isAccepted = this.transport.socket?.connecting === false;
+      if (!isAccepted || handshakeGraceMs === undefined) giveUp();
       else this.#cancelConnectTimeout = afterListening(clock, handshakeGraceMs, giveUp);
     });
-    http2.once("connect", () => http2.destroyed || http2.setLocalWindowSize(connectionWindowBytes));
-    http2.once("remoteSettings", () => {
-      if (http2.destroyed) return;
-      this.#cancelConnectTimeout();
-      this.#keepAlive = new KeepAlive({
-        clock,
-        neighbors,
-        bytesRead: () => socket.bytesRead,
-        ping: (onAnswer) => http2.destroyed || http2.ping(onAnswer),
-        onSilence: (silentMs) => (silentMs < silenceMsMax ? this.retire() : this.end(new Error("no answer to a ping"))),
-      });
-      if (this.#state === "connecting") this.#state = "open";
-      // A server that stops may have said so in the same packet. Trying it again at once would be a busy loop.
-      this.#wake(http2.closed ? new Error("the server is stopping") : undefined);
-    });
-    const onLost = (error: unknown = new Error("connection lost")): void => {
-      this.#markEnded();
-      this.#wake(error);
-    };
-    // Each stream gets the error too.
-    http2.on("error", onLost).once("close", onLost);
-    socket.on("error", noop);
   }
 
   /** Whether the server has answered. */
@@ -123,12 +135,7 @@ export class Session {
   }
 
   get takesStreams(): boolean {
-    return (this.#state === "connecting" || this.isOpen) && !this.#http2.closed && !this.#http2.destroyed;
-  }
-
-  /** Whether a stream's request may have left this machine. */
-  get hasConnected(): boolean {
-    return !this.#http2.connecting;
+    return (this.#state === "connecting" || this.isOpen) && !this.transport.isClosing;
   }
 
   /** @returns why the attempt to connect has failed; nothing if it has succeeded, was given up, or `signal` aborts */
@@ -143,19 +150,6 @@ export class Session {
       const onAbort = (): void => leave();
       signal.addEventListener("abort", onAbort);
       this.#waiting.add(leave);
-      this.#onUseChanged();
-    });
-  }
-
-  /** Opens a stream, which fails by itself if the connection cannot be made. */
-  request(headers: OutgoingHttpHeaders): ClientHttp2Stream {
-    const stream = this.#http2.request(headers);
-    this.#streams += 1;
-    this.#onUseChanged();
-    this.keepAlive?.noteCall();
-    stream.once("response", () => this.keepAlive?.noteAnswer());
-    return stream.once("close", () => {
-      this.#streams -= 1;
       this.#onUseChanged();
     });
   }
@@ -175,10 +169,30 @@ export class Session {
   end(error?: Error): void {
     if (this.#state === "ended") return;
     this.#markEnded();
-    this.#http2.destroy(error);
-    // Node.js would keep the socket until it has connected, and has sent all its data.
-    if (error || !this.#keepAlive) this.#socket.destroy();
+    this.transport.destroy(error);
     this.#wake(undefined);
+  }
+
+  #onOpen(): void {
+    const { clock, neighbors, onSilence, silenceMsMax = answerTimeoutMs } = this.#options;
+    const { transport } = this;
+    const { socket } = transport;
+    assert(socket !== undefined, "an open transport has a socket");
+    this.#cancelConnectTimeout();
+    this.#keepAlive = new KeepAlive({
+      clock,
+      neighbors,
+      bytesRead: () => socket.bytesRead,
+      ping: (onAnswer) => transport.ping(onAnswer),
+      onSilence: (silentMs) => {
+        if (silentMs === answerTimeoutMs) onSilence?.();
+        if (silentMs < silenceMsMax) this.retire();
+        else this.end(new Error("no answer to a ping"));
+      },
+    });
+    if (this.#state === "connecting") this.#state = "open";
+    // A server that stops may have said so in the same packet. Trying it again at once would be a busy loop.
+    this.#wake(transport.isClosing ? new Error("the server is stopping") : undefined);
   }
 
   #markEnded(): void {
@@ -195,7 +209,7 @@ export class Session {
   #onUseChanged(): void {
     if (this.#state === "ended") return;
     if (this.#state === "retired" && this.#streams === 0) this.end();
-    else if (this.#streams + this.#waiting.size > 0) this.#socket.ref();
-    else this.#socket.unref();
+    else if (this.#streams + this.#waiting.size > 0) this.transport.socket?.ref();
+    else this.transport.socket?.unref();
   }
 }

@@ -52,11 +52,27 @@ export const handshakeGraceMs = 7_000;
 /** A ping queues behind the chunks that are being sent, and a connection's window takes 67 s at 1 Mbit/s. */
 export const chunkSilenceMsMax = 75_000;
 
-export const serverOptions: ChannelOptions = {
+const messageOptions: ChannelOptions = {
   "grpc.max_receive_message_length": messageBytesMax,
   "grpc.max_send_message_length": messageBytesMax,
   // Channelz is bookkeeping for a debugging service that we do not offer.
   "grpc.enable_channelz": 0,
+};
+
+/** Without pings and back-off, which `connection.ts` decides on. */
+export const clientOptions: ChannelOptions = {
+  ...messageOptions,
+  // Otherwise all clients of one address would share a connection.
+  "grpc.use_local_subchannel_pool": 1,
+  // Our callers know what is safe to repeat.
+  "grpc.enable_retries": 0,
+  // The environment's proxy is not meant for traffic within a cluster.
+  "grpc.enable_http_proxy": 0,
+  "grpc-node.flow_control_window": streamWindowBytes,
+};
+
+export const serverOptions: ChannelOptions = {
+  ...messageOptions,
   // These pings only free what a vanished client holds, and an unused server has dozens of connections.
   "grpc.keepalive_time_ms": 3 * keepAliveMs,
   // A server does not know which connections carry chunks.

@@ -1,7 +1,8 @@
 import { once } from "node:events";
-import { type AddressInfo, connect, createServer, type Socket } from "node:net";
-import { afterEach, beforeEach, expect, test } from "@jest/globals";
+import { type AddressInfo, connect, createServer, Socket } from "node:net";
+import { afterEach, beforeEach, expect, jest, test } from "@jest/globals";
 import {
+  duplexRoute,
   type Listener,
   noop,
   QuorumError,
@@ -10,9 +11,10 @@ import {
   splitAddress,
   unaryRoute,
 } from "@quorumfs/core";
-import { MaintenanceServiceService } from "@quorumfs/proto";
-import { VirtualClock } from "@quorumfs/test-support/fakes";
+import { ChunkServiceService, MaintenanceServiceService } from "@quorumfs/proto";
+import { turnUntil, VirtualClock } from "@quorumfs/test-support/fakes";
 import { GrpcChannel } from "../../src/adapters/channel.js";
+import { GrpcJsTransport } from "../../src/adapters/grpc-js-transport.js";
 import { grpcNetwork } from "../../src/index.js";
 import { deferred } from "../support/deferred.js";
 import { count, echo } from "../support/echo.js";
@@ -29,7 +31,7 @@ const firewall = createServer((socket) => {
 
 let isCut: boolean;
 let isPollStreamed: boolean;
-let onEcho: () => void;
+let onEcho: () => unknown;
 let streamEnded: ReturnType<typeof deferred<void>>;
 let clock: VirtualClock;
 let listener: Listener;
@@ -43,8 +45,9 @@ const poll = () => channel.unary(checkHealth, {}, {});
 beforeEach(async () => {
   [isCut, isPollStreamed, onEcho, streamEnded, clock] = [false, false, noop, deferred(), new VirtualClock()];
   const routes = [
-    unaryRoute(echo, async (request) => (onEcho(), request)),
+    unaryRoute(echo, async (request) => (await onEcho(), request)),
     unaryRoute(checkHealth, async (_request, call) => ((isPollStreamed = !!call.streamEnded), { fault: "" })),
+    duplexRoute(ChunkServiceService.writeChunk, (stream) => stream.end()),
     serverStreamRoute(count, async function* ({ upTo }) {
       for (let n = 0; n < upTo; n += 1) yield { n, filler: "x".repeat(1000) };
       streamEnded.resolve();
@@ -78,6 +81,67 @@ test.each([
   await clock.advance(5000);
   expect(await failure).toMatchObject({ code: "unavailable", details: { mayHaveRun: true } });
   await call();
+});
+
+test("a forgotten connection takes the channel's pooled bulk connections with it", async () => {
+  const write = () => new Promise((resolve) => channel.duplex(ChunkServiceService.writeChunk, {}).onEnd(resolve));
+  // The first answer offers bulk connections.
+  await Promise.all([ask(), write()]);
+  await Promise.all([write(), write()]);
+  for (const socket of sockets) socket.unpipe();
+  const [stuck, asked] = [write(), ask().catch(noop)];
+  await clock.advance(5000);
+  await asked;
+  expect(await stuck).toMatchObject({ code: "unavailable" });
+  expect(await write()).toBeUndefined();
+});
+
+test("a health probe fails where only small packets arrive", async () => {
+  await pollUntilStreamed();
+  const [outer, inner] = sockets;
+  outer.unpipe();
+  const verdict = deferred<string>();
+  outer
+    .on("data", (bytes) => (bytes.length > 1400 ? (outer.pause(), verdict.resolve("lost")) : inner.write(bytes)))
+    .resume();
+  await clock.advance(1000);
+  const failure = poll().then(
+    () => verdict.resolve("answered"),
+    (error: unknown) => error,
+  );
+  expect(await verdict.promise).toBe("lost");
+  await clock.advance(5000);
+  expect(await failure).toMatchObject({ code: "unavailable" });
+});
+
+test("a slow call outlasts the pings of its connection", async () => {
+  const [arrived, mayAnswer] = [deferred(), deferred()];
+  onEcho = () => (arrived.resolve(), mayAnswer.promise);
+  const answer = ask();
+  await arrived.promise;
+  const ping = jest.spyOn(GrpcJsTransport.prototype, "ping");
+  const pinged = deferred();
+  ping.mockImplementation(function (this: GrpcJsTransport, onAnswer) {
+    ping.mockRestore();
+    this.ping(() => (onAnswer(), pinged.resolve()));
+  });
+  await clock.advance(2000);
+  await pinged.promise;
+  await clock.advance(7000);
+  mayAnswer.resolve();
+  expect(await answer).toEqual({ text: "hello" });
+});
+
+test("an attempt whose packets are lost is closed after 3 s, and the call takes a new one", async () => {
+  // Loopback loses nothing, so the first socket is kept from dialing.
+  const dial = jest.spyOn(Socket.prototype, "connect").mockReturnThis();
+  const answer = ask();
+  await turnUntil(() => dial.mock.calls.length > 0);
+  const [stuck] = dial.mock.contexts as Socket[];
+  dial.mockRestore();
+  await clock.advance(3000);
+  expect(await answer).toEqual({ text: "hello" });
+  expect(stuck.destroyed).toBe(true);
 });
 
 test("a call gives a server that has accepted its connection 10 s to answer, and then takes a new one", async () => {

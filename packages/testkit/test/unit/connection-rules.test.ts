@@ -5,6 +5,7 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { describe, expect, test } from "@jest/globals";
 import { noop } from "@quorumfs/core";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
+import { Http2Transport } from "@quorumfs/test-support/rpc-internals";
 import { mutantLoader, type SourcePatch } from "../patched-sources.js";
 
 const connectionFile = "rpc/src/adapters/connection.ts";
@@ -23,9 +24,9 @@ async function startBed({ Connection }, silenceMsMax: number | undefined) {
   });
   for (const one of [server, firewall]) await once(one.listen(0, "127.0.0.1"), "listening");
   const peer = { address: `127.0.0.1:${(firewall.address() as AddressInfo).port}` };
-  const options = { peer, clock, silenceMsMax, neighbors: new Set() };
+  const options = { transport: Http2Transport, peer, clock, silenceMsMax, neighbors: new Set() };
   const [connection, neighbor] = [new Connection(options), new Connection(options)];
-  const request = (session) => session.request({ ":method": "POST", ":path": "/" }).on("error", noop);
+  const request = (session) => session.transport.request({ ":method": "POST", ":path": "/" }).on("error", noop);
   const bed = {
     ...{ clock, connection, neighbor, request, isCut: false },
     /** Opens a stream. After that, nothing reaches the server any more. */
@@ -120,7 +121,7 @@ const rules: readonly Rule[] = [
   },
   {
     name: "new chunks avoid a silent connection, while those on their way get more time",
-    without: [{ file: connectionFile, find: "? this.retire()", replace: "? 0" }],
+    without: [{ file: connectionFile, find: "silenceMsMax) this.retire()", replace: "silenceMsMax) 0" }],
     silenceMsMax: 75_000,
     async holds({ clock, openAndForget }) {
       const { session, stream } = await openAndForget();

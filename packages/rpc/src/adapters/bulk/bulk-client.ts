@@ -13,7 +13,7 @@ import { type LocalSockets, plainBuffers, systemClock, type TlsContexts } from "
 import { BulkCall } from "@quorumfs/proto";
 import { dial } from "../dial.js";
 import { afterListening } from "../keep-alive.js";
-import { answerTimeoutMs, bulkConnectionsMax, bulkIdleMs } from "../limits.js";
+import { answerTimeoutMs, bulkConnectionsMax, bulkIdleMs, keepAliveMs } from "../limits.js";
 import { fromStatus } from "../status.js";
 import { messageOf } from "../system-errors.js";
 import { bulkPaths, bulkProtocol, BulkStream } from "./bulk-stream.js";
@@ -73,6 +73,11 @@ export class BulkClient {
     return (this.#idle.pop() ?? this.#connect()).call(method, metadata, signal);
   }
 
+  /** Call when the server has not answered a ping. Bulk connections have none, and have probably died too. */
+  dropSuspects(): void {
+    if (!this.#isLocal) for (const connection of [...this.#connections]) connection.dropIfSuspect();
+  }
+
   /** Ends all connections and their calls. Idempotent. */
   close(): void {
     this.#isClosed = true;
@@ -119,6 +124,8 @@ class BulkConnection implements FrameHandler {
   #call: Pick<ClientCall<unknown, unknown>, "receive" | "finish"> | undefined;
   #isConnected = false;
   #wasAnswered = false;
+  /** When a call took this connection from the pool; undefined once the server has answered that call. */
+  #reusedAtMs: number | undefined;
   #isClosed = false;
 
   constructor(options: BulkConnectionOptions) {
@@ -145,8 +152,20 @@ class BulkConnection implements FrameHandler {
     this.#frames.send(frameKinds.call, [BulkCall.encode({ path: method.path, metadata }).finish()]);
     const call = new ClientCall(this.#frames, method, { signal, onCancel: () => this.close() });
     this.#call = call;
+    if (this.#wasAnswered) this.#reusedAtMs = performance.now();
     if (signal?.aborted) call.cancel();
     return call;
+  }
+
+  /**
+   * The link may only be slow. So a call goes on if it began before the silence can have, or on a new connection, as
+   * the repetition of a dropped one does.
+   */
+  dropIfSuspect(): void {
+    const reusedAtMs = this.#reusedAtMs;
+    if (!this.#call) this.close();
+    else if (reusedAtMs !== undefined && performance.now() - reusedAtMs < keepAliveMs + answerTimeoutMs)
+      this.#frames.close(new Error("no answer to a ping"));
   }
 
   /** Ends a running call as cancelled. */
@@ -158,6 +177,7 @@ class BulkConnection implements FrameHandler {
   acceptsFrame(kind: FrameKind): boolean {
     if (kind === frameKinds.call || !this.#call) throw invalidArgument("the server sent an unexpected frame");
     this.#wasAnswered = true;
+    this.#reusedAtMs = undefined;
     return true;
   }
 
