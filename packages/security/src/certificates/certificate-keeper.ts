@@ -2,7 +2,7 @@ import {
   BackOff,
   type Clock,
   type Log,
-  type OwnCertificate,
+  pause,
   QuorumError,
   type Random,
   type TlsSource,
@@ -45,6 +45,7 @@ export interface CertificateKeeperOptions {
  */
 const renewAtFraction = 2 / 3;
 const checkEveryMs = 60 * 60 * 1000;
+const replacementBackOff = { firstMs: 1000, longestMs: 10_000 };
 const retryBackOff = { firstMs: 10_000, longestMs: checkEveryMs };
 
 /** Holds a process's certificate and renews it before it expires. */
@@ -53,6 +54,7 @@ export class CertificateKeeper implements TlsSource {
   readonly #listeners = new Set<() => void>();
   readonly #closing = new AbortController();
   #certificate: StoredCertificate;
+  #replacementLoop: Promise<void> | undefined;
   #renewalLoop: Promise<void> | undefined;
 
   constructor(options: CertificateKeeperOptions) {
@@ -64,7 +66,7 @@ export class CertificateKeeper implements TlsSource {
     return this.#certificate.authority;
   }
 
-  get own(): OwnCertificate {
+  get own(): StoredCertificate {
     return this.#certificate;
   }
 
@@ -93,19 +95,49 @@ export class CertificateKeeper implements TlsSource {
 
   /** Renews the certificate now. */
   async renew(): Promise<void> {
-    const { renew, store, log } = this.#options;
+    const { renew, log } = this.#options;
     const { privateKey, publicKey } = newCertificateKeys();
-    const certificate = { ...(await renew(publicKey)), privateKey };
-    await store(certificate);
-    this.#certificate = certificate;
-    for (const listener of this.#listeners) listener();
+    await this.#install({ ...(await renew(publicKey)), privateKey });
     log.info("tls.certificate-renewed", { expiresAtMs: this.expiresAtMs });
+  }
+
+  /**
+   * Installs the certificate that `ask` returns, if any. Resolves after the first attempt; if that fails, further ones
+   * follow in the background.
+   */
+  async seekReplacement(
+    ask: (current: StoredCertificate, signal: AbortSignal) => Promise<StoredCertificate | undefined>,
+  ): Promise<void> {
+    const { clock, random, log } = this.#options;
+    const { signal } = this.#closing;
+    const attempt = async (): Promise<boolean> => {
+      try {
+        const replacement = await ask(this.#certificate, signal);
+        if (replacement) await this.#install(replacement);
+        return true;
+      } catch (thrown) {
+        log.info("tls.certificate-not-checked", { reason: QuorumError.from(thrown).message });
+        return false;
+      }
+    };
+    const repeat = async (): Promise<void> => {
+      const backOff = new BackOff(replacementBackOff, random);
+      do await pause(clock, backOff.nextMs(), signal);
+      while (!signal.aborted && !(await attempt()));
+    };
+    if (!(await attempt())) this.#replacementLoop = repeat();
   }
 
   /** Idempotent. */
   async close(): Promise<void> {
     this.#closing.abort();
-    await this.#renewalLoop;
+    await Promise.all([this.#renewalLoop, this.#replacementLoop]);
+  }
+
+  async #install(certificate: StoredCertificate): Promise<void> {
+    await this.#options.store(certificate);
+    this.#certificate = certificate;
+    for (const listener of this.#listeners) listener();
   }
 
   async #run(): Promise<void> {

@@ -46,8 +46,6 @@ export async function nodeCertificate(options: NodeCertificateOptions): Promise<
   if (join !== undefined && !(isUsable && isForSameCluster(join, storedCertificate))) {
     certificate = { ...(await enrol({ ...options, join })), hosts };
     await files.write(certificate);
-  } else if (join !== undefined && storedCertificate && options.kind === "gateway") {
-    certificate = await replaceIfLockedOut(storedCertificate, { ...options, join });
   } else if (storedCertificate && !isUsable) {
     const message = `the certificate in ${files.directory} has expired; start once with --join and a token from \`quorumfs token\`, or correct this machine's clock`;
     throw new QuorumError({ code: "permission_denied", message });
@@ -69,7 +67,9 @@ export async function nodeCertificate(options: NodeCertificateOptions): Promise<
     random,
     log,
   });
-  if (isOutdated(certificate) || clock.wallMs() < validityOf(certificate.chain).fromMs) {
+  if (join !== undefined && certificate === storedCertificate && options.kind === "gateway")
+    await keeper.seekReplacement((stored, signal) => replaceIfLockedOut(stored, { ...options, join, signal }));
+  if (isOutdated(keeper.own) || clock.wallMs() < validityOf(keeper.own.chain).fromMs) {
     await keeper.renew().catch((thrown: unknown) => {
       log.warn("tls.certificate-outdated", { wanted: hosts.join(","), reason: QuorumError.from(thrown).message });
     });
@@ -81,28 +81,35 @@ export async function nodeCertificate(options: NodeCertificateOptions): Promise<
 /**
  * A gateway that starts once without its data directory gets a new key, and the cluster disables the old one. When the
  * directory is back, its certificate is worthless. With a valid token, it then takes its place back.
+ *
+ * @returns undefined if it keeps its certificate
+ * @throws QuorumError if no leader has answered
  */
 async function replaceIfLockedOut(
   stored: StoredCertificate,
-  options: NodeCertificateOptions & { readonly join: string },
-): Promise<StoredCertificate> {
-  const { files, join, hosts, networkFor, clock, log } = options;
+  options: NodeCertificateOptions & { readonly join: string; readonly signal: AbortSignal },
+): Promise<StoredCertificate | undefined> {
+  const { join, hosts, networkFor, signal, clock, log } = options;
   const { token, address } = parseJoin(join);
-  if (clock.wallMs() >= readJoinToken(token).expiresAtMs) return stored;
+  if (clock.wallMs() >= readJoinToken(token).expiresAtMs) return undefined;
   const refusal = await withSuperNode(
     { address, network: networkFor(knownAuthority(stored.authority, stored)) },
-    (channel) => channel.unary(AccessServiceService.listGateways, {}, { timeoutMs: lockOutTimeoutMs }),
-  ).then(noop, (thrown: unknown) => QuorumError.from(thrown));
-  if (refusal?.code !== "permission_denied" || refusal.details.clockDiffers) return stored;
+    (channel) => channel.unary(AccessServiceService.listGateways, {}, { timeoutMs: lockOutTimeoutMs, signal }),
+  ).then(noop, requireAnswer);
+  if (refusal?.code !== "permission_denied" || refusal.details.clockDiffers) return undefined;
   try {
     const displacedId = certificateNameIn(stored.chain)?.id ?? "";
-    const certificate = { ...(await enrol({ ...options, displacedId })), hosts };
-    await files.write(certificate);
-    return certificate;
+    return { ...(await enrol({ ...options, displacedId })), hosts };
   } catch (thrown) {
-    log.error("tls.locked-out", { reason: `${refusal.message}; ${QuorumError.from(thrown).message}` });
-    return stored;
+    log.error("tls.locked-out", { reason: `${refusal.message}; ${requireAnswer(thrown).message}` });
+    return undefined;
   }
+}
+
+function requireAnswer(thrown: unknown): QuorumError {
+  const error = QuorumError.from(thrown);
+  if (error.code === "unavailable" || error.code === "unknown_outcome") throw error;
+  return error;
 }
 
 function isForSameCluster(join: string, { authority }: StoredCertificate): boolean {

@@ -1,4 +1,5 @@
 /** Changes of keys at servers that reach no SuperNode. */
+import { rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { S3Client } from "@aws-sdk/client-s3";
 import { beforeAll, expect, test } from "@jest/globals";
@@ -77,4 +78,31 @@ test("servers that reach no SuperNode refuse deleted and narrowed keys, and the 
   await untilGatewaySays(narrowed, "HeadObject", "done");
   expect(await outcomeOf(worker.put("files/a", "x"))).toBe("permission_denied");
   expect(await outcomeOf(worker.stat("files/a"))).toBe("done");
+}, 300_000);
+
+test("a displaced gateway that starts while no SuperNode answers takes its place back without a restart", async () => {
+  const superNode = await startLossySuperNode();
+  await using _closing = { [Symbol.asyncDispose]: () => superNode.close() };
+  const start = (kind) => superNode.start(kind, kind, "--join", superNode.token(kind));
+  const [volume, away] = ["gateway", "away"].map((name) => join(superNode.directory, name));
+  await using node = start("datanode");
+  await using original = start("gateway");
+  await Promise.all([ready(node), ready(original)]);
+  original.signal("SIGTERM");
+  await original.ended;
+  await rename(volume, away);
+  await using withoutVolume = start("gateway");
+  await withoutVolume.said("tls.enrolled");
+  await crash(withoutVolume);
+  await rm(volume, { recursive: true });
+  await rename(away, volume);
+
+  superNode.refused.add("ListGateways");
+  await using gateway = start("gateway");
+  const address = await ready(gateway);
+  const health = async () => (await fetch(`http://${address}/minio/health/ready`, { method: "HEAD" })).status;
+  await waitUntil("it is locked out", async () => (await health()) === 503);
+  superNode.refused.clear();
+  await gateway.said("tls.enrolled");
+  await waitUntil("it serves", async () => (await health()) === 200);
 }, 300_000);
