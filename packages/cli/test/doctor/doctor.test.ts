@@ -1,4 +1,4 @@
-import { describe, expect, it } from "@jest/globals";
+import { describe, expect, it, jest } from "@jest/globals";
 import type {
   BucketInfo,
   Checkup,
@@ -769,6 +769,13 @@ describe("quorumfs doctor", () => {
     const { out } = await new CliBench(cluster).run(["doctor", "--quiet", "--no-disk"]);
     expect(out).not.toMatch(/^ok/m);
     expect(cluster.asked).toEqual([]);
+  });
+
+  it("waits for the successor of a leader that stops answering", async () => {
+    const cluster = new Patient();
+    const silence = new QuorumError({ code: "unavailable", message: "no SuperNode answers" });
+    jest.spyOn(cluster, "status").mockRejectedValueOnce(silence).mockRejectedValueOnce(silence);
+    expect((await new CliBench(cluster).run(["doctor"])).out).toMatch(/^ok +supernode/m);
   });
 
   it("reports an unreachable SuperNode as a finding", async () => {

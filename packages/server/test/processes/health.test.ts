@@ -342,13 +342,7 @@ describe("three machines", () => {
     await expectFirstServes("around-the-volume");
     await until("its machine is not ready", async () => (await first.ask(90, "/readyz")).startsWith("503"));
     await second.ready();
-    // The SuperNode on that volume may have been the leader.
-    let report;
-    await until("the doctor finds a leader", async () => {
-      report = await site.quorumfs("doctor", "--no-disk");
-      return !report.said.includes("no SuperNode answers");
-    });
-    expect(report).toEqual({ code: 1, said: expect.stringContaining("hangs") });
+    expect(await site.quorumfs("doctor", "--no-disk")).toEqual({ code: 1, said: expect.stringContaining("hangs") });
 
     volume.thaw();
     await until("the node is in sync", async () => (await frozenNode())?.load?.sync?.state === "in_sync");
