@@ -10,6 +10,7 @@
  * | `DELETE /api/access/policy?name`, `DELETE /api/access/group?name` | | 204; 412 while it is in use |
  * | `POST /api/access/check` | {@link CheckRequest} | {@link CheckAnswer} |
  * | `GET /api/access/reach?bucket` | | a list of {@link ReachView} |
+ * | `GET /api/access/unconfirmed` | | {@link UnconfirmedView}, after up to eight seconds |
  * | `POST /api/access/revoke` | {@link RevokeRequest} | {@link RevokeReport} |
  */
 import type { AccessRule } from "./keys.js";
@@ -66,6 +67,14 @@ export interface ReachView {
 }
 
 export type RevokeRequest = { readonly session: string } | { readonly role: string; readonly person: string };
+
+/** The servers that may still go by earlier keys, groups and policies. */
+export interface UnconfirmedView {
+  /** The ids of DataNodes. */
+  readonly nodes: readonly number[];
+  /** The addresses of S3 gateways. */
+  readonly gateways: readonly string[];
+}
 
 export interface RevokeReport {
   /** The DataNodes that learn of it later; 0 stands for the SuperNode. */

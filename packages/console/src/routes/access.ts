@@ -1,5 +1,5 @@
 import { actions, parseAccessRule, QuorumError } from "@quorumfs/core";
-import type { AccessDocuments, CheckAnswer, ReachView, RevokeReport } from "../api/index.js";
+import type { AccessDocuments, CheckAnswer, ReachView, RevokeReport, UnconfirmedView } from "../api/index.js";
 import { readyMadePolicies, storeReadyMade } from "../ready-made-policies.js";
 import { readFields, required, textList, textMap } from "./fields.js";
 import { ruleTexts } from "./keys.js";
@@ -56,6 +56,8 @@ export const accessRoutes: Routes = {
   },
   "GET /api/access/reach": async ({ client, query, signal }): Promise<readonly ReachView[]> =>
     (await (await client()).access.reach(query.required("bucket"), { signal })).map(withParsedRules),
+  "GET /api/access/unconfirmed": async ({ client, signal }): Promise<UnconfirmedView> =>
+    (await client()).keys.confirm({ signal }),
   "POST /api/access/revoke": async (context): Promise<RevokeReport> => {
     const fields = await readFields(context, ["session", "role", "person"]);
     const session = fields.text("session");

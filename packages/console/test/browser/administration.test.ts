@@ -472,9 +472,13 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     await submit("Done");
     await see(`${key.accessKey} ends in 24 hours`);
     await look("keys");
+    const json = { nodes: [3], gateways: ["n3:9000"] };
+    await page.route("**/api/access/unconfirmed", (route) => route.fulfill({ json }));
     await press(`Delete ${keyName}`);
     await submit("Delete");
     await row(keyName).waitFor({ state: "detached" });
+    await see(/not confirmed by node 3, the gateway at n3:9000/);
+    await page.unroute("**/api/access/unconfirmed");
   });
 
   test("filters the audit log", async () => {

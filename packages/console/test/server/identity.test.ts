@@ -198,6 +198,10 @@ test("creates, changes and deletes policies, groups, users, service accounts and
     const { status, text } = await operator(line, body);
     expect([line, status < 300 || text]).toEqual([line, true]);
   }
+  await waitUntil("all servers have confirmed", async () => {
+    const { nodes, gateways } = (await operator("GET /api/access/unconfirmed")).json;
+    return nodes.length + gateways.length === 0;
+  });
   const listed = await operator("GET /api/keys");
   expect(listed.text).not.toContain(cluster.trust.clientSecret);
   expect(Object.fromEntries(listed.json.keys.map((key) => [key.name, key]))).toMatchObject({

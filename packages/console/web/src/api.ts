@@ -67,6 +67,7 @@ import type {
   StorePlanView,
   StoreRequest,
   StoredFile,
+  UnconfirmedView,
   UsageView,
   VersionPage,
   WorkloadRequest,
@@ -173,6 +174,7 @@ export const api = {
   deleteDocument: (kind: "policy" | "group", name: string) => send<undefined>("DELETE", `access/${kind}`, { name }),
   checkAccess: (request: CheckRequest) => send<CheckAnswer>("POST", "access/check", {}, request),
   reach: (bucket: string, signal: AbortSignal) => get<readonly ReachView[]>("access/reach", { bucket }, signal),
+  unconfirmed: (signal: AbortSignal) => get<UnconfirmedView>("access/unconfirmed", {}, signal),
   revokeSessions: (request: RevokeRequest) => send<RevokeReport>("POST", "access/revoke", {}, request),
   audit: (query: Query, signal: AbortSignal) => get<AuditPage>("audit", query, signal),
   files: (

@@ -1,6 +1,6 @@
 /** Who may do what: access keys, roles, groups and policies, each on a tab such as `#/keys/roles`. */
 import { signal } from "alien-signals";
-import type { KeyView } from "../../../src/api/index.js";
+import type { KeyView, UnconfirmedView } from "../../../src/api/index.js";
 import { api } from "../api.js";
 import { linkTo, route } from "../router.js";
 import { ownKey } from "../store.js";
@@ -16,7 +16,7 @@ import { onlyForOperators } from "../ui/hidden-note.js";
 import { icon } from "../ui/icons.js";
 import { type Loadable, loadable } from "../ui/loadable.js";
 import { panel } from "../ui/panel.js";
-import { stateBadge, type Tone } from "../ui/state.js";
+import { note, stateBadge, type Tone } from "../ui/state.js";
 import { cardTable, type Column } from "../ui/table.js";
 import { relativeTime } from "../ui/time.js";
 import { checkPanel } from "./keys/check.js";
@@ -44,12 +44,14 @@ export function keysView(): HTMLElement {
 }
 
 function tabbedPanels(): HTMLElement {
+  const unconfirmed = loadable(api.unconfirmed);
   const all: Loadable<Identities> = loadable(async (abort) => {
     const [{ keys }, documents, { buckets }] = await Promise.all([
       api.keys(abort),
       api.accessDocuments(abort),
       api.buckets(abort),
     ]);
+    unconfirmed.load();
     return { ...documents, keys, buckets: buckets.map(({ name }) => name), reload: all.load };
   });
   all.load();
@@ -65,6 +67,7 @@ function tabbedPanels(): HTMLElement {
       ),
     ),
     errorNote(all.errorText),
+    slot(() => unconfirmedNote(unconfirmed)),
     keyed(
       () => all.value() && tab(),
       (name) => {
@@ -73,6 +76,15 @@ function tabbedPanels(): HTMLElement {
       },
     ),
   );
+}
+
+function unconfirmedNote({ value, errorText }: Loadable<UnconfirmedView>): HTMLElement | undefined {
+  if (errorText()) return note("warning", `It is unknown whether all servers have the latest change: ${errorText()}`);
+  const { nodes = [], gateways = [] } = value() ?? {};
+  const names = [...nodes.map((id) => `node ${id}`), ...gateways.map((address) => `the gateway at ${address}`)];
+  if (names.length === 0) return undefined;
+  const consequence = "A server that is cut off from all others keeps the earlier rights.";
+  return note("warning", `The latest change is not confirmed by ${names.join(", ")}. ${consequence}`);
 }
 
 function tabPanel(tab: string, all: () => Identities): HTMLElement {
