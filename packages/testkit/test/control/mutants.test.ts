@@ -132,6 +132,12 @@ const mutants: readonly (readonly [string, SourcePatch[], ScenarioName, RegExp])
     /release is unknown/,
   ],
   [
+    "a new leader knows that a suspect DataNode was running",
+    patch("membership/heartbeats.ts", 'if (health === "suspect") this.#running.add(id);', ""),
+    "suspectAtTakeover",
+    /without a reason/,
+  ],
+  [
     "a follower relays to the leader",
     patch("group/control-routes.ts", "participant.relayLink?.term", "undefined"),
     "cutLink",

@@ -39,7 +39,8 @@ const settleMs = 15_000;
 /** For a change of keys to reach each gateway. */
 const keysSpreadMs = 3000;
 const patienceMs = 120_000;
-const roundPauseMs = 2000;
+/** The pauses grow, so that requests meet both pooled connections and those that have been closed as idle. */
+const roundPauseMs = { first: 3000, longest: 12_000 };
 const retryPauseMs = 500;
 /** As in the servers' logs. */
 const timeOfDay = new Intl.DateTimeFormat("en-GB", { timeStyle: "medium", timeZone: "UTC" });
@@ -127,14 +128,22 @@ class Run {
   async #keepUsingFiles(host: Host, mustServe: boolean, over: AbortSignal): Promise<void> {
     const { config, clock } = this.#options;
     const round = () => this.#useFiles(host, mustServe);
-    while (!config.isBrief && this.#elapsedMs < settleMs) {
-      await round().catch((thrown: unknown) => this.#print(`while settling, ${host.name}: ${failureText(thrown)}`));
-      await pause(clock, Math.max(0, Math.min(roundPauseMs, settleMs - this.#elapsedMs)));
+    // A request that hangs meanwhile must not put off the first check.
+    const settling = config.isBrief || this.#loadWhileSettling(host, round);
+    if (!config.isBrief) await pause(clock, settleMs);
+    await this.#check("files", host, round);
+    for (let pauseMs = roundPauseMs.first; !over.aborted; pauseMs = Math.min(2 * pauseMs, roundPauseMs.longest)) {
+      await pause(clock, config.isBrief ? settleMs : pauseMs, over);
+      if (!(config.isBrief && over.aborted)) await this.#check("files", host, round);
     }
-    do {
-      await this.#check("files", host, round);
-      await pause(clock, config.isBrief ? settleMs : roundPauseMs, over);
-    } while (!over.aborted);
+    await settling;
+  }
+
+  async #loadWhileSettling(host: Host, round: () => Promise<void>): Promise<void> {
+    while (this.#elapsedMs < settleMs) {
+      await round().catch((thrown: unknown) => this.#print(`while settling, ${host.name}: ${failureText(thrown)}`));
+      await pause(this.#options.clock, Math.max(0, Math.min(settleMs / 2, settleMs - this.#elapsedMs)));
+    }
   }
 
   async #useFiles(host: Host, mustServe: boolean): Promise<void> {
@@ -145,11 +154,8 @@ class Run {
     expectThat(works || !mustServe, `${failure}`);
     // An isolated machine may have changed in between.
     const after = mustServe ? before : await host.readiness();
-    const isHonest = before.every((isGreen, check) => isGreen === works || after[check] === works);
-    expectThat(
-      isHonest,
-      `gateway and machine say ${before.map((isGreen) => (isGreen ? "ready" : "unready")).join(" and ")}, but ${failure ?? "it serves"}`,
-    );
+    const isHonest = before.every((said, check) => [said, after[check]].some((one) => (one === "ready") === works));
+    expectThat(isHonest, `gateway and machine say ${before.join(" and ")}, but ${failure ?? "it serves"}`);
   }
 
   async #useControl(operator: Host, serving: readonly Host[]): Promise<void> {

@@ -148,6 +148,19 @@ export async function absentee(bed: ControlBed): Promise<void> {
   await bed.client.buckets.setSettings(await bed.createBucket(), { versioning: "enabled" });
 }
 
+/** A host falls silent: first its DataNode, and then the leader, before that has found the DataNode down. */
+export async function suspectAtTakeover(bed: ControlBed): Promise<void> {
+  const [leader] = await bed.startThree();
+  const nodeThatIs = async (wanted: string) => (await bed.client.status()).nodes.find(({ state }) => state === wanted);
+  bed.cut(bed.cluster.dataNodes.slice(0, 1));
+  while (!(await nodeThatIs("suspect"))) await bed.world.sleep(50);
+  // The leader stores that meanwhile.
+  await bed.createBucket();
+  bed.kill(leader);
+  await bed.world.sleep(settleMs);
+  assert((await nodeThatIs("down"))?.fault !== undefined, "the silent DataNode is down without a reason");
+}
+
 /** @returns the leader's host first. With five, the last has no DataNode. */
 async function startHosts(bed: ControlBed, count: number): Promise<readonly Host[]> {
   await bed.start(count);

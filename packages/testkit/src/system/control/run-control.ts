@@ -1,7 +1,7 @@
 import type { SystemResult } from "../run-system.js";
 import { World } from "../world/world.js";
 import { ControlBed } from "./control-bed.js";
-import { absentee, closedPort, cutLink, lostAnswer, sickHost } from "./network-scenarios.js";
+import { absentee, closedPort, cutLink, lostAnswer, sickHost, suspectAtTakeover } from "./network-scenarios.js";
 import { chaos, takeovers } from "./random-scenarios.js";
 import {
   backup,
@@ -38,6 +38,7 @@ const scenarios = {
   closedPort,
   lostAnswer,
   absentee,
+  suspectAtTakeover,
 };
 
 export type ScenarioName = keyof typeof scenarios;

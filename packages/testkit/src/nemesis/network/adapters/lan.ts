@@ -9,10 +9,9 @@ import { join, resolve } from "node:path";
 import { S3 } from "@aws-sdk/client-s3";
 import { assert, QuorumError } from "@quorumfs/core";
 import { commandScript } from "@quorumfs/platform";
-import { isGreen } from "../../adapters/health-check.js";
 import { writeSecret } from "../../adapters/node-files.js";
 import { signalTree } from "../../adapters/process-tree.js";
-import { expectThat } from "../../daily/expect.js";
+import { expectThat, failureText } from "../../daily/expect.js";
 import type { NetworkConfig } from "../run.js";
 
 export const bucket = "app";
@@ -65,10 +64,10 @@ export class Host {
     });
   }
 
-  /** What the checks of its gateway and of the whole machine say. */
-  readiness(): Promise<readonly boolean[]> {
+  /** What the checks of its gateway and of the whole machine say: `ready`, or why not. */
+  readiness(): Promise<readonly string[]> {
     const checks = ["9000/minio/health/ready", "7090/readyz"];
-    return Promise.all(checks.map((check) => isGreen(`http://${this.address}:${check}`, requestTimeoutMs)));
+    return Promise.all(checks.map((check) => verdictAt(`http://${this.address}:${check}`).catch(failureText)));
   }
 
   async plugIn(): Promise<void> {
@@ -187,6 +186,12 @@ export class Lan {
     const lines = ["127.0.0.1 localhost", ...this.hosts.map(({ address, name }) => `${address} ${name}`)];
     writeFileSync(this.#hostsFile, `${lines.join("\n")}\n`);
   }
+}
+
+async function verdictAt(url: string): Promise<string> {
+  const response = await fetch(url, { signal: AbortSignal.timeout(requestTimeoutMs) });
+  const body = await response.text();
+  return response.status === 200 ? "ready" : `unready (${body.trim()})`;
 }
 
 function nameOf(number: number): string {
