@@ -3,7 +3,7 @@ import type { Socket } from "node:net";
 import { type Client, type ClientUnaryCall, connectivityState, Metadata, type ServiceError } from "@grpc/grpc-js";
 import { type CallOptions, type Method, noop, QuorumError } from "@quorumfs/core";
 import type { Transport, TransportOptions } from "./connection.js";
-import { adopt } from "./dial.js";
+import { adopt, dial } from "./dial.js";
 import { grpcJsClient } from "./grpc-js-client.js";
 import { concurrentStreamsMax, streamWindowBytes } from "./limits.js";
 import { errorDetailKey, fromStatus } from "./status.js";
@@ -135,7 +135,7 @@ export class GrpcJsTransport implements Transport {
   async #secure(plain: Socket): Promise<Socket> {
     const { peer, context } = this.#options;
     plain.on("error", noop);
-    if (this.#state !== "connecting") throw new Error("connection lost");
+    if (this.#state !== "connecting" || this.#socket) throw new Error("connection lost");
     const socket = (this.#socket = adopt(plain, peer, context));
     socket.on("error", (error) => this.#lose(error)).once("close", () => this.#lose());
     if (peer.server) await once(socket, "secureConnect");
@@ -148,7 +148,7 @@ export class GrpcJsTransport implements Transport {
     const state = channel.getConnectivityState(!this.#socket);
     if (state === connectivityState.TRANSIENT_FAILURE) {
       // Only a call learns the reason.
-      this.#callUnknown((error) => this.#lose(new Error(error?.details)));
+      this.#callUnknown((error) => this.#onRefused(error?.details ?? ""));
     } else if (state === connectivityState.CONNECTING || !this.#socket) {
       // The deadline's timer keeps the process alive during the handshake.
       const onChange = () => setImmediate(() => this.#followAttempt());
@@ -157,6 +157,16 @@ export class GrpcJsTransport implements Transport {
       this.#state = "open";
       this.#options.onOpen();
     }
+  }
+
+  /** grpc-js keeps only the text of the socket's error, and that of a name with several addresses has none. */
+  #onRefused(details: string): void {
+    if (this.#state !== "connecting") return;
+    const reason = /Last error: (?:Error: )?(.*?)(?:\. Resolution note|$)/.exec(details)?.[1] ?? details;
+    if (reason !== "AggregateError") return this.#lose(new Error(reason));
+    this.#socket = dial(this.#options.peer, "h2", this.#options.context)
+      .on("error", (error) => this.#lose(error))
+      .once("connect", () => this.#lose());
   }
 
   #callUnknown(onEnd: (error: ServiceError | null) => void): void {

@@ -1,3 +1,4 @@
+import dns from "node:dns";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, Socket } from "node:net";
 import { afterEach, beforeEach, expect, jest, test } from "@jest/globals";
@@ -182,6 +183,19 @@ test("a closed channel lets a running call finish, and then closes its connectio
   expect(await ask()).toEqual({ text: "hello" });
   await closed;
   await expect(ask()).rejects.toMatchObject({ details: { mayHaveRun: false } });
+});
+
+test("a name whose addresses all refuse the connection says so", async () => {
+  await listener.close(0);
+  const found = [
+    { address: "::1", family: 6 },
+    { address: "127.0.0.1", family: 4 },
+  ];
+  const lookup = jest
+    .spyOn(dns, "lookup")
+    .mockImplementation((_name, _options, done) => setImmediate(done, null, found));
+  const call = channelTo(`localhost:${splitAddress(listener.address).port}`).unary(echo, { text: "" }, {});
+  await expect(call.finally(() => lookup.mockRestore())).rejects.toThrow("connection refused");
 });
 
 test("an impossible address is unavailable", async () => {
