@@ -16,6 +16,9 @@ const shardsFormat = 3;
 const envelopesFormat = 4;
 const snapshotsFormat = 5;
 const formatKey = Buffer.from("format");
+/** While a mend's losses are only notes. The row's next byte is the format from before. */
+const mendingFormat = 255;
+const mendingKey = Buffer.from("mending");
 
 export function isFormatKey(key: Uint8Array): boolean {
   return formatKey.equals(key);
@@ -30,6 +33,26 @@ export function formatWrites(disk: Disk, cluster: Cluster): readonly TableWrite[
 export function formatWrite(disk: Pick<Disk, "table">, cluster: Cluster): TableWrite {
   const format = formatFor(cluster);
   return tableOn(disk).write(formatKey, format > 0 ? Uint8Array.of(format) : undefined);
+}
+
+/**
+ * Keeps 0.5.0 and earlier from a store in which they would take a mend's lost records for absent. The journal's replay
+ * can overwrite the format number, so there is also a row of unknown length.
+ */
+export function mendGuardWrites(disk: Pick<Disk, "table">): readonly TableWrite[] {
+  const [table, format] = [tableOn(disk), formatOf(disk)];
+  if (format === mendingFormat) return [];
+  return [table.write(formatKey, Uint8Array.of(mendingFormat, format)), table.write(mendingKey, Uint8Array.of(1))];
+}
+
+/** Undoes {@link mendGuardWrites}. Empty if there is nothing to undo. */
+export function mendGuardRemovals(disk: Pick<Disk, "table">): readonly TableWrite[] {
+  const table = tableOn(disk);
+  const [format, before] = table.get(formatKey) ?? [];
+  return [
+    ...(format === mendingFormat ? [table.write(formatKey, before ? Uint8Array.of(before) : undefined)] : []),
+    ...(table.get(mendingKey) ? [table.write(mendingKey, undefined)] : []),
+  ];
 }
 
 function formatFor({ buckets, layout, hasEnvelopes }: Cluster): number {
@@ -47,7 +70,7 @@ export function checkStoreFormat(disk: Disk): void {
   throw new QuorumError({ code: "precondition_failed", message });
 }
 
-function formatOf(disk: Disk): number {
+function formatOf(disk: Pick<Disk, "table">): number {
   return tableOn(disk).get(formatKey)?.[0] ?? 0;
 }
 

@@ -124,10 +124,10 @@ export class EncryptedTables implements Tables {
   /**
    * Removes a leaf that cannot be read. The counts of its tables stay as they are. Close the store if this throws.
    *
-   * @param noteOf a write for the same commit
+   * @param noteOf writes for the same commit
    * @returns false if there is no such leaf. A row that is missing altogether may yet be found by a scan
    */
-  dropDamagedLeaf(place: NodePlace, noteOf: (lost: readonly LostRows[]) => LmdbWrite): boolean {
+  dropDamagedLeaf(place: NodePlace, noteOf: (lost: readonly LostRows[]) => readonly LmdbWrite[]): boolean {
     const bounds = this.#rows.get(rowKeyOf(place.row)) && this.#tree.giveUpLeaf(place);
     if (!bounds) return false;
     const { lower = "", upper } = bounds;
@@ -140,7 +140,7 @@ export class EncryptedTables implements Tables {
       inUse.flatMap(([table, { number }]) => partOf(range, number).map((part) => ({ table, ...part }))),
     );
     this.#applyToTree([{ key: lower, value: undefined }]);
-    this.applySync([note]);
+    this.applySync(note);
     return true;
   }
 

@@ -9,7 +9,7 @@ import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { closeSync, existsSync, fdatasyncSync, openSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { type Disk, type Log, QuorumError } from "@quorumfs/core";
+import { type Disk, type Log, QuorumError, type TableWrite } from "@quorumfs/core";
 import { lockDirectory } from "@quorumfs/platform";
 import { type DataKeys, saltBytes } from "../encryption/data-keys.js";
 import { RowCipher } from "../encryption/row-cipher.js";
@@ -17,7 +17,7 @@ import { freePagesOf, newestCommit, tablesOf } from "../lmdb/tree-check.js";
 import { type DamagePlace, TreeDamage } from "../lmdb/tree-page.js";
 import { type BadLeaf, badLeafNear, type SuspectTable } from "../mend/bad-leaf.js";
 import { appendLeafCommit, requireReplaceable } from "../mend/leaf-commit.js";
-import { type LostRows, mendNotesTable, noteWrite } from "../mend/mend-notes.js";
+import { type LostRows, noteWrite } from "../mend/mend-notes.js";
 import { isInRange, type RowChecks } from "../salvage/salvaged-table.js";
 import { decodeNode } from "../tree/tree-node.js";
 import { rowKeyBytes, rowKeyOf, rowsTable } from "../tree/tree-root.js";
@@ -50,6 +50,8 @@ export interface MendOptions {
    * @param tables without the writes that are only in the journal
    */
   readonly mayLose: (table: string, tables: Pick<Disk, "table">) => boolean;
+  /** Committed with each note of a loss, to keep out the releases that would overlook the note. */
+  readonly guardWrites?: (tables: Pick<Disk, "table">) => readonly TableWrite[];
   readonly log: Log;
 }
 
@@ -110,7 +112,7 @@ class Mender {
   /** The owner should also hear of a mend that has lost no key. */
   async #finish(isMended: boolean): Promise<void> {
     if (!isMended) throw new TreeDamage("no leaf near the damage is bad");
-    await this.#withTables((tables) => tables.applySync([this.#noteOf(tables, [])]));
+    await this.#withTables((tables) => tables.applySync(this.#noteOf(tables, [])));
   }
 
   /** @returns whether any was bad */
@@ -146,14 +148,16 @@ class Mender {
           this.#options,
           unproven.map((row) => ({ table, ...row })),
         );
-      tables.applySync([note]);
+      tables.applySync(note);
     });
   }
 
-  #noteOf(tables: Tables, lost: readonly LostRows[]): LmdbWrite {
+  #noteOf(tables: Tables, lost: readonly LostRows[]): readonly LmdbWrite[] {
     const needed = lost.find(({ table }) => !this.#options.mayLose(table, tables));
     if (needed) throw new TreeDamage(`table ${needed.table} has lost rows`);
-    return { ...noteWrite(tables, randomBytes(noteKeyBytes), { damage: this.#damage, lost }), table: mendNotesTable };
+    const note = noteWrite(tables, randomBytes(noteKeyBytes), { damage: this.#damage, lost });
+    const guard = lost.length > 0 ? this.#options.guardWrites?.(tables) : undefined;
+    return [note, ...(guard ?? [])].map((write) => ({ ...write, table: write.table.name }));
   }
 
   async #withTables<Result>(use: (tables: Tables) => Result | Promise<Result>): Promise<Result> {

@@ -26,6 +26,7 @@ const keyOf = (index: number) => Buffer.from(String(index).padStart(5, "0").padE
 const isIntact = (key: Buffer, row: Buffer) =>
   row.length > 4 && row.readUInt32LE() === crc32(row.subarray(4), crc32(key));
 const rowChecks = { records: isIntact };
+const guardWrites = (tables: Disk) => [{ table: tables.table("guard"), key: keyOf(0), value: Buffer.of(1) }];
 
 /** From 1,000 on, an encrypted store keeps each in a row of its own. */
 function recordOf(index: number, run = 1): Buffer {
@@ -71,7 +72,8 @@ describe.each([
   /** Where the key of each row is, and its value if that is elsewhere. */
   const offsets: Record<string, Place[]> = {};
   const open = () => openLmdbDisk({ directory, keys, rowChecks });
-  const mend = () => mendStore({ directory, keys, rowChecks, mayLose: (table) => table === "records", log: silentLog });
+  const mend = () =>
+    mendStore({ directory, keys, rowChecks, mayLose: (table) => table === "records", guardWrites, log: silentLog });
 
   async function write(table: string, indexes: number[], valueOf: (index: number) => Buffer | undefined) {
     const disk = open();
@@ -131,7 +133,9 @@ describe.each([
     const disk = open();
     const noted = mendNotesIn(disk).flatMap(({ lost }) => lost);
     const rows = range(rowCount).map((index) => disk.table("records").get(keyOf(index)));
+    const isGuarded = disk.table("guard").count() > 0;
     await disk.close();
+    expect(isGuarded).toBe(noted.length > 0);
     const lost = range(rowCount).filter((index) => !rows[index] || !recordOf(index).equals(rows[index]));
     const isKnown = (index: number) =>
       rows[index]

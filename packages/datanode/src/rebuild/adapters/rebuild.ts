@@ -5,6 +5,7 @@ import { crc32 } from "node:zlib";
 import { type Disk, type Log, QuorumError } from "@quorumfs/core";
 import { privateFile } from "@quorumfs/platform";
 import { type DamagedStoreOptions, mendStore, occasionally, openLmdbDisk, rebuildStore } from "@quorumfs/storage";
+import { mendGuardWrites } from "../../cluster/store-format.js";
 import { describeKey } from "../../store/records/record-key.js";
 import type { EarlierEvent } from "../../observe/event-outbox.js";
 import { voteRowChecks } from "../../store/records/row-checks.js";
@@ -57,7 +58,7 @@ export async function rebuildDamagedStore(
 export function mendDamagedStore(
   options: Pick<DamagedStoreOptions, "directory" | "keys"> & { readonly log: Log },
 ): Promise<boolean> {
-  return mendStore({ ...options, rowChecks: voteRowChecks, mayLose });
+  return mendStore({ ...options, rowChecks: voteRowChecks, mayLose, guardWrites: mendGuardWrites });
 }
 
 /** Call it before each start of the node. @returns the events to report */
