@@ -21,8 +21,11 @@ import { loadLmdb } from "./lmdb-library.js";
 import { checkLmdbTrees, fetchedFile, markDamaged, type ReadOptions } from "./lmdb-page-file.js";
 import { syncDirectory } from "./sync-directory.js";
 
-/** Tables per store: each open one costs a slot in every transaction. */
-const tablesMax = 32;
+/**
+ * Tables that can be open at once; each costs a slot in every transaction. The file does not record this number. But
+ * 0.5.0 opens at most 32, also to shrink or rebuild a store, so one with more tables needs a format that it refuses.
+ */
+const tablesMax = 64;
 
 /**
  * The least address space that the map takes. lmdb-js grows it as needed. A map for the largest store would not fit
