@@ -93,12 +93,17 @@ export class FileDuties {
     const checksAdded = this.#checks.added;
     const slots = new Semaphore({ unitsMax: filesAtOnce });
     let failure = "";
+    const passCounter = owedFiles.nextCounter();
+    // The removals of one file can fill many pages. One sweep serves all that came before this pass.
+    let swept: FileOwner | undefined;
+    const isSwept = ({ owner: { bucket, path }, reason, counter }: Duty): boolean =>
+      reason === "removed" && counter < passCounter && bucket === swept?.bucket && path === swept.path;
     for await (const page of owedFiles.pages(kind, pageDuties)) {
       if (signal.aborted) return false;
       const finished: Duty[] = [];
       const due: Duty[] = [];
       for (const duty of page) {
-        if (owedFiles.isConfirmed(duty)) finished.push(duty);
+        if (owedFiles.isConfirmed(duty) || isSwept(duty)) finished.push(duty);
         else if (isRecent(duty.sinceMs, clock.wallMs(), delaysMs[duty.reason])) worker.wakeWithin(delaysMs.removed);
         else due.push(duty);
       }
@@ -115,6 +120,8 @@ export class FileDuties {
         }
       });
       await Promise.all(tasks);
+      const last = page.at(-1);
+      swept = last?.reason === "removed" && finished.includes(last) ? last.owner : undefined;
       await owedFiles.finish(finished);
       this.#options.jobs.get("owner-checks").count({ items: finished.length });
       await this.#options.jobs.get("owner-checks").yieldToClients(signal);

@@ -3,7 +3,9 @@ import {
   blockOf,
   bucketId,
   type CancelSignal,
+  entryPath,
   inlineBytesMax,
+  isPreservedId,
   isReleased,
   isWithin,
   type ListedFile,
@@ -20,6 +22,7 @@ import type { Content } from "../../content/content.js";
 import { asPromise } from "../../content/files/current-file.js";
 import type { ListPage } from "../../content/listing/lister.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
+import { byFile } from "../reconcile/grouping.js";
 import { unlessLost, withRetries } from "../recovery/retries.js";
 import { settleBucket, type SettleOptions } from "./settle-bucket.js";
 
@@ -74,30 +77,44 @@ export function snapshotRoutes(options: SnapshotRoutesOptions): readonly Route[]
         return request.releases && original && isReleased(original, snapshots);
       });
       const slots = new Semaphore({ unitsMax: releasesAtOnce });
-      const releases = released.map((entry) => slots.run(() => release(options, { bucket, entry }, signal)));
+      const files = byFile(released, ({ path }) => ({ bucket: bucket.id, path: parseEntryPath(path).path }));
+      const releases = files.map(({ owner: { path }, items }) =>
+        slots.run(() => release(options, { bucket, path, entries: items }, signal)),
+      );
       const failed = (await Promise.allSettled(releases)).find((outcome) => outcome.status === "rejected");
       const failure = failed ? QuorumError.from(failed.reason).message : "";
-      return { space: spaceOf(entries, snapshots.list), nextAfter, failure };
+      return { space: spaceOf(entries, snapshots.list), nextAfter: pastVersions(nextAfter), failure };
     }),
   ];
 }
 
-/** The entry goes last, since it is what makes the next pass repeat the rest. */
-function release(
+/** What is preserved of a file sorts before its versions, so a page that ends among those can skip the rest. */
+function pastVersions(after: string): string {
+  if (after === "") return after;
+  const { path, id } = parseEntryPath(after);
+  return isPreservedId(id) ? after : entryPath(path, 0);
+}
+
+/** Each entry goes last, since it is what makes the next pass repeat the rest. */
+async function release(
   { versions, ownerWalks, clock }: SnapshotRoutesOptions,
-  { bucket, entry }: { readonly bucket: BucketView; readonly entry: ListedFile },
+  {
+    bucket,
+    path,
+    entries,
+  }: { readonly bucket: BucketView; readonly path: string; readonly entries: readonly ListedFile[] },
   signal: CancelSignal,
 ): Promise<void> {
-  const { path } = parseEntryPath(entry.path);
-  return unlessLost(
-    withRetries(clock, signal, async (deadlineMs) => {
-      const file = { bucket, path, deadlineMs };
-      const head = await versions.releasePreserved(file, signal);
-      if (entry.value.size > inlineBytesMax)
-        await ownerWalks.announce({ bucket: bucket.id, path }, { isRemoval: true, signal });
-      await versions.removePreserved(file, { head, entry: entry.value }, signal);
-    }),
-  );
+  // The head drops all of them at once, so one notice will do. It reads all versions of the file.
+  let needsNotice = entries.some(({ value }) => value.size > inlineBytesMax);
+  const remove = async (entry: ListedFile, deadlineMs: number): Promise<void> => {
+    const file = { bucket, path, deadlineMs };
+    const head = await versions.releasePreserved(file, signal);
+    if (needsNotice) await ownerWalks.announce({ bucket: bucket.id, path }, { isRemoval: true, signal });
+    needsNotice = false;
+    await versions.removePreserved(file, { head, entry: entry.value }, signal);
+  };
+  for (const entry of entries) await unlessLost(withRetries(clock, signal, (deadlineMs) => remove(entry, deadlineMs)));
 }
 
 function spaceOf(entries: readonly ListedFile[], snapshots: readonly Snapshot[]): Map<string, SnapshotSpace> {

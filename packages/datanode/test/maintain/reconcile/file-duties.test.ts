@@ -42,3 +42,22 @@ test("a check that a KEEP asks for keeps the node out of sync only after it has 
   }
   expect(pending).toEqual([false, true, false]);
 });
+
+test("one sweep serves any number of earlier removals from a file, but none that comes while it runs", async () => {
+  node = await TestStore.open();
+  const { clock, disk } = node;
+  const owedFiles = new OwedFiles({ disk, clock });
+  const remove = () => void owedFiles.owe([owner], "removed");
+  let sweeps = 0;
+  const announce = async () => {
+    if ((sweeps += 1) === 1) remove();
+    await new Promise((resolve) => clock.after(2000, resolve));
+  };
+  for (let version = 0; version < 1000; version += 1) remove();
+  await clock.advance(2000);
+  jobs = new Jobs({ clock, log: silentLog });
+  duties = new FileDuties({ owedFiles, ownerWalks: { announce }, clock, log: silentLog, jobs });
+  jobs.start();
+  await clock.advance(30_000);
+  expect({ sweeps, owed: owedFiles.count }).toEqual({ sweeps: 2, owed: 0 });
+});

@@ -101,10 +101,14 @@ export class OwedFiles {
    */
   async owe(owners: readonly FileOwner[], reason: "check" | "removed", { isRoutine = false } = {}): Promise<void> {
     if (owners.length === 0) return;
-    // The counter only makes the keys unique.
-    const counter = (this.#lastCounter = Math.max(this.#lastCounter + 1, this.#clock.wallMs()));
+    const counter = this.nextCounter();
     await this.#disk.commit(owners.map((owner) => this.#rowOf(owner, reason, counter)));
     this.#listener(reason, isRoutine);
+  }
+
+  /** Makes the keys of {@link owe} unique. Every duty that it adds from now on has a higher counter. */
+  nextCounter(): number {
+    return (this.#lastCounter = Math.max(this.#lastCounter + 1, this.#clock.wallMs()));
   }
 
   /** @returns the write to commit together with a vote for `value`, if that changes which chunks the file needs */
