@@ -3,13 +3,18 @@ import { hash, randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "@jest/globals";
-import { bucketId, type Disk } from "@quorumfs/core";
+import { bucketId, type Disk, noop, silentLog } from "@quorumfs/core";
 import { temporaryDirectory } from "@quorumfs/local-cluster";
 import { openLmdbDisk } from "@quorumfs/storage";
 import { waitUntil } from "@quorumfs/test-support";
 import { SlowReads } from "@quorumfs/test-support/disks";
 import { testKeys } from "@quorumfs/test-support/test-keys";
 import { RowCopier } from "../../src/damage/spare/row-copier.js";
+import { Jobs } from "../../src/jobs/jobs.js";
+import { Scrub } from "../../src/maintain/scrub/scrub.js";
+import { recordWalk } from "../../src/maintain/scrub/walks.js";
+import { ChangeLog } from "../../src/store/feed/change-log.js";
+import { changeKey, encodeChange } from "../../src/store/feed/change-row.js";
 import { recordKey } from "../../src/store/records/record-key.js";
 import { voteRowChecks } from "../../src/store/records/row-checks.js";
 import { filesBucket } from "../support/fake-super-node.js";
@@ -132,6 +137,31 @@ describe.each([
     const keys = numbers(100).map((index) => recordKey(bucketId(1), pathOf(4 * index + 1)).bytes);
     await copier.copy(stores[1].disk, keys);
     for (const { reads } of stores) expectPrefetched(reads, { bytesMax: 100 * 6000 });
+  });
+
+  test("a page of the change feed fetches the records of its files", async () => {
+    const [{ disk, reads }, feed] = [stores[0], { bucket: 1, epoch: 1 }];
+    const log = new ChangeLog({ disk, clock: cluster.clock, feedOf: () => feed });
+    const writes = numbers(200).map((previous) => {
+      const key = changeKey(feed, previous + 1);
+      const row = { previous, path: pathOf(previous), version: 1, deleted: false, modifiedAtMs: 0 };
+      return { table: log.table, key, value: encodeChange(key, row) };
+    });
+    await disk.commit(writes);
+    expect((await log.page(feed, { prefix: "", after: 0, head: 200 })).entries).toHaveLength(200);
+    expectPrefetched(reads, { bytesMax: 200 * 6000 });
+  });
+
+  test("a scrub fetches the sample from which it estimates its work", async () => {
+    const { disk, reads } = stores[0];
+    const ports = { disk, clock: cluster.clock, log: silentLog };
+    const walks = [recordWalk({ ...ports, onDamage: noop })];
+    const scrub = new Scrub({ ...ports, walks, jobs: new Jobs(ports), events: { notice: noop }, periodMs: 0 });
+    await scrub.start({ bytesPerSecond: 0, restart: true });
+    await scrub.pause();
+    await scrub.close();
+    expect(reads.counts.blocking).toBeLessThanOrEqual(blockingMax);
+    expect(reads.counts.fetched).toBeGreaterThan(0);
   });
 
   test("a read that hangs fails at its deadline, and holds up no other", async () => {

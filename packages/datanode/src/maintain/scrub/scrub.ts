@@ -111,8 +111,8 @@ export class Scrub {
       const message = `the scrub rate must be at least ${bytesPerSecondMin} bytes per second, or 0 to follow the scrub period; got ${bytesPerSecond}`;
       return Promise.reject(invalidArgument(message));
     }
-    return this.#command(() => {
-      if (restart || !this.#progress.isUnderWay) this.#beginPass(bytesPerSecond, by);
+    return this.#command(async () => {
+      if (restart || !this.#progress.isUnderWay) await this.#beginPass(bytesPerSecond, by);
       else this.#progress = { ...this.#progress, isPaused: false, bytesPerSecond };
     });
   }
@@ -133,11 +133,11 @@ export class Scrub {
     ));
   }
 
-  #command(change: () => void): Promise<ScrubReport> {
+  #command(change: () => unknown): Promise<ScrubReport> {
     this.#interrupt.abort();
     const done = this.#turns.run(async () => {
       if (this.#closing) throw new QuorumError({ code: "unavailable", message: "the node is stopping" });
-      change();
+      await change();
       await this.#save();
       return this.report;
     });
@@ -151,7 +151,7 @@ export class Scrub {
     await this.#turns.run(async () => {
       if (!this.#isStored) await this.#save();
       while (!signal.aborted && this.#isPassDue()) {
-        if (!this.#progress.isUnderWay) this.#beginPass(0);
+        if (!this.#progress.isUnderWay) await this.#beginPass(0);
         if (await this.#step(signal)) await this.#complete();
       }
     });
@@ -170,8 +170,9 @@ export class Scrub {
     return false;
   }
 
-  #beginPass(bytesPerSecond: number, by?: string): void {
-    const { clock, log, events } = this.#options;
+  async #beginPass(bytesPerSecond: number, by?: string): Promise<void> {
+    const { walks, clock, log, events } = this.#options;
+    for (const walk of walks) await walk.prefetchSample?.();
     const wallMs = clock.wallMs();
     this.#progress = {
       ...initialProgress,

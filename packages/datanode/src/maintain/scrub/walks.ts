@@ -34,6 +34,8 @@ export interface WalkStep {
 export interface ScrubWalk {
   /** A cheap estimate of the bytes to check. */
   bytes(): number;
+  /** Fetches what `bytes` reads. */
+  prefetchSample?(): Promise<void>;
   /**
    * Checks the next few items, few enough not to affect clients. Reports any damage and continues.
    *
@@ -91,6 +93,16 @@ function rowWalk(
         }
       }
       return Math.round((bytes / Math.max(1, sampleCount)) * count);
+    },
+
+    async prefetchSample() {
+      for (const reverse of [false, true]) {
+        const range = { ...wholeRange, reverse };
+        // Only a read can show that the table is cold.
+        let rows = 0;
+        for (const _ of table.range(range)) if (table.prefetcher || (rows += 1) === sampledRows) break;
+        await table.prefetcher?.range(range, sampledRows);
+      }
     },
 
     async step(after) {

@@ -40,7 +40,7 @@ export class LocalLog {
     await replica.settled();
     const stamp = await stamps.stamp(request, head);
     const after = request.after ?? head;
-    const page = changeLog.page(request, { ...request, after, head });
+    const page = await changeLog.page(request, { ...request, after, head });
     const unknownPosition = page.gap && changeLog.isUnknown(request, after);
     return { ...page, stamp, wentBack: false, unknownPosition, layout: store.view.layoutNumber };
   }

@@ -89,6 +89,8 @@ export class ChangeLogTrimmer {
   ): Promise<boolean> {
     const { changeLog, keepMsOf, disk } = this.#options;
     const { table } = changeLog;
+    const fetching = table.prefetcher?.range(changeRange(feed), limits.rowsMax + 1);
+    if (fetching) await fetching;
     const isFeedOn = keepMsOf(feed) !== undefined;
     const rows = [];
     for (const { key, value } of table.range(changeRange(feed))) {

@@ -42,6 +42,8 @@ export interface LogRange {
   readonly head: number;
 }
 
+type LogPage<Entry> = Pick<ReadChangeLogResponse, "through" | "gap" | "more"> & { readonly entries: Entry[] };
+
 /** The end of a bucket's log, where entries are appended. */
 interface Tail {
   readonly epoch: number;
@@ -53,6 +55,7 @@ interface Tail {
 const pageEntriesMax = 1000;
 // Rows outside the prefix count too, so that reading a page delays votes by a few milliseconds at most.
 const pageRowsMax = 4000;
+const recordsPerFetch = 128;
 
 export class ChangeLog {
   readonly table: Table;
@@ -109,11 +112,26 @@ export class ChangeLog {
     return () => listeners.delete(listener);
   }
 
-  page(
-    feed: FeedId,
-    { prefix, after, head, withHistory }: LogRange,
-  ): Pick<ReadChangeLogResponse, "entries" | "through" | "gap" | "more"> {
+  async page(feed: FeedId, range: LogRange): Promise<LogPage<ChangeLogEntry>> {
+    await this.table.prefetcher?.range(changeRange(feed, range.after + 1), pageRowsMax);
+    const page = this.#rowsOfPage(feed, range);
     const entries: ChangeLogEntry[] = [];
+    // The records of a reader that has fallen behind are all over the disk. Any lookup may show that.
+    let fetchedRows = 0;
+    for (const [index, row] of page.entries.entries()) {
+      const { prefetcher } = this.#records;
+      if (prefetcher && index >= fetchedRows) {
+        fetchedRows = index + recordsPerFetch;
+        const rows = page.entries.slice(index, fetchedRows);
+        await prefetcher.keys(rows.map(({ path }) => recordKey(bucketId(feed.bucket), path).bytes));
+      }
+      entries.push({ ...row, held: this.#isCurrentVersion(feed, row) });
+    }
+    return { ...page, entries };
+  }
+
+  #rowsOfPage(feed: FeedId, { prefix, after, head, withHistory }: LogRange): LogPage<ChangeRow> {
+    const entries: ChangeRow[] = [];
     let [through, rowsScanned, gap] = [after, 0, false];
     for (const { key, value } of this.table.range(changeRange(feed, after + 1))) {
       const row = decodeChange(key, value);
@@ -125,8 +143,7 @@ export class ChangeLog {
       // The reader has missed entries if the chain of predecessors is broken, or at the marker that trimming leaves.
       gap ||= row.previous !== through || row.path === "";
       through = row.position;
-      if (row.path !== "" && row.path.startsWith(prefix) && (withHistory || !row.historyOnly))
-        entries.push({ ...row, held: this.#isCurrentVersion(feed, row) });
+      if (row.path !== "" && row.path.startsWith(prefix) && (withHistory || !row.historyOnly)) entries.push(row);
     }
     return { entries, through: head, gap: gap || through !== head, more: false };
   }

@@ -35,8 +35,8 @@ async function vote(...paths: readonly string[]): Promise<number> {
   return changeLog.head(feed);
 }
 
-function read(after: number) {
-  const { entries, gap } = changeLog.page(feed, { prefix: "", after, head: changeLog.head(feed) });
+async function read(after: number) {
+  const { entries, gap } = await changeLog.page(feed, { prefix: "", after, head: changeLog.head(feed) });
   return { paths: entries.map(({ path }) => path), gap };
 }
 
@@ -74,8 +74,8 @@ test("trimming leaves a gap only for readers that had not yet read the trimmed e
   clock.advanceSync(2000);
   await vote("c");
   await trim(1000);
-  expect(read(first)).toEqual({ paths: ["c"], gap: true });
-  expect(read(second)).toEqual({ paths: ["c"], gap: false });
+  expect(await read(first)).toEqual({ paths: ["c"], gap: true });
+  expect(await read(second)).toEqual({ paths: ["c"], gap: false });
 });
 
 test("an emptied log keeps its position across a restart, even if the clock goes back", async () => {
@@ -84,15 +84,15 @@ test("an emptied log keeps its position across a restart, even if the clock goes
   await trim(1000);
   clock.setWallMs(5);
   reopen();
-  expect(read(0)).toEqual({ paths: [], gap: true });
+  expect(await read(0)).toEqual({ paths: [], gap: true });
   await vote("b");
-  expect(read(head)).toEqual({ paths: ["b"], gap: false });
+  expect(await read(head)).toEqual({ paths: ["b"], gap: false });
 });
 
 test("trims the oldest entries early when there are too many, and all when the feed is off", async () => {
   await vote("a", "b", "c", "d");
   await trim(1000, 2);
-  expect(read(0).paths).toEqual(["c", "d"]);
+  expect((await read(0)).paths).toEqual(["c", "d"]);
   await trim(undefined);
   expect(changeLog.table.count()).toBe(0);
 });
@@ -101,7 +101,7 @@ test.each([0, 1, 2])("damage to entry %i of three shows as a gap", async (index)
   const positions = [await vote("a"), await vote("b"), await vote("c")];
   disk.table("changes").put(changeKey(feed, positions[index] ?? 0), new Uint8Array(30));
   reopen();
-  expect(read(0)).toEqual({ paths: ["a", "b", "c"].toSpliced(index, 1), gap: true });
+  expect(await read(0)).toEqual({ paths: ["a", "b", "c"].toSpliced(index, 1), gap: true });
 });
 
 test("an entry in the stored format can still be decoded", () => {
