@@ -18,10 +18,12 @@ import { runBench, timeoutMs } from "./run-bench.js";
       expect(rows.map(({ failed }) => failed)).toEqual([0, 0, 0, 0, 0, 0]);
       expect(rows.find(({ row }) => row === "get").readsPerRequest).toBeGreaterThan(0);
       expect(output).toContain("generating");
+      const withJobs = await runBench([...args, "--disks", "plain", "--jobs", "scrub,upgrade"]);
+      expect(withJobs.results.turns[0].jobs).toMatchObject({ scrub: { failed: 0 }, upgrade: { failed: 0 } });
       expect((await runBench([...args, "--disks", "plain", "--rows", "get"])).output).not.toContain("generating");
     } finally {
       await directory.remove();
     }
   },
-  2 * timeoutMs,
+  3 * timeoutMs,
 );

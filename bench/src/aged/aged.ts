@@ -1,9 +1,10 @@
 /** `npm run bench -- aged`: S3 requests to a store that is much larger than its server's memory. */
-import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
+import { execFileSync, spawnSync } from "node:child_process";
+import { existsSync, mkdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { lockDirectory } from "@quorumfs/platform";
 import { checkRoom } from "../disk-room.js";
 import { describeMachine } from "../machine.js";
 import { versionOf } from "../peer-processes.js";
@@ -12,9 +13,14 @@ import { canModelHardDisk, createImage, type DiskName, diskNames, mountImage } f
 import { isInNamespace, rerunInNamespace } from "../s3/namespace.js";
 import { chosen } from "../s3/s3.js";
 import { generate } from "./generate.js";
+import { type JobFigures, measureJob, warmGets } from "./job-figures.js";
+import { jobs } from "./jobs.js";
+import { Machine } from "./machine.js";
 import { MemoryLimit } from "./memory-limit.js";
 import { measureRows, type Plan, type Row, rowNames } from "./rows.js";
 import { startServer, type StoreName, storeNames } from "./server.js";
+
+const jobNames = Object.keys(jobs);
 
 const usage = `npm run bench -- aged [options]
 
@@ -22,12 +28,14 @@ Measures one server with a large store, under a memory limit and with cold cache
 ext4 image, and kept for later runs. Needs root, FUSE, loop devices, gcc, pkg-config and libfuse3-dev.
 
   --objects N,...    sizes of the stores (default 200000); a million take 7 GB, and 16 GB in MinIO
-  --stores A,B,...   some of ${storeNames.join()} (default quorumfs,minio)
+  --stores A,B,...   some of ${storeNames.join()} (default quorumfs, and minio without --jobs)
   --disks A,B,...    some of ${diskNames.join()} (default: all); cloud takes 1 ms a request, and many at once
   --rows A,B,...     some of ${rowNames.join()} (default: all); delete needs put
+  --jobs A,B,...     instead of the rows, measure warm GETs during these jobs, on a copy of the image: all, quick (all but
+                     rebuild), or some of ${jobNames.join()}
   --memory MIB       the server's limit, including its page cache (default 512)
   --clients N        requests in flight (default 32)
-  --seconds N        measured time of each row (default 5)
+  --seconds N        measured time of each row or job (default 5)
   --warm-up N        seconds of load after each start (default 10)
   --baseline DIR     a built clone of another commit, which runs as the store "baseline"
   --directory DIR    where the images are kept (default: quorumfs-aged in the system's temporary directory)
@@ -39,6 +47,7 @@ interface Options extends Plan {
   readonly sizes: readonly number[];
   readonly stores: readonly StoreName[];
   readonly disks: readonly DiskName[];
+  readonly jobs: readonly string[];
   readonly memoryBytes: number;
   readonly baseline: string | undefined;
   readonly directory: string;
@@ -66,9 +75,10 @@ function parseOptions(args: readonly string[]): Options | string {
     args: [...args],
     options: {
       objects: { type: "string", default: "200000" },
-      stores: { type: "string", default: "quorumfs,minio" },
+      stores: { type: "string" },
       disks: { type: "string", default: diskNames.join() },
       rows: { type: "string", default: rowNames.join() },
+      jobs: { type: "string" },
       memory: { type: "string", default: "512" },
       clients: { type: "string", default: "32" },
       seconds: { type: "string", default: "5" },
@@ -88,16 +98,24 @@ function parseOptions(args: readonly string[]): Options | string {
     return "--objects, --memory and --clients must be whole numbers above 0";
   const [measureMs, warmUpMs] = [Number(values.seconds) * 1000, Number(values["warm-up"]) * 1000];
   if (!(measureMs > 0 && warmUpMs >= 0)) return "--seconds must be above 0, and --warm-up at least 0";
-  const stores = chosen(storeNames, values.stores);
+  const stores = chosen(storeNames, values.stores ?? (values.jobs ? "quorumfs" : "quorumfs,minio"));
   const disks = values["generate-only"] ? [] : chosen(diskNames, values.disks);
   const rows = chosen(rowNames, values.rows);
-  if (!stores || !disks || !rows) return "--stores, --disks or --rows has an unknown name";
+  const wanted = chosenJobs(values.jobs);
+  if (!stores || !disks || !rows || !wanted) return "--stores, --disks, --rows or --jobs has an unknown name";
+  if (wanted.length > 0 && stores.includes("minio")) return "the store minio has no --jobs";
   if (rows.includes("delete") && !rows.includes("put")) return "the row delete needs the row put";
   if (stores.includes("baseline") && baseline === undefined) return "the store baseline needs --baseline";
   if (stores.includes("minio") && !versionOf("minio")) return "minio is not on the PATH; choose other --stores";
   if (!canModelHardDisk()) return "this needs root, FUSE, loop devices, gcc, pkg-config and libfuse3-dev";
-  const plan = { rows, clients, measureMs, warmUpMs, memoryBytes: memoryMib * 2 ** 20 };
+  const plan = { rows, jobs: wanted, clients, measureMs, warmUpMs, memoryBytes: memoryMib * 2 ** 20 };
   return { ...plan, sizes, stores, disks, baseline, directory: resolve(values.directory), name };
+}
+
+function chosenJobs(list: string | undefined): readonly string[] | undefined {
+  if (list === undefined) return [];
+  if (list === "quick") return jobNames.filter((name) => name !== "rebuild");
+  return list === "all" ? jobNames : chosen(jobNames, list);
 }
 
 async function measureAll(options: Options): Promise<void> {
@@ -109,7 +127,7 @@ async function measureAll(options: Options): Promise<void> {
   const versions = stores.includes("minio") ? { MinIO: versionOf("minio") } : {};
   const turns = [];
   for (const turn of disks.flatMap((disk) => kinds.map((kind) => ({ ...kind, disk })))) {
-    turns.push({ ...turn, ...(await measureTurn(turn, options)) });
+    turns.push({ ...turn, ...(await (options.jobs.length > 0 ? measureJobs : measureTurn)(turn, options)) });
     // After every turn, so that an interrupted run has results too.
     await writeResults(options.name, { ...about, versions, memoryBytes, clients, measureMs, warmUpMs, turns });
   }
@@ -166,6 +184,62 @@ async function measureTurn(turn: Turn, options: Options): Promise<{ startMs: num
     process.exitCode = 1;
   }
   return { startMs, rows };
+}
+
+async function measureJobs(turn: Turn, options: Options): Promise<{ jobs: Record<string, JobFigures> }> {
+  const { store: name, objects, disk } = turn;
+  using limit = new MemoryLimit(options.memoryBytes);
+  using copy = await copyOf(imageOf(turn, options), options);
+  using volume = mountImage(copy.path, disk);
+  await using machine = new Machine({ name, objects, limit, volume: volume.path, baseline: options.baseline });
+  await machine.start();
+  await machine.logIn("127.0.0.1");
+  await warmGets(machine, options.warmUpMs);
+  print(`\n${name}, ${objects} objects, ${disk} disk`);
+  const width = Math.max(...jobNames.map(({ length }) => length));
+  printCells([
+    "".padEnd(width),
+    "begin s",
+    "CPU s",
+    "peak MiB",
+    "others MiB",
+    "p99 ms",
+    "max ms",
+    "blocking",
+    "failed",
+  ]);
+  const results: Record<string, JobFigures> = {};
+  for (const [title, job] of Object.entries(jobs)) {
+    if (!options.jobs.includes(title)) continue;
+    const row = await measureJob(machine, job, options.measureMs);
+    results[title] = row;
+    printCells([
+      title.padEnd(width),
+      ...[row.beginMs, row.serverMs].map((ms) => (ms / 1000).toFixed(1)),
+      ...[row.peakAnonymousBytes, row.othersPeakAnonymousBytes].map((bytes) => (bytes / 2 ** 20).toFixed(0)),
+      ...[row.p99Ms, row.slowestMs, row.blockingReads, row.failed].map((figure) => figure.toFixed(0)),
+    ]);
+    if (row.firstError === undefined) continue;
+    print(row.firstError);
+    process.exitCode = 1;
+  }
+  return { jobs: results };
+}
+
+async function copyOf(image: string, options: Options): Promise<Disposable & { readonly path: string }> {
+  const path = `${image}.copy-${process.pid}`;
+  // A rebuild writes the store once more.
+  const bytes = statSync(image).blocks * 512 * (options.jobs.includes("rebuild") ? 2 : 1);
+  await checkRoom(options.directory, bytes, "the jobs work on a copy of the image");
+  const remove = (): void => rmSync(path, { force: true });
+  process.once("exit", remove);
+  // The lock of `mountImage`: a copy of a mounted image would be torn.
+  mkdirSync(`${image}.mount`, { recursive: true });
+  const unlock = lockDirectory(`${image}.mount`);
+  execFileSync("cp", ["--reflink=auto", image, path]);
+  unlock();
+  execFileSync("sync", [path]);
+  return { path, [Symbol.dispose]: remove };
 }
 
 function printCells(cells: readonly string[]): void {

@@ -1,7 +1,6 @@
 /** Fills a volume. Ours gets versions, a snapshot and large objects through its server, and the small ones directly. */
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { connect, logIn, type QuorumFs } from "@quorumfs/client";
 import { inlineBytesMax } from "@quorumfs/core";
 import { ClusterSecret } from "@quorumfs/security";
@@ -10,7 +9,7 @@ import { bucket, S3Client } from "../s3/client.js";
 import { run } from "../s3/workload.js";
 import { inParallel } from "../scenarios.js";
 import { attributesOf, contentOf, keyOf } from "./objects.js";
-import { keyFileIn, startServer, type StoreName } from "./server.js";
+import { keyFileIn, secretIn, startServer, type StoreName } from "./server.js";
 import { writeSmallRecords } from "./small-records.js";
 
 /** For each file of the bucket `history`, which has three versions of it, and a snapshot of the first. */
@@ -26,8 +25,7 @@ interface GenerateOptions {
 export async function generate(name: StoreName, options: GenerateOptions): Promise<void> {
   if (name === "minio") return fillThroughS3(name, options);
   const { volume, objects } = options;
-  const keyFile = name === "encrypted" ? keyFileIn(volume) : undefined;
-  if (keyFile !== undefined) writeFileSync(keyFile, randomBytes(32).toString("hex"), { mode: 0o600 });
+  if (name === "encrypted") writeFileSync(keyFileIn(volume), randomBytes(32).toString("hex"), { mode: 0o600 });
   const [uploaded, small]: [number[], number[]] = [[0], []];
   for (let object = 1; object < objects; object += 1)
     (contentOf(object).length > inlineBytesMax ? uploaded : small).push(object);
@@ -36,7 +34,7 @@ export async function generate(name: StoreName, options: GenerateOptions): Promi
     await client.buckets.create(bucket);
     for (const object of uploaded) await put(client, `${bucket}/${keyOf(object)}`, contentOf(object));
   });
-  await writeSmallRecords({ dataDirectory: join(volume, "data/_quorumfs/datanode"), keyFile, objects: small });
+  await writeSmallRecords(volume, small);
   await withClient(name, options, (client) => retry(() => requireCounted(client), 1000, countTimeoutMs));
 }
 
@@ -71,7 +69,7 @@ async function withClient(
 ): Promise<void> {
   await using _server = await startServer(name, options);
   const endpoint = "127.0.0.1:7000";
-  const { key } = ClusterSecret.read(join(options.volume, "data/_quorumfs/secret"));
+  const { key } = ClusterSecret.read(secretIn(options.volume));
   await using client = await retry(async () => connect({ endpoints: [endpoint], login: await logIn(endpoint, key) }));
   await use(client);
 }

@@ -22,6 +22,15 @@ export class MemoryLimit implements Disposable {
     return ["sh", "-ec", 'echo $$ >"$0"; exec "$@"', join(this.#directory, "cgroup.procs")];
   }
 
+  get pids(): readonly number[] {
+    return (this.#read("cgroup.procs").match(/\d+/g) ?? []).map(Number);
+  }
+
+  /** How many processes the kernel has killed to keep the limit. */
+  get kills(): number {
+    return Number(/^oom_kill (\d+)/m.exec(this.#read(this.#isVersion1 ? "memory.oom_control" : "memory.events"))?.[1]);
+  }
+
   /** Drops the pages and inodes that the group has cached, and no others. */
   evict(): void {
     if (this.#isVersion1) return this.#write("memory.force_empty", 0);
@@ -35,6 +44,10 @@ export class MemoryLimit implements Disposable {
 
   [Symbol.dispose](): void {
     rmdirSync(this.#directory);
+  }
+
+  #read(file: string): string {
+    return readFileSync(join(this.#directory, file), "utf8");
   }
 
   #write(file: string, value: number): void {

@@ -1,32 +1,18 @@
 /** Writes small objects into the store of a stopped server, with the DataNode's own code but without requests or votes. */
 import { hash } from "node:crypto";
-import { join } from "node:path";
-import { assert, bucketId, nodeId, type TableWrite, type Value } from "@quorumfs/core";
+import { nodeId, type TableWrite, type Value } from "@quorumfs/core";
 import { encodeRecord, recordKey } from "@quorumfs/datanode";
-import { readKey } from "@quorumfs/platform";
-import { openLmdbDisk, readDataKeys } from "@quorumfs/storage";
 import { attributesOf, contentOf, keyOf } from "./objects.js";
+import { withStore } from "./stopped-store.js";
 
 const writesPerCommit = 256;
 const progressEvery = 100_000;
-const bucketsMax = 64;
 const version = { counter: 1, node: nodeId(1), incarnation: 1 };
 
 /** The objects go into the bucket that has object 0. The next start counts them. */
-export async function writeSmallRecords(options: {
-  readonly dataDirectory: string;
-  readonly keyFile: string | undefined;
-  readonly objects: readonly number[];
-}): Promise<void> {
-  const { dataDirectory, keyFile, objects } = options;
-  const keys = keyFile === undefined ? undefined : readDataKeys(dataDirectory, await readKey(keyFile));
-  assert(typeof keys !== "string", "the server has just used this key");
-  const disk = openLmdbDisk({ directory: join(dataDirectory, "records"), keys, isOnlyCopy: () => false });
-  try {
+export function writeSmallRecords(volume: string, objects: readonly number[]): Promise<void> {
+  return withStore(volume, async (disk, bucket) => {
     const [records, contents, digests] = [disk.table("records"), disk.table("contents"), disk.table("digests")];
-    const buckets = Array.from({ length: bucketsMax }, (_, index) => bucketId(index + 1));
-    const bucket = buckets.find((id) => records.get(recordKey(id, keyOf(0)).bytes));
-    assert(bucket !== undefined, "the server has stored object 0");
     const outdated = [...digests.range({ start: Buffer.of(0) })];
     let writes: TableWrite[] = outdated.map(({ key }) => ({ table: digests, key, value: undefined }));
     for (const [done, object] of objects.entries()) {
@@ -44,9 +30,7 @@ export async function writeSmallRecords(options: {
       writes = [];
     }
     await disk.commit(writes);
-  } finally {
-    await disk.close();
-  }
+  });
 }
 
 function valueOf(object: number): Value {
