@@ -102,9 +102,11 @@ async function startNode(config: BinaryConfig, { number, count, disk }: Slot, ho
   const page = await openMetricsPage(config.metrics, { certificate, version, log });
   cleanup.defer(() => page.serving?.close());
   const onStarted = (startedNode: DataNode) => (superNodes = () => startedNode.superNodes);
+  let wasMarked = false;
   const node = await superviseNode({
-    begin: (earlierRuns, signal) =>
-      startRun(config, earlierRuns, {
+    begin: (earlierRuns, signal) => {
+      wasMarked = isMarkedDamaged(join(storesDirectory, mainStore));
+      return startRun(config, earlierRuns, {
         host,
         storesDirectory,
         tracer,
@@ -114,11 +116,12 @@ async function startNode(config: BinaryConfig, { number, count, disk }: Slot, ho
         keyRing,
         certificate,
         onStarted,
-      }),
+      });
+    },
     setAside: () => setStoresAside({ dataDirectory, storesDirectory }),
     mend: () => mendDamagedStore({ directory: join(storesDirectory, mainStore), keys: keyRing?.keys, log }),
     rebuild: (cause) =>
-      rebuildDamagedStore({ directory: join(storesDirectory, mainStore), keys: keyRing?.keys, cause, log }),
+      rebuildDamagedStore({ directory: join(storesDirectory, mainStore), keys: keyRing?.keys, cause, wasMarked, log }),
     log,
   });
   cleanup.defer(() => node.close());

@@ -107,8 +107,9 @@ function lostRecordsOf(remains: Remains): { readonly lostKeys: Buffer[]; readonl
   const ranges = records.lost.filter((range) => !soleKeyOf(range));
   const lostKeys = records.lost.flatMap((range) => soleKeyOf(range) ?? []);
   // Content that has a row of its own is stored under the key of its record.
-  for (const { key } of ranges.length > 0 ? remains.table("contents").rows() : []) {
-    if (ranges.some((range) => isInRange(key, range)) && !records.get(key)) lostKeys.push(Buffer.from(key));
+  const isInLostRange = (key: Buffer) => ranges.some((range) => isInRange(key, range));
+  for (const { key } of ranges.length > 0 ? remains.table("contents").rows(isInLostRange) : []) {
+    if (!records.get(key)) lostKeys.push(Buffer.from(key));
   }
   return { lostKeys, ranges };
 }

@@ -70,7 +70,7 @@ export function isCheckedAtStart(path: string): boolean {
 
 /** Whether the store in this directory will be checked when it is opened, however large it is. */
 export function isMarkedDamaged(directory: string): boolean {
-  return existsSync(markerPathOf(`${directory}/data.mdb`));
+  return ["data.mdb", "encrypted/data.mdb"].some((file) => existsSync(markerPathOf(`${directory}/${file}`)));
 }
 
 /** Makes the next start mend the place, or else check the whole store. @returns the error to report now */

@@ -74,7 +74,9 @@ export function findTreeDamage(
   try {
     const commit = commitToCheck ?? newestCommit(file);
     const check = new TreeCheck(file, commit);
-    for (const [name, tree] of check.tables(commit.main)) check.table(name, tree, rowChecks[name]);
+    // The first damage ends the check, so the tables that hold most of the file come last.
+    const tables = [...check.tables(commit.main)].sort(([, a], [, b]) => a.pages - b.pages);
+    for (const [name, tree] of tables) check.table(name, tree, rowChecks[name]);
     check.freeList(commit.free);
     return undefined;
   } catch (thrown) {

@@ -220,10 +220,9 @@ class EncryptedSalvage {
 
   #findOrphans(onLeaf?: (id: number, leaf: Leaf) => void): readonly Orphan<undefined>[] {
     const [candidates, ids] = [new PageSet(), new PageSet()];
-    for (const { key } of this.#rows.current.rows()) {
-      const id = rowNumberOf(key);
-      const node = id === undefined || this.#reached.has(id) ? undefined : this.#node(id);
-      if (id !== undefined && node) candidates.add(id);
+    for (const id of this.#unreachedIn(this.#rows.current)) {
+      const node = this.#node(id);
+      if (node) candidates.add(id);
       if (node?.kind === "leaf") this.#markValues(node);
     }
     for (const id of candidates.from(0)) if (!this.#reached.has(id)) ids.add(id);
@@ -241,10 +240,20 @@ class EncryptedSalvage {
     return orphansAmong({ ids, childrenOf, leaf });
   }
 
+  *#unreachedIn(rows: SalvagedTable): Generator<number> {
+    const unreachedId = (key: Buffer): number | undefined => {
+      const id = rowNumberOf(key);
+      return id === undefined || this.#reached.has(id) ? undefined : id;
+    };
+    for (const row of rows.rows((key) => unreachedId(key) !== undefined)) {
+      const id = unreachedId(row.key);
+      if (id !== undefined) yield id;
+    }
+  }
+
   *#unreachedValues(): Generator<UnreachedValue & { readonly at: number }> {
-    for (const { key } of this.#rows.all.rows()) {
-      const at = rowNumberOf(key);
-      if (at === undefined || this.#reached.has(at)) continue;
+    for (const at of this.#unreachedIn(this.#rows.all)) {
+      const key = rowKeyOf(at);
       const { txn, isCurrent } = this.#rows.unproven.get(key.toString("latin1")) ?? { txn: Infinity, isCurrent: true };
       yield { txn, isCurrent, at, read: () => this.#read(at, this.#rows.all) ?? Buffer.alloc(0) };
     }

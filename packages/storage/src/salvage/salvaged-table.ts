@@ -21,9 +21,15 @@ export interface LostRange {
   readonly end: Buffer | undefined;
 }
 
+type KeyFilter = (key: Buffer) => boolean;
+
 export interface SalvagedTable {
-  /** In key order. If the table has a row check, each has passed it; otherwise the caller must verify the values. */
-  rows(): Iterable<SalvagedRow>;
+  /**
+   * In key order. If the table has a row check, each has passed it; otherwise the caller must verify the values.
+   *
+   * @param isWanted the values of other rows are not read
+   */
+  rows(isWanted?: KeyFilter): Iterable<SalvagedRow>;
   get(key: Uint8Array): Buffer | undefined;
   /**
    * Sorted and disjoint. A key in one of these that has no row may have had one. A row within a range is as good as any
@@ -118,9 +124,10 @@ export function tableOfLeaves(unsorted: readonly SalvagedSpan[], lost: readonly 
   const leaves = [...unsorted].sort((a, b) => Buffer.compare(a.first, b.first));
   return {
     lost: joinedRanges(lost),
-    *rows() {
+    *rows(isWanted = () => true) {
       for (const leaf of leaves)
-        for (const row of leaf.rows()) yield { key: row.key, value: row.value(), place: row.place };
+        for (const row of leaf.rows())
+          if (isWanted(row.key)) yield { key: row.key, value: row.value(), place: row.place };
     },
     get(key) {
       let [low, high] = [0, leaves.length];
@@ -152,24 +159,24 @@ export function withRows(
   if (changes.size === 0) return table;
   const nameOf = (key: Uint8Array): string => Buffer.from(key).toString("latin1");
   const names = [...changes.keys()].sort();
-  function* changed(from: number, to: number): Generator<SalvagedRow> {
+  function* changed(from: number, to: number, isWanted: KeyFilter): Generator<SalvagedRow> {
     for (const name of names.slice(from, to)) {
-      const row = changes.get(name);
-      if (row) yield { key: Buffer.from(name, "latin1"), value: row.value(), place: row.place };
+      const [row, key] = [changes.get(name), Buffer.from(name, "latin1")];
+      if (row && isWanted(key)) yield { key, value: row.value(), place: row.place };
     }
   }
   return {
     lost: table.lost.filter((range) => !soleKeyOf(range) || !changes.has(nameOf(range.start))),
     get: (key) => (changes.has(nameOf(key)) ? changes.get(nameOf(key))?.value() : table.get(key)),
-    *rows() {
+    *rows(isWanted = () => true) {
       let next = 0;
-      for (const row of table.rows()) {
+      for (const row of table.rows(isWanted)) {
         const [name, from] = [nameOf(row.key), next];
         while (next < names.length && (names[next] ?? "") <= name) next += 1;
-        yield* changed(from, next);
+        yield* changed(from, next, isWanted);
         if (!changes.has(name)) yield row;
       }
-      yield* changed(next, names.length);
+      yield* changed(next, names.length, isWanted);
     },
   };
 }

@@ -12,7 +12,7 @@ import { isSoak } from "@quorumfs/test-support/suite";
 import { testKeys } from "@quorumfs/test-support/test-keys";
 import { readDamagedStore } from "../../src/adapters/damaged-store.js";
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
-import { checkedAtStartBytesMax } from "../../src/adapters/lmdb-page-file.js";
+import { checkedAtStartBytesMax, isMarkedDamaged } from "../../src/adapters/lmdb-page-file.js";
 import { mendStore } from "../../src/adapters/mend-store.js";
 import { ShrinkingTables } from "../../src/adapters/shrinking-tables.js";
 import { mendNotesIn } from "../../src/mend/mend-notes.js";
@@ -144,6 +144,26 @@ describe.each([
     expect(lost.filter((index) => !isKnown(index))).toEqual([]);
     return lost;
   }
+
+  test("is marked by a bad leaf, whose check and survey read no content", async () => {
+    zero(offsets["records"][500].leaf);
+    await write("contents", range(400, 200), (index) => noise(String(index), 9000));
+    await scan();
+    expect(isMarkedDamaged(directory)).toBe(true);
+    const spy = jest.spyOn(fs, "readSync");
+    syncBuiltinESMExports();
+    try {
+      // In an encrypted store, all tables share one tree of LMDB.
+      if (!keys) expect(open).toThrow("damaged");
+      using store = readDamagedStore({ directory, keys, rowChecks, search: { byCheck: rowChecks, byHash: {} } });
+      expect([...store.table("contents").rows((key) => key.equals(keyOf(7)))]).toHaveLength(1);
+      const read = new Set(spy.mock.calls.map((call) => call[4]));
+      expect(offsets["contents"].filter(({ value }) => read.has(value)).length).toBeLessThan(10);
+    } finally {
+      spy.mockRestore();
+      syncBuiltinESMExports();
+    }
+  });
 
   test("loses at most the rows of a bad leaf, notes them, and takes writes again", async () => {
     let mends = 0;

@@ -4,7 +4,14 @@ import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { type Disk, type Log, QuorumError } from "@quorumfs/core";
 import { privateFile } from "@quorumfs/platform";
-import { type DamagedStoreOptions, mendStore, occasionally, openLmdbDisk, rebuildStore } from "@quorumfs/storage";
+import {
+  type DamagedStoreOptions,
+  isMarkedDamaged,
+  mendStore,
+  occasionally,
+  openLmdbDisk,
+  rebuildStore,
+} from "@quorumfs/storage";
 import { mendGuardWrites } from "../../cluster/store-format.js";
 import { describeKey } from "../../store/records/record-key.js";
 import type { EarlierEvent } from "../../observe/event-outbox.js";
@@ -22,15 +29,21 @@ const loggedDamageMax = 20;
 /**
  * @param options.directory of the closed store
  * @param options.cause why the store could not be used
+ * @param options.wasMarked it was marked as damaged before that attempt
  * @returns the events to report
  * @throws QuorumError `corrupt`: the node's identity is lost; `cause`, if the store is sound; what `rebuildStore` throws
  */
 export async function rebuildDamagedStore(
-  options: Pick<DamagedStoreOptions, "directory" | "keys"> & { readonly cause: unknown; readonly log: Log },
+  options: Pick<DamagedStoreOptions, "directory" | "keys"> & {
+    readonly cause: unknown;
+    readonly wasMarked?: boolean;
+    readonly log: Log;
+  },
 ): Promise<readonly EarlierEvent[]> {
   const { directory, keys, cause, log } = options;
   const { message: reason } = QuorumError.from(cause);
-  const canOpen = await opens({ directory, keys, log });
+  // Opening a marked store checks all of it, which the failed start has then done already.
+  const canOpen = !(options.wasMarked && isMarkedDamaged(directory)) && (await opens({ directory, keys, log }));
   const identityCopy = await readIdentityCopy(directory);
   const onProgress = occasionally(
     (fields) => log.info("store.rebuild-progress", { directory, ...fields }),
