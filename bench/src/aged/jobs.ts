@@ -105,7 +105,7 @@ export const jobs: Readonly<Record<string, Job>> = {
       ]);
       await machine.logIn(own);
     },
-    begin: (machine) => retry(() => machine.quorumfs("layout apply --replicas 3 --yes --detach")),
+    begin: (machine) => retry(() => machine.quorumfs("layout apply --replicas 3 --yes --detach --timeout=5m")),
   },
 };
 
