@@ -99,6 +99,8 @@ const config: Config = {
     roots: ["bench", "compat", "deploy", "packages"].map((folder) => `<rootDir>/${folder}`),
     testRegex: own.map((pattern) => `${pattern}.*\\.test\\.ts$`),
     testPathIgnorePatterns: ["/node_modules/", ...all.slice(0, index).flatMap(([, earlier]) => earlier)],
+    // In the other projects, the few tests that start a command call `buildOnce`.
+    ...(["soak", "processes", "faults"].includes(name) && { globalSetup: "<rootDir>/scripts/test-build.mjs" }),
     setupFilesAfterEnv: ["mutants", "simulation", "virtual"].includes(name)
       ? ["<rootDir>/scripts/simulation-timeout.mjs"]
       : [],
