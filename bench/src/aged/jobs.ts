@@ -25,7 +25,7 @@ const changedObjects = 200;
 const sampledObjects = 1000;
 /** Of two leaves, in an encrypted store. */
 const lostObjectsMax = 100;
-const mendTimeoutMs = 600_000;
+const retryForMs = 600_000;
 
 export const jobs: Readonly<Record<string, Job>> = {
   none: {},
@@ -80,7 +80,7 @@ export const jobs: Readonly<Record<string, Job>> = {
     begin: async (machine) => {
       await machine.start();
       await get(machine, objectInLeaf(machine.options.objects - 1)).catch(noop);
-      await retry(() => requireLogged(machine, "store.mended").then(() => get(machine, 0)), 500, mendTimeoutMs);
+      await retry(() => requireLogged(machine, "store.mended").then(() => get(machine, 0)), 500, retryForMs);
     },
     end: requireObjects,
   },
@@ -105,7 +105,7 @@ export const jobs: Readonly<Record<string, Job>> = {
       ]);
       await machine.logIn(own);
     },
-    begin: (machine) => retry(() => machine.quorumfs("layout apply --replicas 3 --yes --detach --timeout=5m")),
+    begin: (machine) => retry(() => machine.quorumfs("layout apply --replicas 3 --yes --detach"), 1000, retryForMs),
   },
 };
 
