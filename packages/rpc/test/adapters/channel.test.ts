@@ -193,7 +193,7 @@ test("a name whose addresses all refuse the connection says so", async () => {
   ];
   const lookup = jest
     .spyOn(dns, "lookup")
-    .mockImplementation((_name, _options, done) => setImmediate(done, null, found));
+    .mockImplementation((_name, _options, done) => setImmediate(() => done(null, found)));
   const call = channelTo(`localhost:${splitAddress(listener.address).port}`).unary(echo, { text: "" }, {});
   await expect(call.finally(() => lookup.mockRestore())).rejects.toThrow("connection refused");
 });
