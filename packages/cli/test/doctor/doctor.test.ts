@@ -771,6 +771,12 @@ describe("quorumfs doctor", () => {
     expect(cluster.asked).toEqual([]);
   });
 
+  it("does not advise starting SuperNodes that run, but have no leader", () => {
+    const failure = new QuorumError({ code: "unavailable", message: "the SuperNodes have no leader" });
+    const links = ["n1:7000", "n2:7000", "n3:7000"].map((to) => ({ to, state: "ok" as const }));
+    expect(examineWithoutLeader(failure, links)[0].advice).toContain("overloaded");
+  });
+
   it("waits for the successor of a leader that stops answering", async () => {
     const cluster = new Patient();
     const silence = new QuorumError({ code: "unavailable", message: "no SuperNode answers" });
