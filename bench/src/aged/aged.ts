@@ -27,7 +27,8 @@ const usage = `npm run bench -- aged [options]
 Measures one server with a large store, under a memory limit and with cold caches. Each store is generated once, as an
 ext4 image, and kept for later runs. Needs root, FUSE, loop devices, gcc, pkg-config and libfuse3-dev.
 
-  --objects N,...    sizes of the stores (default 200000); a million take 7 GB, and 16 GB in MinIO
+  --objects N,...    sizes of the stores (default 200000); a million take 7 GB, and 16 GB in MinIO, which gets
+                     only the first size
   --stores A,B,...   some of ${storeNames.join()} (default quorumfs, and minio without --jobs)
   --disks A,B,...    some of ${diskNames.join()} (default: all); cloud takes 1 ms a request, and many at once
   --rows A,B,...     some of ${rowNames.join()} (default: all); delete needs put
@@ -35,6 +36,7 @@ ext4 image, and kept for later runs. Needs root, FUSE, loop devices, gcc, pkg-co
                      rebuild), or some of ${jobNames.join()}
   --memory MIB       the server's limit, including its page cache (default 512)
   --clients N        requests in flight (default 32)
+  --rounds N         how often each store takes its turn (default 1)
   --seconds N        measured time of each row or job (default 5)
   --warm-up N        seconds of load after each start (default 10)
   --baseline DIR     a built clone of another commit, which runs as the store "baseline"
@@ -48,6 +50,7 @@ interface Options extends Plan {
   readonly stores: readonly StoreName[];
   readonly disks: readonly DiskName[];
   readonly jobs: readonly string[];
+  readonly rounds: number;
   readonly memoryBytes: number;
   readonly baseline: string | undefined;
   readonly directory: string;
@@ -81,6 +84,7 @@ function parseOptions(args: readonly string[]): Options | string {
       jobs: { type: "string" },
       memory: { type: "string", default: "512" },
       clients: { type: "string", default: "32" },
+      rounds: { type: "string", default: "1" },
       seconds: { type: "string", default: "5" },
       "warm-up": { type: "string", default: "10" },
       baseline: { type: "string" },
@@ -93,9 +97,9 @@ function parseOptions(args: readonly string[]): Options | string {
   if (values.help) return "help";
   const { baseline, name } = values;
   const sizes = values.objects.split(",").map(Number);
-  const [memoryMib, clients] = [Number(values.memory), Number(values.clients)];
-  if (![...sizes, memoryMib, clients].every((number) => Number.isInteger(number) && number > 0))
-    return "--objects, --memory and --clients must be whole numbers above 0";
+  const [memoryMib, clients, rounds] = [Number(values.memory), Number(values.clients), Number(values.rounds)];
+  if (![...sizes, memoryMib, clients, rounds].every((number) => Number.isInteger(number) && number > 0))
+    return "--objects, --memory, --clients and --rounds must be whole numbers above 0";
   const [measureMs, warmUpMs] = [Number(values.seconds) * 1000, Number(values["warm-up"]) * 1000];
   if (!(measureMs > 0 && warmUpMs >= 0)) return "--seconds must be above 0, and --warm-up at least 0";
   const stores = chosen(storeNames, values.stores ?? (values.jobs ? "quorumfs" : "quorumfs,minio"));
@@ -109,7 +113,7 @@ function parseOptions(args: readonly string[]): Options | string {
   if (stores.includes("minio") && !versionOf("minio")) return "minio is not on the PATH; choose other --stores";
   if (!canModelHardDisk()) return "this needs root, FUSE, loop devices, gcc, pkg-config and libfuse3-dev";
   const plan = { rows, jobs: wanted, clients, measureMs, warmUpMs, memoryBytes: memoryMib * 2 ** 20 };
-  return { ...plan, sizes, stores, disks, baseline, directory: resolve(values.directory), name };
+  return { ...plan, rounds, sizes, stores, disks, baseline, directory: resolve(values.directory), name };
 }
 
 function chosenJobs(list: string | undefined): readonly string[] | undefined {
@@ -121,12 +125,15 @@ function chosenJobs(list: string | undefined): readonly string[] | undefined {
 async function measureAll(options: Options): Promise<void> {
   const { sizes, stores, disks, clients, measureMs, warmUpMs, memoryBytes } = options;
   for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
-  const kinds = sizes.flatMap((objects) => stores.map((store) => ({ store, objects })));
+  const kinds = sizes.flatMap((objects) =>
+    stores.filter((store) => store !== "minio" || objects === sizes[0]).map((store) => ({ store, objects })),
+  );
   for (const kind of kinds) await generateIfMissing(kind, options);
   const about = { benchmark: "aged", startedAt: new Date().toISOString(), machine: describeMachine() };
   const versions = stores.includes("minio") ? { MinIO: versionOf("minio") } : {};
   const turns = [];
-  for (const turn of disks.flatMap((disk) => kinds.map((kind) => ({ ...kind, disk })))) {
+  const round = disks.flatMap((disk) => kinds.map((kind) => ({ ...kind, disk })));
+  for (const turn of Array.from({ length: options.rounds }, () => round).flat()) {
     turns.push({ ...turn, ...(await (options.jobs.length > 0 ? measureJobs : measureTurn)(turn, options)) });
     // After every turn, so that an interrupted run has results too.
     await writeResults(options.name, { ...about, versions, memoryBytes, clients, measureMs, warmUpMs, turns });
