@@ -19,6 +19,7 @@ function machine(values = {}, { isNew = true } = {}) {
   const roles = {};
   const start = (role, place, launch) => {
     steps.push(`${role} starts: ${place}`);
+    if (world.startFailure) throw world.startFailure;
     const running = (roles[role] = {});
     running.exited = new Promise((resolve) => (running.exit = resolve));
     running.stop = async () => (steps.push(`${role} stops`), running.exit(unavailable));
@@ -93,6 +94,17 @@ test("a role that fails returns in a child, and getting ready again creates noth
   await clock.advance(3000);
   expect(await server.waitingFor()).toBeUndefined();
   expect(steps).toEqual(["datanode starts: child", "datanode serves"]);
+});
+
+test("a role whose process cannot even be spawned is tried again, while the others go on", async () => {
+  const { server, clock, world, roles } = await readyMachine();
+  world.startFailure = new Error("spawn ENOMEM");
+  roles.datanode.exit(unavailable);
+  await clock.advance(3000);
+  expect(await server.waitingFor()).toMatch(/^its DataNode, which has failed: .*ENOMEM/);
+  world.startFailure = undefined;
+  await clock.advance(60_000);
+  expect(await server.waitingFor()).toBeUndefined();
 });
 
 test("a role that rejects its settings ends the server", async () => {
