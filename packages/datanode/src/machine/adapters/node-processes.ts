@@ -33,6 +33,7 @@ export class NodeProcesses implements Supervised {
   readonly ready: Promise<string>;
   readonly exited: Promise<"left" | QuorumError>;
   readonly #config: BinaryConfig;
+  readonly #environment: NodeJS.ProcessEnv;
   readonly #log: ProcessLog;
   readonly #clock = systemClock();
   readonly #supervisor = new Supervisor<NodeProcess>({
@@ -44,9 +45,13 @@ export class NodeProcesses implements Supervised {
   #releaseDirectory: () => void = noop;
   #stopping: Promise<void> | undefined;
 
-  /** @param values the settings behind `config`, with the join token; the children load their code meanwhile */
-  constructor(config: BinaryConfig, values: Promise<Values>) {
+  /**
+   * @param values the settings behind `config`, with the join token; the children load their code meanwhile
+   * @param environment further variables for the children, which take no settings from them
+   */
+  constructor(config: BinaryConfig, values: Promise<Values>, environment: NodeJS.ProcessEnv = {}) {
     this.#config = config;
+    this.#environment = environment;
     this.#log = openLog(config, `${config.node.port}-main`);
     this.ready = config.disks.length > 0 ? this.#startDisks(values) : this.#startProcesses(values);
     this.exited = this.ready
@@ -129,7 +134,7 @@ export class NodeProcesses implements Supervised {
   }
 
   #spawn(slot: Slot, launch: Launch): NodeProcess {
-    const carrier = carrierOf(spawnHosted(commandScript("quorumfs-datanode")));
+    const carrier = carrierOf(spawnHosted(commandScript("quorumfs-datanode"), [], this.#environment));
     const fields = { process: slot.number, ...(slot.disk && { disk: slot.disk.path }) };
     this.#log.info("machine.process-started", { ...fields, pid: carrier.pid });
     const onHang = (reason: string) => this.#log.error("machine.process-hangs", { ...fields, reason });

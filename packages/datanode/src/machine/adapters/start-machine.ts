@@ -21,7 +21,8 @@ export async function startMachine(
     const { count, machine } = await processesOf(host.isShared ? { ...config, processes: 1 } : config);
     if (count === 1) return start({ number: 1, count, machine });
   }
-  const nodes = new NodeProcesses(config, Promise.resolve({ ...host.values }));
+  // A key command may read any variable of this service, also those that begin with QUORUMFS_.
+  const nodes = new NodeProcesses(config, Promise.resolve({ ...host.values }), process.env);
   return {
     ready: await nodes.ready,
     ended: nodes.exited.then((exit) => (exit === "left" ? undefined : Promise.reject(exit))),

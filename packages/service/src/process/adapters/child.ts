@@ -98,8 +98,8 @@ function exitOf(child: ChildProcess, lastLine?: () => string | undefined): Promi
 }
 
 /** Starts a process for {@link carrierOf}. It writes to this process's stderr. */
-export function spawnHosted(script: string, args: readonly string[] = []): ChildProcess {
-  return spawnScript(script, args, ["pipe", "ignore", "inherit", "ipc"], hostedEnvironment);
+export function spawnHosted(script: string, args: readonly string[] = [], environment: object = {}): ChildProcess {
+  return spawnScript(script, args, ["pipe", "ignore", "inherit", "ipc"], { ...environment, ...hostedEnvironment });
 }
 
 export function carrierOf(child: ChildProcess, role = onlyRole): Carrier {
