@@ -1,4 +1,3 @@
-import { basename } from "node:path";
 import type { Clock } from "@quorumfs/core";
 import { type Child, type Exit, startChild } from "@quorumfs/service/process";
 import type { Party } from "../faults/party.js";
@@ -39,7 +38,9 @@ export class ProcessMember {
 
   /** The command line for starting it by hand. */
   get command(): string {
-    return ["npx", basename(this.#options.script, ".js"), ...this.#options.args].join(" ");
+    return [this.#options.script, ...this.#options.args]
+      .map((word) => (/^[\w@+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`))
+      .join(" ");
   }
 
   get running(): boolean {
