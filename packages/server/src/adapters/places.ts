@@ -17,6 +17,7 @@ import {
   linkOf,
   printError,
   releaseBallastIfFull,
+  shareMemoryLimit,
   spawnHosted,
 } from "@quorumfs/service/process";
 import type { ServerConfig } from "../config.js";
@@ -47,6 +48,8 @@ export function systemPlaces(config: ServerConfig, directory: DataDirectory): Pl
   let sharedChild: ChildProcess | undefined;
   const start: Places["start"] = (role, place, launch) => {
     releaseBallastIfFull(config.dataDirectory);
+    // A role that has failed here returns in a process of its own.
+    if (place !== "here") shareMemoryLimit();
     const rolesThere = plan.flatMap((planned) => (planned.place === place ? planned.role : []));
     switch (place) {
       case "here":

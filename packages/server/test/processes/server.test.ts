@@ -28,7 +28,7 @@ let secretMode: number;
 let port: number;
 let server: Program;
 
-function start(): void {
+function start(preload = "fast-paths.cjs"): void {
   const args = [
     `--port=${port}`,
     `--s3-port=${port + 181}`,
@@ -39,7 +39,7 @@ function start(): void {
     QUORUMFS_ACCESS_KEY: credentials.accessKeyId,
     QUORUMFS_SECRET_KEY: credentials.secretAccessKey,
     QUORUMFS_BUCKETS: "uploads",
-    NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ""} --require "${clone}packages/server/test/support/fast-paths.cjs"`,
+    NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ""} --require "${clone}packages/server/test/support/${preload}"`,
   });
 }
 
@@ -167,9 +167,11 @@ test("a DataNode that fails frees its store, and returns in its own process, whi
 test("a store that has to be checked as a whole is checked outside of the server's process", async () => {
   await server[Symbol.asyncDispose]();
   await writeFile(`${directory}/data/datanode/records/data.mdb.damaged`, "");
-  start();
+  start("small-limit.cjs");
   await server.said(/^ready /m);
   expect(server.stderr).toContain("it needs a process of its own");
+  // The server no longer has the memory limit to itself.
+  expect(server.stderr.match(/(?<=--heap-growing-percent=)\d+/g)?.slice(-2)).toEqual(["50", "25"]);
 }, 180_000);
 
 test("the command's script passes on variables whose names a shell does not accept", () => {

@@ -54,6 +54,11 @@ export function claimMemoryLimit(): void {
   if (isMemoryScarce && process.constrainedMemory() >= roomyLimitBytesMin) setPace(paces.roomy);
 }
 
+/** Undoes {@link claimMemoryLimit}: another process is about to need that room. */
+export function shareMemoryLimit(): void {
+  if (pace !== paces.tight) setPace(paces.tight);
+}
+
 function setPace(next: Pace): void {
   pace = next;
   setV8Flag(`--heap-growing-percent=${pace.heapGrowthPercent}`);
