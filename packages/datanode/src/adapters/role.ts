@@ -32,8 +32,8 @@ import { mainStore, spareStore } from "../machine/adapters/machine-directory.js"
 import { locateStore } from "../machine/adapters/metadata-directory.js";
 import type { Slot } from "../machine/process-count.js";
 import { setStoresAside } from "./retire-store.js";
-import { openLog } from "../machine/adapters/node-processes.js";
-import { startMachine } from "../machine/adapters/start-machine.js";
+import { openLog } from "./node-processes.js";
+import { startMachine } from "./start-machine.js";
 import { finishMend, mendDamagedStore, rebuildDamagedStore, saveIdentityCopy } from "../rebuild/adapters/rebuild.js";
 import { restoreIfLost, spareDirectoryAt } from "../damage/spare/adapters/spare-directory.js";
 import { voteRowChecks } from "../store/records/row-checks.js";

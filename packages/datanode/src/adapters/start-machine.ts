@@ -1,11 +1,11 @@
 import { assert, QuorumError } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
 import { closeTimeoutMsFor, type Host, type Running } from "@quorumfs/service/process";
-import { type BinaryConfig, configFor } from "../../config.js";
-import type { Siblings } from "../disks.js";
-import type { Slot } from "../process-count.js";
+import { type BinaryConfig, configFor } from "../config.js";
+import type { Siblings } from "../machine/disks.js";
+import type { Slot } from "../machine/process-count.js";
 import { NodeProcesses, processesOf } from "./node-processes.js";
-import { inspectDisk, joinTokenOn, probeDisk, removeJoinFile, waitForDiskFailure } from "./own-disk.js";
+import { inspectDisk, joinTokenOn, probeDisk, removeJoinFile, waitForDiskFailure } from "../machine/adapters/own-disk.js";
 
 /** Runs this process as a single DataNode, as the main process of several, or as one of its children. */
 export async function startMachine(

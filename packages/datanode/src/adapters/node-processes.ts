@@ -15,10 +15,10 @@ import {
   Supervisor,
   type Values,
 } from "@quorumfs/service/process";
-import { type BinaryConfig, configFor } from "../../config.js";
-import { type DiskFacts, Disks, type RosterEntry, rosterFor } from "../disks.js";
-import { processCount, type Slot } from "../process-count.js";
-import { countStores, hasStore, rosterFile, storedMachineName } from "./machine-directory.js";
+import { type BinaryConfig, configFor } from "../config.js";
+import { type DiskFacts, Disks, type RosterEntry, rosterFor } from "../machine/disks.js";
+import { processCount, type Slot } from "../machine/process-count.js";
+import { countStores, hasStore, rosterFile, storedMachineName } from "../machine/adapters/machine-directory.js";
 
 /** An inspection that takes longer is only logged, because a restarted process would hang on that disk too. */
 const inspectionLateMs = 30_000;
