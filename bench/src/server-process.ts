@@ -65,7 +65,7 @@ export class ServerProcess {
       stdio: ["pipe", "pipe", "pipe"],
       env: {
         ...serverRuntime.environment,
-        ...threadPool.environmentOf(script),
+        ...threadPool.environmentOf(commandScript(command)),
         ...process.env,
         QUORUMFS_EXIT_WITH_PARENT: "1",
         ...(binary !== "server" && { QUORUMFS_CONSOLE_PORT: "off" }),
