@@ -5,7 +5,13 @@ import { type BinaryConfig, configFor } from "../config.js";
 import type { Siblings } from "../machine/disks.js";
 import type { Slot } from "../machine/process-count.js";
 import { NodeProcesses, processesOf } from "./node-processes.js";
-import { inspectDisk, joinTokenOn, probeDisk, removeJoinFile, waitForDiskFailure } from "../machine/adapters/own-disk.js";
+import {
+  inspectDisk,
+  joinTokenOn,
+  probeDisk,
+  removeJoinFile,
+  waitForDiskFailure,
+} from "../machine/adapters/own-disk.js";
 
 /** Runs this process as a single DataNode, as the main process of several, or as one of its children. */
 export async function startMachine(
