@@ -5,8 +5,6 @@ import { startCluster } from "@quorumfs/test-support";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { CliBench } from "@quorumfs/test-support/cli";
 
-jest.setTimeout(120_000);
-
 const [, example] = /```yaml\n(.*?)```/s.exec(readFileSync("docs/APPLY.md", "utf8"));
 let cluster, fs, bench;
 

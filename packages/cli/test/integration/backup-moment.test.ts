@@ -1,11 +1,9 @@
 /** `backup create` reads each bucket from a snapshot. The first test needs a cluster that has had none. */
-import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
 import { startCluster } from "@quorumfs/test-support";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { CliBench } from "@quorumfs/test-support/cli";
-
-jest.setTimeout(120_000);
 
 let cluster, fs, bench;
 

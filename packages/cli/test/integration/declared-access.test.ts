@@ -1,13 +1,11 @@
 /** Policies, groups, service accounts and roles in `apply`, `export`, `backup` and the settings of buckets. */
 import { readdirSync, readFileSync } from "node:fs";
-import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { type Cluster, startCluster } from "@quorumfs/test-support";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { CliBench } from "@quorumfs/test-support/cli";
 import { plan } from "../../src/declare/declaration.js";
-
-jest.setTimeout(120_000);
 
 const example =
   /## Policies, groups and roles.*?```yaml\n(.*?)```/s.exec(readFileSync("docs/APPLY.md", "utf8"))?.[1] ?? "";

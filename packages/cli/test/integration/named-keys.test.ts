@@ -17,8 +17,6 @@ import { S3 } from "@aws-sdk/client-s3";
 import { startCluster } from "@quorumfs/test-support";
 import { CliBench } from "@quorumfs/test-support/cli";
 
-jest.setTimeout(120_000);
-
 const lineOf = (name: string) => `${name}:${randomBytes(32).toString("base64")}`;
 const [main, newMain, other] = [lineOf("main"), lineOf("main"), lineOf("other")];
 const kms = { ServerSideEncryption: "aws:kms" } as const;

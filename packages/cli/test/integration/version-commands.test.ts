@@ -1,11 +1,9 @@
 /** The commands for versions and locks, and backups of them, against a cluster in this process. */
-import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { publicAccessBlock } from "@quorumfs/core";
 import { startCluster } from "@quorumfs/test-support";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { CliBench } from "@quorumfs/test-support/cli";
-
-jest.setTimeout(120_000);
 
 let cluster, fs, bench;
 

@@ -2,13 +2,11 @@
 import { X509Certificate } from "node:crypto";
 import { readFile, writeFile } from "node:fs/promises";
 import { relative } from "node:path";
-import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { connect, formatLogin, parseLogin } from "@quorumfs/client";
 import { binary, type Cluster, Program, startCluster, waitUntil } from "@quorumfs/test-support";
 import { client, startProvider } from "@quorumfs/test-support/identity-provider";
 import { CliBench } from "@quorumfs/test-support/cli";
-
-jest.setTimeout(120_000);
 
 let cluster: Cluster<"secure">;
 let provider: Awaited<ReturnType<typeof startProvider>>;

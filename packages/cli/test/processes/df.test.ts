@@ -3,14 +3,13 @@ import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { beforeAll, expect, jest, test } from "@jest/globals";
+import { beforeAll, expect, test } from "@jest/globals";
 import type { BucketParts, QuorumFs } from "@quorumfs/client";
 import { temporaryDirectory } from "@quorumfs/local-cluster";
 import { systemClock } from "@quorumfs/platform";
 import { buildOnce, buildTimeoutMs, startCluster, waitUntil } from "@quorumfs/test-support";
 import { CliBench } from "@quorumfs/test-support/cli";
 
-jest.setTimeout(240_000);
 beforeAll(buildOnce, buildTimeoutMs);
 
 const mebibyte = 2 ** 20;

@@ -22,8 +22,6 @@ import { CliBench } from "@quorumfs/test-support/cli";
 import { smallVolume } from "@quorumfs/test-support/disks";
 import { send } from "@quorumfs/test-support/s3";
 
-jest.setTimeout(240_000);
-
 function newKey() {
   const secret = randomBytes(32);
   const version = createHmac("sha256", secret).update("quorumfs-kms-version").digest("hex").slice(0, 12);

@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
 import {
   binary,
@@ -19,8 +19,6 @@ import {
   stateOf,
   waitUntil,
 } from "@quorumfs/test-support";
-
-jest.setTimeout(120_000);
 
 const root = mkdtempSync(join(tmpdir(), "quorumfs-salvage-"));
 const [source, ssd] = [join(root, "source"), join(root, "source", "ssd")];

@@ -1,7 +1,7 @@
 /** Working with 3,000 files. Apart from dropping files and one test of the mouse, everything is done by keyboard. */
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from "@jest/globals";
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { Semaphore } from "@quorumfs/core";
 import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
@@ -12,8 +12,6 @@ import type { Browser, CDPSession, Locator, Page } from "playwright-core";
 import { expectAccessibleOnAllScreens, pressByKeyboard, saveScreenshot, screens, useScreen } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage } from "./watched-page.js";
-
-jest.setTimeout(180_000);
 
 const oddNames = ["Übersicht café", "100% #1?&+", "日本語 🎉", `<b>"it's"`, "long-".repeat(20)];
 const nameOf = (index: number): string => `${String(index).padStart(4, "0")} ${oddNames[index % 5]}.txt`;

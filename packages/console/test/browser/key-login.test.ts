@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { KeyPair } from "@quorumfs/core";
 import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import {
@@ -20,8 +20,6 @@ import type { Browser, Page } from "playwright-core";
 import { expectAccessible, expectAccessibleOnAllScreens } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage } from "./watched-page.js";
-
-jest.setTimeout(240_000);
 
 const secret = `qfs-secret-${"0123456789abcdef".repeat(4)}`;
 /** The user's directory, with the file `secret`. */

@@ -1,7 +1,7 @@
 /** Administers a cluster of real processes, by keyboard. The tests build on each other. */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { afterAll, afterEach, beforeAll, expect, jest, test } from "@jest/globals";
+import { afterAll, afterEach, beforeAll, expect, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
 import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { binary, buildOnce, buildTimeoutMs, localPorts, Program } from "@quorumfs/test-support";
@@ -9,8 +9,6 @@ import type { Browser, Locator, Page } from "playwright-core";
 import { expectAccessibleOnAllScreens, pressByKeyboard } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage } from "./watched-page.js";
-
-jest.setTimeout(240_000);
 
 const programs = new Map<string, Program>();
 let directory: TemporaryDirectory;

@@ -1,8 +1,6 @@
-import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { startCluster } from "@quorumfs/test-support";
 import { askJson } from "@quorumfs/test-support/console-requests";
-
-jest.setTimeout(120_000);
 
 let cluster, client;
 

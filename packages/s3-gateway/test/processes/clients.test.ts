@@ -1,13 +1,10 @@
 /** Runs popular S3 clients with the commands that scripts typically use. */
 import { appendFile, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { buildTimeoutMs, clone, type Cluster, startCluster, waitUntil } from "@quorumfs/test-support";
 import { describeProgram, S3Program } from "@quorumfs/test-support/s3";
 import { modifiedAt, readTree, writeTree } from "../support/local-tree.js";
-
-// Each test starts a dozen programs, most in Python. That takes seconds, or minutes on a busy machine.
-jest.setTimeout(180_000);
 
 let cluster: Cluster<"processes">;
 let source: string;

@@ -7,7 +7,7 @@ import { createServer } from "node:http";
 import { type AddressInfo, connect } from "node:net";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
-import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { GetObjectCommand, ListBucketsCommand, PutObjectCommand, type S3Client } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import { Client as MinioClient } from "minio";
@@ -15,8 +15,6 @@ import { pack } from "tar-stream";
 import { buildTimeoutMs, type Cluster, sample, sha256, startCluster, waitUntil } from "@quorumfs/test-support";
 import { describeProgram, S3Program, send } from "@quorumfs/test-support/s3";
 import { changing } from "../support/changed-requests.js";
-
-jest.setTimeout(180_000);
 
 /** Publicly readable. */
 const Bucket = "open";

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { GetObjectCommand, S3 } from "@aws-sdk/client-s3";
-import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { KeyPair } from "@quorumfs/core";
 import {
   binary,
@@ -27,8 +27,6 @@ import {
   statement,
 } from "@quorumfs/test-support/s3";
 import { objectsOf, putInParts } from "../support/bucket-contents.js";
-
-jest.setTimeout(300_000);
 
 const page = readFileSync(join(clone, "docs/FROM-MINIO.md"), "utf8");
 const [plan = "", follow = "", end = "", verify = "", importKey = "", ...untested] = [

@@ -2,11 +2,9 @@
 import { cp, mkdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { S3 } from "@aws-sdk/client-s3";
-import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { binary, buildTimeoutMs, type Cluster, Program, startCluster, waitUntil } from "@quorumfs/test-support";
 import { describeProgram, mc, type OtherStore, startOtherStore, statement } from "@quorumfs/test-support/s3";
-
-jest.setTimeout(240_000);
 
 describeProgram("minio")("an import whose source has had an accident", () => {
   let cluster: Cluster<"processes">;

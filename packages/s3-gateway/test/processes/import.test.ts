@@ -4,12 +4,10 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { S3 } from "@aws-sdk/client-s3";
-import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { binary, buildTimeoutMs, type Cluster, Program, startCluster } from "@quorumfs/test-support";
 import { describeProgram, type OtherStore, startOtherStore } from "@quorumfs/test-support/s3";
 import { objectsOf, putInParts } from "../support/bucket-contents.js";
-
-jest.setTimeout(180_000);
 
 describeProgram("minio")("quorumfs import", () => {
   let cluster: Cluster<"processes">;

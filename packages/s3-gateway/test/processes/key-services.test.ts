@@ -8,15 +8,13 @@ import { Agent, request } from "node:https";
 import { text } from "node:stream/consumers";
 import { GetObjectCommand, PutObjectCommand } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
-import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { envelopeOf } from "@quorumfs/core";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { binary, buildTimeoutMs, clone, type Cluster, Program, startCluster, waitUntil } from "@quorumfs/test-support";
 import { askRaw } from "@quorumfs/test-support/console-requests";
 import { describeProgram, S3Program, send, startOtherStore } from "@quorumfs/test-support/s3";
-
-jest.setTimeout(120_000);
 
 const keyLine = `main:${randomBytes(32).toString("base64")}`;
 const customerKey = randomBytes(32);

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { GetObjectCommand, PutObjectCommand } from "@aws-sdk/client-s3";
 import { AssumeRoleCommand, AssumeRoleWithWebIdentityCommand, GetCallerIdentityCommand } from "@aws-sdk/client-sts";
-import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect, logIn } from "@quorumfs/client";
 import { silentLog } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
@@ -19,8 +19,6 @@ import { awsCredentials, s3At, sessionOf, stsAt } from "@quorumfs/test-support/s
 import aws4 from "aws4";
 import { decodeJwt, SignJWT, UnsecuredJWT } from "jose";
 import { startKubernetes } from "../support/kubernetes.js";
-
-jest.setTimeout(180_000);
 
 const Bucket = "data";
 const { audience } = client;

@@ -11,7 +11,7 @@ import { get, type IncomingMessage } from "node:http";
 import { networkInterfaces, tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect as connectTls } from "node:tls";
-import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import * as aws from "@aws-sdk/client-s3";
 import { type QuorumFs } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
@@ -20,8 +20,6 @@ import { ClusterSecret } from "@quorumfs/security";
 import { binary, buildOnce, buildTimeoutMs, clone, connectAs, Program, waitUpTo } from "@quorumfs/test-support";
 
 const until = waitUpTo(240_000);
-
-jest.setTimeout(300_000);
 
 /** A function is called once the ports are known. `true`: the flag takes no value. */
 type Value = string | true | (() => string);

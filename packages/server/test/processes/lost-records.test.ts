@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { type QuorumFs } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
@@ -22,8 +22,6 @@ import {
 } from "@quorumfs/test-support";
 
 const until = waitUpTo(150_000);
-
-jest.setTimeout(300_000);
 
 const root = mkdtempSync(join(tmpdir(), "quorumfs-lost-records-"));
 const [data, keyFile] = [join(root, "data"), join(root, "key")];

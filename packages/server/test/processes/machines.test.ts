@@ -5,7 +5,7 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
@@ -19,8 +19,6 @@ import {
   startCluster,
   waitUntil,
 } from "@quorumfs/test-support";
-
-jest.setTimeout(180_000);
 
 const files = Array.from({ length: 40 }, (_, index) => ({
   name: `files/${index}`,

@@ -1,9 +1,7 @@
 /** A bucket's snapshot schedule, on whole clusters in virtual time. */
-import { expect, jest, test } from "@jest/globals";
+import { expect, test } from "@jest/globals";
 import { World } from "../../src/system/world/world.js";
 import { Bed } from "./lineage/bed.js";
-
-jest.setTimeout(180_000);
 
 const minuteMs = 60_000;
 let bed: Bed;

@@ -54,12 +54,8 @@ test.each([
     "false",
     clientHearsOfLostFile,
   ],
-])(
-  "%s",
-  async (_rule, find, replace, goesWrong) => {
-    const file = "core/src/register/mutation.ts";
-    expect(goesWrong(core)).toBe(false);
-    expect(goesWrong(await loadPatched(file, [{ file, find, replace }]))).toBe(true);
-  },
-  60_000,
-);
+])("%s", async (_rule, find, replace, goesWrong) => {
+  const file = "core/src/register/mutation.ts";
+  expect(goesWrong(core)).toBe(false);
+  expect(goesWrong(await loadPatched(file, [{ file, find, replace }]))).toBe(true);
+});

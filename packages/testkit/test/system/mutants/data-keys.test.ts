@@ -1,12 +1,10 @@
 /** The SuperNode checks callers before it gives them a data key, and each check is needed. */
 import { randomBytes } from "node:crypto";
-import { expect, jest, test } from "@jest/globals";
+import { expect, test } from "@jest/globals";
 import { attributeOfEnvelope } from "@quorumfs/core";
 import { PartEncryption, partsKeyOf, sealedAttributeOf, systemRandom } from "@quorumfs/platform";
 import { allow, arn, policy, user } from "@quorumfs/test-support/policies";
 import { mutantLoader } from "../../patched-sources.js";
-
-jest.setTimeout(120_000);
 
 const source = "supernode/src/access/data-key-routes.ts";
 const dataKey = randomBytes(32);

@@ -1,9 +1,7 @@
 /** No rotation of a named key loses an object, and each rule that ensures this is needed. */
-import { expect, jest, test } from "@jest/globals";
+import { expect, test } from "@jest/globals";
 import { mutantLoader } from "../../patched-sources.js";
 import { stories } from "../keys/stories.js";
-
-jest.setTimeout(120_000);
 
 const writer = "client/src/keys/accepted-keys.ts";
 const record = "client/src/keys/key-record.ts";

@@ -7,4 +7,4 @@ test("a ranged read returns overwritten content without this rule: a manifest's 
   const find = "[bucket, blockOf(value).id, counter, node, incarnation, value.modifiedAtMs, hash]";
   const mutant = await loadPatched("testkit/test/system/scale/range-stories.ts", [{ file, find, replace: "[bucket]" }]);
   expect(await mutant.readAfterOverwrites()).toEqual([1, 1, 1]);
-}, 120_000);
+});

@@ -20,4 +20,4 @@ test("S3 clients cannot reach a file without this rule: a coordinator refuses a 
   const mutant = await loadPatched("testkit/test/system/recovery/disaster.ts", [patch]);
   expect(await contentAfterSlashedPut(disaster)).toBe("not_found");
   expect(await contentAfterSlashedPut(mutant)).toBe("hidden");
-}, 120_000);
+});

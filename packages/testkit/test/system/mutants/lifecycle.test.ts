@@ -33,4 +33,4 @@ test("an older version becomes current without this rule: a new listing must sho
     expect(await contentAfterLateHold(disaster, rule)).toBe(content);
     expect(await contentAfterLateHold(mutant, rule)).toBe("oldest");
   }
-}, 120_000);
+});
