@@ -14,19 +14,17 @@ import {
   type TlsSource,
 } from "@quorumfs/core";
 import type { LocalSockets, TlsContexts } from "@quorumfs/platform";
-import { ControlServiceService } from "@quorumfs/proto";
 import { BulkClient } from "./bulk/bulk-client.js";
 import { ClientDuplex } from "./client-duplex.js";
 import { codecOf, encodeRequest } from "./codec.js";
 import { Connection, type Session } from "./connection.js";
-import { callOnce, isDirect } from "./direct-call.js";
+import { DirectCalls, directMethods } from "./direct-call.js";
 import { GrpcJsTransport } from "./grpc-js-transport.js";
 import { Http2Transport } from "./http2-transport.js";
 import { InProcessClient } from "./in-process/endpoints.js";
 import type { KeepAlive } from "./keep-alive.js";
 import { chunkSilenceMsMax, handshakeGraceMs } from "./limits.js";
 import { withPadding } from "./padding.js";
-import { isPoll, PollStream, streamedMethod } from "./poll-stream.js";
 import { fromStatus } from "./status.js";
 import { messageOf } from "./system-errors.js";
 import { timeoutMsMax, timeoutToHeader } from "./timeout-header.js";
@@ -44,13 +42,13 @@ interface ChannelContext {
 }
 
 interface StreamOptions extends CallOptions {
-  readonly onBulkOffer?: () => void;
+  readonly onBulkOffer?: (() => void) | undefined;
 }
 
 /**
  * A channel to one peer. So that small calls do not queue behind large ones, it has several connections, each opened on
- * first use: one for ordinary calls and server streams, one for duplex streams, one for direct calls and polls (see
- * `direct-call.ts` and `poll-stream.ts`), and bulk connections for chunks.
+ * first use: one for ordinary calls and server streams, one for duplex streams, one for direct calls (see
+ * `direct-call.ts`), and bulk connections for chunks.
  */
 export class GrpcChannel implements Channel {
   readonly address: string;
@@ -62,7 +60,7 @@ export class GrpcChannel implements Channel {
   readonly #ordinary: Connection<GrpcJsTransport>;
   readonly #duplexes: Connection<Http2Transport>;
   readonly #direct: Connection<Http2Transport>;
-  readonly #polls = new Map<string, PollStream>();
+  readonly #directCalls = new Map<string, DirectCalls>();
   readonly #bulk: BulkClient;
   readonly #inProcess: InProcessClient | undefined;
   readonly #headers: OutgoingHttpHeaders;
@@ -96,27 +94,26 @@ export class GrpcChannel implements Channel {
     request: Request,
     options: CallOptions,
   ): Promise<Response> {
-    // A stream sends its headers once, but the proof of an access key expires. `FindLeader` needs no proof.
-    const isStreamed =
-      isPoll(method) && (method.path === ControlServiceService.findLeader.path || !this.#options.credentials);
-    if (!isStreamed) return this.#unary(method, request, options);
+    if (!directMethods.has(method.path)) return this.#callOrdinarily(method, request, options);
     this.#followRenewal();
-    return this.#pollOf(method).call(request, options) as Promise<Response>;
+    return this.#directCallsOf(method).call(request, options) as Promise<Response>;
   }
 
-  #pollOf(method: Method<unknown, unknown>): PollStream {
-    const poll =
-      this.#polls.get(method.path) ??
-      new PollStream({
+  #directCallsOf(method: Method<unknown, unknown>): DirectCalls {
+    const calls =
+      this.#directCalls.get(method.path) ??
+      new DirectCalls({
         address: this.address,
-        path: method.path,
+        method,
+        usesAccessKey: this.#options.credentials !== undefined,
         // Only a stream that the server has a route for gets the offer of bulk connections.
-        open: (onAccepted) => this.#open(this.#direct.session(), streamedMethod(method), { onBulkOffer: onAccepted }),
+        open: (streamed, options, onBulkOffer) =>
+          this.#open(this.#direct.session(), streamed, { ...options, onBulkOffer }),
         keepAlive: () => this.#direct.keepAlive,
-        callOrdinarily: (request, options) => this.#unary(method, request, options),
+        callOrdinarily: (request, options) => this.#callOrdinarily(method, request, options),
       });
-    this.#polls.set(method.path, poll);
-    return poll;
+    this.#directCalls.set(method.path, calls);
+    return calls;
   }
 
   /** A stream keeps the certificate that it started with, so a renewal needs new ones. Running calls continue. */
@@ -124,25 +121,17 @@ export class GrpcChannel implements Channel {
     const context = this.#contexts?.context;
     if (context === this.#pollContext) return;
     this.#pollContext = context;
-    for (const poll of this.#polls.values()) poll.restart();
+    for (const calls of this.#directCalls.values()) calls.restart();
   }
 
-  async #unary<Request, Response>(
+  async #callOrdinarily<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
     options: CallOptions,
   ): Promise<Response> {
-    if (!isDirect(method)) {
-      // The call may have to wait, and its caller is free to change the request meanwhile.
-      const call = { ...options, method, request: encodeRequest(method, request) };
-      return this.#whenOpen(options, (transport, waitedMs) => transport.unary({ ...call, waitedMs }));
-    }
-    const { signal, ...deadline } = options;
-    if (signal?.aborted) throw this.#errorOf(Status.CANCELLED, { sent: false });
-    // The signal only ends the wait for a direct call. Most writes give up on their slowest replica, and Node.js closes a
-    // connection that keeps resetting more than 33 streams a second.
-    const stream = this.#open(this.#direct.session(), method, deadline);
-    return callOnce(stream, request, { signal, cancelled: () => this.#errorOf(Status.CANCELLED, { sent: true }) });
+    // The call may have to wait, and its caller is free to change the request meanwhile.
+    const call = { ...options, method, request: encodeRequest(method, request) };
+    return this.#whenOpen(options, (transport, waitedMs) => transport.unary({ ...call, waitedMs }));
   }
 
   async *serverStream<Request, Response>(

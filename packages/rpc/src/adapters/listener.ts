@@ -7,12 +7,11 @@ import { bindError } from "./bind-error.js";
 import { BulkServer } from "./bulk/bulk-server.js";
 import { bulkProtocol } from "./bulk/bulk-stream.js";
 import { frameKinds } from "./bulk/framed-socket.js";
-import { asDuplexRoute, isDirect } from "./direct-call.js";
+import { DirectServer } from "./direct-server.js";
 import { duplexHandler } from "./duplex-route.js";
 import { adaptHttp2Server, type OpenSessions, type StreamHandler } from "./http2-server.js";
 import { InProcessServer } from "./in-process/endpoints.js";
 import { connectionsMax, serverOptions } from "./limits.js";
-import { isPoll, PollServer } from "./poll-stream.js";
 import { relayOrServe } from "./relay.js";
 import { registerRoute } from "./routes.js";
 import { StandardServices } from "./standard-services.js";
@@ -34,14 +33,8 @@ export async function openListener(
   const services = [...new Set(options.routes.map(({ method }) => serviceOf(method.path)))];
   const standardServices = new StandardServices({ server, services, log });
   const sessions = adaptHttp2Server(server, duplexHandlers, standardServices.loadFor);
-  const polls = new PollServer();
-  const pollRoutes = options.routes.flatMap((route) =>
-    route.kind === "unary" && isPoll(route.method) ? polls.routeFor(route) : [],
-  );
-  for (const declaredRoute of [...options.routes, ...pollRoutes]) {
-    // "Direct" unary calls bypass grpc-js: they are served as duplex streams with one message each way.
-    const route =
-      declaredRoute.kind === "unary" && isDirect(declaredRoute.method) ? asDuplexRoute(declaredRoute) : declaredRoute;
+  const direct = new DirectServer();
+  for (const route of options.routes.flatMap((declared) => direct.routesFor(declared))) {
     if (route.kind === "duplex") duplexHandlers.set(route.method.path, duplexHandler(route, log));
     else registerRoute(server, route, { log, sessions });
   }
@@ -63,7 +56,7 @@ export async function openListener(
     close: (graceMs) => {
       closing ??= (async () => {
         standardServices.stopServing();
-        polls.drain();
+        direct.drain();
         await Promise.all([acceptor.close(graceMs), ownCalls && waitAtMost(ownCalls.drain(), graceMs)]);
         ownCalls?.close();
       })();

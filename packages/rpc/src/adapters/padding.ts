@@ -5,7 +5,7 @@
 import type { Clock, Method } from "@quorumfs/core";
 import { ClusterServiceService, ControlServiceService, MaintenanceServiceService } from "@quorumfs/proto";
 import { codecOf } from "./codec.js";
-import { streamedMethod } from "./poll-stream.js";
+import { streamedMethod } from "./direct-call.js";
 
 const polls: readonly Method<unknown, unknown>[] = [
   ControlServiceService.controlVote,

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test } from "@jest/globals";
 import { type CallContext, type Channel, type Listener, QuorumError, silentLog, unaryRoute } from "@quorumfs/core";
 import { ControlServiceService, type FindLeaderResponse, MaintenanceServiceService } from "@quorumfs/proto";
 import { TestAuthority } from "@quorumfs/test-support/certificates";
-import { ordinaryPolls, streamedMethod } from "../../src/adapters/poll-stream.js";
+import { ordinaryPolls, streamedMethod } from "../../src/adapters/direct-call.js";
 import { grpcNetwork } from "../../src/index.js";
 
 const { checkHealth } = MaintenanceServiceService;
