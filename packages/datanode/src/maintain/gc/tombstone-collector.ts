@@ -8,7 +8,8 @@
  * A pass reads the index of tombstones, and only when one is known to be due.
  *
  * Listings step over every tombstone, so collection must keep up with any rate of deletes. It therefore takes its pace
- * from the times of the deletes, and does not slow down for clients: those who delete most would starve it.
+ * from the times of the deletes, and does not slow down for clients: those who delete most would starve it. But
+ * it has many votes under way only while deletes go on, because clients wait behind each of them.
  */
 import { Buffer } from "node:buffer";
 import {
@@ -44,8 +45,10 @@ export const tombstoneGraceMsDefault = 300_000;
 const collectionsPerSecondMin = 200;
 /** How much faster than the deletes a pass goes, to make up for the pause before it. */
 const speedUp = 1.5;
-/** As many as a busy client has deletes under way. */
-const collectionsAtOnce = 256;
+/** To keep up, as many as a busy client has deletes under way. Otherwise enough for the lowest rate on a hard disk. */
+const collectionsAtOnce = { toKeepUp: 256, otherwise: 8 };
+/** Covers one `DeleteObjects`. */
+const urgentMax = 1000 * speedUp;
 /** Shorter waits add up, so that collections share their commits. */
 const waitMinMs = 10;
 
@@ -86,6 +89,8 @@ export class TombstoneCollector {
   #dueMs = Infinity;
   /** Earliest time of the next pass, on the monotonic clock. */
   #notBeforeMs = 0;
+  /** How many collections it takes to keep up with the deletes that have come during this pass. */
+  #urgent = 0;
 
   constructor(options: TombstoneCollectorOptions) {
     const { disk, summarizedSince, jobs, log } = options;
@@ -104,7 +109,7 @@ export class TombstoneCollector {
 
   /** Schedules a pass, because the previous process may have left tombstones. */
   start(): void {
-    this.onTombstone(this.#options.clock.wallMs());
+    this.#expect(this.#options.clock.wallMs());
   }
 
   /** Looks for tombstones that damage has hidden from the index. */
@@ -113,11 +118,16 @@ export class TombstoneCollector {
     this.#indexer.wake();
   }
 
-  /**
-   * Reports a locally stored tombstone, with the wall-clock time of its delete. A pass is due one grace period after
-   * that time, so this class also calls it to schedule retries.
-   */
+  /** Reports a locally stored tombstone, with the wall-clock time of its delete. */
   onTombstone(modifiedAtMs: number): void {
+    const { clock, graceMs } = this.#options;
+    // A collection votes for its tombstone again, which is no new delete.
+    if (modifiedAtMs + graceMs > clock.wallMs()) this.#urgent = Math.min(this.#urgent + speedUp, urgentMax);
+    this.#expect(modifiedAtMs);
+  }
+
+  /** A pass is due one grace period after this wall-clock time. */
+  #expect(modifiedAtMs: number): void {
     const dueMs = modifiedAtMs + this.#options.graceMs;
     if (dueMs >= this.#dueMs) return;
     this.#dueMs = dueMs;
@@ -133,7 +143,7 @@ export class TombstoneCollector {
         await disk.commit([...writes, this.#indexedRow.write(Buffer.from(`${run} ${state}`))]);
         savedAtMs = clock.nowMs();
       }
-      if (writes.length > 0) this.onTombstone(0);
+      if (writes.length > 0) this.#expect(0);
       this.#indexedUpTo = after;
       if (!after) break;
       await new Promise<void>((resolve) => clock.endOfTurn(resolve));
@@ -175,14 +185,15 @@ export class TombstoneCollector {
       await this.#collectAll(signal);
       return (isComplete = true);
     } finally {
-      if (!isComplete) this.onTombstone(clock.wallMs());
+      if (!isComplete) this.#expect(clock.wallMs());
     }
   }
 
   async #collectAll(signal: AbortSignal): Promise<void> {
     const { clock, log, jobs, graceMs } = this.#options;
     const before = { ...this.counts };
-    const inFlight = new Semaphore({ unitsMax: collectionsAtOnce });
+    const inFlight = new Semaphore({ unitsMax: collectionsAtOnce.toKeepUp });
+    this.#urgent = 0;
     let nextAtMs = clock.nowMs();
     let previousDeleteMs = -Infinity;
     for await (const tombstones of this.#index.pages(clock)) {
@@ -197,7 +208,9 @@ export class TombstoneCollector {
         if (jobs.throttle.isFixed) await this.#job.spend(0, signal);
         else this.#job.count({ items: 1 });
         if (signal.aborted) break;
-        const release = await inFlight.acquire();
+        const units = this.#urgent > 0 ? 1 : collectionsAtOnce.toKeepUp / collectionsAtOnce.otherwise;
+        this.#urgent = Math.max(0, this.#urgent - 1);
+        const release = await inFlight.acquire(units);
         void this.#collect(tombstone, signal).finally(release);
       }
       if (!hasCollected) await this.#job.yieldToClients(signal);
@@ -219,7 +232,7 @@ export class TombstoneCollector {
     if (rank < 0 || buckets.get(bucket)?.deleting !== false) return false;
     const graceStartMs = this.#unlessPostdated(modifiedAtMs) + rank * graceMs;
     const isDue = graceStartMs + graceMs <= clock.wallMs() && this.#canCollectIn(partition);
-    if (!isDue) this.onTombstone(Math.max(graceStartMs, clock.wallMs() - graceMs));
+    if (!isDue) this.#expect(Math.max(graceStartMs, clock.wallMs() - graceMs));
     return isDue;
   }
 
@@ -255,6 +268,6 @@ export class TombstoneCollector {
       log.debug("tombstone.postponed", { bucket: id, path, reason: QuorumError.from(thrown).message });
     }
     this.counts.postponed += 1;
-    this.onTombstone(clock.wallMs() - this.#options.graceMs);
+    this.#expect(clock.wallMs() - this.#options.graceMs);
   }
 }

@@ -36,10 +36,11 @@ test("a scan for unlisted tombstones resumes after a restart, and is repeated on
 });
 
 test.each([
-  ["keeps up with 2,000 deletes a second", { deletesPerSecond: 2000, fixedRate: 0 }, 3000],
-  ["spreads out rare deletes", { deletesPerSecond: 10, fixedRate: 0 }, 200],
+  ["keeps up with 2,000 deletes a second", { deletesPerSecond: 2000 }, 3000],
+  ["has only eight votes under way once the deletes have ended", { deletesPerSecond: 2000, goesOn: false }, 400],
+  ["spreads out rare deletes", { deletesPerSecond: 10 }, 200],
   ["obeys the operator's rate", { deletesPerSecond: 2000, fixedRate: 400 * 32 * 1024 }, 400],
-])("collection on a busy node %s", async (_, { deletesPerSecond, fixedRate }, expectedPerSecond) => {
+])("collection on a busy node %s", async (_, { deletesPerSecond, fixedRate = 0, goesOn = true }, expectedPerSecond) => {
   const [disk, clock, graceMs] = [new MemoryDisk(), new VirtualClock(), 300_000];
   const { replica } = openReplica(disk, { clock });
   const remove = (index: number) => {
@@ -59,7 +60,11 @@ test.each([
   const collector = new TombstoneCollector({ ...node, jobs, clock, log: silentLog, graceMs });
   collector.start();
   jobs.start();
-  await clock.advance(graceMs + 1000);
+  await clock.advance(graceMs);
+  for (let deletes = 0; deletes < deletesPerSecond; deletes += 1) {
+    if (goesOn) collector.onTombstone(clock.wallMs());
+    await clock.advance(1000 / deletesPerSecond);
+  }
   expect(Math.abs(collector.counts.collected / expectedPerSecond - 1)).toBeLessThan(0.1);
   await Promise.all([jobs.close(), clock.advance(100)]);
 });
