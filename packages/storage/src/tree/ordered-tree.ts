@@ -12,23 +12,15 @@ import { withinMemoryLimit } from "@quorumfs/platform";
 import type { DamagePlace } from "../lmdb/tree-page.js";
 import type { LeafChanges, TreeChange } from "./node-change.js";
 import { packedLeaves } from "./packed-leaves.js";
-import {
-  type Branch,
-  decodeNode,
-  encodeNode,
-  type Leaf,
-  type ExternalValue,
-  lowerBound,
-  type TreeNode,
-} from "./tree-node.js";
+import { type Branch, decodeNode, EncodedNode, type ExternalValue, type TreeNode } from "./tree-node.js";
 import { type FetchableTree, TreePrefetch } from "./tree-prefetch.js";
 import { TreeUpdate } from "./tree-update.js";
 
 /**
- * A node takes some 16 KiB in memory. Branches have their own limit, enough for a few million files, because random
+ * A node takes some 8 KiB in memory. Branches have their own limit, enough for a few million files, because random
  * reads would otherwise replace them with leaves that are not read again.
  */
-const cachedMax = { leaf: withinMemoryLimit(4096), branch: withinMemoryLimit(4096) };
+const cachedMax = { leaf: withinMemoryLimit(4096), branch: withinMemoryLimit(8192) };
 
 /** Packing so many takes a few milliseconds. */
 const packedLeavesMax = 32;
@@ -54,7 +46,7 @@ export interface TreeState {
 export const emptyTree: TreeState = { root: 0, nextRow: 1 };
 
 interface FoundLeaf {
-  readonly leaf: Leaf;
+  readonly leaf: EncodedNode;
   /** Inclusive lower bound of the leaf's keys; undefined if unbounded. */
   readonly lower: string | undefined;
   /** Exclusive upper bound; undefined if unbounded. */
@@ -65,11 +57,11 @@ export class OrderedTree {
   readonly #rows: TreeRows;
   #state: TreeState;
   /** Nodes that are not durable yet. */
-  readonly #dirtyNodes = new Map<number, TreeNode>();
+  readonly #dirtyNodes = new Map<number, EncodedNode>();
   readonly #dirtyValues = new Map<number, Buffer>();
   readonly #caches = {
-    leaf: new GenerationCache<number, TreeNode>({ entriesMax: cachedMax.leaf }),
-    branch: new GenerationCache<number, TreeNode>({ entriesMax: cachedMax.branch }),
+    leaf: new GenerationCache<number, EncodedNode>({ entriesMax: cachedMax.leaf }),
+    branch: new GenerationCache<number, EncodedNode>({ entriesMax: cachedMax.branch }),
   };
 
   constructor(rows: TreeRows, state: TreeState) {
@@ -83,9 +75,9 @@ export class OrderedTree {
 
   /** @returns a copy of the value. @throws QuorumError `corrupt` */
   get(key: string): Buffer | undefined {
-    const { leaf } = this.#leafAt(key);
-    const index = lowerBound(leaf.keys, key);
-    const value = leaf.keys[index] === key ? leaf.values[index] : undefined;
+    let node = this.#root;
+    while (node.kind === "branch") node = this.#node(node.row(node.childFor(key)));
+    const value = node.get(key);
     if (!value) return undefined;
     // A lost value must not look like an absent key. Return it empty, which no caller accepts as valid.
     return Buffer.from(this.#bytesOf(value) ?? []);
@@ -103,12 +95,12 @@ export class OrderedTree {
     let [from, to] = [start, end];
     while (from < to) {
       const { leaf, lower, upper } = reverse ? this.#leafBelow(to) : this.#leafAt(from);
-      const first = lowerBound(leaf.keys, from);
-      const last = lowerBound(leaf.keys, to);
-      for (let step = 0; step < last - first; step += 1) {
-        const index = reverse ? last - 1 - step : first + step;
-        const key = leaf.keys[index] ?? "";
-        const value = leaf.values[index];
+      const first = leaf.lowerBound(from);
+      const values = leaf.values(first, leaf.lowerBound(to));
+      for (let step = 0; step < values.length; step += 1) {
+        const index = reverse ? values.length - 1 - step : step;
+        const key = leaf.key(first + index);
+        const value = values[index];
         // The value's row is gone if the key was overwritten during the scan.
         const bytes = value && (this.#bytesOf(value) ?? this.get(key));
         if (bytes) yield { key, value: bytes };
@@ -169,7 +161,7 @@ export class OrderedTree {
     const { branch, index, upper } = found;
     const ids = this.leavesToPack(start);
     const end = branch.keys[index + ids.length] ?? upper;
-    const leaves = ids.map((id) => this.#node(id)).filter((node) => node.kind === "leaf");
+    const leaves = ids.map((id) => this.#node(id).decode()).filter((node) => node.kind === "leaf");
     assert(leaves.length === ids.length, "all children of a branch are of one kind");
     const packed = packedLeaves(leaves);
     if (!packed || packed.length > ids.length) return { rows: new Map(), end };
@@ -229,12 +221,10 @@ export class OrderedTree {
   #keepDirty(nodes: ReadonlyMap<number, TreeNode | undefined>): Map<number, Buffer | undefined> {
     const rows = new Map<number, Buffer | undefined>();
     for (const [id, node] of nodes) {
-      const bytes = node && encodeNode(node);
-      rows.set(id, bytes);
+      const encoded = node && EncodedNode.from(node);
+      rows.set(id, encoded?.bytes);
       this.#evict(id);
-      // Decode the encoded node, because the caller will reuse the memory that the original values point to.
-      const decodedNode = bytes && decodeNode(bytes);
-      if (decodedNode) this.#dirtyNodes.set(id, decodedNode);
+      if (encoded) this.#dirtyNodes.set(id, encoded);
     }
     return rows;
   }
@@ -248,7 +238,7 @@ export class OrderedTree {
     let found;
     let upper: string | undefined;
     for (let id: number | undefined = this.#state.root; id;) {
-      const branch: TreeNode = this.#node(id);
+      const branch: TreeNode = this.#node(id).decode();
       if (branch.kind === "leaf") break;
       const index = branch.keys.findLastIndex((lowest, at) => at === 0 || lowest <= key);
       found = { id, branch, index, upper };
@@ -260,23 +250,27 @@ export class OrderedTree {
 
   /** The leaf that holds `key`, or would hold it. */
   #leafAt(key: string): FoundLeaf {
-    return this.#descend((keys) => lowerBound(keys, `${key}\0`) - 1);
+    return this.#descend((branch) => branch.childFor(key));
   }
 
   /** The leaf that holds the highest key below `key`, or would hold it. */
   #leafBelow(key: string): FoundLeaf {
-    return this.#descend((keys) => lowerBound(keys, key) - 1);
+    return this.#descend((branch) => branch.lowerBound(key) - 1);
   }
 
-  #descend(pick: (keys: readonly string[]) => number): FoundLeaf {
+  get #root(): EncodedNode {
+    return this.#state.root === 0 ? emptyLeaf : this.#node(this.#state.root);
+  }
+
+  #descend(pick: (branch: EncodedNode) => number): FoundLeaf {
     let lower: string | undefined;
     let upper: string | undefined;
-    let node = this.#state.root === 0 ? emptyLeaf : this.#node(this.#state.root);
+    let node = this.#root;
     while (node.kind === "branch") {
-      const index = Math.max(0, pick(node.keys));
-      if (index > 0) lower = node.keys[index];
-      upper = node.keys[index + 1] ?? upper;
-      node = this.#node(node.children[index] ?? 0);
+      const index = pick(node);
+      if (index > 0) lower = node.key(index);
+      if (index + 1 < node.count) upper = node.key(index + 1);
+      node = this.#node(node.row(index));
     }
     return { leaf: node, lower, upper };
   }
@@ -286,11 +280,11 @@ export class OrderedTree {
     return "row" in value ? (this.#dirtyValues.get(value.row) ?? this.#rows.read(value.row)) : value;
   }
 
-  #node(id: number): TreeNode {
+  #node(id: number): EncodedNode {
     const cached = this.#cached(id);
     if (cached) return cached;
     const row = this.#rows.read(id);
-    const node = row && decodeNode(row);
+    const node = row && EncodedNode.of(row);
     if (!node) throw this.#rows.onDamage?.(damagedRowError(id), this.#placeOf(id)) ?? damagedRowError(id);
     this.#caches[node.kind].set(id, node);
     return node;
@@ -306,7 +300,7 @@ export class OrderedTree {
     return { kind: "node", row, ancestors };
   }
 
-  #cached(id: number): TreeNode | undefined {
+  #cached(id: number): EncodedNode | undefined {
     return this.#dirtyNodes.get(id) ?? this.#caches.branch.get(id) ?? this.#caches.leaf.get(id);
   }
 
@@ -317,7 +311,7 @@ export class OrderedTree {
   }
 }
 
-const emptyLeaf: TreeNode = { kind: "leaf", keys: [], values: [] };
+const emptyLeaf = EncodedNode.from({ kind: "leaf", keys: [], values: [] });
 
 function damagedRowError(row: number): QuorumError {
   const message = `row ${row} of the encrypted store is damaged or missing: acknowledged writes may be missing from it`;

@@ -1,6 +1,6 @@
 /** Finds and fetches the rows that reads and changes of an ordered tree will need, one level at a time. */
 import { trialsMax } from "../lmdb/page-fetcher.js";
-import { lowerBound, nodeBytes, type TreeNode } from "./tree-node.js";
+import type { EncodedNode } from "./tree-node.js";
 import { inlineValueBytesMax, smallNodeBytesMax } from "./tree-update.js";
 
 /** A full leaf has at least this many keys. */
@@ -14,9 +14,9 @@ export interface FetchableTree {
   /** 0 if the tree is empty. */
   root(): number;
   /** The node, if it takes no read. */
-  cached(id: number): TreeNode | undefined;
+  cached(id: number): EncodedNode | undefined;
   /** @throws QuorumError `corrupt` */
-  node(id: number): TreeNode;
+  node(id: number): EncodedNode;
   /** Whether reads are likely to wait for the disk. */
   readonly isCold: () => boolean;
   readonly fetch: (rows: readonly number[]) => Promise<void> | undefined;
@@ -35,7 +35,7 @@ export class TreePrefetch {
   /** @param purpose a change needs no old values, but may merge a small node with its neighbors */
   keys(keys: readonly string[], purpose: "read" | "change"): Promise<void> | undefined {
     return this.#repeat(() => {
-      const changeCounts = purpose === "change" ? new Map<TreeNode, number>() : undefined;
+      const changeCounts = purpose === "change" ? new Map<EncodedNode, number>() : undefined;
       for (const key of keys) this.#visitKey(key, changeCounts);
     });
   }
@@ -52,15 +52,17 @@ export class TreePrefetch {
         if (!node) {
           rows += depth === lastLeaf?.depth ? Math.max(lastLeaf.rows, keysPerLeafMin) : rowsMax;
         } else if (node.kind === "branch") {
-          const children = node.children.slice(childFor(node, start), Math.max(1, lowerBound(node.keys, end)));
+          const first = node.childFor(start);
+          const length = node.lowerBound(end) - first;
+          const children = Array.from({ length }, (_, index) => node.row(first + index));
           for (const child of inOrder(children)) visit(child, depth + 1);
         } else {
-          const within = inOrder(node.values.slice(lowerBound(node.keys, start), lowerBound(node.keys, end)));
+          const within = inOrder(node.values(node.lowerBound(start), node.lowerBound(end)));
           const external = within.slice(0, rowsMax - rows).filter((value) => "row" in value);
           for (const { row } of external) this.#want(row);
           values += external.length;
           rows += within.length;
-          lastLeaf = { depth, rows: node.keys.length };
+          lastLeaf = { depth, rows: node.count };
         }
       };
       visit(this.#tree.root(), 0);
@@ -68,29 +70,29 @@ export class TreePrefetch {
   }
 
   /** @param changeCounts for a change: how many of its keys each leaf has had so far */
-  #visitKey(key: string, changeCounts: Map<TreeNode, number> | undefined): void {
-    const neighbors: (number | undefined)[] = [];
+  #visitKey(key: string, changeCounts: Map<EncodedNode, number> | undefined): void {
+    const neighbors: number[] = [];
     let node = this.#node(this.#tree.root());
     while (node?.kind === "branch") {
-      const index = childFor(node, key);
-      if (changeCounts) neighbors.push(node.children[index - 1], node.children[index + 1]);
-      node = this.#node(node.children[index]);
+      const index = node.childFor(key);
+      if (changeCounts && index > 0) neighbors.push(node.row(index - 1));
+      if (changeCounts && index + 1 < node.count) neighbors.push(node.row(index + 1));
+      node = this.#node(node.row(index));
     }
     if (!node) return;
     if (changeCounts) {
       const changes = (changeCounts.get(node) ?? 0) + 1;
       changeCounts.set(node, changes);
-      const mayBecomeSmall = nodeBytes(node) - changes * (key.length + inlineValueBytesMax) <= smallNodeBytesMax;
+      const mayBecomeSmall = node.bytes.length - changes * (key.length + inlineValueBytesMax) <= smallNodeBytesMax;
       if (mayBecomeSmall) for (const id of neighbors) this.#node(id);
       return;
     }
-    const index = lowerBound(node.keys, key);
-    const value = node.keys[index] === key ? node.values[index] : undefined;
+    const value = node.get(key);
     if (value && "row" in value) this.#want(value.row);
   }
 
   /** @returns undefined if there is none, or if it must be fetched first */
-  #node(id: number | undefined): TreeNode | undefined {
+  #node(id: number | undefined): EncodedNode | undefined {
     if (!id) return undefined;
     const cached = this.#tree.cached(id);
     if (cached) return cached;
@@ -115,9 +117,4 @@ export class TreePrefetch {
     const next = (): Promise<void> | undefined => this.#repeat(visit, rounds - 1);
     return this.#tree.fetch(rows)?.then(next) ?? next();
   }
-}
-
-function childFor({ keys }: TreeNode, key: string): number {
-  const index = lowerBound(keys, key);
-  return keys[index] === key ? index : Math.max(0, index - 1);
 }

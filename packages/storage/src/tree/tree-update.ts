@@ -1,6 +1,7 @@
 import { Buffer } from "node:buffer";
+import { assert } from "@quorumfs/core";
 import { splitNode, mergeSiblings, type LeafChanges, mergedLeaf, type TreeChange } from "./node-change.js";
-import { type Branch, type ExternalValue, type Leaf, nodeBytes, type TreeNode } from "./tree-node.js";
+import { type Branch, type EncodedNode, type ExternalValue, type Leaf, nodeBytes, type TreeNode } from "./tree-node.js";
 
 /**
  * A node of this size fills two 4 KiB LMDB pages, including the encryption overhead and LMDB's header. Smaller nodes
@@ -26,13 +27,13 @@ export class TreeUpdate {
   readonly nodes = new Map<number, TreeNode | undefined>();
   /** Values stored in separate rows. */
   readonly values = new Map<number, Buffer | undefined>();
-  readonly #stored: (id: number) => TreeNode;
+  readonly #stored: (id: number) => EncodedNode;
   readonly #leafChanges: LeafChanges;
   #nextRow: number;
 
   constructor(options: {
     /** Returns a node as it was before this update. */
-    readonly stored: (id: number) => TreeNode;
+    readonly stored: (id: number) => EncodedNode;
     readonly nextRow: number;
     readonly onCount: LeafChanges["onCount"];
   }) {
@@ -77,22 +78,30 @@ export class TreeUpdate {
    * @returns the nodes that replace it
    */
   #update(target: Child, changes: readonly TreeChange[]): readonly Child[] {
-    const node = this.#node(target.id);
-    if (node.kind === "leaf") return this.#store(target, mergedLeaf(node, changes, this.#leafChanges));
-    const children: Child[] = [];
-    let from = 0;
-    for (const [index, id] of node.children.entries()) {
-      const upper = node.keys[index + 1];
-      let to = from;
-      while (to < changes.length && (upper === undefined || (changes[to]?.key ?? "") < upper)) to += 1;
-      const child = { key: node.keys[index] ?? "", id };
-      if (to === from) children.push(child);
-      else children.push(...this.#update(child, changes.slice(from, to)));
-      from = to;
+    const node = this.#stored(target.id);
+    if (node.kind === "branch") return this.#updateBranch(target, node, changes);
+    const leaf = node.decode();
+    assert(leaf.kind === "leaf", "decoding keeps the kind");
+    return this.#store(target, mergedLeaf(leaf, changes, this.#leafChanges));
+  }
+
+  #updateBranch(target: Child, branch: EncodedNode, changes: readonly TreeChange[]): readonly Child[] {
+    const childAt = (index: number): Child => ({ key: branch.key(index), id: branch.row(index) });
+    const byChild = new Map<number, TreeChange[]>();
+    for (const change of changes) {
+      const index = branch.childFor(change.key);
+      const own = byChild.get(index);
+      if (own) own.push(change);
+      else byChild.set(index, [change]);
     }
-    const merged = this.#mergeSmall(children);
+    const updated = new Map([...byChild].map(([index, own]) => [index, this.#update(childAt(index), own)]));
     // A child keeps its row, so most changes leave the branch as it is.
-    const isSame = merged.length === node.children.length && merged.every(({ id }, at) => id === node.children[at]);
+    const stays = (parts: readonly Child[]) =>
+      parts.length === 1 && !parts.some((part) => this.#isWrittenAndSmall(part));
+    if ([...updated.values()].every(stays)) return [target];
+    const children = Array.from({ length: branch.count }, (_, index) => updated.get(index) ?? childAt(index)).flat();
+    const merged = this.#mergeSmall(children);
+    const isSame = merged.length === branch.count && merged.every(({ id }, index) => id === branch.row(index));
     return isSame ? [target] : this.#store(target, branchOf(merged));
   }
 
@@ -136,7 +145,7 @@ export class TreeUpdate {
   }
 
   #node(id: number): TreeNode {
-    return this.nodes.get(id) ?? this.#stored(id);
+    return this.nodes.get(id) ?? this.#stored(id).decode();
   }
 
   #newRow(): number {

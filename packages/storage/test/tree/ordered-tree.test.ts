@@ -87,6 +87,32 @@ describe("ordered tree", () => {
     );
   });
 
+  test("finds every key after whole ranges were deleted and written again", () => {
+    // Long keys give the tree three levels.
+    const keys = Array.from({ length: 300 }, (_, index) => String(index).padStart(3, "0").padEnd(700, "-"));
+    const ranges = fc.array(fc.tuple(fc.nat(300), fc.nat(150), fc.constantFrom("new", undefined)), { minLength: 4 });
+    const lowestTwice = [
+      [0, 60, undefined],
+      [0, 60, "new"],
+      [0, 60, undefined],
+    ];
+    const holds = fc.property(ranges, (steps) => {
+      const [rows, model] = [new Rows(), new Map<string, string>()];
+      const tree = new OrderedTree(rows, emptyTree);
+      for (const [first, count, value] of [[0, 300, "old"], ...steps]) {
+        rows.write(
+          tree,
+          model,
+          keys.slice(first, first + count).map((key) => [key, value]),
+        );
+        expect(keys.map((key) => tree.get(key)?.toString())).toEqual(keys.map((key) => model.get(key)));
+      }
+      expect(entriesOf(tree, "", "z")).toEqual(expected(model, "", "z"));
+      expect(entriesOf(tree, "", "z", true)).toEqual(expected(model, "", "z").reverse());
+    });
+    fc.assert(holds, { numRuns: 20, examples: [[lowestTwice]], endOnFailure: true });
+  });
+
   test("reads a leaf whose last key and values are only a few bytes long", () => {
     const rows = new Rows();
     rows.write(new OrderedTree(rows, emptyTree), new Map(), [["a", ""]]);
