@@ -58,6 +58,26 @@ describe("quorumfs-supernode", () => {
     await Promise.all(streams);
   });
 
+  test("the console's checks show which machine reaches which", async () => {
+    await using program = superNode(["--console-port", "0", "--replicas", "2"]);
+    await program.said(/^ready /m);
+    const dataNode = (host: string) => {
+      const own = join(directory.path, host);
+      return new Program(binary("datanode"), [
+        ...["--supernode", /^ready (\S+)/m.exec(program.stdout)[1], "--host", host, "--machine", host],
+        ...["--port", "0", "--metrics-port", "off", "--data-dir", own, "--log-dir", join(own, "logs")],
+      ]);
+    };
+    await using first = dataNode("127.0.0.1");
+    await using second = dataNode("127.0.0.2");
+    await Promise.all([first, second].map((node) => node.said(/^ready /m)));
+    const says = async (words: string) =>
+      (await askJson(urlIn(program), "/api/doctor", "POST", {})).text.includes(words);
+    await waitUntil("the links work", () => says("2 machines reach each other"));
+    second.signal("SIGKILL");
+    await waitUntil("the broken link is named", () => says("127.0.0.1 cannot reach 127.0.0.2"));
+  });
+
   test("starts no console with --console-port off", async () => {
     await using program = superNode(["--console-port", "off"]);
     await program.said(/^ready /m);

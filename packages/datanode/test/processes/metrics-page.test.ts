@@ -64,6 +64,7 @@ describe("a DataNode's metrics page", () => {
     const text = (await page(metricsPort, "/metrics"))?.text;
     expect(text).toContain('quorumfs_datanode_operations_total{kind="put",bucket="files",outcome="answered"} 1\n');
     expect(text).toMatch(/^quorumfs_datanode_commit_seconds_count [1-9]/m);
+    expect(text).toMatch(/^quorumfs_datanode_store_reads_total\{what="blocking"\} \d/m);
 
     // A scraper that never reads must not delay shutdown. Scrapes during shutdown get a full page or nothing.
     const deaf = connectSocket(metricsPort, host);

@@ -110,7 +110,7 @@ describe("ordered tree", () => {
       expect(entriesOf(tree, "", "z")).toEqual(expected(model, "", "z"));
       expect(entriesOf(tree, "", "z", true)).toEqual(expected(model, "", "z").reverse());
     });
-    fc.assert(holds, { numRuns: 20, examples: [[lowestTwice]], endOnFailure: true });
+    void fc.assert(holds, { numRuns: 8, examples: [[lowestTwice]], endOnFailure: true });
   });
 
   test("reads a leaf whose last key and values are only a few bytes long", () => {

@@ -40,7 +40,7 @@ async function startBed({ GrpcChannel }) {
       await Promise.all([probe().catch(noop), clock.advance(5000)]);
       for (const { outer, inner } of links) outer.pipe(inner);
     },
-    async close() {
+    async [Symbol.asyncDispose]() {
       channel.close();
       for (const { outer, inner } of links) for (const socket of [outer, inner]) socket.destroy();
       await Promise.all([listener.close(0), once(firewall.close(), "close")]);
@@ -84,7 +84,7 @@ describe.each(rules)("$name", ({ without, holds }) => {
     ["holds", unchanged, true],
     ["fails without its rule", without, false],
   ])("%s", async (_title, patches, expected) => {
-    const bed = await startBed(await load(patches));
-    expect(await holds(bed).finally(() => bed.close())).toBe(expected);
+    await using bed = await startBed(await load(patches));
+    expect(await holds(bed)).toBe(expected);
   });
 });
