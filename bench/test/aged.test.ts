@@ -21,6 +21,8 @@ import { runBench, timeoutMs } from "./run-bench.js";
       const withJobs = await runBench([...args, "--disks", "plain", "--jobs", "scrub,upgrade"]);
       expect(withJobs.results.turns[0].jobs).toMatchObject({ scrub: { failed: 0 }, upgrade: { failed: 0 } });
       expect((await runBench([...args, "--disks", "plain", "--rows", "get"])).output).not.toContain("generating");
+      const three = await runBench([...args, ..."--three --stores quorumfs --disks plain --rows get".split(" ")]);
+      expect(three.results.turns[0].rows).toMatchObject([{ failed: 0 }]);
     } finally {
       await directory.remove();
     }

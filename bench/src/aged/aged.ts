@@ -19,6 +19,7 @@ import { Machine } from "./machine.js";
 import { MemoryLimit } from "./memory-limit.js";
 import { measureRows, type Plan, type Row, rowNames } from "./rows.js";
 import { startServer, type StoreName, storeNames } from "./server.js";
+import { startThree } from "./three-servers.js";
 
 const jobNames = Object.keys(jobs);
 
@@ -30,6 +31,7 @@ ext4 image, and kept for later runs. Needs root, FUSE, loop devices, gcc, pkg-co
   --objects N,...    sizes of the stores (default 200000); a million take 7 GB, and 16 GB in MinIO, which gets
                      only the first size
   --stores A,B,...   some of ${storeNames.join()} (default quorumfs, and minio without --jobs)
+  --three            three servers with TLS on one volume, each with its own limit; they are filled through S3
   --disks A,B,...    some of ${diskNames.join()} (default: all); cloud takes 1 ms a request, and many at once
   --rows A,B,...     some of ${rowNames.join()} (default: all); delete needs put
   --jobs A,B,...     instead of the rows, measure warm GETs during these jobs, on a copy of the image: all, quick (all but
@@ -48,6 +50,7 @@ ext4 image, and kept for later runs. Needs root, FUSE, loop devices, gcc, pkg-co
 interface Options extends Plan {
   readonly sizes: readonly number[];
   readonly stores: readonly StoreName[];
+  readonly isThree: boolean;
   readonly disks: readonly DiskName[];
   readonly jobs: readonly string[];
   readonly rounds: number;
@@ -79,6 +82,7 @@ function parseOptions(args: readonly string[]): Options | string {
     options: {
       objects: { type: "string", default: "200000" },
       stores: { type: "string" },
+      three: { type: "boolean", default: false },
       disks: { type: "string", default: diskNames.join() },
       rows: { type: "string", default: rowNames.join() },
       jobs: { type: "string" },
@@ -95,7 +99,7 @@ function parseOptions(args: readonly string[]): Options | string {
     },
   });
   if (values.help) return "help";
-  const { baseline, name } = values;
+  const { baseline, name, three: isThree } = values;
   const sizes = values.objects.split(",").map(Number);
   const [memoryMib, clients, rounds] = [Number(values.memory), Number(values.clients), Number(values.rounds)];
   if (![...sizes, memoryMib, clients, rounds].every((number) => Number.isInteger(number) && number > 0))
@@ -107,13 +111,29 @@ function parseOptions(args: readonly string[]): Options | string {
   const rows = chosen(rowNames, values.rows);
   const wanted = chosenJobs(values.jobs);
   if (!stores || !disks || !rows || !wanted) return "--stores, --disks, --rows or --jobs has an unknown name";
-  if (wanted.length > 0 && stores.includes("minio")) return "the store minio has no --jobs";
+  const plan = { rows, jobs: wanted, clients, measureMs, warmUpMs, memoryBytes: memoryMib * 2 ** 20 };
+  const options = {
+    ...plan,
+    rounds,
+    sizes,
+    stores,
+    isThree,
+    disks,
+    baseline,
+    directory: resolve(values.directory),
+    name,
+  };
+  return obstacleTo(options) ?? options;
+}
+
+function obstacleTo({ jobs: wanted, stores, isThree, rows, baseline }: Options): string | undefined {
+  if (wanted.length > 0 && (isThree || stores.includes("minio"))) return "--three and the store minio have no --jobs";
+  if (isThree && stores.some((store) => store !== "quorumfs" && store !== "minio"))
+    return "--three has only the stores quorumfs and minio";
   if (rows.includes("delete") && !rows.includes("put")) return "the row delete needs the row put";
   if (stores.includes("baseline") && baseline === undefined) return "the store baseline needs --baseline";
   if (stores.includes("minio") && !versionOf("minio")) return "minio is not on the PATH; choose other --stores";
-  if (!canModelHardDisk()) return "this needs root, FUSE, loop devices, gcc, pkg-config and libfuse3-dev";
-  const plan = { rows, jobs: wanted, clients, measureMs, warmUpMs, memoryBytes: memoryMib * 2 ** 20 };
-  return { ...plan, rounds, sizes, stores, disks, baseline, directory: resolve(values.directory), name };
+  return canModelHardDisk() ? undefined : "this needs root, FUSE, loop devices, gcc, pkg-config and libfuse3-dev";
 }
 
 function chosenJobs(list: string | undefined): readonly string[] | undefined {
@@ -140,25 +160,25 @@ async function measureAll(options: Options): Promise<void> {
   }
 }
 
-function imageOf({ store, objects }: Omit<Turn, "disk">, { directory }: Options): string {
-  return join(directory, `${store}-${objects}.ext4`);
+function imageOf({ store, objects }: Omit<Turn, "disk">, { directory, isThree }: Options): string {
+  return join(directory, `${store}${isThree ? "-three" : ""}-${objects}.ext4`);
 }
 
 async function generateIfMissing({ store, objects }: Omit<Turn, "disk">, options: Options): Promise<void> {
-  const { directory, baseline } = options;
+  const { directory, baseline, isThree } = options;
   const image = imageOf({ store, objects }, options);
   if (existsSync(image)) return;
   print(`generating ${image}`);
   const draft = `${image}.new`;
   mkdirSync(directory, { recursive: true });
   rmSync(draft, { force: true });
-  const bytes = objects * (store === "minio" ? 16_000 : 7000);
+  const bytes = objects * (store === "minio" ? 16_000 : 7000) * (isThree ? 3 : 1);
   await checkRoom(directory, bytes, "use fewer --objects or another --directory");
   // The image is sparse. Its size leaves room for a rebuild, and gives MinIO enough inodes.
   createImage(draft, 3 * bytes + 4 * 2 ** 30);
   {
     using volume = mountImage(draft, "unsynced");
-    await generate(store, { volume: volume.path, objects, baseline });
+    await generate(store, { volume: volume.path, objects, baseline, isThree });
   }
   spawnSync("sync", [draft]);
   renameSync(draft, image);
@@ -167,15 +187,21 @@ async function generateIfMissing({ store, objects }: Omit<Turn, "disk">, options
 async function measureTurn(turn: Turn, options: Options): Promise<{ startMs: number; rows: readonly Row[] }> {
   const { store: name, objects, disk } = turn;
   using limit = new MemoryLimit(options.memoryBytes);
+  using second = new MemoryLimit(options.memoryBytes);
+  using third = new MemoryLimit(options.memoryBytes);
+  const limits = [limit, second, third];
+  const launchers = limits.map(({ launcher }) => launcher);
   using volume = mountImage(imageOf(turn, options), disk);
   const sinceMs = performance.now();
-  await using store = await startServer(name, { ...options, volume: volume.path, launcher: limit.launcher });
+  await using store = await (options.isThree
+    ? startThree(name, volume.path, launchers)
+    : startServer(name, { ...options, volume: volume.path, launcher: limit.launcher }));
   const startMs = performance.now() - sinceMs;
   print(`\n${name}, ${objects} objects, ${disk} disk: ready after ${(startMs / 1000).toFixed(1)} s`);
   printCells(["", "per s", "p99 ms", "CPU µs", "reads", "in flight", "blocking", "own MiB", "failed"]);
   const evict = (): void => {
     spawnSync("sync", ["--file-system", volume.path]);
-    limit.evict();
+    for (const one of limits) one.evict();
   };
   const rows: Row[] = [];
   for await (const row of measureRows(store, { ...options, objects, statPath: volume.statPath, evict })) {

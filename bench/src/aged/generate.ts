@@ -11,6 +11,7 @@ import { inParallel } from "../scenarios.js";
 import { attributesOf, contentOf, keyOf } from "./objects.js";
 import { keyFileIn, secretIn, startServer, type StoreName } from "./server.js";
 import { writeSmallRecords } from "./small-records.js";
+import { startThree } from "./three-servers.js";
 
 /** For each file of the bucket `history`, which has three versions of it, and a snapshot of the first. */
 const objectsPerVersionedFile = 500;
@@ -19,11 +20,12 @@ const countTimeoutMs = 1_800_000;
 interface GenerateOptions {
   readonly volume: string;
   readonly objects: number;
+  readonly isThree: boolean;
   readonly baseline: string | undefined;
 }
 
 export async function generate(name: StoreName, options: GenerateOptions): Promise<void> {
-  if (name === "minio") return fillThroughS3(name, options);
+  if (name === "minio" || options.isThree) return fillThroughS3(name, options);
   const { volume, objects } = options;
   if (name === "encrypted") writeFileSync(keyFileIn(volume), randomBytes(32).toString("hex"), { mode: 0o600 });
   const [uploaded, small]: [number[], number[]] = [[0], []];
@@ -44,8 +46,8 @@ async function requireCounted(client: QuorumFs): Promise<void> {
 }
 
 async function fillThroughS3(name: StoreName, options: GenerateOptions): Promise<void> {
-  await using store = await startServer(name, options);
-  for (const endpoint of store.endpoints) {
+  await using store = await (options.isThree ? startThree(name, options.volume) : startServer(name, options));
+  for (const endpoint of store.endpoints.slice(0, 1)) {
     using client = new S3Client(endpoint, store.credentials);
     await retry(() => client.createBucket());
   }

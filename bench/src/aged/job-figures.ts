@@ -66,7 +66,8 @@ export async function warmGets(
   const get = async (client: S3Client): Promise<void> => {
     const [object, dueMs] = [count % warmObjects, sinceMs + count * getEveryMs];
     count += 1;
-    if (dueMs > performance.now()) await sleep(dueMs - performance.now());
+    const waitMs = dueMs - performance.now();
+    if (waitMs > 0) await sleep(waitMs);
     await client.verify(keyOf(object), contentOf(object));
     latencies.push(performance.now() - dueMs);
   };

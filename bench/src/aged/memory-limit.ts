@@ -2,6 +2,8 @@
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
+let groups = 0;
+
 export class MemoryLimit implements Disposable {
   readonly #isVersion1 = existsSync("/sys/fs/cgroup/memory");
   readonly #directory: string;
@@ -11,7 +13,7 @@ export class MemoryLimit implements Disposable {
     const own = /:memory:(.*)/.exec(readFileSync("/proc/self/cgroup", "utf8"))?.[1] ?? "";
     // In version 2, a group that has processes cannot have children with limits.
     const parent = this.#isVersion1 ? join("/sys/fs/cgroup/memory", own) : "/sys/fs/cgroup";
-    this.#directory = join(parent, `quorumfs-bench-${process.pid}`);
+    this.#directory = join(parent, `quorumfs-bench-${process.pid}-${(groups += 1)}`);
     mkdirSync(this.#directory);
     this.#write(this.#isVersion1 ? "memory.limit_in_bytes" : "memory.max", bytes);
     this.#limitBytes = bytes;

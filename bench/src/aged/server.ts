@@ -5,13 +5,14 @@ import { join, resolve } from "node:path";
 import { commandScript } from "@quorumfs/platform";
 import { sleep } from "../load.js";
 import { treeOf } from "../proc.js";
+import { type Endpoint, HttpConnection } from "../s3/http-connection.js";
 import { namespaceHosts } from "../s3/namespace.js";
 import type { Store } from "../s3/quorumfs.js";
 
 export const storeNames = ["quorumfs", "encrypted", "baseline", "minio"] as const;
 export type StoreName = (typeof storeNames)[number];
 
-const credentials = { accessKey: "bench", secretKey: "bench-password" };
+export const credentials = { accessKey: "bench", secretKey: "bench-password" };
 
 export const keyFileIn = (volume: string): string => join(volume, "node.key");
 export const secretIn = (volume: string): string => join(volume, "data/_quorumfs/secret");
@@ -32,20 +33,40 @@ interface ServerOptions {
   readonly startTimeoutMs?: number;
 }
 
-/** Resolves when it is ready. Disposing of it stops it cleanly, so that the next start has nothing to recover. */
-export async function startServer(name: StoreName, options: ServerOptions): Promise<Server> {
-  const { volume, baseline = "", launcher = [], flags = [] } = options;
-  const { address = "127.0.0.1:9400", startTimeoutMs = 600_000 } = options;
+export interface Launch {
+  readonly command: readonly string[];
+  /** Default: MinIO's, with the credentials. */
+  readonly variables?: Readonly<Record<string, string>>;
+  /** May throw until the server is ready. */
+  readonly endpoint: () => Endpoint;
+  readonly readyPath?: string;
+}
+
+const minioVariables = {
+  MINIO_ROOT_USER: credentials.accessKey,
+  MINIO_ROOT_PASSWORD: credentials.secretKey,
+  MINIO_UPDATE: "off",
+};
+
+export function startServer(name: StoreName, options: ServerOptions): Promise<Server> {
+  const { volume, baseline = "", flags = [], address = "127.0.0.1:9400" } = options;
   const own = commandScript("quorumfs-server");
-  const command = {
+  const program = {
     quorumfs: [own, "server"],
     encrypted: [own, "server", "--encrypt-with", keyFileIn(volume)],
     baseline: [resolve(baseline, "packages/server/bin/quorumfs-server.js"), "server"],
     minio: ["minio", "server"],
   }[name];
-  const { accessKey: MINIO_ROOT_USER, secretKey: MINIO_ROOT_PASSWORD } = credentials;
-  const child = spawn("env", [...launcher, ...command, ...flags, "--address", address, join(volume, "data")], {
-    env: { ...process.env, HOME: volume, MINIO_ROOT_USER, MINIO_ROOT_PASSWORD, MINIO_UPDATE: "off" },
+  const command = [...program, ...flags, "--address", address, join(volume, "data")];
+  return launch({ command, endpoint: () => ({ address }) }, options);
+}
+
+/** Resolves when it is ready. Disposing of it stops it cleanly, so that the next start has nothing to recover. */
+export async function launch(server: Launch, options: ServerOptions): Promise<Server> {
+  const { command, variables = minioVariables, endpoint } = server;
+  const { volume, launcher = [], startTimeoutMs = 600_000 } = options;
+  const child = spawn("env", [...launcher, ...command], {
+    env: { ...process.env, HOME: volume, ...variables },
     stdio: ["ignore", "ignore", "pipe"],
   });
   let said = "";
@@ -62,17 +83,23 @@ export async function startServer(name: StoreName, options: ServerOptions): Prom
     end();
     await closed;
   };
-  for (const deadline = Date.now() + startTimeoutMs; !(await isReady(address)); await sleep(200)) {
+  for (const deadline = Date.now() + startTimeoutMs; !(await isReady(server)); await sleep(200)) {
     if (child.exitCode === null && child.signalCode === null && Date.now() < deadline) continue;
     await stop();
-    throw new Error(`${name} did not start:\n${said}`);
+    throw new Error(`${command[0]} did not start:\n${said}`);
   }
-  return { endpoints: [{ address }], credentials, events, pids: treeOf(child.pid ?? 0), [Symbol.asyncDispose]: stop };
+  return { endpoints: [endpoint()], credentials, events, pids: treeOf(child.pid ?? 0), [Symbol.asyncDispose]: stop };
 }
 
-async function isReady(address: string): Promise<boolean> {
-  const response = await fetch(`http://${address}/minio/health/cluster`).catch(() => undefined);
-  return response?.ok === true;
+async function isReady({ endpoint, readyPath = "/minio/health/cluster" }: Launch): Promise<boolean> {
+  try {
+    const connection = new HttpConnection(endpoint());
+    const head = `GET ${readyPath} HTTP/1.1\r\nhost:${endpoint().address}\r\n\r\n`;
+    await connection.request(head, Buffer.alloc(0), () => undefined).finally(() => connection.close());
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** How many reads have kept all requests waiting. NaN for a server that does not count them. */

@@ -185,14 +185,18 @@ async function setUpMinio(minio: PeerProcesses, authority?: string): Promise<rea
 
 /** With a certificate in place, MinIO uses TLS for its clients and between its servers. The key is of our kind. */
 async function setUpMinioWithTls(minio: PeerProcesses): Promise<readonly Endpoint[]> {
-  const certs = join(minio.directory, "certs");
+  return setUpMinio(minio, await createMinioCertificate(join(minio.directory, "certs")));
+}
+
+/** @returns the authority that clients must trust */
+export async function createMinioCertificate(certs: string): Promise<string> {
   await mkdir(join(certs, "CAs"), { recursive: true });
   const request =
     "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout private.key -out public.crt " +
     `-subj /CN=minio -addext subjectAltName=IP:${namespaceHosts[0]}`;
   await promisify(execFile)("openssl", request.split(" "), { cwd: certs });
   await copyFile(join(certs, "public.crt"), join(certs, "CAs/public.crt"));
-  return setUpMinio(minio, await readFile(join(certs, "public.crt"), "utf8"));
+  return readFile(join(certs, "public.crt"), "utf8");
 }
 
 /** Three copies. Garage does not sync by default, and would try to compress the random content. */
