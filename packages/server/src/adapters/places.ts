@@ -17,6 +17,7 @@ import {
   linkOf,
   printError,
   releaseBallastIfFull,
+  onlyDataNodeEnvironment,
   shareMemoryLimit,
   spawnHosted,
 } from "@quorumfs/service/process";
@@ -43,6 +44,9 @@ export function systemPlaces(config: ServerConfig, directory: DataDirectory): Pl
   // A gateway leaves this to the DataNode in its process.
   if (plan.some(({ place }) => place === "children")) keepHeapHeadroom();
   if (plan.every(({ place }) => place === "here")) claimMemoryLimit();
+  const isGatewayHere = plan.some(({ role, place }) => role === "s3" && place === "here");
+  const environmentFor = (roles: readonly Role[]) =>
+    isGatewayHere && roles.includes("datanode") ? onlyDataNodeEnvironment : {};
   const options = { clock: systemClock() };
   let thread: ((role: Role) => Carrier) | undefined;
   let sharedChild: ChildProcess | undefined;
@@ -58,10 +62,14 @@ export function systemPlaces(config: ServerConfig, directory: DataDirectory): Pl
         thread ??= startThread(rolesThere);
         return hostRole(thread(role), launch, options);
       case "shared-child":
-        sharedChild ??= spawnHosted(commandScript(storage), rolesThere);
+        sharedChild ??= spawnHosted(commandScript(storage), rolesThere, environmentFor(rolesThere));
         return hostRole(carrierOf(sharedChild, role), launch, options);
       case "child":
-        return hostRole(carrierOf(spawnHosted(commandScript(`quorumfs-${role}`))), launch, options);
+        return hostRole(
+          carrierOf(spawnHosted(commandScript(`quorumfs-${role}`), [], environmentFor([role]))),
+          launch,
+          options,
+        );
       case "children":
         return new NodeProcesses(dataNodes, launch.values);
     }

@@ -9,7 +9,7 @@ export { measureVolumes, volumeIdOf, type VolumeMeasurement } from "./adapters/m
 export { followParent, hasParent } from "./adapters/parent.js";
 export { hostHere, type SharedStart, startInProcess } from "./adapters/shared-process.js";
 export { shrinkWhenIdle } from "./adapters/idle-memory.js";
-export { claimMemoryLimit, shareMemoryLimit } from "./adapters/prompt-collection.js";
+export { claimMemoryLimit, onlyDataNodeEnvironment, shareMemoryLimit } from "./adapters/prompt-collection.js";
 export { conserveMemory } from "./adapters/thread-memory.js";
 export { carrierOf, hostedEnvironment, spawnHosted } from "./adapters/child.js";
 export { guestOf } from "./guest.js";

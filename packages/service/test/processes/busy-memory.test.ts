@@ -11,7 +11,7 @@ async function printedBy(body: string, { limitBytes = 0 } = {}): Promise<unknown
     import v8 from "node:v8";
     import { syncBuiltinESMExports } from "node:module";
     process.constrainedMemory = () => ${limitBytes};
-    const { claimMemoryLimit, conserveMemory, keepHeapHeadroom } = await import(${JSON.stringify(library)});
+    const { claimMemoryLimit, conserveMemory, keepHeapHeadroom, onlyDataNodeEnvironment } = await import(${JSON.stringify(library)});
     const print = (value) => process.stdout.write(JSON.stringify(value), () => process.exit());
     ${body}
   `;
@@ -46,12 +46,15 @@ test.each([
   { limitMib: 256, isAlone: true, isForced: true },
   { limitMib: 512, isAlone: false, isForced: true },
   { limitMib: 512, isAlone: true, isForced: false },
+  { limitMib: 512, isOnlyDataNode: true, isForced: false },
+  { limitMib: 384, isOnlyDataNode: true, isForced: true },
 ])(
-  "40 MiB of buffers force a full collection only where memory is tight: %j",
-  async ({ limitMib, isAlone, isForced }) => {
+  "40 MiB of buffers force a collection only where memory is tight: %j",
+  async ({ limitMib, isAlone, isOnlyDataNode, isForced }) => {
     const body = `
     const { constants, PerformanceObserver } = await import("node:perf_hooks");
     const { setTimeout } = await import("node:timers/promises");
+    if (${isOnlyDataNode}) Object.assign(process.env, onlyDataNodeEnvironment);
     conserveMemory();
     if (${isAlone}) claimMemoryLimit();
     const collections = [];
@@ -60,7 +63,7 @@ test.each([
     while (kept.push(Buffer.alloc(4 * 2 ** 20)) < 10) await setTimeout(50);
     await setTimeout(50);
     const { NODE_PERFORMANCE_GC_MAJOR: major, NODE_PERFORMANCE_GC_FLAGS_FORCED: forced } = constants;
-    print(collections.some(({ detail }) => detail.kind === major && detail.flags & forced));
+    print(collections.some(({ detail }) => detail.flags & forced && (detail.kind === major || !${isForced})));
   `;
     expect(await printedBy(body, { limitBytes: limitMib * 2 ** 20 })).toBe(isForced);
   },

@@ -9,17 +9,24 @@ const mib = 2 ** 20;
 
 /**
  * Growth of the buffers beyond `minorBytes` leads to a collection of the young generation, and beyond `majorBytes` to one
- * of everything. That stops the process for about 100 ms, so with room, V8's incremental collections come first.
+ * of everything. That stops the process for about 100 ms, and so does one of the young generation that interrupts V8's
+ * incremental marking. So with room, both are only a last resort.
  */
 const paces = {
   tight: { minorBytes: 2 * mib, majorBytes: 8 * mib, heapGrowthPercent: 25, youngGrowthFactor: 1 },
-  roomy: { minorBytes: 8 * mib, majorBytes: 80 * mib, heapGrowthPercent: 50, youngGrowthFactor: 2 },
+  moderate: { minorBytes: 64 * mib, majorBytes: 32 * mib, heapGrowthPercent: 50, youngGrowthFactor: 2 },
+  roomy: { minorBytes: 96 * mib, majorBytes: 64 * mib, heapGrowthPercent: 125, youngGrowthFactor: 2 },
 } as const;
 type Pace = (typeof paces)[keyof typeof paces];
 let pace: Pace = paces.tight;
 
-/** The roomy pace takes about 100 MiB more. This still leaves page cache, and room for a command beside the server. */
+/** The roomy pace takes about 150 MiB more. This still leaves page cache, and room for a command beside the server. */
 const roomyLimitBytesMin = 480 * mib;
+
+const hasRoom = isMemoryScarce && process.constrainedMemory() >= roomyLimitBytesMin;
+
+/** For the child process with a machine's only DataNode. It may take some of the room that its parent leaves. */
+export const onlyDataNodeEnvironment = { IS_ONLY_QUORUMFS_DATANODE: "1" };
 
 const checkEveryMs = { busy: 5, idle: 100 };
 
@@ -45,13 +52,13 @@ export function collectPromptly(): void {
   };
   // Otherwise another thread frees the buffers, some time after the collection.
   setV8Flag("--no-concurrent-array-buffer-sweeping");
-  setPace(pace);
+  setPace(hasRoom && process.env["IS_ONLY_QUORUMFS_DATANODE"] ? paces.moderate : pace);
   check();
 }
 
 /** Says that no other process of ours shares the memory limit. If that leaves room, collections become rarer. */
 export function claimMemoryLimit(): void {
-  if (isMemoryScarce && process.constrainedMemory() >= roomyLimitBytesMin) setPace(paces.roomy);
+  if (hasRoom) setPace(paces.roomy);
 }
 
 /** Undoes {@link claimMemoryLimit}: another process is about to need that room. */
