@@ -312,9 +312,11 @@ class EncryptedTable implements Table {
 }
 
 function prefetchOf(tree: OrderedTree, rows: Table): TreePrefetch {
+  // The file may count as warm again halfway, but the caller relies on all rows being fetched.
+  let { prefetcher } = rows;
   return tree.prefetch({
-    isCold: () => rows.prefetcher !== undefined,
-    fetch: (ids) => rows.prefetcher?.keys(ids.map(rowKeyOf)),
+    isCold: () => (prefetcher ??= rows.prefetcher) !== undefined,
+    fetch: (ids) => prefetcher?.keys(ids.map(rowKeyOf)),
   });
 }
 

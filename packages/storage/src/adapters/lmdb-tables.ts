@@ -177,6 +177,7 @@ export class LmdbTables implements Tables {
 
   /** @param options.movesRows set if the writes remove rows to put them back, so that no journal could repeat them */
   async apply(writes: readonly LmdbWrite[], { movesRows } = { movesRows: false }): Promise<void> {
+    this.#beginWrite();
     const checked = this.#prepare(writes, "unless cold") ?? (await this.#fetchAndPrepare(writes));
     try {
       await this.#lmdb.root.batch(() => (movesRows ? this.#putAllOrAbort(checked) : this.#putAll(checked)));
@@ -187,6 +188,7 @@ export class LmdbTables implements Tables {
   }
 
   applySync(writes: readonly LmdbWrite[]): void {
+    this.#beginWrite();
     const checked = this.#prepare(writes);
     this.#lmdb.root.transactionSync(() => this.#putAll(checked));
     this.#reader.refresh();
@@ -240,6 +242,12 @@ export class LmdbTables implements Tables {
     return this.#descriptor;
   }
 
+  /** Makes the checks read their pages from the file again, since LMDB will copy those. */
+  #beginWrite(): void {
+    this.requireWritable();
+    this.#reader.refresh();
+  }
+
   /** The checks read every page that LMDB will need, so its one thread does not wait for them in turn either. */
   async #fetchAndPrepare(writes: readonly LmdbWrite[]): Promise<readonly LmdbWrite[]> {
     await this.#fetcher.fetchFor(writes.map((write) => () => this.#check(write)));
@@ -259,7 +267,6 @@ export class LmdbTables implements Tables {
   #prepare(writes: readonly LmdbWrite[], condition?: "unless cold"): readonly LmdbWrite[] | undefined {
     this.requireWritable();
     checkRoomToOverwrite(this.#directory, writes);
-    this.#reader.refresh();
     const removals: LmdbWrite[] = [];
     for (const write of writes) {
       if (condition && this.#fetcher.isCold) return undefined;

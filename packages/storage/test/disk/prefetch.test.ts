@@ -92,6 +92,17 @@ describe.each(["plain", "encrypted"])("a %s store on a slow disk", (kind) => {
     expect(reads.counts.bytes).toBeLessThan(2.5 * bytes);
   });
 
+  test("fetches all of a scan, also if blocking reads are due for another try halfway", async () => {
+    makeCold();
+    const range = { start: Buffer.from("4"), end: Buffer.from("5") };
+    const fetching = table.prefetcher.range(range, rows);
+    reads.pass(5000);
+    expect(table.prefetcher).toBeUndefined();
+    await fetching;
+    expect([...table.range(range)].length).toBeGreaterThan(300);
+    expect(reads.counts.blocking).toBe(0);
+  });
+
   test("fetches the pages that a checkpoint changes, also if that is the first to find the disk slow", async () => {
     reads.evict();
     const removals = numbers(100, 200).map((row) => ({ ...writeOf(row), value: undefined }));

@@ -21,6 +21,10 @@ export class SlowReads implements FileReads {
 
   readonly nowMs = (): number => this.#nowMs;
 
+  pass(durationMs: number): void {
+    this.#nowMs += durationMs;
+  }
+
   /** Lets an hour pass, in which the store's pages leave the cache. Resets the counts. */
   evict({ afterMs = 3_600_000 } = {}): void {
     const file = Buffer.alloc(fstatSync(this.#descriptor).size);

@@ -80,11 +80,14 @@ export class TombstoneIndex {
   ): Promise<{ readonly writes: readonly TableWrite[]; readonly after: Buffer | undefined }> {
     const range = rangeAfterKey(wholeRange, after);
     await this.#records.prefetcher?.range(range, rowsPerStep);
-    const { items, lastKey } = readStep(this.#records, range, { clock, rowsMax: rowsPerStep }, (key, value) => {
-      const row = rowOf(key, recordIn(key, value));
-      return row && !this.#table.get(row) ? { table: this.#table, key: row, value: noValue } : undefined;
-    });
-    return { writes: items, after: lastKey };
+    const { items: rows, lastKey } = readStep(this.#records, range, { clock, rowsMax: rowsPerStep }, (key, value) =>
+      rowOf(key, recordIn(key, value)),
+    );
+    // A row whose record changes meanwhile does no harm, since `pages` removes it.
+    const fetching = this.#table.prefetcher?.keys(rows);
+    if (fetching) await fetching;
+    const unlisted = rows.filter((row) => !this.#table.get(row));
+    return { writes: unlisted.map((key) => ({ table: this.#table, key, value: noValue })), after: lastKey };
   }
 }
 
