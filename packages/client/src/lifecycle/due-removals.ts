@@ -27,6 +27,8 @@ interface Scan {
 
 /** How often the removal of an older version is tried while its file keeps getting new ones. */
 const attemptsMax = 3;
+/** On a single machine, the pass shares its thread with all requests, and those wait for each page. */
+const pageSize = 250;
 /** The page size when one file is listed again. Small, since the listing also returns files whose paths start alike. */
 const recheckPageSize = 100;
 
@@ -55,7 +57,7 @@ function dueRule({ nowMs, onExamined }: Scan, expiry: Expiry | undefined): Lifec
 
 async function* dueFiles(scan: Scan, prefix: string): AsyncGenerator<Removal> {
   const { fs, bucket, call, policy } = scan;
-  for await (const file of fs.list(bucket, { ...call, prefix })) {
+  for await (const file of fs.list(bucket, { ...call, prefix, pageSize })) {
     // Without a delimiter, every entry is a file. Stop if all rules have been withdrawn during the pass.
     if (file.kind !== "file" || policy().rules.length === 0) return;
     const { name, size, version: ifVersion } = file;
@@ -90,7 +92,7 @@ async function* dueVersions(scan: Scan, prefix: string): AsyncGenerator<Removal>
   const { fs, bucket, call, policy, nowMs } = scan;
   let fileHistory: FileHistory | undefined;
   const currentRemovalOf = (history?: FileHistory) => (history ? currentRemovals(scan, history) : []);
-  for await (const version of fs.versions(bucket, { ...call, prefix })) {
+  for await (const version of fs.versions(bucket, { ...call, prefix, pageSize })) {
     if (version.kind !== "version" || policy().rules.length === 0) return;
     const { name, size, versionId: id } = version;
     if (version.isLatest) {
