@@ -53,7 +53,8 @@ export class Machine implements AsyncDisposable {
   async startOther(address: string, flags: readonly string[]): Promise<string> {
     const volume = join(this.options.volume, address.replace(":", "-"));
     mkdirSync(volume);
-    const other = await startServer("quorumfs", { volume, address, flags });
+    // It stands for another machine, and so must not take this one's processors.
+    const other = await startServer("quorumfs", { volume, address, flags, launcher: ["nice"] });
     this.#others.push(other);
     for (const pid of other.pids) this.otherPids.add(pid);
     return volume;

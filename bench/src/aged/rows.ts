@@ -6,7 +6,7 @@ import type { S3Client } from "../s3/client.js";
 import type { Store } from "../s3/quorumfs.js";
 import { run } from "../s3/workload.js";
 import { contentOf, keyOf } from "./objects.js";
-import { blockingReads } from "./server.js";
+import { blockingReads, untilCollected } from "./server.js";
 
 /** MinIO goes on listing in the background, so that comes last. */
 export const rowNames = ["warm-get", "get", "head", "put", "delete", "list"] as const;
@@ -68,6 +68,7 @@ export async function* measureRows(store: Store, setting: Setting): AsyncGenerat
     for (const row of ["put", "get", "head", "warm-get", "delete"] as const) await operations[row](client);
   };
   await run(store, warmUp, { ...load, durationMs: warmUpMs });
+  await untilCollected();
   for (const row of rows) {
     if (row === "warm-get") await run(store, operations[row], { ...load, durationMs: warmUpMs / 2 });
     else evict();

@@ -103,11 +103,24 @@ async function isReady({ endpoint, readyPath = "/minio/health/cluster" }: Launch
 }
 
 /** How many reads have kept all requests waiting. NaN for a server that does not count them. */
-export async function blockingReads(): Promise<number> {
+export function blockingReads(): Promise<number> {
+  return counter(/^quorumfs_datanode_store_reads_total\{.*"blocking".*\} (\d+)/m);
+}
+
+/** Waits while the server collects tombstones, so that no turn pays for the deletes of earlier ones. */
+export async function untilCollected(): Promise<void> {
+  for (let before = 0; ; await sleep(1000)) {
+    const collected = await counter(/^quorumfs_datanode_tombstones_collected_total\S* (\d+)/m);
+    if (!(collected > before)) return;
+    before = collected;
+  }
+}
+
+async function counter(line: RegExp): Promise<number> {
   // With peers, the server listens on its own address.
   const pages = ["127.0.0.1", namespaceHosts[0]].map(async (host) =>
     (await fetch(`http://${host}:7101/metrics`)).text(),
   );
   const page = await Promise.any(pages).catch(() => "");
-  return Number(/^quorumfs_datanode_store_reads_total\{.*"blocking".*\} (\d+)/m.exec(page)?.[1]);
+  return Number(line.exec(page)?.[1]);
 }
