@@ -47,16 +47,18 @@ test.each([
   { limitMib: 512, isAlone: false, isForced: true },
   { limitMib: 512, isAlone: true, isForced: false },
   { limitMib: 512, isOnlyDataNode: true, isForced: false },
+  { limitMib: 512, isAlone: true, heapMib: 256, isForced: true },
   { limitMib: 384, isOnlyDataNode: true, isForced: true },
 ])(
   "40 MiB of buffers force a collection only where memory is tight: %j",
-  async ({ limitMib, isAlone, isOnlyDataNode, isForced }) => {
+  async ({ limitMib, isAlone, isOnlyDataNode, heapMib = 0, isForced }) => {
     const body = `
     const { constants, PerformanceObserver } = await import("node:perf_hooks");
     const { setTimeout } = await import("node:timers/promises");
     if (${isOnlyDataNode}) Object.assign(process.env, onlyDataNodeEnvironment);
     conserveMemory();
     if (${isAlone}) claimMemoryLimit();
+    globalThis.heap = Array.from({ length: ${heapMib} }, () => new Array(2 ** 17).fill(0));
     const collections = [];
     new PerformanceObserver((list) => collections.push(...list.getEntries())).observe({ type: "gc" });
     globalThis.kept = [];

@@ -28,6 +28,9 @@ const hasRoom = isMemoryScarce && process.constrainedMemory() >= roomyLimitBytes
 /** For the child process with a machine's only DataNode. It may take some of the room that its parent leaves. */
 export const onlyDataNodeEnvironment = { IS_ONLY_QUORUMFS_DATANODE: "1" };
 
+/** While heap and buffers take more than this, the room is used up, and the tight pace applies. */
+const crowdedBytes = 256 * mib;
+
 const checkEveryMs = { busy: 5, idle: 100 };
 
 /** Collects garbage as soon as a few MiB of buffers may be unused, for the rest of the process's life. */
@@ -35,19 +38,23 @@ export function collectPromptly(): void {
   const collect = garbageCollector();
   const clock = processClock();
   const bufferBytes = (): number => getHeapStatistics().external_memory;
-  let [afterMinor, afterMajor, waitMs] = [0, 0, checkEveryMs.busy];
+  let [afterMinor, afterMajor, atLastCheck, waitMs] = [0, 0, 0, checkEveryMs.busy];
   const check = (): void => {
-    afterMinor = Math.min(afterMinor, bufferBytes());
+    const { external_memory: bytes, total_heap_size: heapBytes } = getHeapStatistics();
+    const { minorBytes, majorBytes } = bytes + heapBytes > crowdedBytes ? paces.tight : pace;
+    afterMinor = Math.min(afterMinor, bytes);
     afterMajor = Math.min(afterMajor, afterMinor);
-    const hasGrown = bufferBytes() - afterMinor > pace.minorBytes;
+    const hasGrown = bytes - afterMinor > minorBytes;
     if (hasGrown) {
-      const isMajor = afterMinor - afterMajor > pace.majorBytes;
+      const isMajor = afterMinor - afterMajor > majorBytes;
       if (isMajor) collect();
       else collect({ type: "minor" });
       afterMinor = bufferBytes();
       if (isMajor) afterMajor = afterMinor;
     }
-    waitMs = hasGrown ? checkEveryMs.busy : Math.min(checkEveryMs.idle, waitMs + checkEveryMs.busy);
+    const isBusy = hasGrown || bytes - atLastCheck > paces.tight.minorBytes;
+    atLastCheck = bytes;
+    waitMs = isBusy ? checkEveryMs.busy : Math.min(checkEveryMs.idle, waitMs + checkEveryMs.busy);
     clock.after(waitMs, check);
   };
   // Otherwise another thread frees the buffers, some time after the collection.
