@@ -1,5 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
+import { statfsSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
 import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
@@ -142,8 +143,8 @@ describe("a real Prometheus scraping a real cluster", () => {
       },
     );
 
-    test("every alert can be evaluated, and none fires except those that the test's load can cause", async () => {
-      const byLoad = new Set([
+    test("every alert can be evaluated, and none fires except those that the test's load or host can cause", async () => {
+      const expected = new Set([
         "LatencyHigh",
         "EventLoopLate",
         "FsyncSlow",
@@ -151,9 +152,12 @@ describe("a real Prometheus scraping a real cluster", () => {
         "OperationsRefused",
         "S3LatencyHigh",
       ]);
+      // The nodes report the host's real disk.
+      const { bavail, blocks } = statfsSync(directory.path);
+      if (bavail / blocks < 0.2) expected.add("DiskFilling");
       for (const alert of alerts) {
         const samples = await prometheus.query(alert.expr);
-        if (!byLoad.has(alert.name))
+        if (!expected.has(alert.name))
           expect({ alert: alertName(alert), samples }).toEqual({ alert: alertName(alert), samples: [] });
       }
     });

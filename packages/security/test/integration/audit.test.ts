@@ -114,15 +114,17 @@ test("if one node cannot write its log, the others serve audited buckets and no 
     Promise.all(Array.from({ length: count }, (_, index) => client.put(`builds/${prefix}${index}`, "four")));
   const writtenBy = async (prefix: string) =>
     (await entries({ bucket: "builds", prefix })).flatMap(({ path, node }) => (path === undefined ? [] : [node]));
+  // An attempt that a busy machine has made the client give up has an entry too.
+  const loggedPuts = async (prefix: string) =>
+    new Set((await entries({ bucket: "builds", prefix, outcome: "ok" })).flatMap(({ path }) => path ?? [])).size;
   renameSync(directory, `${directory}-away`);
   await putAll("before-");
   // Makes every node flush its log, so the first one discovers that it cannot write.
   await entries();
   await putAll("after-");
   renameSync(`${directory}-away`, directory);
-  await cluster.waitUntil("all entries have been written", async () => (await writtenBy("before-")).length === count);
+  await cluster.waitUntil("all entries have been written", async () => (await loggedPuts("before-")) === count);
   expect(await writtenBy("before-")).toContain(1);
-  const after = await writtenBy("after-");
-  expect(after).toHaveLength(count);
-  expect(after).not.toContain(1);
+  expect(await loggedPuts("after-")).toBe(count);
+  expect(await writtenBy("after-")).not.toContain(1);
 });

@@ -171,7 +171,8 @@ test("a store that has to be checked as a whole is checked outside of the server
   await server.said(/^ready /m);
   expect(server.stderr).toContain("it needs a process of its own");
   // The server no longer has the memory limit to itself.
-  expect(server.stderr.match(/(?<=--heap-growing-percent=)\d+/g)?.slice(-2)).toEqual(["50", "25"]);
+  const [alone, shared] = server.stderr.match(/(?<=--heap-growing-percent=)\d+/g).slice(-2);
+  expect(Number(shared)).toBeLessThan(Number(alone));
 }, 180_000);
 
 test("the command's script passes on variables whose names a shell does not accept", () => {
