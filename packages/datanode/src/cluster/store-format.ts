@@ -18,7 +18,8 @@ const snapshotsFormat = 5;
 const formatKey = Buffer.from("format");
 /** While a mend's losses are only notes. The row's next byte is the format from before. */
 const mendingFormat = 255;
-const mendingKey = Buffer.from("mending");
+/** The keys that begin with "mending". */
+const mendingRows = { start: Buffer.from("mending"), end: Buffer.from("mendinh") };
 
 export function isFormatKey(key: Uint8Array): boolean {
   return formatKey.equals(key);
@@ -37,12 +38,13 @@ export function formatWrite(disk: Pick<Disk, "table">, cluster: Cluster): TableW
 
 /**
  * Keeps 0.5.0 and earlier from a store in which they would take a mend's lost records for absent. The journal's replay
- * can overwrite the format number, so there is also a row of unknown length.
+ * can overwrite the format number, so there is also a row of unknown length. Each note has its own, since the replay may
+ * remove those of an earlier mend.
  */
-export function mendGuardWrites(disk: Pick<Disk, "table">): readonly TableWrite[] {
+export function mendGuardWrites(disk: Pick<Disk, "table">, noteKey: Uint8Array): readonly TableWrite[] {
   const [table, format] = [tableOn(disk), formatOf(disk)];
-  if (format === mendingFormat) return [];
-  return [table.write(formatKey, Uint8Array.of(mendingFormat, format)), table.write(mendingKey, Uint8Array.of(1))];
+  const row = table.write(Buffer.concat([mendingRows.start, noteKey]), Uint8Array.of(1));
+  return format === mendingFormat ? [row] : [row, table.write(formatKey, Uint8Array.of(mendingFormat, format))];
 }
 
 /** Undoes {@link mendGuardWrites}. Empty if there is nothing to undo. */
@@ -51,7 +53,7 @@ export function mendGuardRemovals(disk: Pick<Disk, "table">): readonly TableWrit
   const [format, before] = table.get(formatKey) ?? [];
   return [
     ...(format === mendingFormat ? [table.write(formatKey, before ? Uint8Array.of(before) : undefined)] : []),
-    ...(table.get(mendingKey) ? [table.write(mendingKey, undefined)] : []),
+    ...Array.from(disk.table("holdings").range(mendingRows), ({ key }) => table.write(Buffer.from(key), undefined)),
   ];
 }
 

@@ -51,7 +51,7 @@ export interface MendOptions {
    */
   readonly mayLose: (table: string, tables: Pick<Disk, "table">) => boolean;
   /** Committed with each note of a loss, to keep out the releases that would overlook the note. */
-  readonly guardWrites?: (tables: Pick<Disk, "table">) => readonly TableWrite[];
+  readonly guardWrites?: (tables: Pick<Disk, "table">, noteKey: Uint8Array) => readonly TableWrite[];
   readonly log: Log;
 }
 
@@ -155,8 +155,9 @@ class Mender {
   #noteOf(tables: Tables, lost: readonly LostRows[]): readonly LmdbWrite[] {
     const needed = lost.find(({ table }) => !this.#options.mayLose(table, tables));
     if (needed) throw new TreeDamage(`table ${needed.table} has lost rows`);
-    const note = noteWrite(tables, randomBytes(noteKeyBytes), { damage: this.#damage, lost });
-    const guard = lost.length > 0 ? this.#options.guardWrites?.(tables) : undefined;
+    const key = randomBytes(noteKeyBytes);
+    const note = noteWrite(tables, key, { damage: this.#damage, lost });
+    const guard = lost.length > 0 ? this.#options.guardWrites?.(tables, key) : undefined;
     return [note, ...(guard ?? [])].map((write) => ({ ...write, table: write.table.name }));
   }
 
