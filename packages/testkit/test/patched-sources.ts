@@ -133,11 +133,14 @@ async function loadBundle(entry: string, patches: Patches, edit: (file: string, 
             const source = join(packages, name, "src", entry);
             return { path: existsSync(source) ? join(source, "index.ts") : `${source}.ts` };
           });
+          // The native module for chunk checksums cannot be bundled. Mutants of the transport need the real gRPC.
+          builder.onResolve(
+            { filter: entry.includes("rpc-internals") ? /^@(node-rs|grpc)/ : /^@node-rs/ },
+            ({ path, importer }) => {
+              return { path: createRequire(importer).resolve(path), external: true };
+            },
+          );
           builder.onResolve({ filter: stubbedModules }, () => ({ path: "nothing", namespace: "nothing" }));
-          // The native module for chunk checksums cannot be bundled.
-          builder.onResolve({ filter: /^@node-rs/ }, ({ path, importer }) => {
-            return { path: createRequire(importer).resolve(path), external: true };
-          });
           builder.onLoad({ filter: /.*/, namespace: "nothing" }, () => ({ contents: stubModuleSource, loader: "js" }));
           // Only files that may be patched pass through here: esbuild reads the others much faster itself.
           const names = patches.map(({ file }) => basename(file)).join("|");

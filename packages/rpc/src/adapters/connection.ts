@@ -22,6 +22,8 @@ export interface TransportOptions {
   /** The server has sent its first frame. */
   readonly onOpen: () => void;
   readonly onLost: (error?: unknown) => void;
+  /** Its calls leave no room for a ping. They also pile up on a dead connection, so new ones should take another. */
+  readonly onUnpingable: () => void;
   readonly onCall: () => void;
   readonly onAnswer: () => void;
   readonly onCallEnd: () => void;
@@ -109,6 +111,7 @@ export class Session<Carrier extends Transport> {
         this.#markEnded();
         this.#wake(error);
       },
+      onUnpingable: () => this.retire(),
       onCall: () => {
         this.#streams += 1;
         this.#onUseChanged();

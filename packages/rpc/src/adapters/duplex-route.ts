@@ -9,10 +9,11 @@ import {
   QuorumError,
   type Route,
 } from "@quorumfs/core";
-import { provedOf } from "@quorumfs/platform";
+import { provedOf, systemClock } from "@quorumfs/platform";
 import { codecOf } from "./codec.js";
 import type { StreamHandler } from "./http2-server.js";
 import { identityFromHeaders } from "./identity.js";
+import { withPadding } from "./padding.js";
 import { ServerDuplex } from "./server-duplex.js";
 import { toStatus } from "./status.js";
 import { timeoutFromHeader } from "./timeout-header.js";
@@ -23,11 +24,13 @@ const disconnectedError = new QuorumError({ code: "cancelled", message: "the cal
 /** Serves the calls of a duplex route. Whatever its handler throws becomes a status; nothing ends the process. */
 export function duplexHandler(route: Extract<Route, { kind: "duplex" }>, log: Log): StreamHandler {
   const logContext = { log, method: route.method.path };
-  const options = { codec: codecOf(route.method), toStatus: (thrown: unknown) => toStatus(thrown, logContext) };
+  const statusOf = (thrown: unknown) => toStatus(thrown, logContext);
+  const clock = systemClock();
   return (http2Stream, headers) => {
     // The client cancelled the stream in the same packet that opened it.
     if (http2Stream.closed || http2Stream.destroyed) return;
-    const stream = new ServerDuplex<unknown, unknown>(http2Stream, options);
+    const codec = codecOf(withPadding(route.method, clock));
+    const stream = new ServerDuplex<unknown, unknown>(http2Stream, { codec, toStatus: statusOf });
     enforceDeadline(stream, http2Stream, headers);
     try {
       route.handle(stream, new StreamCallContext(http2Stream, headers));

@@ -120,7 +120,9 @@ export class GrpcJsTransport implements Transport {
 
   ping(onAnswer: () => void): void {
     // No further call gets through to a server that stops, or that has all the calls that it allows.
-    if (this.isClosing || this.#calls >= concurrentStreamsMax) onAnswer();
+    const isFull = this.#calls >= concurrentStreamsMax;
+    if (isFull) this.#options.onUnpingable();
+    if (isFull || this.isClosing) onAnswer();
     else this.#callUnknown(onAnswer);
   }
 

@@ -3,7 +3,7 @@ import type { Socket } from "node:net";
 import { noop } from "@quorumfs/core";
 import type { Transport, TransportOptions } from "./connection.js";
 import { dial } from "./dial.js";
-import { connectionWindowBytes, sessionMemoryMbMax, streamWindowBytes } from "./limits.js";
+import { answerTimeoutMs, connectionWindowBytes, sessionMemoryMbMax, streamWindowBytes } from "./limits.js";
 
 /** Carries duplex streams and direct calls, for which grpc-js costs too much (see `client-duplex.ts`). */
 export class Http2Transport implements Transport {
@@ -57,5 +57,6 @@ export class Http2Transport implements Transport {
     this.#http2.destroy(error);
     // Node.js would keep the socket until it has connected, and has sent all its data.
     if (error || !this.#hasAnswered) this.socket.destroy();
+    else this.socket.setTimeout(answerTimeoutMs, () => this.socket.destroy());
   }
 }

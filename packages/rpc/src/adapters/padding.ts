@@ -18,21 +18,26 @@ const padEveryMs = 1000;
 /** Field 2047, with 2,048 bytes. No message has that field, so every receiver skips it. */
 const padding = Buffer.concat([Buffer.of(0xfa, 0x7f, 0x80, 0x10), Buffer.alloc(2048)]);
 
-/** For one stream: pads its first request, and then one a second. Other methods are returned as they are. */
+/**
+ * For one stream, at either end: pads its first message, and then one a second. A black hole may swallow only one
+ * direction. Other methods are returned as they are.
+ */
 export function withPadding<Request, Response>(
   method: Method<Request, Response>,
   clock: Clock,
 ): Method<Request, Response> {
   if (!paddedPaths.has(method.path)) return method;
-  const { requestPieces } = codecOf(method);
+  const { requestPieces, responsePieces } = codecOf(method);
   let dueAtMs = -Infinity;
+  const pad = (pieces: readonly Uint8Array[]): readonly Uint8Array[] => {
+    const nowMs = clock.nowMs();
+    if (nowMs < dueAtMs) return pieces;
+    dueAtMs = nowMs + padEveryMs;
+    return [...pieces, padding];
+  };
   return {
     ...method,
-    requestPieces(request) {
-      const nowMs = clock.nowMs();
-      if (nowMs < dueAtMs) return requestPieces(request);
-      dueAtMs = nowMs + padEveryMs;
-      return [...requestPieces(request), padding];
-    },
+    requestPieces: (request) => pad(requestPieces(request)),
+    responsePieces: (response) => pad(responsePieces(response)),
   };
 }

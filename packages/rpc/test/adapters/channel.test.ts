@@ -203,3 +203,19 @@ test("an impossible address is unavailable", async () => {
     code: "unavailable",
   });
 });
+
+test("closing does not leave a socket behind whose data can no longer be sent", async () => {
+  const dial = jest.spyOn(Socket.prototype, "connect");
+  await poll();
+  const [socket] = dial.mock.contexts as Socket[];
+  sockets[0].unpipe();
+  // More than the kernel's buffers hold.
+  const large = { ...checkHealth, requestSerialize: () => Buffer.alloc(1024 * 1024) };
+  const calls = Array.from({ length: 16 }, () =>
+    channel.unary({ ...large, path: ChunkServiceService.statChunks.path }, {}, {}).catch(noop),
+  );
+  await turnUntil(() => sockets[0].readableLength > 0);
+  channel.close();
+  await Promise.all([...calls, once(socket, "close")]);
+  expect(socket.destroyed).toBe(true);
+});

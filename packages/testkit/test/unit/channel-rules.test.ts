@@ -4,34 +4,47 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { describe, expect, test } from "@jest/globals";
 import { duplexRoute, noop, silentLog, splitAddress, unaryRoute } from "@quorumfs/core";
 import { ChunkServiceService, MaintenanceServiceService } from "@quorumfs/proto";
-import { grpcNetwork } from "@quorumfs/rpc";
-import { VirtualClock } from "@quorumfs/test-support/fakes";
+import { turnUntil, VirtualClock } from "@quorumfs/test-support/fakes";
+import { concurrentStreamsMax, GrpcChannel, grpcNetwork } from "@quorumfs/test-support/rpc-internals";
 import { mutantLoader } from "../patched-sources.js";
 
 const channelFile = "rpc/src/adapters/channel.ts";
+const paddingFile = "rpc/src/adapters/padding.ts";
 const bulkFile = "rpc/src/adapters/bulk/bulk-client.ts";
-const { checkHealth } = MaintenanceServiceService;
+const { checkHealth, probeLinks } = MaintenanceServiceService;
 const { writeChunk } = ChunkServiceService;
 
 /** A channel to a server behind a firewall. */
-async function startBed({ GrpcChannel }) {
-  const routes = [unaryRoute(checkHealth, async () => ({ fault: "" })), duplexRoute(writeChunk, (call) => call.end())];
-  const listener = await grpcNetwork({ log: silentLog }).listen({ host: "127.0.0.1", port: 0, routes });
+async function startBed(rpc) {
+  const routes = [
+    unaryRoute(checkHealth, async () => ({ fault: "" })),
+    unaryRoute(probeLinks, async () => ({ links: [] })),
+    duplexRoute(writeChunk, (call) => call.end()),
+  ];
+  const listener = await rpc.grpcNetwork({ log: silentLog }).listen({ host: "127.0.0.1", port: 0, routes });
   const links: { outer: Socket; inner: Socket }[] = [];
+  const state = { isCut: false };
   const firewall = createServer((outer) => {
     const inner = connect(splitAddress(listener.address)).on("error", noop);
     links.push({ outer, inner });
-    outer.on("error", noop).pipe(inner).pipe(outer);
+    outer.on("error", noop);
+    if (!state.isCut) outer.pipe(inner).pipe(outer);
   });
   await once(firewall.listen(0, "127.0.0.1"), "listening");
   const clock = new VirtualClock();
   const address = `127.0.0.1:${(firewall.address() as AddressInfo).port}`;
-  const channel = new GrpcChannel({ address, purpose: "bulk", identity: new Map() }, { clock, neighbors: new Set() });
+  const channel = new rpc.GrpcChannel(
+    { address, purpose: "bulk", identity: new Map() },
+    { clock, neighbors: new Set() },
+  );
   const probe = () => channel.unary(checkHealth, {}, {});
   await probe();
   return {
+    clock,
+    state,
     links,
     probe,
+    call: () => channel.unary(probeLinks, {}, {}),
     /** @returns its error */
     write: () => new Promise((resolve) => channel.duplex(writeChunk, {}).onEnd(resolve)),
     /** Holds all packets back until a ping has gone unanswered. */
@@ -55,6 +68,46 @@ const rules = [
     holds: async ({ links }) => links[0].outer.bytesRead > 1500,
   },
   {
+    name: "nor does the answer",
+    without: [{ file: paddingFile, find: "pad(responsePieces(response))", replace: "responsePieces(response)" }],
+    holds: async ({ links }) => links[0].inner.bytesRead > 1500,
+  },
+  {
+    name: "new calls avoid a connection that is too full for a ping",
+    without: [
+      {
+        file: "rpc/src/adapters/connection.ts",
+        find: "onUnpingable: () => this.retire()",
+        replace: "onUnpingable: () => 0",
+      },
+    ],
+    async holds({ clock, links, call }) {
+      await call();
+      const { outer, inner } = links[1];
+      outer.unpipe();
+      const stuck = Array.from({ length: concurrentStreamsMax }, () => call());
+      await clock.advance(2000);
+      const next = call();
+      outer.pipe(inner);
+      await Promise.all([...stuck, next]);
+      return links.length > 2;
+    },
+  },
+  {
+    name: "a server that has accepted the connection of an ordinary call gets more than 3 s",
+    without: [{ file: channelFile, find: "GrpcJsTransport, handshakeGraceMs }", replace: "GrpcJsTransport }" }],
+    async holds({ clock, links, state, call }) {
+      state.isCut = true;
+      const answer = call();
+      await turnUntil(() => links[1]?.outer.readableLength > 0);
+      state.isCut = false;
+      await clock.advance(4000);
+      links[1].outer.pipe(links[1].inner).pipe(links[1].outer);
+      await answer;
+      return links.length === 2;
+    },
+  },
+  {
     name: "silence closes the idle bulk connections",
     without: [{ file: bulkFile, find: "if (!this.#call) this.close();", replace: "if (!this.#call) return;" }],
     async holds(bed) {
@@ -76,15 +129,17 @@ const rules = [
   },
 ];
 
-const unchanged = [];
-const load = mutantLoader(channelFile, [unchanged, ...rules.map(({ without }) => without)]);
+const load = mutantLoader(
+  "test-support/src/rpc-internals.ts",
+  rules.map(({ without }) => without),
+);
 
 describe.each(rules)("$name", ({ without, holds }) => {
   test.each([
-    ["holds", unchanged, true],
-    ["fails without its rule", without, false],
-  ])("%s", async (_title, patches, expected) => {
-    await using bed = await startBed(await load(patches));
+    ["holds", () => ({ GrpcChannel, grpcNetwork }), true],
+    ["fails without its rule", () => load(without), false],
+  ])("%s", async (_title, loadRpc, expected) => {
+    await using bed = await startBed(await loadRpc());
     expect(await holds(bed)).toBe(expected);
   });
 });

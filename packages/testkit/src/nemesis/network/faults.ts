@@ -64,6 +64,16 @@ function closedPort(owner: string, port: number): Fault {
   };
 }
 
+function blackHole(name: string, direction: string, filter: typeof filterBothWays): Fault {
+  return {
+    name,
+    summary: `packets of more than 1,400 bytes ${direction} a machine are dropped`,
+    isolates: true,
+    inject: (site) => filter(site, "meta length > 1400 drop"),
+    diagnosis: { breaks: (way, { victim }) => touches(way, victim), words: /MTU black hole/ },
+  };
+}
+
 export const faults: readonly Fault[] = [
   {
     name: "off",
@@ -96,13 +106,9 @@ export const faults: readonly Fault[] = [
   },
   closedPort("SuperNode", 7000),
   closedPort("DataNode", 7001),
-  {
-    name: "mtu",
-    summary: "packets of more than 1,400 bytes to and from a machine are dropped",
-    isolates: true,
-    inject: (site) => filterBothWays(site, "meta length > 1400 drop"),
-    diagnosis: { breaks: (way, { victim }) => touches(way, victim), words: /MTU black hole/ },
-  },
+  blackHole("mtu", "to and from", filterBothWays),
+  blackHole("mtu-in", "to", filterInbound),
+  blackHole("mtu-out", "from", filterOutbound),
   {
     name: "forget",
     summary: "a firewall forgets all connections between the machines, and drops their packets",
