@@ -773,8 +773,19 @@ describe("quorumfs doctor", () => {
 
   it("does not advise starting SuperNodes that run, but have no leader", () => {
     const failure = new QuorumError({ code: "unavailable", message: "the SuperNodes have no leader" });
-    const links = ["n1:7000", "n2:7000", "n3:7000"].map((to) => ({ to, state: "ok" as const }));
+    const links = ["n1:7000", "n2:7000", "n3:7000"].flatMap((to) => [
+      { to, state: "ok" },
+      { from: "n1", to, state: "ok" },
+    ]);
     expect(examineWithoutLeader(failure, links)[0].advice).toContain("overloaded");
+  });
+
+  it("does not take the DataNodes' open ports for that of the only SuperNode", () => {
+    const failure = new QuorumError({ code: "unavailable", message: "no SuperNode answers" });
+    const fromHere = ["n1:7001", "n2:7001"].map((to) => ({ to, state: "ok" }));
+    expect(examineWithoutLeader(failure, fromHere)[0].advice).toContain("start it");
+    const links = [...fromHere, { from: "n2", to: "n1:7000", state: "ok" }];
+    expect(examineWithoutLeader(failure, links)[0].advice).toContain("the DataNodes reach it at n1:7000");
   });
 
   it("waits for the successor of a leader that stops answering", async () => {
