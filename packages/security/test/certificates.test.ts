@@ -90,7 +90,7 @@ describe("a login", () => {
 });
 
 describe("a certificate", () => {
-  async function keeperWith(renew: () => Promise<StoredCertificate>, clock: VirtualClock) {
+  async function keeperWith(renew: () => Promise<StoredCertificate>, clock: VirtualClock, overrides = {}) {
     const authority = await TestAuthority.create();
     const own = await authority.issue({ role: "datanode", id: "n1" }, { wallMs: clock.wallMs() });
     const stored: StoredCertificate[] = [];
@@ -101,9 +101,21 @@ describe("a certificate", () => {
       clock,
       random,
       log: silentLog,
+      ...overrides,
     });
     return { keeper, stored };
   }
+
+  test("is not replaced again and again if the replacement cannot be stored", async () => {
+    const clock = new VirtualClock();
+    const fail = () => Promise.reject(new Error("the disk is full"));
+    const { keeper } = await keeperWith(fail, clock, { store: fail });
+    let asked = 0;
+    await keeper.seekReplacement(async (current) => ((asked += 1), current));
+    await clock.advance(60_000);
+    await keeper.close();
+    expect(asked).toBe(1);
+  });
 
   test("is renewed after two thirds of its lifetime, with retries until that succeeds", async () => {
     const clock = new VirtualClock();

@@ -102,7 +102,7 @@ export class CertificateKeeper implements TlsSource {
   }
 
   /**
-   * Installs the certificate that `ask` returns, if any. Resolves after the first attempt; if that fails, further ones
+   * Installs the certificate that `ask` returns, if any. Resolves after the first attempt; if `ask` fails, further ones
    * follow in the background.
    */
   async seekReplacement(
@@ -110,10 +110,15 @@ export class CertificateKeeper implements TlsSource {
   ): Promise<void> {
     const { clock, random, log } = this.#options;
     const { signal } = this.#closing;
+    const onNotStored = (thrown: unknown): void =>
+      log.error("tls.locked-out", {
+        reason: `the new certificate was not stored: ${QuorumError.from(thrown).message}`,
+      });
     const attempt = async (): Promise<boolean> => {
       try {
         const replacement = await ask(this.#certificate, signal);
-        if (replacement) await this.#install(replacement);
+        // Asking again would enroll another key each time.
+        if (replacement) await this.#install(replacement).catch(onNotStored);
         return true;
       } catch (thrown) {
         log.info("tls.certificate-not-checked", { reason: QuorumError.from(thrown).message });
