@@ -249,7 +249,10 @@ function firstKeyOf({ "access-key": accessKey, "secret-key": secretKey }: Values
 function givenOf(flags: Settings, values: Values): Readonly<Record<string, unknown>> {
   const isGiven = (name: string) =>
     values[name] !== undefined && !isDeepStrictEqual(values[name], flags[name]?.default);
-  return Object.fromEntries(Object.keys(flags).flatMap((name) => (isGiven(name) ? [[name, values[name]]] : [])));
+  // The parser lets `false` through for a text, from --no-FLAG or a file.
+  const valueOf = (name: string, value = values[name]) =>
+    typeof value === "boolean" && flags[name]?.type === "string" ? String(value) : value;
+  return Object.fromEntries(Object.keys(flags).flatMap((name) => (isGiven(name) ? [[name, valueOf(name)]] : [])));
 }
 
 function summaryOf(settings: MachineSettings, givenFor: ServerConfig["givenFor"]): Summary {

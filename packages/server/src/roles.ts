@@ -1,6 +1,6 @@
 /** Keeps the roles of the plan running, and knows the state of each. */
 import { assert, type Log, noop, QuorumError, type Random } from "@quorumfs/core";
-import { type Launch, type Supervised, Supervisor } from "@quorumfs/service/process";
+import { type Launch, startOrFail, type Supervised, Supervisor } from "@quorumfs/service/process";
 import type { Role } from "./flags.js";
 import { type LaunchOptions, prepareLaunch } from "./launcher.js";
 import type { Place, PlannedRole } from "./plan.js";
@@ -77,7 +77,7 @@ export class Roles {
   }
 
   #keepRunning(planned: PlannedRole, firstPlace: Place): void {
-    const { directory, onFailure, signal, clock, random, log } = this.#options;
+    const { places, directory, onFailure, signal, clock, random, log } = this.#options;
     const { role, directories } = planned;
     const onExit = (_running: Supervised, error: QuorumError): void => {
       log.error("server.process-exited", { process: role, reason: error.message });
@@ -97,7 +97,8 @@ export class Roles {
       log.debug("server.process-starting", { process: role, place, directories });
       const exited = new AbortController();
       const launch = prepareLaunch(role, this.#options, AbortSignal.any([signal, exited.signal]));
-      const running = this.#start(role, place, launch);
+      launch.values.catch(noop);
+      const running = startOrFail(() => places.start(role, place, launch));
       place = planned.placeAfterFailure;
       if (role === "s3")
         void launch.values.then(({ join }) => (this.#gatewayWithoutToken = join ? undefined : running));
@@ -106,17 +107,6 @@ export class Roles {
       return running;
     });
     void supervisor.ended().then(() => (signal.aborted ? undefined : this.#onLeft(planned)));
-  }
-
-  /** A process or log file may be refused at once. That is a failure of this role, and must not end the others. */
-  #start(role: Role, place: Place, launch: Launch): Supervised {
-    try {
-      return this.#options.places.start(role, place, launch);
-    } catch (thrown) {
-      launch.values.catch(noop);
-      const error = QuorumError.from(thrown);
-      return { ready: Promise.reject(error), exited: Promise.resolve(error), stop: () => Promise.resolve() };
-    }
   }
 
   /** The role was removed from the cluster. If the settings still ask for it, it joins again at the next start. */

@@ -144,3 +144,7 @@ test("a machine whose authority is being replaced does not pass the replicas of 
   expect(await replicasWith("")).toBe(3);
   expect(await replicasWith("known")).toBeUndefined();
 });
+
+test("a role gets a text for a setting that takes one, also from --no-FLAG", async () => {
+  expect(dataNodeSettings(await configOf("--no-capacity")).capacity).toBe("false");
+});

@@ -10,7 +10,9 @@ import {
   carrierOf,
   hostRole,
   type Launch,
+  letStopByItself,
   spawnHosted,
+  startOrFail,
   type Supervised,
   Supervisor,
   type Values,
@@ -134,11 +136,15 @@ export class NodeProcesses implements Supervised {
   }
 
   #spawn(slot: Slot, launch: Launch): NodeProcess {
-    const carrier = carrierOf(spawnHosted(commandScript("quorumfs-datanode"), [], this.#environment));
     const fields = { process: slot.number, ...(slot.disk && { disk: slot.disk.path }) };
-    this.#log.info("machine.process-started", { ...fields, pid: carrier.pid });
     const onHang = (reason: string) => this.#log.error("machine.process-hangs", { ...fields, reason });
-    return { ...hostRole(carrier, { ...launch, slot }, { clock: this.#clock, onHang }), fields };
+    const start = (): Supervised => {
+      const child = spawnHosted(commandScript("quorumfs-datanode"), [], this.#environment);
+      letStopByItself(child);
+      this.#log.info("machine.process-started", { ...fields, pid: child.pid });
+      return hostRole(carrierOf(child), { ...launch, slot }, { clock: this.#clock, onHang });
+    };
+    return { ...startOrFail(start), fields };
   }
 }
 

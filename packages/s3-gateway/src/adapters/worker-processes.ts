@@ -10,6 +10,7 @@ import {
   carrierOf,
   hostedEnvironment,
   hostRole,
+  startOrFail,
   type Supervised,
   Supervisor,
   type Values,
@@ -52,7 +53,10 @@ export async function startWorkers({
     random: systemRandom(),
     onExit: ({ number }, { message }) => log.warn("s3.worker-ended", { worker: number, reason: message }),
   });
-  const spawners = Array.from({ length: count }, (_, index) => () => forkWorker(index + 1, serving, values));
+  const spawners = Array.from({ length: count }, (_, index) => () => ({
+    ...startOrFail(() => forkWorker(index + 1, serving, values)),
+    number: index + 1,
+  }));
   const [address = ""] = await supervisor.startAll(spawners);
   return {
     port: Number(address.slice(address.lastIndexOf(":") + 1)),
@@ -78,7 +82,7 @@ interface WorkerProcess extends Supervised {
 }
 
 /** Starts a worker and keeps it in `serving` while it listens. */
-function forkWorker(number: number, serving: Map<number, Worker>, values: Values): WorkerProcess {
+function forkWorker(number: number, serving: Map<number, Worker>, values: Values): Supervised {
   // Handing a connection to a worker that has just died fails with EPIPE, which must not end the primary.
   const worker = cluster.fork(hostedEnvironment).on("error", noop);
   const hosted = hostRole(carrierOf(worker.process), { values: Promise.resolve(values) }, { clock: systemClock() });
@@ -88,7 +92,7 @@ function forkWorker(number: number, serving: Map<number, Worker>, values: Values
     // Its settings have worked before, so no failure is permanent.
     return new QuorumError({ code: "unavailable", message: QuorumError.from(exit).message });
   });
-  return { ...hosted, number, exited };
+  return { ...hosted, exited };
 }
 
 function metricsTextOf(worker: Worker): Promise<string> {

@@ -44,12 +44,13 @@ afterAll(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-function launch(args: readonly string[], machine = 0): Program {
+function launch(args: readonly string[], machine = 0, environment = {}): Program {
   const first = port + machine * portsPerServer;
   const program = new Program(binary("server"), [...args, `--port=${first}`, `--s3-port=${first + 181}`], {
     HOME: pathOf("home"),
     MINIO_ROOT_USER: root.accessKey,
     MINIO_ROOT_PASSWORD: root.secretKey,
+    ...environment,
   });
   programs.push(program);
   return program;
@@ -231,6 +232,21 @@ test("of two drives, one with bad sectors gets its records back from the other",
   const listed: string[] = [];
   for await (const { path } of cluster.list("data", { prefix: "needle-" })) listed.push(path);
   expect(listed).toEqual(names);
+});
+
+test("a disk whose process cannot be spawned is tried again alone, and all close their stores if the server exits", async () => {
+  await stop();
+  const preload = `--require "${clone}packages/server/test/support/unlucky-parent.cjs"`;
+  const args = ["server", pathOf("mirror{1...2}"), "--address", `127.0.0.1:${port + 181}`];
+  const server = launch(args, 0, { NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ""} ${preload}` });
+  await server.said(/machine\.process-exited.*ENOMEM/);
+  await until("both disks serve", () => server.stderr.match(/datanode\.serving/g)?.length >= 2);
+  expect(server.stderr).not.toContain("server.process-exited");
+  server.signal("SIGUSR2");
+  // The children share its output, so this waits for them too.
+  await server.ended;
+  const names = await Promise.all(["mirror1", "mirror2"].map((name) => readdir(pathOf(name), { recursive: true })));
+  expect(names.flat().filter((name) => name.endsWith("LOCK"))).toEqual([]);
 });
 
 describe("--disks with one copy, as 0.3.0 set it up", () => {

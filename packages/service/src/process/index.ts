@@ -3,7 +3,7 @@ export { keepHeapHeadroom } from "./adapters/heap-headroom.js";
 export { type ProcessFacts, processFacts } from "./adapters/process-facts.js";
 export { type ProcessProbe, processProbe, type ProcessSample } from "./adapters/process-probe.js";
 export { type Binary, type Host, printError, runBinary, type Running } from "./adapters/run-binary.js";
-export { type Supervised, Supervisor } from "./supervisor.js";
+export { startOrFail, type Supervised, Supervisor } from "./supervisor.js";
 export { keepBallast, releaseBallastIfFull } from "./adapters/ballast.js";
 export { measureVolumes, volumeIdOf, type VolumeMeasurement } from "./adapters/measure-volumes.js";
 export { followParent, hasParent } from "./adapters/parent.js";
@@ -11,7 +11,7 @@ export { hostHere, type SharedStart, startInProcess } from "./adapters/shared-pr
 export { shrinkWhenIdle } from "./adapters/idle-memory.js";
 export { claimMemoryLimit, onlyDataNodeEnvironment, shareMemoryLimit } from "./adapters/prompt-collection.js";
 export { conserveMemory } from "./adapters/thread-memory.js";
-export { carrierOf, hostedEnvironment, spawnHosted } from "./adapters/child.js";
+export { carrierOf, hostedEnvironment, letStopByItself, spawnHosted } from "./adapters/child.js";
 export { guestOf } from "./guest.js";
 export { type Carrier, closeTimeoutMsFor, hostRole } from "./host.js";
 export { type Launch, linkOf, type Values } from "./messages.js";

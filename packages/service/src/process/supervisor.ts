@@ -13,6 +13,16 @@ export interface Supervised {
   stop(): Promise<void>;
 }
 
+/** A process or its log file may be refused at once. That is a failure like any other, and must not end its siblings. */
+export function startOrFail(start: () => Supervised): Supervised {
+  try {
+    return start();
+  } catch (thrown) {
+    const error = QuorumError.from(thrown);
+    return { ready: Promise.reject(error), exited: Promise.resolve(error), stop: () => Promise.resolve() };
+  }
+}
+
 export interface SupervisorOptions<Child> {
   /** Called when a process has failed. `restartInMs` is undefined if it will not be restarted. */
   readonly onExit: (child: Child, error: QuorumError, restartInMs: number | undefined) => void;

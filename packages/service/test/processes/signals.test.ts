@@ -1,6 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { expect, test } from "@jest/globals";
+import { carrierOf } from "../../src/process/index.js";
 
 const library = new URL("../../../service/dist/process/index.js", import.meta.url).href;
 
@@ -26,4 +27,13 @@ test("a signal that arrives just as a service finishes starting is not lost", as
   child.stdout.on("data", (data) => said.push(String(data)));
   const [code] = (await once(child, "close")) as [number | null];
   expect({ code, said: said.join("") }).toEqual({ code: 0, said: "ready now\nclosed\n" });
+});
+
+test("killing a role's process also kills its workers", async () => {
+  const child = spawn("sh", ["-c", "sleep 600 & echo started; wait"], { detached: true });
+  await once(child.stdout, "data");
+  const carrier = carrierOf(child);
+  carrier.kill();
+  // The worker holds the pipes open for as long as it lives.
+  expect((await carrier.exited).message).toContain("SIGKILL");
 });

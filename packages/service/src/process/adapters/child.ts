@@ -82,10 +82,24 @@ function spawnScript(script: string, args: readonly string[], stdio: StdioOption
   if (child.pid === undefined) return child;
   if (liveChildren.size === 0) process.prependListener("exit", killAll);
   liveChildren.add(child);
-  return child.once("exit", () => {
-    liveChildren.delete(child);
-    if (liveChildren.size === 0) process.off("exit", killAll);
-  });
+  return child.once("exit", () => letStopByItself(child));
+}
+
+/** If this process exits first, as after a signal during its start, the child is not killed, and can close its store. */
+export function letStopByItself(child: ChildProcess): void {
+  liveChildren.delete(child);
+  if (liveChildren.size === 0) process.off("exit", killAll);
+}
+
+/** Includes the child's own workers, if it leads a process group. */
+function killWithWorkers(child: ChildProcess): void {
+  // Once it has exited, its id may be another process's.
+  if (child.pid === undefined || (child.exitCode ?? child.signalCode) !== null) return;
+  try {
+    process.kill(-child.pid, "SIGKILL");
+  } catch {
+    child.kill("SIGKILL");
+  }
 }
 
 function exitOf(child: ChildProcess, lastLine?: () => string | undefined): Promise<Exit> {
@@ -107,7 +121,7 @@ export function carrierOf(child: ChildProcess, role = onlyRole): Carrier {
     ...linkOf(role, { events: child, post: (message) => child.connected && child.send(message, noop) }),
     pid: child.pid,
     exited: exitOf(child).then(errorOfExit),
-    kill: () => child.kill("SIGKILL"),
+    kill: () => killWithWorkers(child),
   };
 }
 
