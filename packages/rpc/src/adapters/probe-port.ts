@@ -10,14 +10,16 @@ import { afterListening } from "./keep-alive.js";
 /** For each step. It allows for one lost SYN. */
 const stepTimeoutMs = 2000;
 
-/** A server must skip a frame of an unknown type (RFC 9113, 4.1). */
-const frameTypes = { settings: 4, ping: 6, unknown: 0xfa };
+const frameTypes = { settings: 4, ping: 6 };
 const greeting = Buffer.concat([
   Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"),
   frame(frameTypes.settings, Buffer.alloc(0)),
 ]);
-/** More than a jumbo frame. */
-const paddingBytes = 16_000;
+/**
+ * More than a jumbo frame. The server echoes them all in one write, so large packets travel both ways. Node.js takes
+ * 1,000 pings at once for a flood.
+ */
+const manyPings = Buffer.concat(Array.from({ length: 600 }, () => frame(frameTypes.ping, Buffer.alloc(8))));
 
 const statesByCode: Readonly<Record<string, LinkState>> = {
   ECONNREFUSED: "refused",
@@ -37,7 +39,7 @@ export async function probePort(address: string, clock: Clock = systemClock()): 
   try {
     const first = open();
     if (!(await first.ping(greeting))) return first.failure;
-    if (await first.ping(frame(frameTypes.unknown, Buffer.alloc(paddingBytes)))) return "ok";
+    if (await first.ping(manyPings)) return "ok";
     // The server may have stalled or stopped just then. The size is to blame only if later small packets overtake.
     const second = open();
     if (!(await second.ping(greeting))) return second.failure;

@@ -18,13 +18,15 @@ beforeEach(async () => {
 afterEach(() => listener.close(0));
 
 /** Probes the listener through a proxy. Once that has dropped something, the connection is stuck, and its time runs out. */
-async function probeDropping(drops: (bytes: Buffer) => boolean): Promise<string> {
+async function probeDropping(drops: (bytes: Buffer) => boolean, direction = "requests"): Promise<string> {
   const proxy = createServer((socket) => {
     const server = connect(splitAddress(listener.address)).on("error", noop);
-    server.pipe(socket.on("error", noop).once("close", () => server.destroy()));
-    socket.on("data", (bytes: Buffer) => {
-      if (!drops(bytes)) return void server.write(bytes);
-      socket.removeAllListeners("data");
+    socket.on("error", noop).once("close", () => server.destroy());
+    const [sender, receiver] = direction === "requests" ? [socket, server] : [server, socket];
+    receiver.pipe(sender);
+    sender.on("data", (bytes: Buffer) => {
+      if (!drops(bytes)) return void receiver.write(bytes);
+      sender.removeAllListeners("data");
       clock.advanceSync(2000);
     });
   });
@@ -38,8 +40,8 @@ test("a server with TLS answers without a key, and its port is refused once it h
   expect(await probePort(listener.address, clock)).toBe("refused");
 });
 
-test("a way that loses only large packets is recognized", async () => {
-  expect(await probeDropping(({ length }) => length > 1400)).toBe("small_packets_only");
+test.each(["requests", "answers"])("a way that loses only the large packets of %s is recognized", async (direction) => {
+  expect(await probeDropping(({ length }) => length > 1400, direction)).toBe("small_packets_only");
 });
 
 test("a server that hangs is not taken for a fault of the network, even if it begins with the large packets", async () => {
