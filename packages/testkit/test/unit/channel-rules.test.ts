@@ -134,12 +134,12 @@ const load = mutantLoader(
   rules.map(({ without }) => without),
 );
 
-describe.each(rules)("$name", ({ without, holds }) => {
+describe.each(rules)("$name", (rule) => {
   test.each([
     ["holds", () => ({ GrpcChannel, grpcNetwork }), true],
-    ["fails without its rule", () => load(without), false],
+    ["fails without its rule", () => load(rule.without), false],
   ])("%s", async (_title, loadRpc, expected) => {
     await using bed = await startBed(await loadRpc());
-    expect(await holds(bed)).toBe(expected);
+    expect(await rule.holds(bed)).toBe(expected);
   });
 });
