@@ -46,10 +46,16 @@ function filterBothWays(site: Site, rule: string, others = othersOf(site)): Prom
   return Promise.all([filterInbound(site, rule, others), filterOutbound(site, rule, others)]);
 }
 
+/** A real firewall would admit a new connection between the same ports. This one cannot, so they are not used again. */
 async function forgetConnections(host: Host, { hosts }: Lan): Promise<void> {
   const table = await host.shell("ss --tcp --numeric --no-header state established");
-  const ports = [...table.matchAll(/:(\d+) +\S+:(\d+) *$/gm)].map(([, own, theirs]) => `${theirs} . ${own}`);
-  await host.filter([`${sentBy(hosts)} tcp sport . tcp dport { ${[...new Set(ports)].join(", ")} } drop`]);
+  const connections = [...table.matchAll(/:(\d+) +(\S+):(\d+) *$/gm)].filter(([, , peer]) =>
+    hosts.some(({ address }) => address === peer),
+  );
+  const ownPorts = connections.map(([, own]) => own).join();
+  await host.shell(`echo ${ownPorts} >/proc/sys/net/ipv4/ip_local_reserved_ports`);
+  const forgotten = connections.map(([, own, peer, theirs]) => `${peer} . ${theirs} . ${own}`);
+  await host.filter([`ip saddr . tcp sport . tcp dport { ${forgotten.join(", ")} } drop`]);
 }
 
 function closedPort(owner: string, port: number): Fault {
