@@ -32,6 +32,7 @@ import {
 import { prepareUpgradeCheck, type UpgradeGateOptions } from "../buckets/upgrade-gate.js";
 import { snapshotsFormat } from "../cluster/identity.js";
 import type { Notice } from "../events/event-log.js";
+import { notLeader } from "../group/term.js";
 import {
   SnapshotList,
   type SnapshotListOptions,
@@ -104,7 +105,9 @@ export class Snapshots {
         } catch (thrown) {
           failure = QuorumError.from(thrown);
           if (!stopping.aborted) await dropUnfinished(list, this.#options.state.requireBucket(bucket));
-          if (failure.code !== "unavailable" || stopping.aborted) throw failure;
+          if (failure.code !== "unavailable") throw failure;
+          // The next leader drops what is unfinished, so the caller can start over there.
+          if (stopping.aborted) throw notLeader();
         }
       }
       const message = `no snapshot of bucket ${bucket} could be taken: ${failure?.message}`;

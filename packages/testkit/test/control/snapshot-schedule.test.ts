@@ -44,6 +44,16 @@ story("the next leader takes the next one when it is due", async () => {
   expect(await namesAfter(30_000)).toHaveLength(2);
 });
 
+story("the next leader takes one that was asked of a leader whose term ends meanwhile", async () => {
+  const [leader] = await bed.start({ superNodes: 3 });
+  const taking = bed.client.snapshots.create("files", { name: "manual" });
+  // It has closed the epoch by then, and waits for the DataNodes.
+  await bed.world.sleep(7);
+  await leader.stop();
+  expect(await taking).toMatchObject({ name: "manual" });
+  expect(await namesAfter(0)).toEqual(["manual"]);
+});
+
 story("a failure deletes nothing, is reported, and is retried before the next one is due", async () => {
   const [, , ...others] = await bed.start();
   await set({ every: "1m", keep: 2 });
