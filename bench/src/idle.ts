@@ -7,6 +7,8 @@ import { commandScript } from "@quorumfs/platform";
 import { median } from "./comparison.js";
 import { sleep } from "./load.js";
 import { describeMachine } from "./machine.js";
+import { MemoryLimit } from "./memory-limit.js";
+import { mixedLoad } from "./mixed-load.js";
 import { PeerProcesses, retry, versionOf } from "./peer-processes.js";
 import { childrenOf, proportionalMemoryBytes, threadMicroseconds, treeOf, writtenBytes } from "./proc.js";
 import { writeResults } from "./results-file.js";
@@ -20,6 +22,7 @@ Starts \`quorumfs-server server DIR\` and \`minio server DIR\` in turns, on empt
 created a bucket, stored an object and returned it. Then leaves them alone. Needs Linux, unshare and ip.
 
   --drives N       give each server N directories, as DIR{1...N} (default 1)
+  --limit MIB      run each within this much memory, and end with a load of mixed sizes for --seconds; needs root
   --three          instead, leave three machines of QuorumFS alone after a load
   --uploads N      that load, in objects of 256 KiB (default 2000)
   --rounds N       starts of each (default 5)
@@ -27,7 +30,7 @@ created a bucket, stored an object and returned it. Then leaves them alone. Need
   --seconds N      how long that lasts (default 40)
   --baseline DIR   also measure the built clone there
   --directory DIR  where the data goes meanwhile (default: the system's temporary directory)
-  --name NAME      write bench/results/NAME.json (default: idle, idle-N-drives or idle-three)
+  --name NAME      write bench/results/NAME.json (default: idle, idle-N-drives or idle-three; with --limit, -limited follows)
 `;
 
 const credentials = { accessKey: "benchmark", secretKey: randomBytes(16).toString("hex") };
@@ -39,6 +42,7 @@ interface Contender {
   readonly program: string;
   /** The first of a thousand. */
   readonly port: number;
+  readonly limit: MemoryLimit | undefined;
 }
 
 export async function benchIdle(args: readonly string[]): Promise<void> {
@@ -46,6 +50,7 @@ export async function benchIdle(args: readonly string[]): Promise<void> {
     args: [...args],
     options: {
       drives: { type: "string", default: "1" },
+      limit: { type: "string" },
       three: { type: "boolean", default: false },
       uploads: { type: "string", default: "2000" },
       rounds: { type: "string", default: "5" },
@@ -62,6 +67,7 @@ export async function benchIdle(args: readonly string[]): Promise<void> {
     rounds: Number(values.rounds),
     settle: Number(values.settle),
     seconds: Number(values.seconds),
+    ...(values.limit !== undefined && { limitMib: Number(values.limit) }),
   };
   const uploads = Number(values.uploads);
   if (values.help || ![uploads, ...Object.values(plan)].every((value) => Number.isInteger(value) && value > 0)) {
@@ -87,7 +93,12 @@ export async function benchIdle(args: readonly string[]): Promise<void> {
     QuorumFS: commandScript("quorumfs-server"),
     ...(values.baseline && { Baseline: resolve(values.baseline, "packages/server/bin/quorumfs-server.js") }),
     ...(minio && { MinIO: "minio" }),
-  }).map(([name, program], index) => ({ name, program, port: 20_000 + 1000 * index }));
+  }).map(([name, program], index) => ({
+    name,
+    program,
+    port: 20_000 + 1000 * index,
+    limit: plan.limitMib === undefined ? undefined : new MemoryLimit(plan.limitMib * 2 ** 20),
+  }));
 
   const starts: Start[] = [];
   for (let round = 1; round < plan.rounds; round++) {
@@ -115,11 +126,37 @@ export async function benchIdle(args: readonly string[]): Promise<void> {
           `idle: ${idleText(row)}\n`,
       );
     }
-    const name = values.name ?? (plan.drives === 1 ? "idle" : `idle-${plan.drives}-drives`);
-    await writeResults(name, { machine: describeMachine(), minio, ...plan, rows, starts });
+    const loads = [];
+    for (const contender of contenders)
+      if (contender.limit) loads.push(await load(contender, contender.limit, plan.seconds));
+    const name = ["idle", ...(plan.drives === 1 ? [] : [plan.drives, "drives"]), ...(plan.limitMib ? ["limited"] : [])];
+    await writeResults(values.name ?? name.join("-"), {
+      machine: describeMachine(),
+      minio,
+      ...plan,
+      rows,
+      starts,
+      loads,
+    });
   } finally {
     for (const server of servers) await server[Symbol.asyncDispose]();
+    // Killed children may take a moment to leave their group.
+    for (const { limit } of contenders) await retry(async () => limit?.[Symbol.dispose]());
   }
+}
+
+async function load({ name, port }: Contender, limit: MemoryLimit, seconds: number) {
+  const connect = () => new S3Client({ address: s3Address(port) }, credentials);
+  const row = { name, ...(await mixedLoad(connect, () => limit.pids, seconds)), kills: limit.kills };
+  process.stdout.write(
+    `${name} under load: ${row.objects} objects stored and read, ${row.failures} failures, ` +
+      `${row.kills} processes killed, at most ${(row.peakMemoryBytes / 2 ** 20).toFixed(0)} MiB\n`,
+  );
+  return row;
+}
+
+function s3Address(firstPort: number): string {
+  return `127.0.0.1:${firstPort + 900}`;
 }
 
 interface Start {
@@ -128,23 +165,27 @@ interface Start {
   readonly cpuMs: number;
 }
 
-function start({ name, program, port }: Contender, parent: string, drives: number) {
-  const address = `127.0.0.1:${port + 900}`;
+function start({ name, program, port, limit }: Contender, parent: string, drives: number) {
+  const address = s3Address(port);
   const data = drives === 1 ? "data" : `data{1...${drives}}`;
   const args = ["server", data, "--address", address, "--console-address", `127.0.0.1:${port + 901}`];
   return PeerProcesses.start(program, parent, async (processes) => {
     const sinceMs = performance.now();
-    const pid = processes.spawn(program === "minio" ? args : [...args, `--port=${port}`], {
-      MINIO_ROOT_USER: credentials.accessKey,
-      MINIO_ROOT_PASSWORD: credentials.secretKey,
-      MINIO_UPDATE: "off",
-      // With several drives, QuorumFS has its working directory there.
-      HOME: processes.directory,
-      // MinIO would refuse several drives on the system's disk.
-      ...(drives > 1 && program === "minio" && { MINIO_CI_CD: "on" }),
-      // With this, each Node.js process would first parse all the certificates that it trusts.
-      NODE_EXTRA_CA_CERTS: undefined,
-    });
+    const pid = processes.spawn(
+      program === "minio" ? args : [...args, `--port=${port}`],
+      {
+        MINIO_ROOT_USER: credentials.accessKey,
+        MINIO_ROOT_PASSWORD: credentials.secretKey,
+        MINIO_UPDATE: "off",
+        // With several drives, QuorumFS has its working directory there.
+        HOME: processes.directory,
+        // MinIO would refuse several drives on the system's disk.
+        ...(drives > 1 && program === "minio" && { MINIO_CI_CD: "on" }),
+        // With this, each Node.js process would first parse all the certificates that it trusts.
+        NODE_EXTRA_CA_CERTS: undefined,
+      },
+      limit?.launcher,
+    );
     using client = new S3Client({ address }, credentials);
     await retry(() => client.createBucket(), pollMs);
     await retry(() => client.put("first", content), pollMs);

@@ -56,10 +56,11 @@ export class PeerProcesses {
     }
   }
 
-  /** Starts a server. @returns its process id */
-  spawn(args: readonly string[], environment: NodeJS.ProcessEnv = {}): number {
+  /** Starts a server. @param launcher the words before its command @returns its process id */
+  spawn(args: readonly string[], environment: NodeJS.ProcessEnv = {}, launcher: readonly string[] = []): number {
+    const [program = "", ...words] = [...launcher, this.#program, ...args];
     const env = { ...process.env, ...environment };
-    const child = spawn(this.#program, args, { cwd: this.directory, env, stdio: ["ignore", "ignore", "pipe"] });
+    const child = spawn(program, words, { cwd: this.directory, env, stdio: ["ignore", "ignore", "pipe"] });
     child.stderr.setEncoding("utf8").on("data", (text: string) => (this.#output = (this.#output + text).slice(-2_000)));
     this.#children.push(child);
     this.#exits.push(once(child, "exit"));

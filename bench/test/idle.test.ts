@@ -17,6 +17,17 @@ test(
   timeoutMs,
 );
 
+(process.getuid?.() === 0 ? test : test.skip)(
+  "idle --limit: four drives serve a load within 512 MiB (needs root)",
+  async () => {
+    const args = ["idle", "--drives", "4", "--limit", "512", "--rounds", "1", "--settle", "1", "--seconds", "1"];
+    const { results } = await runBench<{ loads: { objects: number }[] }>(args);
+    expect(results.loads[0]).toMatchObject({ name: "QuorumFS", failures: 0, kills: 0 });
+    expect(results.loads[0].objects).toBeGreaterThan(0);
+  },
+  timeoutMs,
+);
+
 test(
   "idle --three: each machine is measured after a load",
   async () => {

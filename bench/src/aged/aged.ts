@@ -16,7 +16,7 @@ import { generate } from "./generate.js";
 import { type JobFigures, measureJob, warmGets } from "./job-figures.js";
 import { jobs } from "./jobs.js";
 import { Machine } from "./machine.js";
-import { MemoryLimit } from "./memory-limit.js";
+import { MemoryLimit } from "../memory-limit.js";
 import { measureRows, type Plan, type Row, rowNames } from "./rows.js";
 import { startServer, type StoreName, storeNames } from "./server.js";
 import { startThree } from "./three-servers.js";

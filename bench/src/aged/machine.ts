@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { assert } from "@quorumfs/core";
 import { commandScript } from "@quorumfs/platform";
-import type { MemoryLimit } from "./memory-limit.js";
+import type { MemoryLimit } from "../memory-limit.js";
 import { secretIn, type Server, startServer, type StoreName } from "./server.js";
 
 export interface MachineOptions {
