@@ -11,7 +11,7 @@ const scheme = "quorumfs";
 const endpointOption = "quorumfs.endpoint";
 
 interface SocketHooks {
-  /** Closes a socket that is still connecting. */
+  /** Closes a socket that is still connecting, and prevents further attempts. */
   readonly signal: AbortSignal;
   /** Gets the socket once it has connected, and adds TLS. */
   readonly secure: experimental.SecureConnector["connect"];
@@ -23,7 +23,7 @@ export function grpcJsClient(address: string, { signal, secure }: SocketHooks): 
   if (!(Number.isInteger(port) && port >= 0 && port <= 65_535) || host.includes("\0"))
     throw invalidArgument("it is not a valid address");
   experimental.registerResolver(scheme, GivenEndpoint);
-  return new Client(`${scheme}:peer`, new OwnHandshake(secure), {
+  return new Client(`${scheme}:peer`, new OwnHandshake({ signal, secure }), {
     ...clientOptions,
     "grpc.default_authority": address,
     // grpc-js passes an address to `net.connect` as it is, which looks the name up and obeys the signal.
@@ -55,11 +55,11 @@ class GivenEndpoint implements experimental.Resolver {
 }
 
 class OwnHandshake extends ChannelCredentials {
-  readonly #secure: SocketHooks["secure"];
+  readonly #hooks: SocketHooks;
 
-  constructor(secure: SocketHooks["secure"]) {
+  constructor(hooks: SocketHooks) {
     super();
-    this.#secure = secure;
+    this.#hooks = hooks;
   }
 
   /** It only decides whether these can be combined with credentials for calls. */
@@ -72,9 +72,11 @@ class OwnHandshake extends ChannelCredentials {
   }
 
   override _createSecureConnector(): experimental.SecureConnector {
+    const { signal, secure } = this.#hooks;
     return {
-      connect: this.#secure,
-      waitForReady: () => Promise.resolve(),
+      connect: secure,
+      // After a failure, even a closed client dials once more. With an aborted signal, that socket would never be closed.
+      waitForReady: () => (signal.aborted ? Promise.reject(new Error("connection lost")) : Promise.resolve()),
       getCallCredentials: () => CallCredentials.createEmpty(),
       destroy: noop,
     };

@@ -1,6 +1,7 @@
 import dns from "node:dns";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, Socket } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, expect, jest, test } from "@jest/globals";
 import {
   duplexRoute,
@@ -143,6 +144,17 @@ test("an attempt whose packets are lost is closed after 3 s, and the call takes 
   await clock.advance(3000);
   expect(await answer).toEqual({ text: "hello" });
   expect(stuck.destroyed).toBe(true);
+});
+
+test("a refused attempt leaves nothing behind that dials again", async () => {
+  await listener.close(0);
+  const dial = jest.spyOn(Socket.prototype, "connect");
+  await expect(channelTo(listener.address).unary(echo, { text: "" }, {})).rejects.toThrow("connection refused");
+  // grpc-js's first back-off is one second of real time.
+  await sleep(1500);
+  const dials = dial.mock.calls.length;
+  dial.mockRestore();
+  expect(dials).toBe(1);
 });
 
 test("a call gives a server that has accepted its connection 10 s to answer, and then takes a new one", async () => {
