@@ -14,12 +14,17 @@ beforeAll(async () => {
 
 afterAll(() => cluster.close());
 
-/** A busy machine makes the client retry, and each attempt is logged. Those with the same result count as one. */
+/**
+ * A busy machine makes the client retry and hedge, and each attempt is logged. Those with the same result count as one,
+ * and those that the client has cancelled do not count.
+ */
 async function entries(query: AuditQuery = {}): Promise<readonly AuditEntry[]> {
   const found: AuditEntry[] = [];
   const resultOf = (entry: AuditEntry) => `${entry.requestId} ${entry.version} ${summaryOf(entry)}`;
-  for await (const entry of client.audit.entries(query))
-    if (!entry.requestId || !found.map(resultOf).includes(resultOf(entry))) found.push(entry);
+  for await (const entry of client.audit.entries(query)) {
+    const isRepeated = !!entry.requestId && found.map(resultOf).includes(resultOf(entry));
+    if (!isRepeated && entry.outcome !== "cancelled") found.push(entry);
+  }
   return found;
 }
 
