@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { buildOnce, waitUntil } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 import * as first from "../0.1.0/commands.js";
 import { requests as firstRequests } from "../0.1.0/routes.js";
 import * as third from "../0.2.0/commands.js";
@@ -72,17 +73,19 @@ test("every command and flag is there, with its short name, type, choices and de
 });
 
 test("settings mean the same as flags and from the environment", async () => {
+  // One parser derives all variables from the flags, so CI repeats only the longest line of each binary.
+  const longestFirst = settings.toSorted((a, b) => b.length - a.length);
+  const repeated = isSoak ? settings : binaries.map((name) => longestFirst.find((line) => line.startsWith(`${name} `)));
+  const configOf = async (words: readonly string[], fromEnvironment: readonly string[]) => {
+    const ended = await run([...words, "--print-config"], { directory, environment: environmentOf(fromEnvironment) });
+    expect(ended).toMatchObject({ code: 0, stderr: "" });
+    return JSON.parse(ended.stdout.replaceAll(directory, "DIRECTORY"));
+  };
   const found = await each(settings, async (line) => {
     const [binary = "", ...flags] = line.split(" ");
-    const environment = environmentOf(flags);
-    const secrets = environmentOf(flags.filter(isSecret));
-    const [byFlag, byEnvironment] = await Promise.all([
-      run([binary, ...flags.filter((flag) => !isSecret(flag)), "--print-config"], { directory, environment: secrets }),
-      run([binary, "--print-config"], { directory, environment }),
-    ]);
-    for (const ended of [byFlag, byEnvironment]) expect(ended).toMatchObject({ code: 0, stderr: "" });
-    expect(JSON.parse(byEnvironment.stdout)).toEqual(JSON.parse(byFlag.stdout));
-    return [line, JSON.parse(byFlag.stdout.replaceAll(directory, "DIRECTORY"))] as const;
+    const byFlag = await configOf([binary, ...flags.filter((flag) => !isSecret(flag))], flags.filter(isSecret));
+    if (repeated.includes(line)) expect(await configOf([binary], flags)).toEqual(byFlag);
+    return [line, byFlag] as const;
   });
   const now = Object.fromEntries(found);
   for (const old of recorded<object>("settings.json", now)) expect(now).toMatchObject(old);

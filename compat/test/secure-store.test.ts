@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { Login } from "@quorumfs/client";
 import { buildOnce } from "@quorumfs/test-support";
+import { soakTest } from "@quorumfs/test-support/suite";
 import { s3Requests as laterS3Requests } from "../0.2.0/routes.js";
 import { secureCommands } from "../1d06c879/commands.js";
 import { s3Requests } from "../1d06c879/routes.js";
@@ -34,6 +35,8 @@ describe.each(folders)("the store in %s", (release) => {
   const old = readExpected(release);
   const directory = unpackStore(release);
   const cluster = new SecureCluster(directory);
+  // Each of these compares with the recorded interfaces of all releases, whichever store it runs on.
+  const interfaceTest = recording || release === folders[0] ? test : soakTest;
 
   beforeAll(async () => {
     buildOnce();
@@ -107,7 +110,7 @@ describe.each(folders)("the store in %s", (release) => {
 
   checkVersions(old, () => cluster.client);
 
-  test("S3 requests and the console's login are answered as they were", async () => {
+  interfaceTest("S3 requests and the console's login are answered as they were", async () => {
     const login = ["POST /api/login", {}, old.keys.reader] as const;
     const now = {};
     // On a busy machine, the SuperNodes may be choosing another leader just now.
@@ -125,7 +128,7 @@ describe.each(folders)("the store in %s", (release) => {
     expect(lostSince("secure-routes.json", now)).toEqual([]);
   });
 
-  test("the metrics of the gateway and of a DataNode that encrypts are served, with their types", async () => {
+  interfaceTest("the metrics of the gateway and of a DataNode that encrypts are served, with their types", async () => {
     const datanode = Object.entries(await metricsAt(cluster.metricsUrl("datanode")));
     const now = {
       s3: await metricsAt(cluster.metricsUrl("s3")),
@@ -134,7 +137,7 @@ describe.each(folders)("the store in %s", (release) => {
     expect(lostSince("secure-metrics.json", now)).toEqual([]);
   });
 
-  test("the commands for TLS end as they did, and their JSON has the fields that it had", async () => {
+  interfaceTest("the commands for TLS end as they did, and their JSON has the fields that it had", async () => {
     const { endpoints, environment } = cluster;
     writeFileSync(join(directory, "secret.txt"), old.keys.reader.secretKey);
     const now = {};

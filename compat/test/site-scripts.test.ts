@@ -2,6 +2,8 @@
  * The scripts with which operators of 0.4.0 and 0.5.0 switch and recover their sites. Each runs on its release's store,
  * against today's servers, with only the flags that the release had. The soak suite also builds each release, runs the
  * script with that release's own `quorumfs`, and takes the copy back to its server.
+ *
+ * CI runs only the script of 0.5.0, which has every line of the older one. `sites-store.test.ts` opens the older store.
  */
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -18,7 +20,7 @@ import { until } from "./until.js";
 jest.setTimeout(patienceMs);
 
 const releases = [
-  { release: "0.4.0", commit: "0f3c4f58" },
+  ...(isSoak ? [{ release: "0.4.0", commit: "0f3c4f58" }] : []),
   { release: "0.5.0", commit: "4f57b059" },
 ].flatMap((one) => ["today's", ...(isSoak ? ["its own"] : [])].map((program) => ({ ...one, program })));
 

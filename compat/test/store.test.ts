@@ -6,6 +6,7 @@ import { rmSync } from "node:fs";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { buildOnce } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { patienceMs } from "./clone.js";
 import { readExpected, unpackStore } from "./old-store.js";
 import { ServerCluster } from "./server-cluster.js";
@@ -33,7 +34,10 @@ afterAll(async () => {
 
 checkStore(old, () => client);
 
-test.each(old.nodes.map(({ id }) => id))("every file can be read without DataNode %i", async (id) => {
+// The scrub above has checked the copies of all nodes.
+const stoppedNodes = isSoak ? old.nodes : old.nodes.slice(0, 1);
+
+test.each(stoppedNodes.map(({ id }) => id))("every file can be read without DataNode %i", async (id) => {
   // Where R or W is 3, a read may need all three: there, the test reads from a single replica.
   const isMajority = ({ readQuorum, writeQuorum }: (typeof old.buckets)[number]) =>
     readQuorum === 2 && writeQuorum === 2;

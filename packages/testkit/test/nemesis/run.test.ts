@@ -1,14 +1,19 @@
 import { beforeAll, expect, test } from "@jest/globals";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { reportAsMarkdown } from "../../src/nemesis/report/table.js";
 import { allOptions, build, faultsIn, reportIn, run, seed } from "./program.js";
 
 beforeAll(build, 180_000);
 
 // Faults that move partitions take too long for this run; run.soak.test.ts covers them.
-const faults = ["kill", "pause", "partition", "disk-full", "bit-flip", "scheme", "supernode", "gateway"];
+// In CI, the simulator pauses nodes, network.test.ts cuts a link, daily.test.ts fills a disk, and the DataNode's
+// scrub/damage.test.ts flips bits.
+const furtherFaults = isSoak ? ["pause", "partition", "disk-full", "bit-flip"] : [];
+const faults = ["kill", "scheme", "supernode", "gateway", ...furtherFaults];
 
 test(`with TLS, encryption, three SuperNodes and S3, faults break no guarantee (seed ${seed})`, async () => {
-  const size = ["--nodes", "3", "--clients", "1", "--ops-rate", "30", "--minutes", "0.2"];
+  // Enough operations for an upload in parts, which only three in a hundred are.
+  const size = ["--nodes", "3", "--clients", "1", "--ops-rate", "30", "--minutes", "0.3"];
   // Time out before Jest does, which would discard the output.
   const limit = ["--timeout-minutes", "12"];
   const result = await run([...allOptions, ...size, ...limit, "--faults", faults.join(","), "--seed", seed, "--json"]);
@@ -28,7 +33,8 @@ test(`with TLS, encryption, three SuperNodes and S3, faults break no guarantee (
 }, 780_000);
 
 test(`a single machine keeps its files, and its health checks tell the truth (seed ${seed})`, async () => {
-  const machineFaults = ["power-loss", "freeze", "no-volume", "clone"];
+  // In CI, the DataNode's foreign-disks.test.ts starts a clone.
+  const machineFaults = ["power-loss", "freeze", "no-volume", ...(isSoak ? ["clone"] : [])];
   const size = ["--servers", "1", "--clients", "1", "--ops-rate", "20", "--minutes", "0.05", "--timeout-minutes", "12"];
   const report = reportIn(await run([...size, "--faults", machineFaults.join(","), "--seed", seed, "--json"]));
   expect(report).toMatchObject({ violations: [], complete: true, verification: { linearizable: true } });

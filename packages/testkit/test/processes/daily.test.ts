@@ -5,29 +5,26 @@ import { build, run, seed } from "../nemesis/program.js";
 
 beforeAll(build, 180_000);
 
-// CI runs each of the slow operations on one size only, and rests only at the end.
-const onlyOnOneMachine = [
-  ...["overwrite-often", "cancel-put", "fill-disks", "restart-one", "restart-all"],
-  ...["expire-files", "expire-versions", "quota", "encryption", "take-snapshot", "delete-snapshot"],
+type Row = [title: string, flags: string];
+
+// In CI, network.test.ts uses three machines, and compat/test/site-scripts.test.ts switches between two sites.
+const largerSetUps: Row[] = [
+  ["three machines", "--servers=3"],
+  ["two sites", "--second-site"],
+  ["three machines and a second site", "--servers=3 --second-site"],
 ];
 
-type Row = [title: string, flags: string, leftOutInCi: string[]];
-
-test.concurrent.each<Row>([
-  ["one machine", "--servers=1", ["rotate-keys", "rest"]],
-  ["three machines", "--servers=3", [...onlyOnOneMachine, "rest"]],
-  ["two sites", "--second-site", [...onlyOnOneMachine, "rotate-keys", "replace-bucket", "read-copy", "rest"]],
-  ...(isSoak ? [["three machines and a second site", "--servers=3 --second-site", []] as Row] : []),
-])(
+test.concurrent.each<Row>([["one machine", "--servers=1"], ...(isSoak ? largerSetUps : [])])(
   `in daily use of %s, answers match the model, df adds up, and doctor tells the truth (seed ${seed})`,
-  async (_, setUp, leftOut) => {
-    const length = isSoak ? ["--minutes", "5"] : ["--brief", "--without", leftOut.join(",")];
+  async (_, setUp) => {
+    // A brief run rests only at its end.
+    const length = isSoak ? ["--minutes", "5"] : ["--brief", "--without", "rest"];
     const { code, stdout, stderr } = await run(["daily", ...setUp.split(" "), "--seed", seed, ...length]);
     if (stderr.includes("needs to mount volumes")) return console.warn(`SKIPPED: ${stderr}`);
     if (code !== 0) throw new Error(`nemesis exited with ${code}:\n${stderr}`);
     const all = [...operations, ...(setUp.includes("--second-site") ? siteOperations : [])];
-    const expected = all.map(({ name }) => name).filter((name) => isSoak || !leftOut.includes(name));
-    expect(Object.keys(JSON.parse(stdout).passed)).toEqual(expect.arrayContaining([...expected, "rest", "delete-all"]));
+    const expected = all.map(({ name }) => name);
+    expect(Object.keys(JSON.parse(stdout).passed)).toEqual(expect.arrayContaining([...expected, "delete-all"]));
   },
   1_200_000,
 );

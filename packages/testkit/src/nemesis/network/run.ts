@@ -41,7 +41,8 @@ const keysSpreadMs = 3000;
 const patienceMs = 120_000;
 /** The pauses grow, so that requests meet both pooled connections and those that have been closed as idle. */
 const roundPauseMs = { first: 3000, longest: 12_000 };
-const retryPauseMs = 500;
+/** Only a brief run lets the pauses grow: many attempts start a command, which takes processor time from the servers. */
+const retryPauseMs = { first: 500, longest: 4000 };
 /** As in the servers' logs. */
 const timeOfDay = new Intl.DateTimeFormat("en-GB", { timeStyle: "medium", timeZone: "UTC" });
 
@@ -210,7 +211,7 @@ class Run {
     const { passed, violations } = this.#report;
     const { name } = this.#phase;
     const beganMs = this.#elapsedMs;
-    for (;;) {
+    for (let pauseMs = retryPauseMs.first; ; pauseMs = Math.min(2 * pauseMs, retryPauseMs.longest)) {
       try {
         const result = await attempt();
         passed[name] = (passed[name] ?? 0) + 1;
@@ -224,7 +225,7 @@ class Run {
           return undefined;
         }
       }
-      await pause(clock, retryPauseMs);
+      await pause(clock, config.isBrief ? pauseMs : retryPauseMs.first);
     }
   }
 
