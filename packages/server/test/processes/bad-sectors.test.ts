@@ -255,18 +255,18 @@ function smallCopyOf(original: string) {
   return { isMounted: Boolean(mounted), fillTo, [Symbol.dispose]: () => mounted?.remove() };
 }
 
-function accidentRounds({ isEncrypted, isKilled }: { isEncrypted: boolean; isKilled: boolean }) {
+function accidentRounds({ isKilled }: { isKilled: boolean }) {
   const roundsOf = (accident: string, count: number) =>
     range(count).map((round) => ({ accident, round, percent: round % 2 === 0 ? 90 : 60 }));
-  if (!isSoak)
-    return (isEncrypted ? ["its tail"] : ["both lists of tables", "all four roots"]).flatMap((one) => roundsOf(one, 1));
+  if (!isSoak) return roundsOf("both lists of tables", 1);
   // After a crash, the journal holds many of the objects. An accident that draws no numbers is always the same.
   return Object.entries(accidents).flatMap(([name, { length }]) => roundsOf(name, isKilled || length === 1 ? 1 : 3));
 }
 
+// The tests in `storage/test/disk` cover the other accidents, encrypted stores, and the journal after a crash.
 const machines = [
   { title: "stopped", isEncrypted: false, isKilled: false, rounds: isSoak ? 35 : 1 },
-  { title: "encrypted and killed", isEncrypted: true, isKilled: true, rounds: isSoak ? 30 : 1 },
+  { title: "encrypted and killed", isEncrypted: true, isKilled: true, rounds: isSoak ? 30 : 0 },
   { title: "killed", isEncrypted: false, isKilled: true, rounds: isSoak ? 30 : 0 },
   { title: "encrypted and stopped", isEncrypted: true, isKilled: false, rounds: isSoak ? 30 : 0 },
 ].filter(({ rounds }) => rounds > 0);
@@ -324,7 +324,7 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
     timeoutMs,
   );
 
-  test.each(accidentRounds({ isEncrypted, isKilled }))(
+  test.each(accidentRounds({ isKilled }))(
     "keeps its intact objects if the store loses $accident on a volume that is $percent % full: round $round",
     async ({ accident, round, percent }) => {
       using small = smallCopyOf(original());

@@ -17,6 +17,7 @@ import {
   startCluster,
   waitUpTo,
 } from "@quorumfs/test-support";
+import { soakTest } from "@quorumfs/test-support/suite";
 
 jest.setTimeout(600_000);
 // Some of these waits include a whole layout change.
@@ -135,7 +136,8 @@ test("one command swaps the disk: the new node gets a share, and the old one lea
   for (const { name, content } of files) expect(content.equals((await client.get(name)).content)).toBe(true);
 });
 
-test("the records of both disks move to a metadata directory, and the service then needs it", async () => {
+// `datanode/test/machine/metadata-directory.test.ts` has the rules, and `flags.test.ts` starts with the flag.
+soakTest("the records of both disks move to a metadata directory, and the service then needs it", async () => {
   const nodes = async () => [...(await nodesOn("a")), ...(await nodesOn("b"))];
   const ids = (await nodes()).map(({ id }) => id);
   await service[Symbol.asyncDispose]();

@@ -18,6 +18,7 @@ import { freePorts } from "@quorumfs/local-cluster";
 import { commandScript, installedVersion, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { binary, buildOnce, buildTimeoutMs, clone, connectAs, Program, waitUpTo } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 
 const until = waitUpTo(240_000);
 
@@ -365,13 +366,15 @@ describe("without a start", () => testEach(withoutAStart));
     return launch([...sameMachine(), ...argumentsOf(twoMachines), "--no-one-process"]);
   });
 
-  describeStart("after the loss of that machine and of the SuperNode's store", afterALoss, () => {
-    for (const name of readdirSync(at("data/supernode"))) {
-      if (name !== "authority") rmSync(at(`data/supernode/${name}`), { recursive: true });
-    }
-    // It is not ready until an operator has started the recovery.
-    return launch([...sameMachine(), ...argumentsOf(afterALoss), "--no-one-process"], /node\.joined/);
-  });
+  // `only-copy.test.ts` reseeds a real server, and the simulator plays lost and forgiven stores.
+  if (isSoak)
+    describeStart("after the loss of that machine and of the SuperNode's store", afterALoss, () => {
+      for (const name of readdirSync(at("data/supernode"))) {
+        if (name !== "authority") rmSync(at(`data/supernode/${name}`), { recursive: true });
+      }
+      // It is not ready until an operator has started the recovery.
+      return launch([...sameMachine(), ...argumentsOf(afterALoss), "--no-one-process"], /node\.joined/);
+    });
 
   describeStart("with MinIO's command", likeMinio, () =>
     launch([

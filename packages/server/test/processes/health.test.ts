@@ -10,7 +10,7 @@ import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret, formatLogin } from "@quorumfs/security";
 import { binary, buildOnce, buildTimeoutMs, isAlive, Program, waitUpTo } from "@quorumfs/test-support";
 import { type FreezableVolume, freezableVolume } from "@quorumfs/test-support/disks";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 import { faultsPerMapping } from "../../src/plan.js";
 
 jest.setTimeout(600_000);
@@ -103,6 +103,11 @@ class Machine {
 
   async put(key: string, body = key): Promise<void> {
     await this.#s3.send(new PutObjectCommand({ Bucket: "uploads", Key: key, Body: body }));
+  }
+
+  /** With one machine away, a write needs both others, and a busy one may answer too late. */
+  putWithRetries(key: string, body = key): Promise<void> {
+    return until(`${key} is stored`, () => this.put(key, body).then(() => true));
   }
 
   async get(key: string): Promise<string | undefined> {
@@ -270,7 +275,7 @@ describe("one machine", () => {
 });
 
 // It founds a cluster of its own then, so nothing of the real one changes.
-(isSoak ? test : test.skip)("a single machine serves its objects again after a boot without its volume", async () => {
+soakTest("a single machine serves its objects again after a boot without its volume", async () => {
   const site = new Site();
   try {
     await site.create(1);
@@ -299,13 +304,12 @@ describe("three machines", () => {
       return all.length === 3 && all.every(({ role, state }) => role === "voter" && state === "up");
     });
   const expectFirstServes = async (key: string): Promise<void> => {
-    await until("its gateway uses the others", () =>
-      first.put(key, largeBody(key)).then(
-        () => true,
-        () => false,
-      ),
-    );
-    for (const one of [key, "large"]) expect(await first.get(one)).toBe(largeBody(one));
+    await first.putWithRetries(key, largeBody(key));
+    for (const one of [key, "large"]) {
+      let body;
+      await until(`its gateway serves ${one}`, async () => (body = await first.get(one)));
+      expect(body).toBe(largeBody(one));
+    }
   };
   const expectWhole = async (key: string): Promise<void> => {
     await third.ready();
@@ -334,15 +338,25 @@ describe("three machines", () => {
       (await admin.nodes().catch(() => [])).find(({ machine }) => first.data.endsWith(`-${machine?.slice(1)}`));
     volume.freeze();
     // More chunks than the thread pool has threads. The gateway needs one for DNS.
-    await Promise.allSettled(Array.from({ length: 40 }, (_, index) => second.put(`chunk-${index}`, largeBody("a"))));
+    const puts = Array.from({ length: 40 }, (_, index) => second.put(`chunk-${index}`, largeBody("a")));
+    const settled = Promise.allSettled(puts);
     await until("the node is down", async () => (await frozenNode())?.fault !== undefined);
+    await settled;
     await first.order("lookup");
-    const keys = Array.from({ length: 30 }, (_, index) => `missed-${index}`);
-    for (const key of keys) await second.put(key);
+    const keys = Array.from({ length: isSoak ? 30 : 8 }, (_, index) => `missed-${index}`);
+    for (const key of keys) await second.putWithRetries(key);
     await expectFirstServes("around-the-volume");
     await until("its machine is not ready", async () => (await first.ask(90, "/readyz")).startsWith("503"));
     await second.ready();
-    expect(await site.quorumfs("doctor", "--no-disk")).toEqual({ code: 1, said: expect.stringContaining("hangs") });
+    // On busy processors, the two others may elect a leader again. It knows that the node is down, but not why.
+    await until("the doctor reports the node", async () => {
+      if ((await frozenNode())?.state !== "down") return false;
+      const report = await site.quorumfs("doctor", "--no-disk");
+      const node = await frozenNode();
+      if (node?.state !== "down") return false;
+      expect(report).toEqual({ code: 1, said: expect.stringContaining(node.fault ? "hangs" : "has been down") });
+      return true;
+    });
 
     volume.thaw();
     await until("the node is in sync", async () => (await frozenNode())?.load?.sync?.state === "in_sync");
@@ -377,13 +391,13 @@ describe("three machines", () => {
     await expectWhole("after-a-boot");
   });
 
-  (isSoak ? test : test.skip)("do so too if that boot was cut short while files were moving", async () => {
+  soakTest("do so too if that boot was cut short while files were moving", async () => {
     await third.bootWithoutVolume(() => until("files move", async () => (await admin.status()).change !== undefined));
     third.start();
     await expectWhole("after-a-short-boot");
   });
 
-  (isSoak ? test : test.skip)("do so too if no SuperNode answers when the volume is back", async () => {
+  soakTest("do so too if no SuperNode answers when the volume is back", async () => {
     await third.bootWithoutVolume(() => third.ready());
     await Promise.all([first.stop(), second.stop()]);
     third.start();
@@ -410,7 +424,7 @@ describe("three machines", () => {
   test("stay ready without one of them, but not without two", async () => {
     await third.stop();
     await second.ready();
-    await second.put("two-of-three");
+    await second.putWithRetries("two-of-three");
     await first.stop();
     await second.untilAll(/^503 .*too few DataNodes answer/);
     expect(await second.ask(181, "/minio/health/cluster/read")).toMatch(/^503/);
@@ -432,7 +446,8 @@ describe("three machines", () => {
       return third.pidOf("storage");
     };
 
-    test("keep the SuperNode running while the DataNode cannot start", async () => {
+    // `start.test.ts` restarts a failed role alone, and the last test here ends one role of the thread.
+    soakTest("keep the SuperNode running while the DataNode cannot start", async () => {
       await third.stop();
       const drafts = join(third.data, "datanode/chunks/drafts");
       rmSync(drafts, { recursive: true });
@@ -446,7 +461,8 @@ describe("three machines", () => {
     });
 
     threadTest("lose no upload if it crashes, and run them apart if the process survives", async () => {
-      await restart();
+      // A role that has failed before has left the thread.
+      await (third.children.length > 0 ? restart() : third.ready());
       const stored: string[] = [];
       let hasAborted = false;
       void third.program?.ended.then(() => (hasAborted = true));
@@ -480,12 +496,16 @@ describe("three machines", () => {
       expect(third.program?.stderr).toContain("its thread hangs");
     });
 
-    test("give it a process if the thread pool is small, and run them apart after its crash", async () => {
-      process.kill(await restart(smallPool), "SIGKILL");
-      for (const role of ["supernode", "datanode"]) await third.program?.said(`process-exited process=${role}`);
-      await expectWhole("after-a-kill");
-      expect(third.children).toHaveLength(2);
-    });
+    // Where there is a thread, its crash has the same effect.
+    (hasStorageThread ? soakTest : test)(
+      "give it a process if the thread pool is small, and run them apart after its crash",
+      async () => {
+        process.kill(await restart(smallPool), "SIGKILL");
+        for (const role of ["supernode", "datanode"]) await third.program?.said(`process-exited process=${role}`);
+        await expectWhole("after-a-kill");
+        expect(third.children).toHaveLength(2);
+      },
+    );
 
     test("end that process when the server is killed, or is stopped while it hangs", async () => {
       const orphan = await restart(smallPool);

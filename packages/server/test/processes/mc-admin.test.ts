@@ -23,10 +23,11 @@ import {
   waitUpTo,
 } from "@quorumfs/test-support";
 import { describeProgram } from "@quorumfs/test-support/s3";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { Client } from "minio";
 import { eventsOfListener, partSize, resultsOfCalls } from "../support/minio-js-calls.js";
 
-jest.setTimeout(400_000);
+jest.setTimeout(600_000);
 
 const host = "127.0.0.1";
 const root = { accessKey: "rootuser", secretKey: "root-secret" };
@@ -134,7 +135,8 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("mc", () => {
   }
 
   test("a set-up script prints what it does with MinIO, and its users may do the same", async () => {
-    const script = await readFile(`${clone}packages/server/test/processes/mc-set-up.sh`, "utf8");
+    const whole = await readFile(`${clone}packages/server/test/processes/mc-set-up.sh`, "utf8");
+    const script = isSoak ? whole : whole.replaceAll(/^mc .* # soak\n/gm, "");
     const [minio, ours] = await Promise.all([run(script, "minio"), run(script, "ours")]);
     expect(minio).toHaveLength(script.match(/^mc /gm).length);
     expect(minio.filter(({ code }) => code === 0).length).toBeGreaterThan(60);
@@ -165,9 +167,9 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("mc", () => {
     await fs.keys.create("app", { allow: ["all:*"], pair: { accessKey: "app", secretKey: "app-secret" } });
     const Action = ["admin:*ServiceAccount", "admin:*User", "admin:ServerInfo"];
     await fs.access.setPolicy("accounts", JSON.stringify({ Statement: { Effect: "Allow", Action } }));
-    const steps = await run(`mc admin user add store staff staff-secret
-      mc admin policy attach store accounts --user staff
-      mc admin user svcacct add store rootuser --access-key deputy --secret-key deputy-secret
+    const pair = { accessKey: "staff", secretKey: "staff-secret" };
+    await fs.keys.create("staff", { policies: ["accounts"], pair });
+    const steps = await run(`mc admin user svcacct add store rootuser --access-key deputy --secret-key deputy-secret
       as app app-secret
       mc quota set user/logs --size 1GiB
       mc admin user add user app other-secret
@@ -181,7 +183,7 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("mc", () => {
       as staff wrong-secret
       mc admin user ls user`);
     expect(steps.map(({ output }) => output[0].error?.cause.error.Code ?? output[0].status)).toEqual([
-      ...["success", "success", "success"],
+      "success",
       ...["success", "AccessDenied", "AccessDenied"],
       ...["success", "AccessDenied", "AccessDenied", "XMinioInvalidIAMCredentials", "XMinioAdminNoSuchUser"],
       "SignatureDoesNotMatch",

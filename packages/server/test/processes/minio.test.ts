@@ -335,10 +335,12 @@ describeProgram("mc")("the real mc", () => {
     expect(await Promise.all(cookies.map(isLoggedIn))).toEqual([true, false, true, true, true, true, true]);
 
     // With an operator's help, the room fills up to its reserve.
-    for (let count = 6; count < 152; count += 1) await cluster.keys.create(`guest-${count}`, { limit });
+    const names = Array.from({ length: 146 }, (_, index) => `guest-${6 + index}`);
+    // Side by side, so that the other roles fetch several changes at once.
+    while (names.length > 0) await Promise.all(names.splice(0, 8).map((name) => cluster.keys.create(name, { limit })));
     await expect(addAccount()).rejects.toThrow("kept for operators");
     await mc("admin", "user", "add", "q", "newcomer", "newcomer-secret");
-  }, 180_000);
+  }, 600_000);
 });
 
 test(

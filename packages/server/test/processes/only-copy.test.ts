@@ -146,12 +146,15 @@ test(
     const auditKey = readFileSync(machine("data", "datanode/audit/key"));
     // The copies come between the rounds of the originals, which shows that each was repaired.
     const rounds = isSoak
-      ? Object.keys(faults).flatMap((fault) => [false, true].map((copies) => ({ fault, copies })))
+      ? [
+          ...Object.keys(faults).flatMap((fault) => [false, true].map((copies) => ({ fault, copies }))),
+          { fault: "removed", copies: false },
+        ]
       : [
           { fault: "garbled", copies: false },
           { fault: "zeroed", copies: true },
         ];
-    for (const { fault, copies } of [...rounds, { fault: "removed", copies: false }]) {
+    for (const { fault, copies } of rounds) {
       const present = new Set(filesIn(machine("data")));
       for (const name of names) if (isCopy(name) === copies && present.has(name)) faults[fault](machine("data", name));
       await using admin = await start(args);
@@ -231,12 +234,6 @@ function shuffled(seed: number): string[] {
 }
 
 const backups: Record<string, Backup> = {
-  "tar, the DataNode first": {
-    tool: "tar",
-    args: () => [],
-    parts: () => inData("datanode", ...small(), "supernode"),
-    events: ["node.restored"],
-  },
   "rsync, the SuperNode first and the chunks before their records": {
     tool: "rsync",
     args: () => [],
@@ -255,6 +252,13 @@ for (let seed = 1; isSoak && seed <= 8; seed += 1) {
   };
 }
 if (isSoak) {
+  // The simulator's stories of witnesses start a single machine with an old copy of its DataNode.
+  backups["tar, the DataNode first"] = {
+    tool: "tar",
+    args: () => [],
+    parts: () => inData("datanode", ...small(), "supernode"),
+    events: ["node.restored"],
+  };
   const rank = (part: string) => (part.endsWith("/records/data.mdb") ? 0 : part.includes("/records/journal-") ? 2 : 1);
   backups["the records' tables first, and their journal last"] = {
     tool: "rsync",

@@ -12,7 +12,7 @@ import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { binary, buildOnce, buildTimeoutMs, clone, connectAs, Program, waitUpTo } from "@quorumfs/test-support";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 
 jest.setTimeout(600_000);
 
@@ -163,7 +163,6 @@ describe("four drives", () => {
     await untilWhole();
   });
 
-  // The last test of this group goes without disk2.
   test.each(isSoak ? ["disk1", "disk2", "disk3", "disk4"] : ["disk1"])(
     "without %s, a new container serves all objects and keys",
     (disk) =>
@@ -175,15 +174,17 @@ describe("four drives", () => {
       }),
   );
 
-  test("a disk that is emptied while the server runs refills by itself, and then stands in for another", async () => {
+  test("a disk that is emptied while the server runs refills by itself", async () => {
     await startAnew(drives);
     await untilWhole();
     await empty("disk1");
     await untilSwapped("disk1");
     await untilWhole();
     expect(await readdir(pathOf("disk1", "_server"))).toEqual(expect.arrayContaining(["files", "rows"]));
-    await without("disk2", drives, expectAllServed);
+    await expectAllServed();
   });
+
+  soakTest("the refilled disk stands in for another", () => without("disk2", drives, expectAllServed));
 });
 
 test("of two drives, an empty one refills by itself, and so does the one that it stood in for", async () => {
@@ -192,11 +193,13 @@ test("of two drives, an empty one refills by itself, and so does the one that it
   await untilTolerance("2 disks, 2 copies of each file: if 1 disk fails, nothing is lost");
   await fill();
   const disk = pathOf("mirror2");
-  for (const change of [
+  const changes = [
     () => empty("mirror1"),
     () => rename(disk, pathOf("unmounted")).then(() => mkdir(disk)),
     () => rm(disk, { recursive: true }).then(() => rename(pathOf("unmounted"), disk)),
-  ]) {
+  ];
+  // `mirror.test.ts` has the rules for a disk that comes back.
+  for (const change of isSoak ? changes : changes.slice(0, 1)) {
     await stop();
     await change();
     await startAnew("mirror{1...2}");
@@ -205,10 +208,11 @@ test("of two drives, an empty one refills by itself, and so does the one that it
     await until("the recovery is finished", async () => (await cluster.recovery.status()) === undefined);
     await expectAllServed();
   }
-  expect(await readdir(disk)).toContain("set-aside-1");
+  if (isSoak) expect(await readdir(disk)).toContain("set-aside-1");
 });
 
-test("of two drives, one with bad sectors gets its records back from the other", async () => {
+// `mirror.test.ts` has the rule, and `bad-sectors.test.ts` rebuilds a real store.
+soakTest("of two drives, one with bad sectors gets its records back from the other", async () => {
   const names = Array.from({ length: 200 }, (_, index) => `needle-${100 + index}`);
   await Promise.all(names.map((name) => cluster.put(`data/${name}`, name)));
   for (const name of names) files.set(name, Buffer.from(name));
@@ -254,7 +258,7 @@ describe("--disks with one copy, as 0.3.0 set it up", () => {
   const args = () => ["--data-dir", pathOf("old"), "--disks", disks().join(","), "--allow-http"];
   const secretKey = () => ClusterSecret.read(pathOf("old", "secret")).key;
 
-  test("doctor tells how to get copies on different disks, and that outlives a disk and the data directory", async () => {
+  test("doctor tells how to get copies on different disks", async () => {
     await stop();
     for (const disk of disks()) await mkdir(disk).then(() => writeFile(join(disk, "join"), ""));
     const server = await start([...args(), "--replicas", "1"], secretKey);
@@ -269,6 +273,10 @@ describe("--disks with one copy, as 0.3.0 set it up", () => {
     });
     await doctor.ended;
     expect(doctor.stdout).toMatch(/put copies on different disks[^]*--replicas 3/);
+  });
+
+  // `supernode/test/layout/own-disks.test.ts` has the layouts of this test and the next.
+  soakTest("with those copies, it outlives a disk and the data directory", async () => {
     await cluster.layout.apply([], { replicas: 3 });
     await untilWhole();
 
@@ -281,7 +289,7 @@ describe("--disks with one copy, as 0.3.0 set it up", () => {
     await untilWhole();
   });
 
-  test("growing to three machines moves the copies onto different ones", async () => {
+  soakTest("growing to three machines moves the copies onto different ones", async () => {
     await stop();
     await writeFile(pathOf("secret"), await readFile(pathOf("old", "secret")), { mode: 0o600 });
     const peers = [0, 1, 2].map((machine) => `127.0.0.1:${port + machine * portsPerServer}`).join(",");
