@@ -3,7 +3,14 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { describe, expect, test } from "@jest/globals";
 import { duplexRoute, noop, silentLog, splitAddress, unaryRoute } from "@quorumfs/core";
-import { ChunkServiceService, MaintenanceServiceService } from "@quorumfs/proto";
+import {
+  ChunkServiceService,
+  ClusterServiceService,
+  ControlServiceService,
+  ControlVoteRequest,
+  HeartbeatRequest,
+  MaintenanceServiceService,
+} from "@quorumfs/proto";
 import { turnUntil, VirtualClock } from "@quorumfs/test-support/fakes";
 import { concurrentStreamsMax, GrpcChannel, grpcNetwork } from "@quorumfs/test-support/rpc-internals";
 import { mutantLoader } from "../patched-sources.js";
@@ -13,6 +20,8 @@ const paddingFile = "rpc/src/adapters/padding.ts";
 const bulkFile = "rpc/src/adapters/bulk/bulk-client.ts";
 const { checkHealth, probeLinks } = MaintenanceServiceService;
 const { writeChunk } = ChunkServiceService;
+const { controlVote } = ControlServiceService;
+const { heartbeat } = ClusterServiceService;
 
 /** A channel to a server behind a firewall. */
 async function startBed(rpc) {
@@ -20,6 +29,7 @@ async function startBed(rpc) {
     unaryRoute(checkHealth, async () => ({ fault: "" })),
     unaryRoute(probeLinks, async () => ({ links: [] })),
     duplexRoute(writeChunk, (call) => call.end()),
+    duplexRoute(heartbeat, (call) => call.onMessage(() => call.end())),
   ];
   const listener = await rpc.grpcNetwork({ log: silentLog }).listen({ host: "127.0.0.1", port: 0, routes });
   const links: { outer: Socket; inner: Socket }[] = [];
@@ -43,6 +53,7 @@ async function startBed(rpc) {
     clock,
     state,
     links,
+    channel,
     probe,
     call: () => channel.unary(probeLinks, {}, {}),
     /** @returns its error */
@@ -71,6 +82,41 @@ const rules = [
     name: "nor does the answer",
     without: [{ file: paddingFile, find: "pad(responsePieces(response))", replace: "responsePieces(response)" }],
     holds: async ({ links }) => links[0].inner.bytesRead > 1500,
+  },
+  {
+    name: "nor does a vote of SuperNodes",
+    without: [{ file: paddingFile, find: "ControlServiceService.controlVote,", replace: "" }],
+    async holds({ channel, links }) {
+      const before = links[0].outer.bytesRead;
+      // That this server has no such route does not matter here.
+      await channel.unary(controlVote, ControlVoteRequest.create(), {}).catch(noop);
+      return links[0].outer.bytesRead - before > 1500;
+    },
+  },
+  {
+    name: "nor does a heartbeat",
+    without: [{ file: paddingFile, find: "ClusterServiceService.heartbeat,", replace: "" }],
+    async holds({ channel, links }) {
+      const beats = channel.duplex(heartbeat, {});
+      beats.write(HeartbeatRequest.create());
+      await new Promise((resolve) => beats.onEnd(resolve));
+      return links[1].outer.bytesRead > 1500;
+    },
+  },
+  {
+    name: "an ordinary call is sent only once the server has answered, and so outlasts an attempt that is given up",
+    without: [{ file: channelFile, find: "if (session.isOpen) return", replace: "return" }],
+    async holds({ clock, links, state, call }) {
+      state.isCut = true;
+      const hasSucceeded = call().then(
+        () => true,
+        () => false,
+      );
+      await turnUntil(() => links[1]?.outer.readableLength > 0);
+      state.isCut = false;
+      await clock.advance(10_000);
+      return hasSucceeded;
+    },
   },
   {
     name: "new calls avoid a connection that is too full for a ping",

@@ -69,6 +69,16 @@ const rules: readonly Rule[] = [
     },
   },
   {
+    name: "no failure is remembered",
+    without: [{ file: connectionFile, find: "this.#current?.takesStreams &&", replace: "this.#current &&" }],
+    async holds(bed) {
+      bed.isCut = true;
+      bed.connection.session();
+      await bed.clock.advance(3000);
+      return bed.connection.session().takesStreams;
+    },
+  },
+  {
     name: "a stream that only listens ends within 13 s",
     without: [{ file: keepAliveFile, find: "clock.after(keepAliveMs, round)", replace: "() => {}" }],
     async holds({ clock, openAndForget }) {

@@ -1,0 +1,93 @@
+/** Rules of PROTOCOL.md that one function decides, and that the simulator's scenarios do not reach: with and without each. */
+import { describe, expect, test } from "@jest/globals";
+import { noop, pause } from "@quorumfs/core";
+import { ControlServiceService } from "@quorumfs/proto";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
+import { mutantLoader } from "../patched-sources.js";
+
+const rules = [
+  {
+    name: "a caller prefers a leader that answers within a second to a follower that offers to relay",
+    without: { file: "rpc/src/leader/leader-search.ts", find: "offers >= offersMin", replace: "true" },
+    async holds({ searchLeader }) {
+      const clock = new VirtualClock();
+      const found = searchLeader({
+        likelyLeader: { address: "leader", term: "1.1" },
+        addresses: () => ["leader", "follower"],
+        query: async (address, signal) =>
+          address === "leader" ? pause(clock, 700, signal).then(() => ({ leads: true, term: 1 })) : { relayedTerm: 1 },
+        signal: new AbortController().signal,
+        clock,
+      });
+      await clock.advance(1000);
+      return (await found).address === "leader";
+    },
+  },
+  {
+    name: "the leader takes relayed calls only from a SuperNode",
+    without: {
+      file: "supernode/src/group/control-routes.ts",
+      find: "requireSuperNode(call);\n      serveRelay",
+      replace: "serveRelay",
+    },
+    holds({ controlRoutes }) {
+      const options = { voter: {}, gate: { routes: [] }, tlsMode: "optional", clock: new VirtualClock() };
+      const route = controlRoutes(options).find(({ method }) => method.path === ControlServiceService.relay.path);
+      try {
+        route.handle({ onMessage: noop }, { peer: "10.0.0.9:1234", identity: new Map() });
+        return false;
+      } catch (error) {
+        return error.code === "permission_denied";
+      }
+    },
+  },
+  {
+    name: "a follower without a certificate cannot vouch for its caller's",
+    without: { file: "supernode/src/relay/relayed-call.ts", find: "carrier.proved && proved", replace: "proved" },
+    holds: ({ contextOf }) => contextOf({ headers: new Map(), handshake: { name: "" } }, {}).proved === undefined,
+  },
+  {
+    name: "a DataNode that reaches a leader adopts no rights from a peer",
+    without: {
+      file: "datanode/src/cluster/access/rights-exchange.ts",
+      find: "!(await superNode.isInReach())",
+      replace: "true",
+    },
+    async holds({ RightsExchange }) {
+      const keys = { rightsRevision: 1, adopt: async ({ revision }) => void (keys.rightsRevision = revision) };
+      const { route } = new RightsExchange({ keys: () => keys, superNode: { isInReach: async () => true } });
+      const { revision } = await route.handle({ offered: { revision: 2 } }, { principal: { kind: "datanode" } });
+      return revision === 1;
+    },
+  },
+  {
+    name: "a SuperNode that is down, and has never reported its format, counts as no older than the founder",
+    without: {
+      file: "supernode/src/buckets/upgrade-gate.ts",
+      find: "state.foundingFormat >= format",
+      replace: "false",
+    },
+    async holds({ prepareUpgradeCheck }) {
+      const check = await prepareUpgradeCheck({
+        state: { storeFormat: 2, foundingFormat: 9, members: [] },
+        roster: { formats: [{ address: "10.0.0.13:7000" }] },
+        gateways: { peersBelow: () => [] },
+        network: { connect: () => ({ unary: () => Promise.reject(new Error("no answer")), close: noop }) },
+      });
+      return Promise.resolve()
+        .then(() => check())
+        .then(
+          () => true,
+          () => false,
+        );
+    },
+  },
+];
+
+describe.each(rules)("$name", ({ without, holds }) => {
+  const [unchanged, mutant] = [[], [without]];
+  const load = mutantLoader(without.file, [unchanged, mutant]);
+
+  test("holds", async () => expect(await holds(await load(unchanged))).toBe(true));
+  test("fails without its rule", async () => expect(await holds(await load(mutant))).toBe(false));
+});
