@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { beforeAll, expect, test } from "@jest/globals";
 import { binary, buildOnce, buildTimeoutMs, Program, startCluster, waitUntil } from "@quorumfs/test-support";
 import { inMemory, pathTo } from "@quorumfs/test-support/disks";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { all, lostFiles, noise, overwriteSector } from "../support/bad-sectors.js";
 
 const files = new Map(
@@ -26,7 +27,10 @@ const places = {
   },
 };
 
-test.each(["plain", "encrypted"] as const)(
+// The storage package's journal-salvage.test.ts also salvages and rebuilds encrypted stores.
+const kinds: (keyof typeof places)[] = isSoak ? ["plain", "encrypted"] : ["plain"];
+
+test.each(kinds)(
   "the node starts by itself, serves what is intact and names the rest: %s",
   async (kind) => {
     await using cluster = await startCluster({ kind: "manual", nodes: 1 });

@@ -12,7 +12,7 @@ import { decodeManifest, grpcNetwork } from "@quorumfs/rpc";
 import { type Cluster, mebibyte, same, sample, startCluster } from "@quorumfs/test-support";
 import { ChunkCaller } from "@quorumfs/test-support/chunk-caller";
 import { chunkDamage, chunkFiles, damageTable, flipByte } from "@quorumfs/test-support/disks";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 
 const victim = 2;
 
@@ -113,12 +113,12 @@ async function expectIntact(): Promise<void> {
   expect(await damageOf()).toEqual(before);
 }
 
-const damages = Object.entries(chunkDamage).map(([what, damage], index) => ({ what, damage, index }));
+const damages = Object.entries(chunkDamage).map(([what, damage]) => ({ what, damage }));
 
-describe.each(damages)("a chunk's file: $what", ({ damage, index }) => {
-  // Each case restarts a DataNode or waits for a repair. To save time, CI tries every kind of damage either at rest or
-  // while running, in turns; `npm run test:soak` tries both.
-  const [atRest, whileRunning] = [0, 1].map((turn) => (isSoak || index % 2 === turn ? test : test.skip));
+describe.each(damages)("a chunk's file: $what", ({ what, damage }) => {
+  // maintain/scrub/damage.test.ts tries every kind of damage in memory. On real files, CI tries one kind at each time.
+  const atRest = what === "cut in the middle" ? test : soakTest;
+  const whileRunning = what === "a bit in the bytes" ? test : soakTest;
 
   async function hit(): Promise<void> {
     const [first = "", second = ""] = await chunkFiles(directory());
@@ -153,7 +153,7 @@ describe.each(damages)("a chunk's file: $what", ({ damage, index }) => {
 });
 
 describe("all chunk files of a node", () => {
-  test("are repaired after a bit flip in each", async () => {
+  soakTest("are repaired after a bit flip in each", async () => {
     const before = await damageOf();
     for (const path of await chunkFiles(directory())) await flipByte(path, 5);
     await readEverything();
@@ -164,7 +164,8 @@ describe("all chunk files of a node", () => {
 });
 
 describe("rows that are damaged while the node is stopped", () => {
-  test.each(["records", "contents", "chunks", "chunk-places", "chunk-kept", "chunk-owners"])(
+  // maintain/scrub/damage.test.ts and store/chunks/damage.test.ts damage the other tables in memory.
+  test.each(["records", ...(isSoak ? ["contents", "chunks", "chunk-places", "chunk-kept", "chunk-owners"] : [])])(
     "are repaired after a bit flip in each row of %s",
     async (table) => {
       await cluster.stop(victim);
@@ -197,7 +198,7 @@ describe("rows that are damaged while the node is running", () => {
     const [bytes, needle] = [await readFile(data), content.subarray(100, 200)];
     const before = await damageOf();
     for (let at = bytes.indexOf(needle); at >= 0; at = bytes.indexOf(needle, at + 1)) await flipByte(data, at + 50);
-    for (let round = 0; round < 10; round += 1) await readEverything();
+    for (let round = 0; round < (isSoak ? 10 : 3); round += 1) await readEverything();
     await scrub();
     expect((await damageOf()).recordsRepaired).toBeGreaterThan(before.recordsRepaired);
     await expectIntact();

@@ -5,6 +5,7 @@ import { afterEach, describe, expect, test } from "@jest/globals";
 import { temporaryDirectory } from "@quorumfs/local-cluster";
 import { inPieces, mebibyte, same, sample, startCluster } from "@quorumfs/test-support";
 import { smallVolume } from "@quorumfs/test-support/disks";
+import { soakTest } from "@quorumfs/test-support/suite";
 
 const cleanUp: (() => Promise<void> | void)[] = [];
 afterEach(async () => {
@@ -29,25 +30,30 @@ async function directoryWith(volumes: readonly string[], bytes: number): Promise
 }
 
 describe("a full disk", () => {
-  test("on one DataNode is reported, while uploads succeed intact on the others", async () => {
-    const dataDir = await directoryWith(["datanode-1"], 64 * mebibyte);
-    if (dataDir === undefined) return;
-    const cluster = await startCluster({ nodes: 3, dataDir });
-    cleanUp.push(() => cluster.close());
-    const client = await cluster.client();
-    const contents = Array.from({ length: 10 }, (_, index) => sample(9 * mebibyte + index, index));
-    for (const [index, content] of contents.entries()) await client.put(`files/${index}`, content);
-    for (const [index, content] of contents.entries()) {
-      expect([index, same((await client.get(`files/${index}`)).content, content)]).toEqual([index, "same"]);
-    }
-    // A chunk that it refused while others were arriving may still fit, and is fetched later.
-    await cluster.waitUntil("node 1 reports that it is full", async () =>
-      (await client.nodes()).some(({ id, load }) => id === 1 && load?.full === true),
-    );
-    expect(cluster.nodes.every(({ running }) => running)).toBe(true);
-    const small = await client.put("files/small", "x");
-    expect(small.acknowledged.length).toBeGreaterThanOrEqual(2);
-  }, 120_000);
+  // serve/large-files/space.test.ts checks one full node among three in memory.
+  soakTest(
+    "on one DataNode is reported, while uploads succeed intact on the others",
+    async () => {
+      const dataDir = await directoryWith(["datanode-1"], 64 * mebibyte);
+      if (dataDir === undefined) return;
+      const cluster = await startCluster({ nodes: 3, dataDir });
+      cleanUp.push(() => cluster.close());
+      const client = await cluster.client();
+      const contents = Array.from({ length: 10 }, (_, index) => sample(9 * mebibyte + index, index));
+      for (const [index, content] of contents.entries()) await client.put(`files/${index}`, content);
+      for (const [index, content] of contents.entries()) {
+        expect([index, same((await client.get(`files/${index}`)).content, content)]).toEqual([index, "same"]);
+      }
+      // A chunk that it refused while others were arriving may still fit, and is fetched later.
+      await cluster.waitUntil("node 1 reports that it is full", async () =>
+        (await client.nodes()).some(({ id, load }) => id === 1 && load?.full === true),
+      );
+      expect(cluster.nodes.every(({ running }) => running)).toBe(true);
+      const small = await client.put("files/small", "x");
+      expect(small.acknowledged.length).toBeGreaterThanOrEqual(2);
+    },
+    120_000,
+  );
 
   test("on all nodes fails the upload and keeps the old version; deletes free space without a restart", async () => {
     const dataDir = await directoryWith(["."], 192 * mebibyte);

@@ -19,6 +19,7 @@ import { encodeManifest, grpcNetwork } from "@quorumfs/rpc";
 import { type Cluster, mebibyte, same, sample, sha256, startCluster } from "@quorumfs/test-support";
 import { ChunkCaller } from "@quorumfs/test-support/chunk-caller";
 import { chunkFiles } from "@quorumfs/test-support/disks";
+import { describeInSoak, isSoak } from "@quorumfs/test-support/suite";
 
 const network = grpcNetwork({ log: silentLog });
 
@@ -84,7 +85,7 @@ describe.each([
     expect(same(await caller.read(upload, 0), content)).toBe("same");
   });
 
-  test.each([
+  const faults = [
     ["its checksum is wrong", { crc32c: 1 }, pieces],
     ["a bit was flipped in transit", {}, [Buffer.from(pieces[0] ?? []).fill(0, 100, 101), ...pieces.slice(1)]],
     ["it is shorter than declared", { size: content.length + 1 }, pieces],
@@ -100,7 +101,12 @@ describe.each([
       {},
       [content.subarray(0, messageBytesMax + 1), content.subarray(messageBytesMax + 1)],
     ],
-  ] as const)("is refused and leaves nothing behind: %s", async (_what, change, sent) => {
+  ] as const;
+  // CI tries every fault over one transport, and over the others those that depend on how messages arrive.
+  const triesAll = isSoak || (isBulk && !eager);
+  const tried = faults.filter(([what]) => triesAll || /flipped|far longer|larger than allowed/.test(what));
+
+  test.each(tried)("is refused and leaves nothing behind: %s", async (_what, change, sent) => {
     const caller = await connect(2);
     const upload = randomBytes(16);
     const answer = await caller.write({ ...caller.header(upload, 0, content), eager, ...change }, sent);
@@ -122,8 +128,8 @@ describe.each([
     expect(same(await caller.read(upload, 0), content)).toBe("same");
   });
 
-  test("leaves nothing behind when forty clients disconnect midway", async () => {
-    for (let round = 0; round < 40; round += 1) {
+  test("leaves nothing behind when several clients disconnect midway", async () => {
+    for (let round = 0; round < (isSoak ? 40 : 5); round += 1) {
       const caller = await connect(1);
       const writing = caller.begin(caller.header(randomBytes(16), 0, content));
       expect(writing.isBulk).toBe(isBulk);
@@ -144,7 +150,8 @@ describe.each([
   });
 });
 
-describe("a stalled client", () => {
+// serve/chunks/chunk-routes.test.ts checks stalled callers in virtual time.
+describeInSoak("a stalled client", () => {
   test("is disconnected if it stops sending or reading, and does not starve others", async () => {
     const content = sample(chunkBytesMax, 4);
     const upload = randomBytes(16);

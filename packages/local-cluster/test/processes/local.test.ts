@@ -14,6 +14,7 @@ import {
   VerifiedWorkload,
   waitUntil,
 } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { prepareDataDirectory } from "../../src/adapters/data-directory.js";
 import { isPortFree } from "../../src/adapters/free-ports.js";
 import { temporaryDirectory, type TemporaryDirectory } from "../../src/adapters/temporary-directory.js";
@@ -131,7 +132,7 @@ describe("quorumfs-local", () => {
   });
 
   test("keeps its data across a restart", async () => {
-    await using program = local("--data-dir", join(directory.path, "main"));
+    await using program = local("--data-dir", join(directory.path, "main"), ...noGateway);
     await program.said(/^ready /m);
     const content = await withClient(async (client) => (await client.get("files/kept")).content);
     expect(new TextDecoder().decode(content)).toBe("from the first start");
@@ -140,16 +141,20 @@ describe("quorumfs-local", () => {
   });
 
   test("restarts a killed child and reports both events", async () => {
-    await using program = local("--data-dir", join(directory.path, "main"), ...noGateway);
+    const nodes = isSoak ? 3 : 1;
+    await using program = local("--nodes", String(nodes), "--data-dir", join(directory.path, "killed"), ...noGateway);
     await program.said(/^ready /m);
     const pids = pidsOf(program);
-    process.kill(pids[2] ?? 0, "SIGKILL");
-    await program.said(/DataNode 2 exited \(SIGKILL\); restarting it/);
-    await program.said(/DataNode 2 is back/);
+    process.kill(pids[1] ?? 0, "SIGKILL");
+    await program.said(/DataNode 1 exited \(SIGKILL\); restarting it/);
+    await program.said(/DataNode 1 is back/);
     await withClient(async (client) => {
       let file = 0;
-      await waitUntil("the restarted DataNode votes", async () =>
-        (await client.put(`files/a-${file++}`, "x")).acknowledged.includes(2),
+      await waitUntil("the restarted DataNode votes", () =>
+        client.put(`files/a-${file++}`, "x").then(
+          ({ acknowledged }) => acknowledged.includes(1),
+          () => false,
+        ),
       );
     });
     process.kill(pids[0] ?? 0, "SIGKILL");
@@ -204,16 +209,17 @@ describe("quorumfs-local", () => {
     await portsAreFree();
   });
 
-  test("--ephemeral runs five DataNodes and leaves no data behind", async () => {
+  test("--ephemeral runs as many DataNodes as asked for, and leaves no data behind", async () => {
+    const { nodes, replicas } = isSoak ? { nodes: 5, replicas: 3 } : { nodes: 1, replicas: 1 };
     const parent = join(directory.path, "ephemeral");
-    await using program = local("--ephemeral", "--nodes", "5", "--data-dir", parent, ...noGateway);
+    await using program = local("--ephemeral", "--nodes", String(nodes), "--data-dir", parent, ...noGateway);
     await program.said(/^ready /m);
     const dataDir = /^data +(\S+)/m.exec(program.stdout)?.[1] ?? "";
     expect(dirname(dataDir)).toBe(parent);
     expect(existsSync(dataDir)).toBe(true);
     await withClient(async (client) => {
-      expect((await client.status()).replicas).toBe(3);
-      expect(await client.nodes()).toHaveLength(5);
+      expect((await client.status()).replicas).toBe(replicas);
+      expect(await client.nodes()).toHaveLength(nodes);
       await client.put("files/a", "x");
     });
     program.signal("SIGTERM");
@@ -265,7 +271,7 @@ describe("quorumfs-local refuses", () => {
     await cp(join(directory.path, "main"), mixed, { recursive: true });
     await rm(join(mixed, "datanode-1"), { recursive: true });
     await cp(join(directory.path, "small", "datanode-1"), join(mixed, "datanode-1"), { recursive: true });
-    const { code, line } = await refusal("--data-dir", mixed);
+    const { code, line } = await refusal("--data-dir", mixed, ...noGateway);
     expect(code).toBe(8);
     expect(line).toContain("DataNode 1");
     expect(line).toContain("cluster");

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { buildOnce, buildTimeoutMs } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { canRunContainers, Container, credentials, imagePaths, newVolume } from "../support/container.js";
 
 jest.setTimeout(600_000);
@@ -70,27 +71,31 @@ testAsRoot(
   },
 );
 
-testAsRoot.each([
-  ["ours", imagePaths.minio],
-  ["bitnami", imagePaths.ours],
-] as const)("a recreated container with %s variables keeps its data on a volume at %s", async (style, path) => {
-  const volume = newVolume(scratch, path, style);
-  await using first = run(style, { [path]: volume });
-  await storeNote(first);
-  await first.stop("SIGTERM");
-  expect(first.output).toContain(`so the data is in ${path}/_quorumfs`);
-  expect(readdirSync(join(volume, "_quorumfs/logs"))).toContain("server.log");
-  await using second = run(style, { [path]: volume });
-  await second.said(ready);
-  expect(await second.s3("GET", "notes/a")).toBe("Bring milk.");
-  await second.stop("SIGTERM");
-  if (style === "ours") return;
+// image-volume.test.ts checks the choice of the volume for both commands.
+const recreated: [keyof typeof styles, string][] = [["ours", imagePaths.minio]];
+if (isSoak) recreated.push(["bitnami", imagePaths.ours]);
 
-  // Our command runs as another user, who cannot even see that there is a store.
-  await using third = run("ours", { [path]: volume });
-  expect(await third.ended).toBe(2);
-  expect(third.output).toContain(`user 1000 may not write to ${path}/_quorumfs`);
-});
+testAsRoot.each(recreated)(
+  "a recreated container with %s variables keeps its data on a volume at %s",
+  async (style, path) => {
+    const volume = newVolume(scratch, path, style);
+    await using first = run(style, { [path]: volume });
+    await storeNote(first);
+    await first.stop("SIGTERM");
+    expect(first.output).toContain(`so the data is in ${path}/_quorumfs`);
+    expect(readdirSync(join(volume, "_quorumfs/logs"))).toContain("server.log");
+    await using second = run(style, { [path]: volume });
+    await second.said(ready);
+    expect(await second.s3("GET", "notes/a")).toBe("Bring milk.");
+    await second.stop("SIGTERM");
+    if (style === "ours") return;
+
+    // Our command runs as another user, who cannot even see that there is a store.
+    await using third = run("ours", { [path]: volume });
+    expect(await third.ended).toBe(2);
+    expect(third.output).toContain(`user 1000 may not write to ${path}/_quorumfs`);
+  },
+);
 
 testAsRoot("a container stops if it may not write to the only volume that is mounted", async () => {
   const volume = newVolume(scratch, imagePaths.minio, "of-root");

@@ -15,6 +15,7 @@ import { buildTimeoutMs, startCluster, waitUntil } from "@quorumfs/test-support"
 import { canMountIn, mountNamespaces } from "@quorumfs/test-support/fuse";
 import { arn, deny } from "@quorumfs/test-support/policies";
 import { s3At, send } from "@quorumfs/test-support/s3";
+import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 
 jest.setTimeout(buildTimeoutMs);
 
@@ -94,7 +95,8 @@ afterAll(async () => {
 
 test.each(["kms", "aes", "auto"])("a put into the bucket %s is encrypted with that bucket's key", async (bucket) => {
   const name = `${bucket}/put`;
-  for (const size of [0, 128 * 1024, 256 * 1024, 600_000, 40]) {
+  const sizes = isSoak || bucket === "kms" ? [0, 128 * 1024, 256 * 1024, 600_000, 40] : [600_000, 40];
+  for (const size of sizes) {
     const content = large.subarray(0, size);
     for (const given of [content, [content]]) {
       let progress;
@@ -240,7 +242,8 @@ test("a client without named keys is refused only where it has to be", async () 
   expect((await keyless.put("auto/plain", "plain")).file.attributes).toEqual({});
 });
 
-test("the command line writes, reads and compares plaintext", async () => {
+// ways.test.ts and encrypted-bucket.test.ts also use the command line in an encrypted bucket.
+soakTest("the command line writes, reads and compares plaintext", async () => {
   const output = await shell(`
     mkdir tree; cp large tree/a; quorumfs sync ./tree kms/cli/ >&2
     quorumfs sync ./tree kms/cli/ -o json

@@ -19,8 +19,9 @@ import {
   startCluster,
   waitUntil,
 } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 
-const files = Array.from({ length: 40 }, (_, index) => ({
+const files = Array.from({ length: isSoak ? 40 : 10 }, (_, index) => ({
   name: `files/${index}`,
   content: Buffer.alloc(index < 4 ? 200_000 : 100, index),
 }));

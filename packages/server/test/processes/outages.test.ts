@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import {
   buildOnce,
@@ -8,7 +8,7 @@ import {
   VerifiedWorkload,
   waitUntil,
 } from "@quorumfs/test-support";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { describeInSoak } from "@quorumfs/test-support/suite";
 
 let cluster: Cluster<"processes">;
 let client: QuorumFs;
@@ -28,9 +28,8 @@ const memberOf = (victim: number | "supernode") => {
   return member;
 };
 
-// Runs only in `npm run test:soak`, to save time. In CI, the test of `quorumfs-local` kills a DataNode under a verified
-// load, and the nemesis test both kinds of process.
-(isSoak ? describe : describe.skip)("kill -9 during a verified workload", () => {
+// In CI, the test of `quorumfs-local` kills a DataNode under a verified load.
+describeInSoak("kill -9 during a verified workload", () => {
   test.each([[1], ["supernode" as const]])(
     "killing %s causes no failed operation and no consistency violation",
     async (victim) => {
@@ -52,7 +51,8 @@ const memberOf = (victim: number | "supernode") => {
   );
 });
 
-describe("kill -9 of all four processes", () => {
+// In CI, the simulator cuts the power, and full-volume.test.ts reads what a killed server has acknowledged.
+describeInSoak("kill -9 of all four processes", () => {
   test("every acknowledged write survives the restart", async () => {
     const acknowledged = new Map<string, string>();
     const writing = Array.from({ length: 32 }, async (_, index) => {

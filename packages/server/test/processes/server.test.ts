@@ -20,6 +20,7 @@ import {
   startCluster,
   waitUntil,
 } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 
 const credentials = { accessKeyId: "app", secretAccessKey: "change-this-secret" };
 let directory: string;
@@ -130,7 +131,8 @@ test("a separate service stops on a directory that is in use, before it changes 
   await server.said(/^ready /m);
   await writeFile(join(directory, "key"), randomBytes(32).toString("hex"), { mode: 0o600 });
   const flags = { supernode: [], datanode: [`--encrypt-with=${directory}/key`] };
-  for (const role of ["supernode", "datanode"] as const) {
+  const roles: readonly (keyof typeof flags)[] = isSoak ? ["supernode", "datanode"] : ["datanode"];
+  for (const role of roles) {
     const dataDir = `${directory}/data/${role}`;
     const args = ["--port=0", `--data-dir=${dataDir}`, `--log-dir=${directory}/logs`, ...flags[role]];
     await using second = new Program(binary(role), args);

@@ -16,6 +16,7 @@ import {
   waitUntil,
 } from "@quorumfs/test-support";
 import { describeProgram, S3Program } from "@quorumfs/test-support/s3";
+import { soakTest } from "@quorumfs/test-support/suite";
 
 jest.setTimeout(buildTimeoutMs);
 
@@ -91,7 +92,8 @@ test("a restore that is killed together with the server can be repeated and undo
 });
 
 describeProgram("restic")("restic", () => {
-  test("a repository passes its check in each state that snapshots have caught during backups", async () => {
+  // The gateway's integration tests check snapshots under load with a client of their own.
+  soakTest("a repository passes its check in each state that snapshots have caught during backups", async () => {
     const program = new S3Program({ directory, adminKey: key }, "restic", {
       environment: { RESTIC_PASSWORD: "of this test" },
     });
@@ -122,7 +124,8 @@ describeProgram("restic")("restic", () => {
 });
 
 describeProgram("mc")("mc", () => {
-  test("a locked snapshot survives the forced removal of its bucket", async () => {
+  // The command line's snapshot-commands.test.ts checks the same rule.
+  soakTest("a locked snapshot survives the forced removal of its bucket", async () => {
     const environment = { MC_HOST_q: `http://${key.accessKey}:${key.secretKey}@${s3Address}` };
     const mc = new S3Program({ directory, adminKey: key }, "mc", { environment });
     await fs.put("vault/a", "kept");

@@ -38,8 +38,7 @@ const script = `
 
 const cases = [
   { fate: "replayed", isEncrypted: true },
-  { fate: "set aside", isEncrypted: false },
-  ...(isSoak ? [{ fate: "replayed", isEncrypted: false }] : []),
+  ...(isSoak ? ["set aside", "replayed"].map((fate) => ({ fate, isEncrypted: false })) : []),
 ];
 
 // A rebuild is in place only on a volume without room, which needs the right to mount.

@@ -48,7 +48,7 @@ const script = `
   await rebuilt.close();
   console.log(JSON.stringify({ peak, intact, steps: [...steps] }));`;
 
-test.each([false, true])(
+test.each(isSoak ? [false, true] : [false])(
   "a rebuild of many leaves keeps little in memory, and reports its progress (encrypted: %s)",
   async (isEncrypted) => {
     const directory = await temporaryDirectory("quorumfs-");

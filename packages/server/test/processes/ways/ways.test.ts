@@ -10,7 +10,7 @@ import { sample, sha256, startCluster, waitUntil } from "@quorumfs/test-support"
 import { canMountIn } from "@quorumfs/test-support/fuse";
 import { smallVolume } from "@quorumfs/test-support/disks";
 import { s3At, send } from "@quorumfs/test-support/s3";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 import { openWays } from "./ways.js";
 
 const seed = Number(process.env.SEED ?? 1);
@@ -141,8 +141,9 @@ async function openBucket(Bucket, kind, user) {
 
 const changes = ["write", "append", "touch", "rename", "delete"];
 
-describe.each(Object.keys(kinds))("in a bucket that is %s", (kind) => {
-  test.each(isSoak ? ["root", "limited"] : [kind === "versioned" ? "root" : "limited"])(
+// An encrypted bucket asks the most of each way.
+describe.each(isSoak ? Object.keys(kinds) : ["encrypted"])("in a bucket that is %s", (kind) => {
+  test.each(isSoak ? ["root", "limited"] : ["limited"])(
     "each way sees what %s has changed through another",
     async (user) => {
       await using bucket = await openBucket(`${kind}-${user}`, kind, user);
@@ -168,7 +169,8 @@ test.each(someKinds())("at the quota, each way refuses content, and still delete
   await bucket.play(["delete"]);
 });
 
-(withMount ? test : test.skip).each(someKinds())(
+// The quota is the other reason to refuse content, and full-volume.test.ts fills a real disk.
+(withMount ? soakTest : test.skip).each(someKinds())(
   "on a full disk, each way refuses content, and still deletes (%s)",
   async (kind) => {
     const isFull = async () => (await admin.nodes())[0].load.full;
