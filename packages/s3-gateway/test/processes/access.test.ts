@@ -20,19 +20,21 @@ import {
 } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import type { KeyPair } from "@quorumfs/core";
-import { buildTimeoutMs, type Cluster, startCluster } from "@quorumfs/test-support";
+import { buildTimeoutMs } from "@quorumfs/test-support";
 import { arn, deny, textOf } from "@quorumfs/test-support/policies";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { changing } from "../support/changed-requests.js";
+import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
 const Bucket = "files";
-let cluster: Cluster<"processes">;
+let cluster: GatewayCluster;
 let owner: S3Client;
 /** A client with all rights under `mine/`, and none elsewhere. */
 let guest: S3Client;
 let guestKey: Promise<KeyPair>;
 
 beforeAll(async () => {
-  cluster = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+  cluster = await startGatewayCluster({ hasProcesses: isSoak });
   owner = cluster.s3Client();
   guestKey = cluster.admin.keys.create("guest", { allow: [`read,write,delete,list:${Bucket}/mine/`] });
   const { accessKey: accessKeyId, secretKey: secretAccessKey } = await guestKey;

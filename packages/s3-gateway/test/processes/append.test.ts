@@ -3,15 +3,19 @@ import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { HeadObjectCommand, PutObjectCommand, type PutObjectCommandInput, type S3Client } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import { buildTimeoutMs, type Cluster, mebibyte, sample, sha256, startCluster } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { changing } from "../support/changed-requests.js";
 
 const Bucket = "files";
 let cluster: Cluster<"processes">;
 let client: S3Client;
+/** A client of a second gateway. */
+let other: S3Client;
 
 beforeAll(async () => {
-  cluster = await startCluster({ kind: "processes", s3: true });
+  cluster = await startCluster({ kind: "processes", s3: true, nodes: isSoak ? 3 : 1 });
   client = cluster.s3Client();
+  other = cluster.s3Client({ endpoint: (await cluster.startGateway("other")).url });
 }, buildTimeoutMs);
 
 afterAll(() => cluster[Symbol.asyncDispose]());
@@ -65,7 +69,6 @@ test.each<[string, number, Partial<PutObjectCommandInput>]>([
 test.each([3, 200_000])(
   "exactly one of several racing appends of %d bytes through two gateways succeeds",
   async (size) => {
-    const other = cluster.s3Client({ endpoint: (await cluster.startGateway(`other-${size}`)).url });
     await put("raced", "start");
     const bodies = [..."abcdef"].map((letter) => letter.repeat(size));
     const outcomes = await Promise.all(

@@ -2,16 +2,18 @@
 import { appendFile, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { buildTimeoutMs, clone, type Cluster, startCluster, waitUntil } from "@quorumfs/test-support";
+import { buildTimeoutMs, clone, waitUntil } from "@quorumfs/test-support";
 import { describeProgram, S3Program } from "@quorumfs/test-support/s3";
+import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 import { modifiedAt, readTree, writeTree } from "../support/local-tree.js";
+import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
-let cluster: Cluster<"processes">;
+let cluster: GatewayCluster;
 let source: string;
 let tree: Awaited<ReturnType<typeof readTree>>;
 
 beforeAll(async () => {
-  cluster = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+  cluster = await startGatewayCluster({ hasProcesses: isSoak });
   source = join(cluster.directory, "source");
   await writeTree(source);
   tree = await readTree(source);
@@ -43,7 +45,8 @@ describeProgram("aws")("aws", () => {
     expect(await readTree(copy)).toEqual(tree);
   });
 
-  test("cp, mv, presign, rm and rb work", async () => {
+  // In CI, rclone moves, links and removes.
+  soakTest("cp, mv, presign, rm and rb work", async () => {
     const notes = join(source, "notes.txt");
     await s3("cp", notes, "s3://aws-cli/notes.txt", "--only-show-errors", "--metadata", "owner=Zoe");
     await s3("mv", "s3://aws-cli/notes.txt", "s3://aws-cli/moved.txt", "--only-show-errors");
@@ -125,13 +128,14 @@ describeProgram("s3cmd")("s3cmd", () => {
   let s3cmd: S3Program;
   beforeAll(async () => {
     const config = join(cluster.directory, "s3cfg");
-    const { address } = cluster.gateway;
+    const address = new URL(cluster.s3Url).host;
     const lines = ["[default]", `host_base = ${address}`, `host_bucket = ${address}`, "use_https = False"];
     await writeFile(config, lines.join("\n"));
     s3cmd = new S3Program(cluster, "s3cmd", { args: ["--config", config, "--no-progress"] });
   });
 
-  test("mb, put, info, sync, get, mv, signurl, del and rb work", async () => {
+  // In CI, aws and rclone do the same, and access.test.ts has a link with a signature of version 2.
+  soakTest("mb, put, info, sync, get, mv, signurl, del and rb work", async () => {
     await s3cmd.run("mb", "s3://s3cmd");
     await s3cmd.run("put", join(source, "notes.txt"), "s3://s3cmd/notes.txt");
     expect(await s3cmd.run("info", "s3://s3cmd")).toMatch(/Location: +us-east-1/);
@@ -149,7 +153,8 @@ describeProgram("s3cmd")("s3cmd", () => {
 });
 
 describeProgram("restic")("restic", () => {
-  test("init, two backups, a check of all data, restore, forget and prune work", async () => {
+  // In CI, aws and rclone write, list, read and delete.
+  soakTest("init, two backups, a check of all data, restore, forget and prune work", async () => {
     const restic = new S3Program(cluster, "restic", {
       args: ["--repo", `s3:${cluster.s3Url}/restic/repository`],
       environment: { RESTIC_PASSWORD: "of this test" },

@@ -14,6 +14,7 @@ import { Client as MinioClient } from "minio";
 import { pack } from "tar-stream";
 import { buildTimeoutMs, type Cluster, sample, sha256, startCluster, waitUntil } from "@quorumfs/test-support";
 import { describeProgram, S3Program, send } from "@quorumfs/test-support/s3";
+import { soakTest } from "@quorumfs/test-support/suite";
 import { changing } from "../support/changed-requests.js";
 
 /** Publicly readable. */
@@ -42,6 +43,18 @@ async function keysIn(bucket: string, prefix = ""): Promise<string[]> {
 }
 
 describe("reads", () => {
+  test("the largest max-keys value returns a page of up to 1,000 keys", async () => {
+    await put("page", "a");
+    const page = await s3("ListObjectsV2", { Prefix: "page", MaxKeys: 2_147_483_647 });
+    expect(page).toMatchObject({ MaxKeys: 1000, Contents: [{ Key: "page" }] });
+  });
+
+  test("a response varies by Origin, even if the request has none", async () => {
+    await put("varied", "a");
+    const answer = await fetch(urlOf("varied"));
+    expect([await answer.text(), answer.headers.get("vary")]).toEqual(["a", "Origin"]);
+  });
+
   test("a 304 response has the headers that a cache needs to renew its copy", async () => {
     const Expires = new Date("2101-01-01");
     const { ETag } = await put("cached", "a", { CacheControl: "max-age=60", Expires });
@@ -338,7 +351,8 @@ describeProgram("aws")("aws", () => {
   const aws = (...args: readonly string[]) =>
     new S3Program(cluster, "aws").run("--endpoint-url", cluster.s3Url, ...args);
 
-  test("a second sync --exact-timestamps copies nothing", async () => {
+  // In CI, sdk.test.ts checks that a listing and HeadObject give the same time.
+  soakTest("a second sync --exact-timestamps copies nothing", async () => {
     await Promise.all(["exact/a", "exact/b"].map((key) => put(key, key)));
     const sync = () =>
       aws("s3", "sync", "--exact-timestamps", `s3://${Bucket}/exact`, join(cluster.directory, "exact"));
@@ -346,22 +360,8 @@ describeProgram("aws")("aws", () => {
     expect(await sync()).toBe("");
   });
 
-  test("the largest max-keys value returns a page of up to 1,000 keys", async () => {
-    await put("page", "a");
-    const page = await aws(
-      "s3api",
-      "list-objects-v2",
-      "--bucket",
-      Bucket,
-      "--prefix",
-      "page",
-      "--max-keys",
-      "2147483647",
-    );
-    expect(JSON.parse(page)).toMatchObject({ MaxKeys: 1000, Contents: [{ Key: "page" }] });
-  });
-
-  test("an empty ACL is ignored, and a policy that does not exist can be deleted", async () => {
+  // In CI, "empty headers count as absent" and model.test.ts check both.
+  soakTest("an empty ACL is ignored, and a policy that does not exist can be deleted", async () => {
     expect(await aws("s3api", "put-object", "--bucket", Bucket, "--key", "no-acl", "--acl", "")).toContain("ETag");
     expect(await aws("s3api", "delete-bucket-policy", "--bucket", Bucket)).toBe("");
   });
@@ -576,25 +576,29 @@ describe("minio-js listens to a bucket", () => {
 });
 
 describeProgram("chromium")("Chromium", () => {
-  test("a script can fetch an object cross-origin after the page has loaded it without an Origin header", async () => {
-    await put("style.css", "/* from the gateway */", { ContentType: "text/css", CacheControl: "max-age=600" });
-    const page = `<link rel="stylesheet" href="${urlOf("style.css")}"><body><script>
+  // It depends on `Vary: Origin`, which the tests of "reads" check in CI.
+  soakTest(
+    "a script can fetch an object cross-origin after the page has loaded it without an Origin header",
+    async () => {
+      await put("style.css", "/* from the gateway */", { ContentType: "text/css", CacheControl: "max-age=600" });
+      const page = `<link rel="stylesheet" href="${urlOf("style.css")}"><body><script>
       onload = () => fetch("${urlOf("style.css")}").then((answer) => answer.text(), String)
         .then((text) => (document.body.textContent = text));
     </script>`;
-    const site = createServer((_, response) => response.setHeader("Content-Type", "text/html").end(page));
-    await once(site.listen(0, "127.0.0.1"), "listening");
-    try {
-      const shown = await new S3Program(cluster, "chromium").run(
-        ...["--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-proxy-server"],
-        ...["--disable-background-networking", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"],
-        ...["--virtual-time-budget=10000", "--dump-dom", `http://127.0.0.1:${(site.address() as AddressInfo).port}/`],
-      );
-      expect(shown).toContain("<body>/* from the gateway */");
-    } finally {
-      site.close();
-    }
-  });
+      const site = createServer((_, response) => response.setHeader("Content-Type", "text/html").end(page));
+      await once(site.listen(0, "127.0.0.1"), "listening");
+      try {
+        const shown = await new S3Program(cluster, "chromium").run(
+          ...["--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-proxy-server"],
+          ...["--disable-background-networking", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"],
+          ...["--virtual-time-budget=10000", "--dump-dom", `http://127.0.0.1:${(site.address() as AddressInfo).port}/`],
+        );
+        expect(shown).toContain("<body>/* from the gateway */");
+      } finally {
+        site.close();
+      }
+    },
+  );
 });
 
 // These tests come last, because they stop DataNodes.

@@ -102,7 +102,7 @@ describe("two gateways, one of them with two processes", () => {
   }, 60_000);
 
   test("exactly one of 64 racing `If-None-Match: *` writes wins", async () => {
-    for (const Key of ["race-1", "race-2", "race-3"]) {
+    for (const Key of isSoak ? ["race-1", "race-2", "race-3"] : ["race-1"]) {
       const racers = Array.from({ length: 64 }, (_, index) =>
         put(Key, String(index), { IfNoneMatch: "*" }, index % 2 === 0 ? client : second).then(
           () => index,
@@ -117,7 +117,8 @@ describe("two gateways, one of them with two processes", () => {
     }
   });
 
-  test("none of 64 concurrent `If-Match` increments is lost", async () => {
+  test("no concurrent `If-Match` increment is lost", async () => {
+    const incrementsEach = isSoak ? 16 : 4;
     await put("counter", "0");
     const increment = async (by: S3Client): Promise<void> => {
       for (;;) {
@@ -132,14 +133,14 @@ describe("two gateways, one of them with two processes", () => {
       }
     };
     const work = async (by: S3Client) => {
-      for (let count = 0; count < 16; count += 1) await increment(by);
+      for (let count = 0; count < incrementsEach; count += 1) await increment(by);
     };
     await Promise.all([work(client), work(second), work(client), work(second)]);
-    expect((await get("counter", second)).toString()).toBe("64");
+    expect((await get("counter", second)).toString()).toBe(String(4 * incrementsEach));
   });
 
   test("a write through one gateway is immediately visible through the other", async () => {
-    for (let round = 0; round < 50; round += 1) {
+    for (let round = 0; round < (isSoak ? 50 : 10); round += 1) {
       await put("in-turn", String(round), {}, round % 2 === 0 ? client : second);
       expect((await get("in-turn", round % 2 === 0 ? second : client)).toString()).toBe(String(round));
     }
@@ -194,7 +195,7 @@ describe("a lost response", () => {
 
 describe("without a SuperNode", () => {
   test("gateways keep serving, and one that has run before can start", async () => {
-    const args = ["--processes", "2"];
+    const args = isSoak ? ["--processes", "2"] : [];
     const { program } = await cluster.startGateway("restarted", ...args);
     program.signal("SIGTERM");
     expect(await program.ended).toMatchObject({ code: 0 });

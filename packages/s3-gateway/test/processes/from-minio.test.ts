@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
 import { GetObjectCommand, S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { KeyPair } from "@quorumfs/core";
@@ -26,6 +27,7 @@ import {
   startProxy,
   statement,
 } from "@quorumfs/test-support/s3";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { objectsOf, putInParts } from "../support/bucket-contents.js";
 
 const page = readFileSync(join(clone, "docs/FROM-MINIO.md"), "utf8");
@@ -34,6 +36,7 @@ const [plan = "", follow = "", end = "", verify = "", importKey = "", ...unteste
 ].map(([, block]) => block);
 
 const reader = { accessKey: "mover", secretKey: "may-only-read" };
+const pages = isSoak ? 40 : 10;
 const inDays = (days: number) => new Date(Math.floor(Date.now() / 1000) * 1000 + days * 86_400_000);
 
 describeProgram(isInstalled("minio") ? "mc" : "minio")("docs/FROM-MINIO.md", () => {
@@ -129,7 +132,7 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("docs/FROM-MINIO.md", () 
     await putInParts(source, { Bucket: "photos", Key: "film", ChecksumAlgorithm: "SHA256", Tagging: "long=yes" });
     await put("paused", "a");
     await put("site", "public/index.html");
-    for (let number = 0; number < 40; number += 1) await put("site", `page-${number}`);
+    for (let number = 0; number < pages; number += 1) await put("site", `page-${number}`);
     const complies = { ObjectLockMode: "COMPLIANCE", ObjectLockRetainUntilDate: inDays(2) } as const;
     const sealed = await put("sealed", "contract", complies);
     await source.deleteObject({ Bucket: "sealed", Key: "contract" });
@@ -145,11 +148,13 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("docs/FROM-MINIO.md", () 
     let isStopped = false;
     const write = async (): Promise<void> => {
       for (let number = 0; !isStopped; number += 1) {
-        await put("site", `page-${number % 40}`, { Body: `${number}` });
-        await source.deleteObject({ Bucket: "site", Key: `page-${(number * 7) % 40}` });
+        await put("site", `page-${number % pages}`, { Body: `${number}` });
+        await source.deleteObject({ Bucket: "site", Key: `page-${(number * 7) % pages}` });
         const version = await put("reports", `log-${number % 3}`, { Body: `${number}` });
         // This bounds the history, however long the import takes.
-        if (number % 4 === 0 || number > 200) await source.deleteObject(version);
+        if (number % 4 === 0 || number > (isSoak ? 200 : 20)) await source.deleteObject(version);
+        // At full speed, the writer and MinIO take a whole core.
+        if (!isSoak) await pause(100);
       }
     };
     const writing = write();

@@ -3,21 +3,23 @@ import { cp, mkdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { binary, buildTimeoutMs, type Cluster, Program, startCluster, waitUntil } from "@quorumfs/test-support";
+import { binary, buildTimeoutMs, Program, waitUntil } from "@quorumfs/test-support";
 import { describeProgram, mc, type OtherStore, startOtherStore, statement } from "@quorumfs/test-support/s3";
+import { isSoak } from "@quorumfs/test-support/suite";
+import { runCommand } from "../support/command.js";
+import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
 describeProgram("minio")("an import whose source has had an accident", () => {
-  let cluster: Cluster<"processes">;
+  let cluster: GatewayCluster;
   let minio: OtherStore;
   let source: S3;
   const reader = { AWS_ACCESS_KEY_ID: "reader", AWS_SECRET_ACCESS_KEY: "reader-secret" };
   const admin = (line: string, ...more: (readonly object[])[]) => mc(minio, ...line.split(" "), ...more);
   const put = (Bucket: string, Key: string, Body = Key) => source.putObject({ Bucket, Key, Body });
 
-  function launch(flags: readonly string[], key = {}): Program {
+  function launch(flags: readonly string[]): Program {
     return new Program(binary("client"), ["import", minio.url, "--again", ...flags], {
       ...minio.environment,
-      ...key,
       XDG_STATE_HOME: cluster.directory,
       XDG_CONFIG_HOME: cluster.directory,
       QUORUMFS_ENDPOINT: cluster.endpoints.join(),
@@ -25,8 +27,9 @@ describeProgram("minio")("an import whose source has had an accident", () => {
   }
 
   async function run(flags: readonly string[] = [], key = {}) {
-    const program = launch(flags, key);
-    return { code: (await program.ended).code, stderr: program.stderr };
+    const args = ["import", minio.url, "--again", ...flags];
+    const { code, err } = await runCommand(cluster, args, { ...minio.environment, ...key });
+    return { code, stderr: err };
   }
 
   /** All that the cluster has got from the source. */
@@ -61,10 +64,7 @@ describeProgram("minio")("an import whose source has had an accident", () => {
     });
 
   beforeAll(async () => {
-    [cluster, minio] = await Promise.all([
-      startCluster({ kind: "processes", s3: true, nodes: 1 }),
-      startOtherStore("minio"),
-    ]);
+    [cluster, minio] = await Promise.all([startGatewayCluster({ hasProcesses: isSoak }), startOtherStore("minio")]);
     const { AWS_ACCESS_KEY_ID: accessKeyId = "", AWS_SECRET_ACCESS_KEY: secretAccessKey = "" } = minio.environment;
     const credentials = { accessKeyId, secretAccessKey };
     source = new S3({ endpoint: minio.url, region: "us-east-1", forcePathStyle: true, credentials });

@@ -5,12 +5,15 @@ import { createServer, type IncomingMessage, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { binary, buildTimeoutMs, type Cluster, Program, startCluster } from "@quorumfs/test-support";
+import { buildTimeoutMs } from "@quorumfs/test-support";
 import { describeProgram, type OtherStore, startOtherStore } from "@quorumfs/test-support/s3";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { objectsOf, putInParts } from "../support/bucket-contents.js";
+import { runCommand } from "../support/command.js";
+import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
 describeProgram("minio")("quorumfs import", () => {
-  let cluster: Cluster<"processes">;
+  let cluster: GatewayCluster;
   let minio: OtherStore;
   let source: S3;
   let target: S3;
@@ -20,10 +23,7 @@ describeProgram("minio")("quorumfs import", () => {
   let buckets = 0;
 
   beforeAll(async () => {
-    [cluster, minio] = await Promise.all([
-      startCluster({ kind: "processes", s3: true, nodes: 1 }),
-      startOtherStore("minio"),
-    ]);
+    [cluster, minio] = await Promise.all([startGatewayCluster({ hasProcesses: isSoak }), startOtherStore("minio")]);
     source = clientOf(minio.url, minio.environment);
     target = clientOf(cluster.s3Url, environmentOf(cluster));
     proxy = await startProxy(minio.url);
@@ -45,22 +45,13 @@ describeProgram("minio")("quorumfs import", () => {
   }
 
   async function runFrom(url: string, environment: Readonly<Record<string, string>>, ...flags: string[]) {
-    const program = new Program(
-      binary("client"),
-      ["import", url, ...(Bucket ? [Bucket] : []), "-o", "json", ...flags],
-      {
-        ...environment,
-        XDG_STATE_HOME: cluster.directory,
-        XDG_CONFIG_HOME: cluster.directory,
-        QUORUMFS_ENDPOINT: cluster.endpoints.join(),
-      },
-    );
-    const { code } = await program.ended;
-    const events = program.stdout.split("\n").flatMap((line) => (line === "" ? [] : [JSON.parse(line)]));
+    const args = ["import", url, ...(Bucket ? [Bucket] : []), "-o", "json", ...flags];
+    const { code, out, err } = await runCommand(cluster, args, environment);
+    const events = out.split("\n").flatMap((line) => (line === "" ? [] : [JSON.parse(line)]));
     const problems: string[] = events
       .filter(({ event }) => event === "problem")
       .map(({ subject, message }) => `${subject.replace(`${Bucket}/`, "")}: ${message}`);
-    return { code, problems: problems.sort(), events, last: events.at(-1), stderr: program.stderr };
+    return { code, problems: problems.sort(), events, last: events.at(-1), stderr: err };
   }
 
   const run = (...flags: string[]) => runFrom(proxy.url, minio.environment, "--again", ...flags);
@@ -372,7 +363,7 @@ describeProgram("minio")("quorumfs import", () => {
   });
 
   test("a store without MinIO's extensions is imported with its ids, ACLs, locks and parts, and followed", async () => {
-    await using other = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+    await using other = await startGatewayCluster({ hasProcesses: isSoak });
     const s3 = clientOf(other.s3Url, environmentOf(other));
     await newBucket("locked", s3);
     const first = await put("a", "first", s3);
@@ -386,7 +377,7 @@ describeProgram("minio")("quorumfs import", () => {
     const { Grants } = await target.getObjectAcl({ Bucket, Key: "a" });
     expect(Grants).toContainEqual(expect.objectContaining({ Permission: "READ" }));
     // The attribute with the ETag, the parts and their checksums is the one that the gateway has written.
-    const factsIn = async ({ admin: fs }: Cluster<"processes">) => {
+    const factsIn = async ({ admin: fs }: GatewayCluster) => {
       const { etag, sum, parts, partSums } = JSON.parse(
         (await fs.stat(`${Bucket}/parts`)).file.attributes["s3:content"],
       );
@@ -405,7 +396,7 @@ describeProgram("minio")("quorumfs import", () => {
   });
 });
 
-function environmentOf({ adminKey: key }: Cluster<"processes">) {
+function environmentOf({ adminKey: key }: GatewayCluster) {
   return { AWS_ACCESS_KEY_ID: key.accessKey, AWS_SECRET_ACCESS_KEY: key.secretKey, AWS_SESSION_TOKEN: "" };
 }
 

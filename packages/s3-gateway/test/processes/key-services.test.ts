@@ -12,9 +12,11 @@ import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { envelopeOf } from "@quorumfs/core";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { binary, buildTimeoutMs, clone, type Cluster, Program, startCluster, waitUntil } from "@quorumfs/test-support";
+import { buildTimeoutMs, clone, type Cluster, type Program, startCluster, waitUntil } from "@quorumfs/test-support";
 import { askRaw } from "@quorumfs/test-support/console-requests";
 import { describeProgram, S3Program, send, startOtherStore } from "@quorumfs/test-support/s3";
+import { isSoak } from "@quorumfs/test-support/suite";
+import { runCommand } from "../support/command.js";
 
 const keyLine = `main:${randomBytes(32).toString("base64")}`;
 const customerKey = randomBytes(32);
@@ -41,13 +43,15 @@ beforeAll(async () => {
 afterAll(() => cluster?.[Symbol.asyncDispose]());
 
 async function quorumfs(args: readonly string[], environment = {}): Promise<string> {
-  const program = new Program(binary("client"), [...args, "-e", cluster.endpoints.join()], environment);
-  if ((await program.ended).code !== 0) throw new Error(program.stdout + program.stderr);
-  return program.stdout;
+  const { code, out, err } = await runCommand(cluster, args, environment);
+  if (code !== 0) throw new Error(out + err);
+  return out;
 }
 
 /** @param roundTrip uploads the file `content` as `files/NAME`, and downloads it as the file `NAME` */
 function testClient(client: string, roundTrip: (kind: "kms" | "customer", name: string) => Promise<unknown>): void {
+  // One client is enough for CI, where integration/encryption.test.ts has uploads in parts.
+  if (!isSoak && client !== "mc") return;
   describeProgram(client)(client, () => {
     test.each(["kms", "customer"] as const)("uploads and downloads with a %s key", async (kind) => {
       const name = `${client}-${kind}`;

@@ -8,7 +8,9 @@ import {
   ListObjectVersionsCommand,
   type S3Client,
 } from "@aws-sdk/client-s3";
-import { buildTimeoutMs, type Cluster, startCluster } from "@quorumfs/test-support";
+import { buildTimeoutMs } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
+import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
 const Bucket = "files";
 const long = "k".repeat(1000);
@@ -16,11 +18,11 @@ const keys = [
   ...["a", "a/", "a/1", "a/2/x", "a//y", "a0", "a/\u0001", "b\n1", "b/é", "b/\u{1f600}", "b/\uffee"],
   ...["c-d", "c/d/e", "c/d/f", "c/e", "/r", "//s", " sp", "+p", "%25", `e/${long}`, `e/${long}1`],
 ];
-let cluster: Cluster<"processes">;
+let cluster: GatewayCluster;
 let client: S3Client;
 
 beforeAll(async () => {
-  cluster = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+  cluster = await startGatewayCluster({ hasProcesses: isSoak });
   client = cluster.s3Client();
   await Promise.all(keys.map((key) => cluster.admin.put(`${Bucket}/${key}`, "x")));
   await Promise.all(
@@ -84,8 +86,9 @@ describe.each([
 ])("prefix %j, delimiter %j", (Prefix, Delimiter) => {
   const asked = { Bucket, Prefix, Delimiter, EncodingType } as const;
   const wanted = listed(keys, { prefix: Prefix, delimiter: Delimiter });
+  const pageSizes = isSoak || (Prefix === "" && Delimiter === "/") ? [1, 3] : [3];
 
-  test.each([1, 3])("lists each object once and in order, %i per page", async (MaxKeys) => {
+  test.each(pageSizes)("lists each object once and in order, %i per page", async (MaxKeys) => {
     const second = allPages<string | undefined>(async (ContinuationToken) => {
       const page = await client.send(new ListObjectsV2Command({ ...asked, MaxKeys, ContinuationToken }));
       return [{ ...page, entries: page.Contents }, page.NextContinuationToken];

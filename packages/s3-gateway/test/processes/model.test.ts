@@ -8,9 +8,11 @@ import { text } from "node:stream/consumers";
 import { Readable } from "node:stream";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { ChecksumAlgorithm, type S3Client } from "@aws-sdk/client-s3";
-import { buildTimeoutMs, type Cluster, startCluster } from "@quorumfs/test-support";
+import { buildTimeoutMs } from "@quorumfs/test-support";
 import { modelOperations, type Output, send } from "@quorumfs/test-support/s3";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { changing } from "../support/changed-requests.js";
+import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
 const Bucket = "model";
 const content = "0123456789";
@@ -19,11 +21,11 @@ const past = new Date("2001-01-01");
 const future = new Date("2101-01-01");
 const clientOptions = { maxAttempts: 1, disableHostPrefix: true, requestChecksumCalculation: "WHEN_REQUIRED" } as const;
 
-let cluster: Cluster<"processes">;
+let cluster: GatewayCluster;
 let client: S3Client;
 
 beforeAll(async () => {
-  cluster = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+  cluster = await startGatewayCluster({ hasProcesses: isSoak });
   client = cluster.s3Client(clientOptions);
   await send(client, "CreateBucket", { Bucket });
   await send(client, "CreateBucket", { Bucket: "configured", ObjectLockEnabledForBucket: true });

@@ -25,6 +25,7 @@ import {
   waitUntil,
 } from "@quorumfs/test-support";
 import { describeProgram, send } from "@quorumfs/test-support/s3";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { changing } from "../support/changed-requests.js";
 
 const Bucket = "files";
@@ -163,6 +164,8 @@ describe("without a proxy", () => {
 });
 
 for (const [name, configure] of Object.entries(proxies)) {
+  // One proxy is enough for CI.
+  if (!isSoak && name !== "nginx") continue;
   describeProgram(name)(name, () => {
     let proxy: ChildProcess;
     let ended: Promise<unknown>;

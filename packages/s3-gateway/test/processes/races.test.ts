@@ -12,14 +12,16 @@ import {
   type S3Client,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
-import { buildTimeoutMs, type Cluster, startCluster } from "@quorumfs/test-support";
+import { buildTimeoutMs } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
+import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
 const Bucket = "files";
-let cluster: Cluster<"processes">;
+let cluster: GatewayCluster;
 let client: S3Client;
 
 beforeAll(async () => {
-  cluster = await startCluster({ kind: "processes", s3: true });
+  cluster = await startGatewayCluster({ hasProcesses: isSoak, nodes: 3 });
   client = cluster.s3Client();
 }, buildTimeoutMs);
 

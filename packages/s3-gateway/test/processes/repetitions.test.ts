@@ -15,16 +15,18 @@ import {
   type S3Client,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
-import { buildTimeoutMs, type Cluster, startCluster, waitUntil } from "@quorumfs/test-support";
+import { buildTimeoutMs, waitUntil } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { changing } from "../support/changed-requests.js";
+import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
 const Bucket = "files";
 const uploadsBucket = ".s3-uploads";
-let cluster: Cluster<"processes">;
+let cluster: GatewayCluster;
 let client: S3Client;
 
 beforeAll(async () => {
-  cluster = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+  cluster = await startGatewayCluster({ hasProcesses: isSoak });
   client = cluster.s3Client();
 }, buildTimeoutMs);
 

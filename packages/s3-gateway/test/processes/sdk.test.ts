@@ -14,24 +14,16 @@ import {
 } from "@aws-sdk/client-s3";
 import { Upload } from "@aws-sdk/lib-storage";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
-import {
-  buildTimeoutMs,
-  type Cluster,
-  inPieces,
-  mebibyte,
-  readAll,
-  sample,
-  sha256,
-  startCluster,
-  waitUntil,
-} from "@quorumfs/test-support";
+import { buildTimeoutMs, inPieces, mebibyte, readAll, sample, sha256, waitUntil } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
+import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
 const Bucket = "files";
-let cluster: Cluster<"processes">;
+let cluster: GatewayCluster;
 let client: S3Client;
 
 beforeAll(async () => {
-  cluster = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+  cluster = await startGatewayCluster({ hasProcesses: isSoak });
   client = cluster.s3Client();
 }, buildTimeoutMs);
 
@@ -235,7 +227,7 @@ describe("transfers", () => {
       yield content.subarray(1000, 300_000);
     }
     const sending = put("sent-slowly", Readable.from(pausingBody()), { ContentLength: 300_000 });
-    for (let index = 0; index < 50; index += 1) {
+    for (let index = 0; index < (isSoak ? 50 : 10); index += 1) {
       await put(`quick-${index}`, "quick");
       expect((await get(`quick-${index}`)).toString()).toBe("quick");
     }

@@ -2,11 +2,12 @@ import { expect, test } from "@jest/globals";
 import { CreateBucketCommand, GetObjectCommand, ListBucketsCommand, PutObjectCommand } from "@aws-sdk/client-s3";
 import { binaryScript } from "@quorumfs/local-cluster";
 import { buildTimeoutMs, Program, startCluster, waitUntil } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 
 test(
   "after the leader is killed, the gateway learns new keys and creates buckets, and doctor names the dead SuperNode",
   async () => {
-    await using cluster = await startCluster({ kind: "processes", s3: true, superNodes: 3 });
+    await using cluster = await startCluster({ kind: "processes", s3: true, superNodes: 3, nodes: isSoak ? 3 : 1 });
     const { superNodes, endpoints } = cluster;
     const leader = (await cluster.admin.superNodes.list()).find((one) => one.leader)?.address;
     await superNodes.find(({ address }) => address === leader)?.kill();

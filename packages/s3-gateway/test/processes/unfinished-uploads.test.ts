@@ -1,7 +1,5 @@
 /** Tests `quorumfs uploads` with an S3 gateway, whose records of open uploads must stay hidden. */
-import { execFile } from "node:child_process";
 import { PassThrough } from "node:stream";
-import { promisify } from "node:util";
 import {
   AbortMultipartUploadCommand,
   CreateBucketCommand,
@@ -13,8 +11,8 @@ import {
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import { commandScript } from "@quorumfs/platform";
 import { buildTimeoutMs, type Cluster, startCluster, waitUntil } from "@quorumfs/test-support";
+import { runCommand } from "../support/command.js";
 
 jest.setTimeout(buildTimeoutMs);
 
@@ -30,8 +28,9 @@ beforeAll(async () => {
 afterAll(() => cluster[Symbol.asyncDispose]());
 
 async function quorumfs(...args: string[]): Promise<string> {
-  const all = [commandScript("quorumfs"), ...args, "--endpoint", cluster.endpoints.join()];
-  return (await promisify(execFile)(process.execPath, all, { env: process.env })).stdout;
+  const { code, out, err } = await runCommand(cluster, args);
+  if (code !== 0) throw new Error(out + err);
+  return out;
 }
 
 async function begin(Key: string) {
@@ -107,7 +106,7 @@ test("no message names the internal bucket, even when the cluster has lost its q
   const said = [await quorumfs("top", "--once"), await quorumfs("events")];
   await Promise.all([1, 2].map((id) => cluster.dataNode(id).kill()));
   await waitUntil("the quorum is lost", async () => !(await cluster.admin.status()).ready);
-  const orFailure = (error: { stdout: string; stderr: string }) => error.stdout + error.stderr;
+  const orFailure = (error: Error) => error.message;
   said.push(await quorumfs("status").catch(orFailure), await quorumfs("doctor", "--no-disk").catch(orFailure));
   expect(said.join()).toContain("partitions of bucket files have no quorum");
   expect(said.join()).not.toContain(".s3-uploads");

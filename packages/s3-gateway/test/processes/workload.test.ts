@@ -1,7 +1,9 @@
 /** `quorumfs-workload --s3 --verify`, on our gateway and on a store that ignores conditions. */
 import { expect, test } from "@jest/globals";
-import { buildOnce, buildTimeoutMs, clone, Program, startCluster } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, clone, Program } from "@quorumfs/test-support";
 import { startOtherStore } from "@quorumfs/test-support/s3";
+import { isSoak } from "@quorumfs/test-support/suite";
+import { startGatewayCluster } from "../support/gateway-cluster.js";
 
 async function verify(url: string, bucket: string, environment, ...more: string[]) {
   const flags = `--s3 ${url} --bucket ${bucket} --verify --files 4 --concurrency 8 --ops 600 --seed 1 -o json`;
@@ -14,7 +16,7 @@ async function verify(url: string, bucket: string, environment, ...more: string[
 test(
   "conditional writes through our gateway are linearizable, and the run removes its files",
   async () => {
-    await using cluster = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+    await using cluster = await startGatewayCluster({ hasProcesses: isSoak });
     const { s3Url: url } = cluster;
     const environment = {
       AWS_ACCESS_KEY_ID: cluster.adminKey.accessKey,
