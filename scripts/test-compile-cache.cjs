@@ -1,7 +1,7 @@
 // Runs our commands from cached bytecode, as NODE_COMPILE_CACHE does on Node.js 22 and later. Compiling its bundle is almost a
-// third of what a command or a server spends on starting. The tests of the installed package start them without this.
+// third of what a command or a server spends on starting. TEST_PACKAGES names the folder `packages` of an installation.
 const { createHash } = require("node:crypto");
-const { mkdirSync, readFileSync, renameSync, writeFileSync } = require("node:fs");
+const { chmodSync, mkdirSync, readFileSync, realpathSync, renameSync, writeFileSync } = require("node:fs");
 const Module = require("node:module");
 const { join } = require("node:path");
 const { pathToFileURL } = require("node:url");
@@ -9,7 +9,7 @@ const v8 = require("node:v8");
 const { SourceTextModule, SyntheticModule } = require("node:vm");
 const { isMainThread } = require("node:worker_threads");
 
-const packages = join(__dirname, "../packages");
+const packages = process.env.TEST_PACKAGES ?? join(__dirname, "../packages");
 const cache = join(__dirname, "../node_modules/.cache/test-bytecode");
 /** By URL, or by name for libraries. */
 const modules = new Map();
@@ -17,9 +17,11 @@ let linking = Promise.resolve();
 
 const { runMain } = Module;
 Module.runMain = (main) => {
-  const isBundled = main?.startsWith(packages) && /\/bin\/quorumfs(?!-catalog)[\w-]*\.js$/.test(main);
+  // An installed command is a link.
+  const path = /\/bin\/quorumfs[\w-]*$/.test(main) ? realpathSync(main) : main;
+  const isBundled = path?.startsWith(packages) && /\/bin\/quorumfs(?!-catalog)[\w-]*\.js$/.test(path);
   // Only Node.js itself can load what a test has asked for with --import.
-  if (isBundled && !process.env.NODE_OPTIONS?.includes("--import")) void run(moduleFor(pathToFileURL(main).href));
+  if (isBundled && !process.env.NODE_OPTIONS?.includes("--import")) void run(moduleFor(pathToFileURL(path).href));
   else runMain(main);
 };
 
@@ -72,6 +74,8 @@ function compile(url) {
   try {
     mkdirSync(cache, { recursive: true });
     writeFileSync(`${path}.${process.pid}`, module.createCachedData());
+    // Whatever the umask, since some tests run commands as several users.
+    chmodSync(`${path}.${process.pid}`, 0o644);
     renameSync(`${path}.${process.pid}`, path);
   } catch {
     // Some tests limit what the process may write.

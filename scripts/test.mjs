@@ -47,7 +47,7 @@ const suites = {
     unit: { title: "other unit tests", workers: allCores, flags: [memoryLimit] },
   },
   long: {
-    mutants: { title: "mutation tests, and simulations of whole clusters", workers: allCores, background: true },
+    mutants: { title: "mutation tests, and simulations of whole clusters", ...computing },
     faults: { title: "faults, overload and the browser", workers: 1 },
     install: { title: "the installed package and its manual", workers: 1, joins: "processes" },
     processes: { title: "tests of processes and other programs", workers: 2 },

@@ -4,7 +4,7 @@
  * QUORUMFS_TEST_INSTALLATION.
  */
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { describeInSoak, isSoak } from "@quorumfs/test-support/suite";
 import { Installation } from "./installation.js";
 import { unclaimedBlocks } from "./manual/blocks.js";
 import { describeContainers } from "./manual/containers.js";
@@ -38,7 +38,7 @@ describe("installed", () => {
     describeServers(installation);
     describeServerFlags(installation);
   });
-  (isSoak ? describe : describe.skip)("separate", () => describeServices(installation));
+  describeInSoak("separate", () => describeServices(installation));
   describePackage(installation);
   describeSystems(installation);
   // The soak suite has these in `upgrade.soak.test.ts`.

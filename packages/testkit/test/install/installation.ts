@@ -1,7 +1,7 @@
 /** Packs QuorumFS and installs it globally, once for all tests. It follows the README, in a fresh clone. */
 import { execFileSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Folder } from "./folder.js";
@@ -18,6 +18,8 @@ export class Installation {
   /** The install prefix, in place of /usr/local. */
   readonly prefix = join(this.directory, "prefix");
   readonly package = join(this.prefix, "lib/node_modules/quorumfs");
+  /** Any user may write here. */
+  readonly bytecode = join(this.directory, "node_modules/.cache/test-bytecode");
 
   readonly #further: (() => Promise<unknown>)[] = [];
   readonly #folders: Promise<Folder>[] = [];
@@ -28,6 +30,10 @@ export class Installation {
 
   async make(): Promise<void> {
     if (!existsSync(this.package)) await this.#packAndInstall();
+    for (const script of ["scripts/test-preload.cjs", "scripts/test-compile-cache.cjs"])
+      cpSync(join(repository, script), join(this.directory, script));
+    mkdirSync(this.bytecode, { recursive: true });
+    chmodSync(this.bytecode, 0o777);
     // Skip the extra installs for a kept installation, which is used to run a few tests that may not need them.
     if (kept === undefined) this.#installing = this.#installFurther();
   }
@@ -66,6 +72,19 @@ export class Installation {
     const env = { ...process.env, ...npmSettings, npm_config_prefix: this.prefix, NODE_OPTIONS: "" };
     const [shell, ...flags] = bash;
     await new Job(shell, [...flags, packAndInstall.text], { cwd: this.clone, env }).succeed();
+  }
+
+  /**
+   * Variables that let the commands start from cached bytecode on Node.js 20, as they do by themselves on later
+   * versions. package.ts and systems.ts start them without.
+   */
+  fastStart(prefix = this.prefix): { NODE_OPTIONS: string; TEST_PACKAGES: string } {
+    const preload = JSON.stringify(join(this.directory, "scripts/test-preload.cjs"));
+    const options = `--experimental-vm-modules --disable-warning=ExperimentalWarning --require=${preload}`;
+    return {
+      NODE_OPTIONS: process.version.startsWith("v20.") ? options : "",
+      TEST_PACKAGES: join(prefix, "lib/node_modules/quorumfs/packages"),
+    };
   }
 
   tarball(name: "quorumfs" | "quorumfs-client" = "quorumfs"): string {

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { beforeAll, describe, expect, test } from "@jest/globals";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 import type { Folder } from "./folder.js";
 import type { Installation } from "./installation.js";
 import { repository } from "./manual/blocks.js";
@@ -61,7 +61,7 @@ export function describePackage(installation: Installation): void {
     let folder: Folder;
     let address = "";
 
-    const tools = ["typescript@5.9", "@types/node@20", "jest@30", "vitest@4"];
+    const tools = ["typescript@5.9", "@types/node@20", "jest@30", ...(isSoak ? ["vitest@4"] : [])];
     const runtimes = otherMajors.map((major) => `node-${major}@npm:node-${process.platform}-${process.arch}@${major}`);
     const installed = installation.further((empty) =>
       empty.run("npm", ["install", installation.tarball(), ...tools, ...runtimes]),
@@ -111,7 +111,7 @@ export function describePackage(installation: Installation): void {
       },
     );
 
-    test("type-checks the same program with the defaults of TypeScript 7.1", async () => {
+    soakTest("type-checks the same program with the defaults of TypeScript 7.1", async () => {
       const compiler = ["--yes", "--package", "typescript@7.1", "tsc"];
       expect(await folder.run("npx", [...compiler, "--noEmit", "--skipDefaultLibCheck", "typed.ts"])).toBe("");
     });
@@ -120,7 +120,7 @@ export function describePackage(installation: Installation): void {
       await folder.run("jest", ["--testMatch", "**/*.jest.js"]);
     });
 
-    test("works in Vitest", async () => {
+    soakTest("works in Vitest", async () => {
       await folder.run("vitest", ["run", "--dir", ".", "cluster.vitest.mjs", "--config", "vitest.config.mjs"]);
     });
 

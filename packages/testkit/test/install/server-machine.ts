@@ -12,13 +12,15 @@ export class ServerMachine {
   readonly #folder: string;
   readonly #data: string;
   readonly #args: readonly string[];
+  readonly #variables: { readonly NODE_OPTIONS: string };
   #job: Job | undefined;
 
   /** @param folder has the files `secret` and `wrong-clock.cjs` */
-  constructor({ folder, host, peers, port }) {
+  constructor({ folder, host, peers, port, variables }) {
     const s3Port = port + ServerMachine.ports - 1;
     this.s3Address = `${host}:${s3Port}`;
     this.#folder = folder;
+    this.#variables = variables;
     this.#data = join(folder, host);
     const flags = { peers, host, port, machine: host, "s3-port": s3Port, "data-dir": host, "secret-file": "secret" };
     // Without a grace period, chunks that were wrongly retired are gone before the test ends.
@@ -28,10 +30,14 @@ export class ServerMachine {
 
   /** @param bin the directory with the commands of an installation */
   start(bin: string, ...flags: string[]): Job {
-    const clock = { NODE_OPTIONS: "--require ./wrong-clock.cjs", CLOCK_OFFSET_FILE: `${this.#data}.clock` };
+    const clock = {
+      NODE_OPTIONS: `${this.#variables.NODE_OPTIONS} --require ./wrong-clock.cjs`,
+      CLOCK_OFFSET_FILE: `${this.#data}.clock`,
+    };
     const env = {
       ...ownEnvironment(),
       ...withoutRegistry,
+      ...this.#variables,
       ...clock,
       QUORUMFS_EXIT_WITH_PARENT: "1",
       XDG_CONFIG_HOME: this.#folder,

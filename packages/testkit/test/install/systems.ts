@@ -4,6 +4,7 @@ import { readFileSync, realpathSync, statfsSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { imageNode, isInstalled, localPorts, pathOf } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { Folder } from "./folder.js";
 import type { Installation } from "./installation.js";
 import { repository } from "./manual/blocks.js";
@@ -75,17 +76,18 @@ export function describeSystems(installation: Installation): void {
       expect(code).toBe(2);
     });
 
-    testWith([`node@${imageNode}`], "npm 12 packs the same files, within a minute of CPU time", async () => {
-      const script = `
+    if (isSoak)
+      testWith([`node@${imageNode}`], "npm 12 packs the same files, within a minute of CPU time", async () => {
+        const script = `
         npm install --silent npm@12
         ulimit -t 60
         node_modules/.bin/npm pack --silent --ignore-scripts ${installation.clone}`;
-      const tarball = await folder.run("bash", ["-ec", script], nodeOf(imageNode));
-      const filesIn = async (path: string) => (await folder.run("tar", ["-tzf", path])).split("\n").sort();
-      const files = await filesIn(tarball.trim());
-      expect(files).toEqual(await filesIn(installation.tarball()));
-      expect(files.filter((path) => /\.map$|\/(testkit|test-support|src|node_modules)\//.test(path))).toEqual([]);
-    });
+        const tarball = await folder.run("bash", ["-ec", script], nodeOf(imageNode));
+        const filesIn = async (path: string) => (await folder.run("tar", ["-tzf", path])).split("\n").sort();
+        const files = await filesIn(tarball.trim());
+        expect(files).toEqual(await filesIn(installation.tarball()));
+        expect(files.filter((path) => /\.map$|\/(testkit|test-support|src|node_modules)\//.test(path))).toEqual([]);
+      });
 
     test("with the settings of Git for Windows, the scripts keep their line ends", () => {
       const git = (...args: string[]) => execFileSync("git", args, { cwd: repository, encoding: "utf8" });

@@ -12,7 +12,7 @@ import { dayMs } from "@quorumfs/core";
 import { freePorts } from "@quorumfs/local-cluster";
 import { installedVersion, systemRandom } from "@quorumfs/platform";
 import { waitUntil } from "@quorumfs/test-support";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { describeInSoak, isSoak } from "@quorumfs/test-support/suite";
 import { contentOf, Load, throughGateway } from "@quorumfs/test-support/upgrade-load";
 import { Folder } from "./folder.js";
 import type { Installation } from "./installation.js";
@@ -37,9 +37,10 @@ export function describeUpgrade(installation: Installation): void {
     return;
   }
   const released = installation.further(installRelease);
-  describe("upgraded from the tarball", () => scenario(released, async () => join(installation.prefix, "bin")));
-  (isSoak ? describe : describe.skip)("upgraded from a git URL", () =>
-    scenario(released, async () => binOf(await installation.fromGit())),
+  describe("upgraded from the tarball", () =>
+    scenario(installation, released, async () => join(installation.prefix, "bin")));
+  describeInSoak("upgraded from a git URL", () =>
+    scenario(installation, released, async () => binOf(await installation.fromGit())),
   );
 }
 
@@ -50,7 +51,7 @@ async function installRelease(folder: Folder): Promise<void> {
   await folder.run("npm", ["install", given ?? "./release/quorumfs-0.2.0.tgz"]);
 }
 
-function scenario(released: () => Promise<Folder>, newBin: () => Promise<string>): void {
+function scenario(installation: Installation, released: () => Promise<Folder>, newBin: () => Promise<string>): void {
   const load = new Load({ largeEvery: isSoak ? 1 : 4 });
   /** The files under a compliance lock. */
   const locked = [];
@@ -121,7 +122,8 @@ function scenario(released: () => Promise<Folder>, newBin: () => Promise<string>
     folder = await Folder.make();
     writeFileSync(join(folder.path, "secret"), await quorumfs("secret"), { mode: 0o600 });
     const port = await freePorts({ host: hosts[0], count: ServerMachine.ports, random: systemRandom() });
-    machines = hosts.map((host) => new ServerMachine({ folder: folder.path, host, peers: hosts.join(), port }));
+    const common = { folder: folder.path, peers: hosts.join(), port, variables: installation.fastStart() };
+    machines = hosts.map((host) => new ServerMachine({ ...common, host }));
     await allReady(startAll());
     await quorumfs(`login ${hosts[0]}:${port} --secret-file secret`);
     const loginFile = join(folder.path, hosts[0], "supernode/admin-login.json");
@@ -170,6 +172,8 @@ function scenario(released: () => Promise<Folder>, newBin: () => Promise<string>
     machines[2].setClockOffset(0);
   });
 
+  // CI has these cases in the simulator, and their commands in the steps of docs/RECOVERY.md.
+  if (!isSoak) return;
   step(
     "one machine and all SuperNodes go back to snapshots of different ages, and one restart mends that",
     async () => {
@@ -189,8 +193,6 @@ function scenario(released: () => Promise<Folder>, newBin: () => Promise<string>
     },
   );
 
-  // CI has this case in the simulator.
-  if (!isSoak) return;
   step("all SuperNodes go back to snapshots of one moment, and one command mends that", async () => {
     await stopAll();
     for (const machine of machines) machine.takeSnapshot();

@@ -1,12 +1,13 @@
 #!/bin/bash
-# host.sh ROOT NAME PREFIX NODE [DIRECTORY...]: the first process of a test host, in namespaces of its own.
+# host.sh ROOT NAME PREFIX NODE CACHE [DIRECTORY...]: the first process of a test host, in namespaces of its own.
 #
 # The host sees this machine's files, with PREFIX added to /usr/local. All that it writes stays in memory, so the manual may
-# install users and services, and delete directories. It lasts until standard input is closed.
+# install users and services, and delete directories. Only CACHE is shared with other hosts. The host lasts until standard
+# input is closed.
 set -euo pipefail
 [ $$ = 1 ] || { echo "host.sh must run in namespaces of its own; see hosts.ts" >&2; exit 1; }
-memory=$1 name=$2 prefix=$3 node=$4
-shift 4
+memory=$1 name=$2 prefix=$3 node=$4 cache=$5
+shift 5
 mount -t tmpfs tmpfs "$memory"
 root=$memory/root
 
@@ -22,6 +23,7 @@ overlay / /
 overlay "$prefix:/usr/local" /usr/local
 # These may be on other file systems, which an overlay of / does not show.
 for directory in "$@"; do overlay "$directory" "$directory"; done
+mount --bind "$cache" "$root$cache"
 # Where the services' user can reach it, and where it makes npm install to /usr/local.
 rm -f "$root/usr/local/bin/node"
 touch "$root/usr/local/bin/node"

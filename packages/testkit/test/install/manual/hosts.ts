@@ -88,7 +88,8 @@ export class Host {
 
   /** Repeats commands until they succeed. */
   until(script: string, typing?: Typing): Promise<string> {
-    return this.run(`until ${script}; do sleep 1; done`, typing);
+    // Our commands cost far more than curl, and would take the processor from the awaited work.
+    return this.run(`until ${script}; do sleep ${script.includes("quorumfs ") ? 3 : 1}; done`, typing);
   }
 }
 
@@ -119,10 +120,10 @@ export function describeHosts<Numbers extends number>(
       const script = fileURLToPath(new URL("host.sh", import.meta.url));
       const memory = join(installation.directory, "memory");
       mkdirSync(memory, { recursive: true });
-      const environment = (sharedEnvironment ??= hostEnvironment());
+      const environment = { ...(sharedEnvironment ??= hostEnvironment()), ...installation.fastStart("/usr/local") };
       const shared = [installation.directory, environment.npm_config_cache];
       for (const number of numbers) {
-        const own = [memory, `host-${number}`, installation.prefix, process.execPath];
+        const own = [memory, `host-${number}`, installation.prefix, process.execPath, installation.bytecode];
         const init = await hold([...namespaces, "bash", script, ...own, ...shared]);
         const cable = `ip link add port-${number} up master lan type veth peer name eth0 netns ${init.pid}`;
         await new Job("nsenter", ["--target", `${lan.pid}`, "--net", ...bash, cable]).succeed();
