@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { expect } from "@jest/globals";
+import { isSoak } from "@quorumfs/test-support/suite";
 import axe from "axe-core";
 import type { Locator, Page } from "playwright-core";
 
@@ -48,11 +49,17 @@ export async function expectAccessible(page: Page, name: string): Promise<void> 
   expect(await page.evaluate("document.documentElement.scrollWidth - document.documentElement.clientWidth")).toBe(0);
 }
 
+/** Ends on the desktop's screen. */
 export async function expectAccessibleOnAllScreens(page: Page, name: string): Promise<void> {
   for (const screen of screens.toReversed()) {
     await useScreen(page, screen);
     await expectAccessible(page, name);
   }
+}
+
+/** For further states and dialogs of a view, which only the soak suite checks. Always ends on the desktop's screen. */
+export function expectAccessibleInSoak(page: Page, name: string): Promise<void> {
+  return isSoak ? expectAccessibleOnAllScreens(page, name) : useScreen(page, screens[0]);
 }
 
 const tabsMax = 80;

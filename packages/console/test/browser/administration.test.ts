@@ -18,7 +18,7 @@ import {
   waitUntil,
 } from "@quorumfs/test-support";
 import { ask } from "@quorumfs/test-support/console-requests";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 import type { Browser, Locator, Page } from "playwright-core";
 import {
   chooseByKeyboard,
@@ -70,8 +70,6 @@ const follow = (name: string, within = page.locator("main")) =>
   activate(within.getByRole("link", { name, exact: true }));
 const field = (label: string): Locator => page.getByLabel(label, { exact: true }).last();
 const choose = (name: string) => (isSoak ? chooseByKeyboard(field(name)) : field(name).press("Space"));
-// These tests run only in the soak suite, because CI has no time left for more browser tests.
-const soakTest = isSoak ? test : test.skip;
 const textOf = (name: string) => dialog().locator(`[aria-label="${name}"] pre`).innerText();
 const contentOf = async (name: string) => Buffer.from((await admin.get(name)).content).toString();
 
@@ -650,7 +648,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     await press("Place legal hold");
     await submit("Place");
     await see(/· held ·/, panel("History"));
-    await expectAccessible(page, "file-held");
+    await look("file-held");
     await press("Lift legal hold");
     await submit("Lift");
     await activate(panel("History").getByRole("button", { name: /^Remove version/ }));
@@ -689,7 +687,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     await command("Delete", "live");
     await choose("Delete all versions, for good");
     await see("This deletes 2 versions (8 B) for everyone, and cannot be undone.");
-    await expectAccessible(page, "delete-versions");
+    await look("delete-versions");
     await submit("Delete");
     expect(await pathsOfVersions()).toBe("held,held");
   });

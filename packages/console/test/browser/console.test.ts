@@ -3,8 +3,15 @@ import { readFile } from "node:fs/promises";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { buildOnce, type Cluster, startCluster } from "@quorumfs/test-support";
+import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 import type { Browser, Locator, Page, Request } from "playwright-core";
-import { expectAccessibleOnAllScreens } from "./accessibility.js";
+import {
+  expectAccessible,
+  expectAccessibleInSoak,
+  expectAccessibleOnAllScreens,
+  screens,
+  useScreen,
+} from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage, type WatchedPage } from "./watched-page.js";
 
@@ -199,7 +206,7 @@ describe("console: explain", () => {
     expect(await panel("Replicas").innerText()).not.toMatch(/accepted|promise/);
     await page.getByText("Ballots and quorums").click();
     await picture.waitFor();
-    await expectAccessibleOnAllScreens(page, "ballots");
+    await expectAccessibleInSoak(page, "ballots");
     for (const id of [1, 2, 3]) await picture.getByText(`Node ${id}`, { exact: true }).waitFor();
     expect(await picture.getByText("v2").count()).toBe(3);
     await picture.getByText("quorum 2 of 3").waitFor();
@@ -256,7 +263,8 @@ describe("console: workload", () => {
     await results.getByRole("row", { name: /^all / }).waitFor();
   });
 
-  test("stops on request and leaves no files behind", async () => {
+  // In CI, test/server/workload.test.ts stops a run.
+  soakTest("stops on request and leaves no files behind", async () => {
     await page.getByRole("radio", { name: "a duration" }).check();
     await page.getByLabel("Seconds", { exact: true }).fill("600");
     await page.getByRole("button", { name: "Run" }).click();
@@ -327,10 +335,15 @@ describe("console: accessibility", () => {
     expect(await page.locator("nav [aria-current=page]").textContent()).toBe("Layout");
   });
 
-  test.each(views)("%s is accessible on a phone and on a desktop", async (view, shown) => {
+  test.each(views)("%s is accessible", async (view, shown) => {
     await open(view);
     await page.locator("main").getByText(shown).first().waitFor();
-    await expectAccessibleOnAllScreens(page, view.replaceAll("/", "-"));
+    const name = view.replaceAll("/", "-");
+    if (isSoak || view === "overview") return expectAccessibleOnAllScreens(page, name);
+    // The phone's screen is the harder one.
+    await useScreen(page, screens[1]);
+    await expectAccessible(page, name);
+    await useScreen(page, screens[0]);
   });
 
   test("follows the system's colour scheme unless the user picks one", async () => {

@@ -1,9 +1,10 @@
 /** Single sign-on against a real provider on another site, and the pages for policies, groups, users and roles. */
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { buildOnce, buildTimeoutMs, waitUntil } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 import type { Browser, Page } from "playwright-core";
 import { startSignOnCluster } from "../support/sign-on-cluster.js";
-import { expectAccessible, screens, useScreen } from "./accessibility.js";
+import { expectAccessible, saveScreenshot, screens, useScreen } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage } from "./watched-page.js";
 
@@ -16,6 +17,8 @@ const press = (page: Page, name: string) => page.getByRole("button", { name, exa
 const field = (label: string) => operator.getByLabel(label, { exact: true }).last();
 const see = (text: string | RegExp, page = operator) => page.getByText(text).first().waitFor();
 const open = (view: string) => operator.goto(`${cluster.site}/#/${view}`);
+/** Only the soak suite checks the accessibility of these further pages and dialogs. */
+const look = isSoak ? expectAccessible : saveScreenshot;
 
 async function submit(name: string): Promise<void> {
   const dialog = operator.getByRole("dialog", {
@@ -80,7 +83,7 @@ test("a person logs in, uploads to their folder, is in the audit log, and is log
     .first()
     .setInputFiles({ name: "notes.txt", mimeType: "text/plain", buffer: Buffer.from("mine") });
   await page.getByRole("link", { name: "notes.txt" }).first().waitFor();
-  await expectAccessible(page, "own-folder");
+  await look(page, "own-folder");
 
   const condition = async () => {
     for await (const entry of cluster.admin.audit.entries({ prefix: "u1/notes.txt" }))
@@ -94,9 +97,9 @@ test("a person logs in, uploads to their folder, is in the audit log, and is log
     .getByLabel("Revoke the session of u1@example.com")
     .first();
   await revoke.waitFor();
-  await expectAccessible(operator, "audit-person");
+  await look(operator, "audit-person");
   await revoke.click();
-  await expectAccessible(operator, "revoke");
+  await look(operator, "revoke");
   await submit("Revoke");
   await see("Continue with company", page);
   await page.close();
@@ -122,13 +125,13 @@ test("an operator creates a policy, a group and a user, and sees which statement
   await field("office").check();
   await submit("Create group");
   await see("policy office");
-  await expectAccessible(operator, "groups");
+  await look(operator, "groups");
 
   await open("keys");
   await press(operator, "Create a key");
   await field("Name").fill("reader");
   await field("readers").check();
-  await expectAccessible(operator, "user-create");
+  await look(operator, "user-create");
   await submit("Create key");
   await submit("Done");
   await press(operator, "Create a service account");
@@ -146,7 +149,7 @@ test("an operator creates a policy, a group and a user, and sees which statement
   await field("Context").fill("aws:SourceIp=10.1.2.3");
   await press(operator, "Check");
   await see("Yes: allowed by statement 1 (Read) of policy office.");
-  await expectAccessible(operator, "check");
+  await look(operator, "check");
   expect(problems).toEqual([]);
 });
 
@@ -161,7 +164,7 @@ test("a user with a password and a ready-made policy creates a service account, 
   await field("Password").fill("first password");
   await field("readwrite").check();
   await field("readers").check();
-  await expectAccessible(operator, "password-user");
+  await look(operator, "password-user");
   await submit("Create user");
   await operator.getByRole("rowheader", { name: "chief key root" }).waitFor();
   await expectAccessible(operator, "users");
@@ -181,7 +184,7 @@ test("a user with a password and a ready-made policy creates a service account, 
   await press(page, "Create service account");
   await press(page, "Done");
   await page.getByLabel("Delete notebook").waitFor();
-  await expectAccessible(page, "account");
+  await look(page, "account");
   await press(page, "Change password");
   await page.getByLabel("Current password").fill("first password");
   for (const input of await page.getByLabel("New password").all()) await input.fill("second password");
@@ -209,10 +212,10 @@ test("editing a role keeps what was not changed, and its client secret", async (
   const before = await trustOf();
   await open("keys/roles");
   await see("group staff for /employees");
-  await expectAccessible(operator, "roles");
+  await look(operator, "roles");
   await press(operator, "Edit company");
   await field("Scopes").fill("email groups");
-  await expectAccessible(operator, "role-edit");
+  await look(operator, "role-edit");
   await submit("Save");
   expect(await trustOf()).toEqual({ ...before, scopes: ["email", "groups"] });
 });
@@ -231,6 +234,6 @@ test("a bucket's page edits its policy, and shows who can reach it", async () =>
   await submit("Save");
   await see("This bucket is public.");
   await see("Everybody with restrictions");
-  await expectAccessible(operator, "bucket-reach");
+  await look(operator, "bucket-reach");
   expect(problems).toEqual([]);
 });

@@ -16,8 +16,9 @@ import {
   Program,
   startCluster,
 } from "@quorumfs/test-support";
+import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 import type { Browser, Page } from "playwright-core";
-import { expectAccessible, expectAccessibleOnAllScreens } from "./accessibility.js";
+import { expectAccessible, expectAccessibleInSoak, expectAccessibleOnAllScreens } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage } from "./watched-page.js";
 
@@ -143,7 +144,8 @@ test("the secret's key has no buttons, and the Cluster page has no figures befor
   await page.close();
 });
 
-test("shows the login form when the key is revoked", async () => {
+// In CI, identity.test.ts sees the form after a session is revoked.
+soakTest("shows the login form when the key is revoked", async () => {
   const key = await cluster.keyFor("leaver", "read:builds");
   const { page } = await openPage(browser);
   page.setDefaultTimeout(15_000);
@@ -194,7 +196,7 @@ test("shows the login form when the key is revoked", async () => {
     await page.getByLabel("Cluster secret").fill(`${secret}0`);
     await press("Log in");
     await page.getByText("This is not the secret of this cluster.").waitFor();
-    await expectAccessibleOnAllScreens(page, "secret");
+    await expectAccessibleInSoak(page, "secret");
     await page.getByLabel("Cluster secret").fill(` ${secret} `);
     await press("Log in");
     await page.getByText("Logged in as admin").waitFor();
@@ -214,7 +216,7 @@ test("shows the login form when the key is revoked", async () => {
     });
     await machine.said(/^ready /m);
     await page.getByText("Node 2 joined.").waitFor();
-    await expectAccessibleOnAllScreens(page, "add-server");
+    await expectAccessibleInSoak(page, "add-server");
     await press("Show the plan");
     await press("Apply");
     await page.getByRole("dialog").waitFor({ state: "detached" });
@@ -232,11 +234,12 @@ test("shows the login form when the key is revoked", async () => {
     const download = await downloading;
     expect(await readFile(await download.path(), "utf8")).toBe(cluster.authority);
     await download.saveAs(join(home.path, "downloads", download.suggestedFilename()));
-    await expectAccessibleOnAllScreens(page, "connect");
+    await expectAccessibleInSoak(page, "connect");
+    expect(problems).toEqual([]);
   });
 
   // These run the real clients. CI installs them (scripts/test-programs.mjs), and names any that it has to skip.
-  for (const program of ["aws", "rclone", "mc"]) {
+  for (const program of isSoak ? ["aws", "rclone", "mc"] : ["rclone"]) {
     (isInstalled(program) ? test : test.skip)(
       `${program} works with the console's commands, and the terminal's`,
       async () => {
@@ -258,7 +261,8 @@ test("shows the login form when the key is revoked", async () => {
     );
   }
 
-  test("a dead machine is one message, and its gateway shows as down", async () => {
+  // In CI, test/unit/conditions.test.ts and test/server/services.test.ts cover this.
+  soakTest("a dead machine is one message, and its gateway shows as down", async () => {
     await press("Close");
     await page.getByRole("link", { name: "Cluster" }).click();
     machine?.signal("SIGKILL");

@@ -5,8 +5,9 @@ import { afterAll, afterEach, beforeAll, expect, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
 import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { binary, buildOnce, buildTimeoutMs, localPorts, Program } from "@quorumfs/test-support";
+import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 import type { Browser, Locator, Page } from "playwright-core";
-import { expectAccessibleOnAllScreens, pressByKeyboard } from "./accessibility.js";
+import { expectAccessibleInSoak, expectAccessibleOnAllScreens, pressByKeyboard } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage } from "./watched-page.js";
 
@@ -23,9 +24,13 @@ const open = (view: string): Promise<unknown> => page.goto(`http://127.0.0.1:${p
 const dialog = (): Locator => page.getByRole("dialog");
 const see = (text: string | RegExp, within = page.locator("main")): Promise<void> =>
   within.getByText(text).first().waitFor();
-const press = (name: string, within = page.locator("main")): Promise<void> =>
-  pressByKeyboard(within.getByRole("button", { name, exact: true }));
 const row = (name: string): Locator => page.locator("tbody tr", { has: page.getByRole("link", { name, exact: true }) });
+
+/** Only the soak suite goes all the way to the button with the Tab key. */
+function press(name: string, within = page.locator("main")): Promise<void> {
+  const button = within.getByRole("button", { name, exact: true });
+  return isSoak ? pressByKeyboard(button) : button.and(page.locator(":not(:disabled)")).press("Enter");
+}
 
 async function start(name: string, kind: "supernode" | "datanode", args: readonly string[]): Promise<void> {
   const home = join(directory.path, name);
@@ -84,7 +89,7 @@ test("doctor reports the same findings as in the terminal", async () => {
   const finding = "bucket trial (R = 1, W = 3, N = 3): a single node that is down stops all writes";
   await see(finding);
   expect(await inTerminal("doctor", "--no-disk")).toContain(finding);
-  await expectAccessibleOnAllScreens(page, "doctor");
+  await expectAccessibleInSoak(page, "doctor");
 });
 
 test("shows the background jobs as the terminal does, and changes their rate", async () => {
@@ -102,7 +107,7 @@ test("shows the background jobs as the terminal does, and changes their rate", a
     await see(shown, jobs);
     expect(await inTerminal("jobs")).toContain(shown);
   }
-  await expectAccessibleOnAllScreens(page, "jobs");
+  await expectAccessibleInSoak(page, "jobs");
 });
 
 test("adds a machine with two DataNodes, and shows them as one", async () => {
@@ -131,7 +136,7 @@ test("drains a whole machine with the plan that the terminal shows, and removes 
   const shown = figures(await dialog().innerText());
   expect(shown).toHaveLength(6);
   expect(shown).toEqual(figures(await inTerminal("node", "drain", "4", "5", "--plan")));
-  await expectAccessibleOnAllScreens(page, "plan");
+  await expectAccessibleInSoak(page, "plan");
   await press("Drain", dialog());
   await see("Machine big is drained and can be stopped");
   expect((await client.nodes()).map(({ role }) => role)).toEqual([
@@ -158,7 +163,8 @@ test("removes a node that is down for good, but only after a confirmation", asyn
   await see("DataNode 6 is not a member of the cluster.");
 });
 
-test("a node that stalls for 350 ms at a time looks slow, and its page says why", async () => {
+// In CI, test/unit/node-trends.test.ts checks when a node counts as slow.
+soakTest("a node that stalls for 350 ms at a time looks slow, and its page says why", async () => {
   await open("nodes");
   const enough = new AbortController();
   const stalling = (async () => {
@@ -227,7 +233,7 @@ test("the headline names the affected buckets, and is red only if the cluster as
   await kill("2");
   await see("Buckets files, photos cannot be read or written. Bucket trial can", page.locator(".health.tone-error"));
   expect((await client.stat("trial/one")).file.size).toBe(1);
-  await expectAccessibleOnAllScreens(page, "outage");
+  await expectAccessibleInSoak(page, "outage");
 });
 
 test("a change that the cluster refuses is explained, and cannot be applied", async () => {

@@ -2,13 +2,14 @@ import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { type AuditEntry, logIn, type QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { buildOnce, buildTimeoutMs, type Cluster, startCluster, waitUntil } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 
 let cluster: Cluster<"secure">;
 let admin: QuorumFs;
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await startCluster({ kind: "secure" });
+  cluster = await startCluster({ kind: "secure", nodes: isSoak ? 3 : 1 });
   admin = await cluster.client(await cluster.login());
 }, buildTimeoutMs);
 

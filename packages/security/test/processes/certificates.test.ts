@@ -8,6 +8,7 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { certificateFiles } from "@quorumfs/security";
 import { binary, buildOnce, buildTimeoutMs, Program, waitUntil } from "@quorumfs/test-support";
+import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 import { type Kind, type LossySuperNode, ready, startLossySuperNode } from "./lossy-supernode.js";
 
 let cluster: LossySuperNode;
@@ -62,7 +63,7 @@ async function downgradeCertificate(name: string): Promise<string> {
   return old;
 }
 
-test.each(["datanode", "gateway"] as const)(
+test.each<Kind>(isSoak ? ["datanode", "gateway"] : ["gateway"])(
   "after an upgrade, a %s replaces a certificate that OpenSSL's strict check rejects",
   async (kind) => {
     await using first = start(kind, `old-${kind}`);
@@ -83,7 +84,8 @@ test("the certificates of the authority, the SuperNode and clients pass OpenSSL'
   expect(String(stdout).trim()).toBe("stdin: OK");
 });
 
-(hasPython ? test : test.skip)(
+// Python makes the same strict check as the tests above.
+(hasPython ? soakTest : test.skip)(
   "Python 3.13, with its default settings, accepts a gateway's certificate",
   async () => {
     await using gateway = start("gateway", "python");
@@ -98,12 +100,10 @@ print(connection.getresponse().status)`;
   60_000,
 );
 
-test.each([
-  ["datanode", []],
-  ["gateway", ["--tls-name", "new.example"]],
-] as const)(
+test.each<Kind>(isSoak ? ["datanode", "gateway"] : ["datanode"])(
   "a %s that is restarted with different host names serves a certificate for them",
-  async (kind, names) => {
+  async (kind) => {
+    const names = kind === "gateway" ? ["--tls-name", "new.example"] : [];
     await using first = start(
       kind,
       `moved-${kind}`,
@@ -123,7 +123,8 @@ test.each([
 
 test("a gateway that cannot get a new certificate reports it, keeps serving the old one, and retries", async () => {
   cluster.refused.add("IssueCertificate");
-  await using gateway = start("gateway", "moved-gateway", "--tls-name", "later.example");
+  // The last gateway above has left its certificate in this directory.
+  await using gateway = start("gateway", isSoak ? "moved-gateway" : "old-gateway", "--tls-name", "later.example");
   const address = await ready(gateway);
   await gateway.said("tls.certificate-not-renewed");
   expect(gateway.stderr).toContain("tls.certificate-outdated");
@@ -148,7 +149,7 @@ test("a SuperNode's certificate names its --advertise and --tls-name", async () 
   expect((await certificateAt(await ready(superNode))).subjectAltName).toMatch(/s1\.example.*a\.example.*b\.example/);
 }, 60_000);
 
-test.each(["supernode", "gateway"] as const)(
+test.each<Kind>(isSoak ? ["supernode", "gateway"] : ["gateway"])(
   "a %s refuses a --tls-name that is not a host name",
   async (kind) => {
     await using program = start(kind, "misnamed", "--tls-name", "https://s3.example");

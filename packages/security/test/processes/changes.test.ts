@@ -6,6 +6,7 @@ import { connect, formatLogin, logIn } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { privateFile } from "@quorumfs/platform";
 import { buildOnce, buildTimeoutMs, startCluster, VerifiedWorkload, waitUntil } from "@quorumfs/test-support";
+import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 
 beforeAll(buildOnce, buildTimeoutMs);
 
@@ -67,7 +68,7 @@ test("a running cluster moves to TLS, node by node, and no operation fails", asy
   await cluster.startSuperNode();
   for (const node of [1, 2, 3]) await cluster.startNode(node);
   await cluster.ready(false);
-  const load = ["--concurrency", "8", "--rate", "100", "--files", "50"];
+  const load = ["--concurrency", "8", "--rate", isSoak ? "100" : "25", "--files", "50"];
   await using plaintext = new VerifiedWorkload(cluster.endpoint, load, { XDG_CONFIG_HOME: cluster.directory });
   await plaintext.performed(50);
 
@@ -94,7 +95,7 @@ test("a running cluster moves to TLS, node by node, and no operation fails", asy
   await cluster.stop("supernode");
   await cluster.startSuperNode("--tls", "required");
   await cluster.ready();
-  await secured.performed(200);
+  await secured.performed(isSoak ? 200 : 50);
   await secured.expectNoFailure();
   expect(await codeOf(connect({ endpoints: [cluster.endpoint], login: false }))).toBe("permission_denied");
   // Nodes keep their settings and certificates across a restart without the flags.
@@ -134,19 +135,23 @@ describe("a revoked key", () => {
     expect(await codeOf(thief.get("files/a"))).toBe("permission_denied");
   }, 120_000);
 
-  test("reaches the SuperNode later in a cluster without TLS too", async () => {
-    await using cluster = await startCluster({ kind: "manual", nodes: 1 });
-    await cluster.startSuperNode("--replicas", "1");
-    await cluster.startNode(1);
-    await cluster.ready(false);
-    const { keys } = await cluster.client(false);
-    await keys.create("leaked", { allow: ["all:files"] });
-    await cluster.stop("supernode", "SIGKILL");
-    await keys.revoke("leaked");
-    expect([...(await keys.revocations()).keys()]).toEqual(["leaked"]);
-    await cluster.startSuperNode();
-    await waitUntil("the key has no pair left", async () => (await keys.list())[0]?.pairs.length === 0);
-  }, 120_000);
+  soakTest(
+    "reaches the SuperNode later in a cluster without TLS too",
+    async () => {
+      await using cluster = await startCluster({ kind: "manual", nodes: 1 });
+      await cluster.startSuperNode("--replicas", "1");
+      await cluster.startNode(1);
+      await cluster.ready(false);
+      const { keys } = await cluster.client(false);
+      await keys.create("leaked", { allow: ["all:files"] });
+      await cluster.stop("supernode", "SIGKILL");
+      await keys.revoke("leaked");
+      expect([...(await keys.revocations()).keys()]).toEqual(["leaked"]);
+      await cluster.startSuperNode();
+      await waitUntil("the key has no pair left", async () => (await keys.list())[0]?.pairs.length === 0);
+    },
+    120_000,
+  );
 });
 
 describe("the certificate authority", () => {

@@ -35,7 +35,7 @@ import { isInstalled, startCluster, waitUntil } from "@quorumfs/test-support";
 import { canMountIn, mountNamespaces } from "@quorumfs/test-support/fuse";
 import { allow, arn, deny } from "@quorumfs/test-support/policies";
 import { s3At, sessionOf, startOtherStore, stsAt } from "@quorumfs/test-support/s3";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { describeInSoak, isSoak } from "@quorumfs/test-support/suite";
 import { CliBench } from "@quorumfs/test-support/cli";
 import {
   commandLineDoor,
@@ -52,7 +52,7 @@ import { actionsOf, ifLevel, policyCases, storedTagsCase } from "../support/poli
 
 jest.setTimeout(isSoak ? 1_800_000 : 300_000);
 
-const generated = policyCases(isSoak ? 60 : 5, isSoak ? 30 : 14);
+const generated = policyCases(isSoak ? 60 : 2, isSoak ? 30 : 14);
 const hasMinio = ["minio", "mc"].every(isInstalled);
 const canMount = canMountIn(mountNamespaces);
 let cluster, url, login, cli;
@@ -188,13 +188,17 @@ test("a large write is refused like a small one if the caller has no right at al
   await expect(fs.put("elsewhere/b.bin", contentOf("b.bin"))).rejects.toMatchObject({ code: "not_found" });
 });
 
-describe.each([
-  [
-    "an Allow",
-    [ifLevel("Allow", "open", "s3:*"), { Effect: "Allow", Action: ["s3:PutObject", "s3:ListBucket"], Resource: "*" }],
+const byStoredTags = {
+  "an Allow": [
+    ifLevel("Allow", "open", "s3:*"),
+    { Effect: "Allow", Action: ["s3:PutObject", "s3:ListBucket"], Resource: "*" },
   ],
-  ["a Deny", [ifLevel("Deny", "secret", "s3:*"), { Effect: "Allow", Action: "s3:*", Resource: "*" }]],
-])("%s by stored tags", (_, statements) => {
+  "a Deny": [ifLevel("Deny", "secret", "s3:*"), { Effect: "Allow", Action: "s3:*", Resource: "*" }],
+};
+
+// `storedTagsCase` has an Allow too.
+describe.each(isSoak ? ["an Allow", "a Deny"] : ["a Deny"])("%s by stored tags", (effect) => {
+  const statements = byStoredTags[effect];
   let bucket, user, key, fs, s3;
   const store = async (path, level) =>
     (await cluster.admin.put(`${bucket}/${path}`, contentOf(".bin"), tagged(`level=${level}`))).file;
@@ -335,72 +339,75 @@ describe.each([
   });
 });
 
-describe.each([undefined, "enabled"])("without rights on tags, with versioning %s,", (versioning) => {
-  const guarded = { [s3TagsAttribute]: "level=secret", [s3AclAttribute]: "public-read" };
-  const refused = { code: "permission_denied" };
-  let bucket, key, fs;
-  const store = async (path) =>
-    (await cluster.admin.put(`${bucket}/${path}`, contentOf(path), { attributes: guarded })).file.name;
-  const attributesOf = async (name) => (await cluster.admin.stat(name)).file.attributes;
+describe.each(isSoak ? [undefined, "enabled"] : ["enabled"])(
+  "without rights on tags, with versioning %s,",
+  (versioning) => {
+    const guarded = { [s3TagsAttribute]: "level=secret", [s3AclAttribute]: "public-read" };
+    const refused = { code: "permission_denied" };
+    let bucket, key, fs;
+    const store = async (path) =>
+      (await cluster.admin.put(`${bucket}/${path}`, contentOf(path), { attributes: guarded })).file.name;
+    const attributesOf = async (name) => (await cluster.admin.stat(name)).file.attributes;
 
-  beforeAll(async () => {
-    const user = [
-      allow(["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:ListBucket"], "*"),
-      allow(["s3:GetObjectTagging", "s3:GetObjectAcl"], arn("BUCKET/seen/*")),
-      allow(["s3:Put*", "s3:Delete*", "s3:GetObjectVersion"], arn("BUCKET/own/*")),
-      deny("s3:DeleteObject", arn("BUCKET/fixed/*")),
-    ];
-    const policies = { user, group: user, session: user, bucket: [] };
-    ({ bucket, key } = await install({ policies, requests: [] }, { versioning }));
-    fs = await open(key);
-  });
+    beforeAll(async () => {
+      const user = [
+        allow(["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:ListBucket"], "*"),
+        allow(["s3:GetObjectTagging", "s3:GetObjectAcl"], arn("BUCKET/seen/*")),
+        allow(["s3:Put*", "s3:Delete*", "s3:GetObjectVersion"], arn("BUCKET/own/*")),
+        deny("s3:DeleteObject", arn("BUCKET/fixed/*")),
+      ];
+      const policies = { user, group: user, session: user, bucket: [] };
+      ({ bucket, key } = await install({ policies, requests: [] }, { versioning }));
+      fs = await open(key);
+    });
 
-  afterAll(() => fs?.close());
+    afterAll(() => fs?.close());
 
-  test.each(["a.txt", "a.bin", "seen/a.txt"])("changes and renames of %s keep its tags and its ACL", async (path) => {
-    const name = await store(path);
-    const { file } = await fs.append(name, "more");
-    expect(file.attributes).toEqual(path.startsWith("seen/") ? guarded : {});
-    await fs.setAttributes(name, { ...file.attributes, owner: "me" });
-    expect(await cli.run(["mv", name, `${name}.1`], { connectTo: () => open(key) })).toMatchObject({ code: 0 });
-    const { rename, logOut } = await consoleDoor(cluster.consoleUrl, key);
-    expect(await rename(bucket, { path: `${path}.1`, to: `${path}.2` })).toMatchObject({ status: 200 });
-    await logOut();
-    await fs.copy(`${name}.2`, `files/${name}`);
-    expect(await attributesOf(`files/${name}`)).toEqual({ ...guarded, owner: "me" });
-  });
+    test.each(["a.txt", "a.bin", "seen/a.txt"])("changes and renames of %s keep its tags and its ACL", async (path) => {
+      const name = await store(path);
+      const { file } = await fs.append(name, "more");
+      expect(file.attributes).toEqual(path.startsWith("seen/") ? guarded : {});
+      await fs.setAttributes(name, { ...file.attributes, owner: "me" });
+      expect(await cli.run(["mv", name, `${name}.1`], { connectTo: () => open(key) })).toMatchObject({ code: 0 });
+      const { rename, logOut } = await consoleDoor(cluster.consoleUrl, key);
+      expect(await rename(bucket, { path: `${path}.1`, to: `${path}.2` })).toMatchObject({ status: 200 });
+      await logOut();
+      await fs.copy(`${name}.2`, `files/${name}`);
+      expect(await attributesOf(`files/${name}`)).toEqual({ ...guarded, owner: "me" });
+    });
 
-  (canMount ? test : test.skip)("so do the programs that use a real mount", async () => {
-    const paths = ["m/a.txt", "m/a.bin", "seen/m.txt"];
-    for (const path of paths) await store(path);
-    const output = await inMount(
-      { bucket, key },
-      `set -e; for f in ${paths.join(" ")}; do
+    (canMount ? test : test.skip)("so do the programs that use a real mount", async () => {
+      const paths = ["m/a.txt", "m/a.bin", "seen/m.txt"];
+      for (const path of paths) await store(path);
+      const output = await inMount(
+        { bucket, key },
+        `set -e; for f in ${paths.join(" ")}; do
         touch $f; chmod 600 $f; echo more >> $f; mv $f $f.1; echo new > $f.1; chmod 640 $f.1; cat $f.1
       done; mv m n; mv n m`,
-    );
-    expect(output).toBe("new\n".repeat(3));
-    for (const path of paths) expect(await attributesOf(`${bucket}/${path}.1`)).toMatchObject(guarded);
-  });
+      );
+      expect(output).toBe("new\n".repeat(3));
+      for (const path of paths) expect(await attributesOf(`${bucket}/${path}.1`)).toMatchObject(guarded);
+    });
 
-  test("a change in place keeps what is hidden, even from a caller that could replace it", async () => {
-    const name = await store("own/in-place");
-    await fs.setAttributes(name, { owner: "me" }, { inPlace: true });
-    expect(await attributesOf(name)).toEqual({ ...guarded, owner: "me" });
-  });
+    test("a change in place keeps what is hidden, even from a caller that could replace it", async () => {
+      const name = await store("own/in-place");
+      await fs.setAttributes(name, { owner: "me" }, { inPlace: true });
+      expect(await attributesOf(name)).toEqual({ ...guarded, owner: "me" });
+    });
 
-  test("tags can be neither set, nor guessed, nor brought from elsewhere", async () => {
-    const target = `${bucket}/target`;
-    await expect(fs.setAttributes(await store("seen/b"), tagged("level=open").attributes)).rejects.toMatchObject(
-      refused,
-    );
-    await expect(fs.setAttributes(await store("b"), guarded)).rejects.toMatchObject(refused);
-    await expect(fs.put(target, "", { attributes: guarded, keepTagsOf: target })).rejects.toMatchObject(refused);
-    await expect(fs.copy(await store("own/b"), target)).rejects.toMatchObject(refused);
-    await fs.copy(await store("fixed/b"), target);
-    expect(await attributesOf(target)).toEqual({});
-  });
-});
+    test("tags can be neither set, nor guessed, nor brought from elsewhere", async () => {
+      const target = `${bucket}/target`;
+      await expect(fs.setAttributes(await store("seen/b"), tagged("level=open").attributes)).rejects.toMatchObject(
+        refused,
+      );
+      await expect(fs.setAttributes(await store("b"), guarded)).rejects.toMatchObject(refused);
+      await expect(fs.put(target, "", { attributes: guarded, keepTagsOf: target })).rejects.toMatchObject(refused);
+      await expect(fs.copy(await store("own/b"), target)).rejects.toMatchObject(refused);
+      await fs.copy(await store("fixed/b"), target);
+      expect(await attributesOf(target)).toEqual({});
+    });
+  },
+);
 
 /** Runs a script in a real mount, and returns its output. */
 async function inMount({ bucket, key: { accessKey, secretKey } }, commands) {
@@ -433,7 +440,8 @@ async function inMount({ bucket, key: { accessKey, secretKey } }, commands) {
   await expect(admin.stat("mounted/new.exe")).rejects.toMatchObject({ code: "not_found" });
 });
 
-(hasMinio ? describe : describe.skip)("a real MinIO", () => {
+// In CI, minio-policies.test.ts compares the gateway with a real MinIO.
+(hasMinio ? describeInSoak : describe.skip)("a real MinIO", () => {
   /** All cases share this user, since MinIO is slow to create one. */
   const twin = { accessKey: "user-twin", secretKey: "the secret" };
   let minio;
@@ -534,7 +542,7 @@ describe.each([undefined, "enabled"])("a snapshot, with versioning %s,", (versio
     return { bucket, key, target: { bucket: readAs, folder: "", path } };
   }
 
-  test.each([
+  const grants: [name: string, own: object[], shared: object[], reads: boolean, lists: boolean][] = [
     ["both kinds of actions", [allow([...current, ...older], ofBucket)], [], true, true],
     ["the bucket's policy", [], [allow([...current, ...older], ofBucket, toAll)], true, true],
     ["actions on current files", [allow(current, "*")], [], false, false],
@@ -545,28 +553,49 @@ describe.each([undefined, "enabled"])("a snapshot, with versioning %s,", (versio
     ["a Deny of current files", [everything], [deny("s3:GetObject", ofBucket, toAll)], Boolean(versioning), true],
     ["an Allow by its tags", [ifLevel("Allow", "open", "s3:*")], [], true, false],
     ["a Deny by its tags", [everything, ifLevel("Deny", "open", "s3:*")], [], false, true],
-  ])("is read like older versions: %s", async (_, own, shared, reads, lists) => {
-    const { key, target } = await prepare(own, shared);
-    await using fs = await open(key);
-    const s3 = s3At(url, key);
-    const copy = { Bucket: "files", Key: "copy", CopySource: `${target.bucket}/${path}`, TaggingDirective: "REPLACE" };
-    // To a key without any right in the bucket, the SDK shows no snapshot.
-    const hidden = (error) => (error.code === "not_found" && !reads && !lists ? false : error);
-    expect({
-      S3: [await s3Door(s3).get(target), await s3Door(s3).list(target), await s3Door(s3).put(target)],
-      SDK: [await sdkDoor(fs).get(target).catch(hidden), await sdkDoor(fs).list(target).catch(hidden)],
-      head: await otherS3Door(s3).get(target),
-      copy: await s3.send(new CopyObjectCommand(copy)).then(
-        () => "copied",
-        ({ name }) => name,
-      ),
-    }).toEqual({
-      S3: [reads, lists, false],
-      SDK: [reads, lists],
-      head: reads,
-      copy: reads ? "copied" : "AccessDenied",
-    });
-  });
+  ];
+  /** CI tries each rule once, and both settings only where versioning changes the answer. */
+  const inCi = versioning
+    ? ["actions on versions", "a Deny of current files", "a Deny by its tags"]
+    : [
+        "the bucket's policy",
+        "actions on current files",
+        "actions on versions",
+        "its own name",
+        "the bucket's Deny",
+        "a Deny of current files",
+      ];
+
+  test.each(grants.filter(([name]) => isSoak || inCi.includes(name)))(
+    "is read like older versions: %s",
+    async (_, own, shared, reads, lists) => {
+      const { key, target } = await prepare(own, shared);
+      await using fs = await open(key);
+      const s3 = s3At(url, key);
+      const copy = {
+        Bucket: "files",
+        Key: "copy",
+        CopySource: `${target.bucket}/${path}`,
+        TaggingDirective: "REPLACE",
+      };
+      // To a key without any right in the bucket, the SDK shows no snapshot.
+      const hidden = (error) => (error.code === "not_found" && !reads && !lists ? false : error);
+      expect({
+        S3: [await s3Door(s3).get(target), await s3Door(s3).list(target), await s3Door(s3).put(target)],
+        SDK: [await sdkDoor(fs).get(target).catch(hidden), await sdkDoor(fs).list(target).catch(hidden)],
+        head: await otherS3Door(s3).get(target),
+        copy: await s3.send(new CopyObjectCommand(copy)).then(
+          () => "copied",
+          ({ name }) => name,
+        ),
+      }).toEqual({
+        S3: [reads, lists, false],
+        SDK: [reads, lists],
+        head: reads,
+        copy: reads ? "copied" : "AccessDenied",
+      });
+    },
+  );
 
   test("does not open the chunks of a current file whose tags have since hidden it", async () => {
     const { bucket, key } = await prepare([everything, ifLevel("Deny", "secret", "s3:GetObject")], []);
@@ -582,23 +611,26 @@ describe.each([undefined, "enabled"])("a snapshot, with versioning %s,", (versio
     expect(outcome).toBe(versioning ? "read" : "permission_denied");
   });
 
-  test("is closed to the public, and open to a key as far as its rules go", async () => {
-    const { bucket, target } = await prepare([], [allow(current, ofBucket, toAll)], { acl: "public-read" });
-    const { keys } = cluster.admin;
-    await keys.create("anonymous", { allow: [`read,list:${bucket}`] });
-    for (const prefix of ["a", "b"]) {
-      const key = await keys.create(`${bucket}-${prefix}`, { allow: [`read,write,delete:${bucket}/${prefix}`] });
-      await using fs = await open(key);
-      for (const door of [sdkDoor(fs), s3Door(s3At(url, key))]) {
-        await waitUntil("the key has arrived", () => door.put({ bucket, path: prefix }));
-        expect([await door.get(target), await door.list(target)]).toEqual([prefix === "a", false]);
+  (isSoak || !versioning ? test : test.skip)(
+    "is closed to the public, and open to a key as far as its rules go",
+    async () => {
+      const { bucket, target } = await prepare([], [allow(current, ofBucket, toAll)], { acl: "public-read" });
+      const { keys } = cluster.admin;
+      await keys.create("anonymous", { allow: [`read,list:${bucket}`] });
+      for (const prefix of ["a", "b"]) {
+        const key = await keys.create(`${bucket}-${prefix}`, { allow: [`read,write,delete:${bucket}/${prefix}`] });
+        await using fs = await open(key);
+        for (const door of [sdkDoor(fs), s3Door(s3At(url, key))]) {
+          await waitUntil("the key has arrived", () => door.put({ bucket, path: prefix }));
+          expect([await door.get(target), await door.list(target)]).toEqual([prefix === "a", false]);
+        }
+        await expect(fs.snapshots.delete(bucket, "then")).rejects.toMatchObject({ code: "permission_denied" });
       }
-      await expect(fs.snapshots.delete(bucket, "then")).rejects.toMatchObject({ code: "permission_denied" });
-    }
-    const statusOf = async (name) => (await fetch(`${url}/${name}`, { headers: { connection: "close" } })).status;
-    expect(await statusOf(`${bucket}/${path}`)).toBe(200);
-    for (const rest of [path, `${path}?versionId=null`, `${path}?tagging`, "missing", "", "?versions"])
-      expect([rest, await statusOf(`${target.bucket}/${rest}`)]).toEqual([rest, 403]);
-    await keys.delete("anonymous");
-  });
+      const statusOf = async (name) => (await fetch(`${url}/${name}`, { headers: { connection: "close" } })).status;
+      expect(await statusOf(`${bucket}/${path}`)).toBe(200);
+      for (const rest of [path, `${path}?versionId=null`, `${path}?tagging`, "missing", "", "?versions"])
+        expect([rest, await statusOf(`${target.bucket}/${rest}`)]).toEqual([rest, 403]);
+      await keys.delete("anonymous");
+    },
+  );
 });

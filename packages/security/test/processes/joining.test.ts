@@ -4,6 +4,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { buildOnce, buildTimeoutMs } from "@quorumfs/test-support";
+import { soakTest } from "@quorumfs/test-support/suite";
 import { crash, type Kind, type LossySuperNode, ready, startLossySuperNode } from "./lossy-supernode.js";
 
 let cluster: LossySuperNode;
@@ -22,34 +23,43 @@ async function memberCount(kind: Kind): Promise<number> {
   return (await admin.keys.list()).filter(({ name, enabled }) => enabled && name.startsWith("gateway-")).length;
 }
 
+// CI tries one of the two faults at each step.
 describe.each([
-  ["datanode", "IssueCertificate"],
-  ["datanode", "Join"],
-  ["gateway", "IssueCertificate"],
-  ["supernode", "ShareAuthority"],
-  ["supernode", "JoinGroup"],
-] as const)("a %s joins exactly once", (kind, step) => {
-  test(`if the answer to ${step} is lost`, async () => {
-    const before = await memberCount(kind);
-    const lost = cluster.loseAnswer(step);
-    await using program = cluster.start(kind, `${kind}-${step}-lost`, "--join", cluster.token(kind));
-    await Promise.all([lost, ready(program)]);
-    expect(await memberCount(kind)).toBe(before + 1);
-  }, 60_000);
+  ["datanode", "IssueCertificate", "loss"],
+  ["datanode", "Join", "crash"],
+  ["gateway", "IssueCertificate", "crash"],
+  ["supernode", "ShareAuthority", "loss"],
+  ["supernode", "JoinGroup", "loss"],
+] as const)("a %s joins exactly once", (kind, step, faultInCi) => {
+  (faultInCi === "loss" ? test : soakTest)(
+    `if the answer to ${step} is lost`,
+    async () => {
+      const before = await memberCount(kind);
+      const lost = cluster.loseAnswer(step);
+      await using program = cluster.start(kind, `${kind}-${step}-lost`, "--join", cluster.token(kind));
+      await Promise.all([lost, ready(program)]);
+      expect(await memberCount(kind)).toBe(before + 1);
+    },
+    60_000,
+  );
 
-  test(`if it crashes before the answer to ${step}`, async () => {
-    const before = await memberCount(kind);
-    const name = `${kind}-${step}-crashed`;
-    await using first = cluster.start(kind, name, "--join", cluster.token(kind));
-    await cluster.loseAnswer(step, () => crash(first));
-    // A process that has stored its credentials needs no valid token any more.
-    const token = step.startsWith("Join") ? cluster.token(kind, -60_000) : cluster.token(kind);
-    // A member of the group must keep its address.
-    const member = step === "JoinGroup" ? (await cluster.admin.superNodes.list()).at(-1) : undefined;
-    await using second = cluster.start(kind, name, "--join", token, "--port", member?.address.split(":")[1] ?? "0");
-    await ready(second);
-    expect(await memberCount(kind)).toBe(before + 1);
-  }, 60_000);
+  (faultInCi === "crash" ? test : soakTest)(
+    `if it crashes before the answer to ${step}`,
+    async () => {
+      const before = await memberCount(kind);
+      const name = `${kind}-${step}-crashed`;
+      await using first = cluster.start(kind, name, "--join", cluster.token(kind));
+      await cluster.loseAnswer(step, () => crash(first));
+      // A process that has stored its credentials needs no valid token any more.
+      const token = step.startsWith("Join") ? cluster.token(kind, -60_000) : cluster.token(kind);
+      // A member of the group must keep its address.
+      const member = step === "JoinGroup" ? (await cluster.admin.superNodes.list()).at(-1) : undefined;
+      await using second = cluster.start(kind, name, "--join", token, "--port", member?.address.split(":")[1] ?? "0");
+      await ready(second);
+      expect(await memberCount(kind)).toBe(before + 1);
+    },
+    60_000,
+  );
 });
 
 test("a node enrols at a later address of its token if nothing answers at the first", async () => {

@@ -41,7 +41,7 @@ const run = (store: Store, line: string, ...more: (string | readonly object[])[]
   mc(store, ...line.split(" "), ...more);
 
 const hasNotAction = ({ statements }: MinioCase) => statements.some(({ NotAction }) => NotAction);
-const cases = [...knownCases, ...userCases(isSoak ? 150 : 12, isSoak ? 60 : 40)].toSorted(
+const cases = [...knownCases, ...userCases(isSoak ? 150 : 3, isSoak ? 60 : 40)].toSorted(
   (a, b) => Number(hasNotAction(a)) - Number(hasNotAction(b)),
 );
 /** Users are slow to create, so each gets one policy after the other. */
@@ -165,7 +165,7 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("beside a real MinIO", ()
   }
 
   test("policies of buckets, imported or set with mc, allow nothing that it refuses", async () => {
-    const named = [knownBucketCase, ...bucketCases(isSoak ? 20 : 2, 20)].map((one, index): MinioCase =>
+    const named = [knownBucketCase, ...bucketCases(isSoak ? 20 : 1, 20)].map((one, index): MinioCase =>
       JSON.parse(JSON.stringify(one).replaceAll("BUCKET", `site-${index}`)),
     );
     const names = named.map((_, index) => `site-${index}`);

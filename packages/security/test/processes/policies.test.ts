@@ -1,12 +1,15 @@
 /** Policies where the native protocol differs from S3: attributes, open streams, and nodes that enforce them alone. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
 import { systemRandom } from "@quorumfs/platform";
 import { buildOnce, buildTimeoutMs, startCluster, waitUntil } from "@quorumfs/test-support";
 import { allow, arn, deny, textOf } from "@quorumfs/test-support/policies";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { issueSession } from "../../src/index.js";
 
 let cluster, login, admin;
+const nodes = isSoak ? [1, 2, 3] : [1];
 const denied = { code: "permission_denied" };
 const large = Buffer.alloc(300_000, 7);
 const succeeds = (work) =>
@@ -17,7 +20,7 @@ const succeeds = (work) =>
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await startCluster({ kind: "secure", nodes: 3 });
+  cluster = await startCluster({ kind: "secure", nodes: nodes.length });
   login = await cluster.login();
   admin = await cluster.client(login);
 }, buildTimeoutMs);
@@ -125,7 +128,10 @@ test("a client that has a new session goes on without an error when the old one 
   const fs = await cluster.client({ ...login, key: current });
   await fs.put("renewed/first", large);
   Object.assign(current, sessionFor(600_000));
-  for (let index = 0; Date.now() < expiresAtMs + 2000; index += 1) await fs.put(`renewed/${index}`, "x");
+  for (let index = 0; Date.now() < expiresAtMs + 2000; index += 1) {
+    await fs.put(`renewed/${index}`, "x");
+    if (!isSoak) await sleep(100);
+  }
   expect((await fs.get("renewed/first")).content).toHaveLength(large.length);
 });
 
@@ -146,8 +152,8 @@ test("a bucket's policy holds as soon as it is saved, for operators and for ever
   await expectPolicy();
   expect((await nobody.buckets.list()).map(({ name }) => name)).toEqual(["site"]);
   await cluster.stop("supernode");
-  for (const node of [1, 2, 3]) await cluster.stop(node);
-  await Promise.all([1, 2, 3].map((node) => cluster.startNode(node)));
+  for (const node of nodes) await cluster.stop(node);
+  await Promise.all(nodes.map((node) => cluster.startNode(node)));
   await waitUntil("the DataNodes serve again", () => succeeds(nobody.get("site/open")));
   await expectPolicy();
 }, 180_000);

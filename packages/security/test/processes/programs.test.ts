@@ -7,6 +7,7 @@ import { Agent } from "node:https";
 import { formatLogin, type QuorumFs } from "@quorumfs/client";
 import { privateFile } from "@quorumfs/platform";
 import { binary, buildOnce, buildTimeoutMs, clone, type Cluster, Program, startCluster } from "@quorumfs/test-support";
+import { soakTest } from "@quorumfs/test-support/suite";
 
 let cluster: Cluster<"secure">;
 let admin: QuorumFs;
@@ -74,7 +75,8 @@ test("an administrator issues a certificate that works until its key is revoked"
   expect(quorumfs("admin", ["doctor", "--no-disk"]).out).toMatch(/ok +tls +required/);
 });
 
-test("S3 clients reach a joined gateway over HTTPS with the cluster's authority", async () => {
+// In CI, keys.test.ts reaches a joined gateway over HTTPS.
+soakTest("S3 clients reach a joined gateway over HTTPS with the cluster's authority", async () => {
   const { token } = await admin.security.createJoinToken();
   const directory = join(cluster.directory, "s3");
   const places = [
@@ -108,7 +110,8 @@ test("S3 clients reach a joined gateway over HTTPS with the cluster's authority"
   client.destroy();
 });
 
-test("the workload generator runs several processes with a login file", async () => {
+// In CI, changes.test.ts runs the generator with a login file.
+soakTest("the workload generator runs several processes with a login file", async () => {
   const path = join(cluster.directory, "workload.json");
   await privateFile(path).write(formatLogin(await cluster.login()));
   const size = ["--ops", "100", "--files", "20", "--concurrency", "8", "--processes", "2", "--verify"];

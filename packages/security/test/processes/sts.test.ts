@@ -16,8 +16,9 @@ import { TokenVerifier } from "@quorumfs/security";
 import { clone, isInstalled, startCluster, waitUntil } from "@quorumfs/test-support";
 import { client, startProvider } from "@quorumfs/test-support/identity-provider";
 import { awsCredentials, s3At, sessionOf, stsAt } from "@quorumfs/test-support/s3";
+import { isSoak } from "@quorumfs/test-support/suite";
 import aws4 from "aws4";
-import { decodeJwt, SignJWT, UnsecuredJWT } from "jose";
+import { decodeJwt, exportJWK, generateKeyPair, SignJWT, UnsecuredJWT } from "jose";
 import { startKubernetes } from "../support/kubernetes.js";
 
 const Bucket = "data";
@@ -334,10 +335,27 @@ describe("AssumeRoleWithWebIdentity", () => {
     }
   });
 
-  (["etcd", "kube-apiserver"].every(isInstalled) ? test : test.skip)(
+  /** Signs tokens as Kubernetes does. Its keys are published nowhere. */
+  async function imitateKubernetes() {
+    const issuer = `${provider.issuer}/kubernetes`;
+    const { publicKey, privateKey } = await generateKeyPair("RS256");
+    return {
+      issuer,
+      jwks: async () => JSON.stringify({ keys: [await exportJWK(publicKey)] }),
+      tokenOfNewAccount: (name: string, aud: string) =>
+        new SignJWT({ iss: issuer, aud: [aud], sub: `system:serviceaccount:default:${name}` })
+          .setProtectedHeader({ alg: "RS256" })
+          .setExpirationTime("1h")
+          .sign(privateKey),
+      [Symbol.asyncDispose]: () => Promise.resolve(),
+    };
+  }
+
+  // The soak suite takes the token from a real API server.
+  (!isSoak || ["etcd", "kube-apiserver"].every(isInstalled) ? test : test.skip)(
     "the AWS SDK's default credential chain works with the token of a Kubernetes service account",
     async () => {
-      await using kubernetes = await startKubernetes();
+      await using kubernetes = isSoak ? await startKubernetes() : await imitateKubernetes();
       const subjects = ["system:serviceaccount:default:web"];
       await createRole("pods", { issuer: kubernetes.issuer, subjects, jwks: await kubernetes.jwks() });
       await untilGatewayKnows(await admin.keys.create("after-pods", { allow: [`read:${Bucket}`] }));
