@@ -15,6 +15,7 @@ import {
   seededRandom,
   startCluster,
 } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { hasPostgres, Postgres } from "./postgres.js";
 
 const patienceMs = 120_000;
@@ -62,7 +63,7 @@ async function expectEqualToCluster(): Promise<void> {
   beforeAll(async () => {
     buildOnce();
     [cluster, postgres] = await Promise.all([
-      startCluster({ superNode: { partitions: 64 }, dataNode: { tombstoneGraceMs: 500 } }),
+      startCluster({ superNode: { partitions: isSoak ? 64 : 16 }, dataNode: { tombstoneGraceMs: 500 } }),
       Postgres.create(),
     ]);
     client = await cluster.client();
@@ -169,7 +170,7 @@ async function expectEqualToCluster(): Promise<void> {
               ),
             patienceMs,
           );
-          await sleep(outageMs > 0 ? 200 : 20);
+          await sleep(isSoak && outageMs === 0 ? 20 : 200);
         }
       })();
       const someWrites = (target = writes + 15) =>

@@ -88,7 +88,7 @@ async function startLink(serverPort: number) {
     buildOnce();
     port = await freePort();
     [cluster, postgres] = await Promise.all([
-      startCluster({ nodes: 1, superNode: { partitions: 64 } }),
+      startCluster({ nodes: 1, superNode: { partitions: 8 } }),
       Postgres.create(port),
     ]);
     servers.push(postgres);

@@ -7,6 +7,7 @@ import { S3Client } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { binary, buildOnce, buildTimeoutMs, localPorts, Program, waitUntil } from "@quorumfs/test-support";
 import { send } from "@quorumfs/test-support/s3";
+import { runInProcess } from "./in-process.js";
 
 const host = "127.0.0.1";
 const Bucket = "files";
@@ -33,11 +34,7 @@ afterAll(async () => {
   await local.ended;
 });
 
-async function bucket(command, ...flags) {
-  const program = new Program(binary("client"), ["bucket", command, Bucket, ...flags, "-e", `${host}:${port}`]);
-  const { code } = await program.ended;
-  return { code, stdout: program.stdout, stderr: program.stderr };
-}
+const bucket = (command, ...flags) => runInProcess(["bucket", command, Bucket, ...flags, "-e", `${host}:${port}`]);
 
 /** Waits until the gateway answers anonymous requests with these statuses. */
 async function untilAnonymous(expected) {

@@ -3,6 +3,8 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { binary, buildOnce, buildTimeoutMs, type Cluster, Program, startCluster } from "@quorumfs/test-support";
+import { soakTest } from "@quorumfs/test-support/suite";
+import { runInProcess } from "./in-process.js";
 
 let cluster: Cluster;
 let directory: TemporaryDirectory;
@@ -10,7 +12,7 @@ let directory: TemporaryDirectory;
 beforeAll(async () => {
   buildOnce();
   directory = await temporaryDirectory("quorumfs-test-");
-  cluster = await startCluster({ nodes: 3, superNode: { partitions: 64 } });
+  cluster = await startCluster({ nodes: 1, superNode: { partitions: 8 } });
 }, buildTimeoutMs);
 
 afterAll(async () => {
@@ -24,6 +26,8 @@ async function quorumfs(...args: string[]) {
   return { code, stdout: program.stdout, stderr: program.stderr };
 }
 
+const inProcess = (...args: string[]) => runInProcess(args, { QUORUMFS_ENDPOINT: cluster.endpoints.join(",") });
+
 describe("quorumfs as a process", () => {
   test("uploads and downloads a file, with distinct exit codes for failed conditions and missing files", async () => {
     const file = join(directory.path, "notes.txt");
@@ -34,13 +38,14 @@ describe("quorumfs as a process", () => {
       code: 4,
       stderr: expect.stringContaining("quorumfs: files/notes.txt already exists (version 1)\n"),
     });
-    expect(await quorumfs("rm", "files/notes.txt")).toMatchObject({ code: 0 });
+    expect(await inProcess("rm", "files/notes.txt")).toMatchObject({ code: 0 });
     expect(await quorumfs("cat", "files/notes.txt")).toMatchObject({ code: 3, stdout: "" });
-    expect(await quorumfs("cat", "files/../notes.txt")).toMatchObject({ code: 3 });
-    expect(await quorumfs("cat", "files/")).toMatchObject({ code: 2 });
+    expect(await inProcess("cat", "files/../notes.txt")).toMatchObject({ code: 3 });
+    expect(await inProcess("cat", "files/")).toMatchObject({ code: 2 });
   });
 
-  test.each([
+  // terminal.test.ts completes commands and flags in a real shell.
+  soakTest.each([
     [["quorumfs", "bu"], "bucket"],
     [["quorumfs", "bucket", ""], "create"],
     [["quorumfs", "put", "--if"], "--if-absent"],

@@ -14,7 +14,7 @@ import {
   startCluster,
   waitUntil,
 } from "@quorumfs/test-support";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 
 const host = "127.0.0.1";
 const secret = "secret-of-the-test";
@@ -105,7 +105,7 @@ describe("encryption at rest", () => {
 
     const encrypted = await started("--encrypt-with", keyFile(0));
     const [node] = encrypted.cluster.dataNodes;
-    for (let kills = 0; node && kills < 3; kills += 1) {
+    for (let kills = 0; node && kills < (isSoak ? 3 : 1); kills += 1) {
       await encrypted.client.put(`files/${secret}/0`, `${secret} 0`);
       await node.kill();
       await encrypted.cluster.start(node);
@@ -117,11 +117,13 @@ describe("encryption at rest", () => {
     await encrypted.close();
 
     const { cluster } = encrypted;
-    for (const [args, hint] of [
+    const refusals = [
+      // The DataNode's open-encryption.test.ts checks the first in process.
       [[], "--encrypt-with"],
       [["--encrypt-with", keyFile(1)], "another key"],
       [["--encrypt-with", join(directory.path, "missing")], "cannot read the key file"],
-    ] as const) {
+    ] as const;
+    for (const [args, hint] of isSoak ? refusals : refusals.slice(1)) {
       const { code, said } = await refusal(cluster, ...args);
       expect(said).toContain(hint);
       expect(code).not.toBe(0);
@@ -131,14 +133,18 @@ describe("encryption at rest", () => {
     await untilComplete(rotated.cluster);
     await expectAllFiles(rotated.client);
     await rotated.close();
-    expect((await refusal(cluster, "--encrypt-with", keyFile(0))).said).toContain("another key");
-    const last = await started("--encrypt-with", keyFile(1));
-    await expectAllFiles(last.client);
-    await last.close();
+    // The tests of storage/test/encryption check that a rotation ends the need for the old key.
+    if (isSoak) {
+      expect((await refusal(cluster, "--encrypt-with", keyFile(0))).said).toContain("another key");
+      const last = await started("--encrypt-with", keyFile(1));
+      await expectAllFiles(last.client);
+      await last.close();
+    }
     expect(await plaintextParts(cluster)).toEqual([]);
-  }, 180_000);
+  });
 
-  test("each node encrypts its shards, and a missing one is decoded from the others", async () => {
+  // df.test.ts makes shards on encrypted nodes, and the SDK's shard-reads.test.ts decodes a missing one.
+  soakTest("each node encrypts its shards, and a missing one is decoded from the others", async () => {
     await using cluster = await startCluster({
       kind: "processes",
       nodes: 3,
@@ -156,5 +162,5 @@ describe("encryption at rest", () => {
     await cluster.dataNodes[0]?.kill();
     expect(await plaintextParts(cluster)).toEqual([]);
     for (const name of names) expect(Buffer.from((await client.get(name)).content).toString() === content).toBe(true);
-  }, 180_000);
+  });
 });

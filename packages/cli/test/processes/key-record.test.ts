@@ -21,6 +21,8 @@ import {
 import { CliBench } from "@quorumfs/test-support/cli";
 import { smallVolume } from "@quorumfs/test-support/disks";
 import { send } from "@quorumfs/test-support/s3";
+import { isSoak, soakTest } from "@quorumfs/test-support/suite";
+import { runInProcess } from "./in-process.js";
 
 function newKey() {
   const secret = randomBytes(32);
@@ -35,7 +37,6 @@ let cluster: Cluster<"processes">;
 let a, b;
 
 const at = (name: string) => join(cluster.directory, name);
-const until = (what: string, holds: () => Promise<boolean>) => waitUntil(what, holds, 60_000);
 const versionOf = async (Key) => keyVersionOf(envelopeOf((await cluster.admin.stat(`files/${Key}`)).file).wrapped);
 const page = async (path: string) => (await fetch(new URL(path, cluster.consoleUrl))).text();
 
@@ -45,8 +46,8 @@ function keyFile(name: string, ...keys): string {
 }
 
 async function quorumfs(line: string, { endpoints } = cluster) {
-  const program = new Program(binary("client"), [...line.split(" "), "-e", endpoints.join()]);
-  return { code: (await program.ended).code, out: program.stdout, err: program.stderr };
+  const { code, stdout, stderr } = await runInProcess([...line.split(" "), "-e", endpoints.join()]);
+  return { code, out: stdout, err: stderr };
 }
 
 const json = async (line: string) => JSON.parse((await quorumfs(`${line} -o json`)).out);
@@ -62,7 +63,7 @@ async function startGateway(name: string, keys, site = cluster) {
     read: async (Key, more = {}) => (await send(s3, "GetObject", { Bucket, Key, ...more })).Body.transformToString(),
     async give(...wanted) {
       keyFile(name, ...wanted);
-      await until("the gateway reports its new keys", async () => {
+      await waitUntil("the gateway reports its new keys", async () => {
         const report = (await site.admin.gateways.keys()).find(({ address }) => address === program.address);
         const held = report?.keys?.versions.filter(({ isHeld }) => isHeld) ?? [];
         return held.length === wanted.length && held.every((one) => wanted.some((key) => key.version === one.version));
@@ -88,10 +89,10 @@ test("a wrong key stops only encrypted writes, also in a store without a record,
   await expect(b.put("refused")).rejects.toThrow(`quorumfs kms forget main ${first.version}`);
   await b.send("PutObject", { Key: "plain", Body: "plain" });
 
-  await until("the alert's metric rises", async () => /gateways_lacking_keys\S* 1/.test(await page("/metrics")));
+  await waitUntil("the alert's metric rises", async () => /gateways_lacking_keys\S* 1/.test(await page("/metrics")));
   const name = `version ${first.version} of the key main`;
   expect((await quorumfs("doctor")).out).toContain(`objects need ${name}`);
-  await until("the console says so", async () => (await page("/api/cluster")).includes(`lacks ${name}`));
+  await waitUntil("the console says so", async () => (await page("/api/cluster")).includes(`lacks ${name}`));
 });
 
 test("while no SuperNode is up, a gateway that starts still tells the right key from a wrong one", async () => {
@@ -182,7 +183,7 @@ test("a restore and a replication to a site without the key say so, until it is 
       clusterId: (await there.admin.status()).clusterId,
       endpoints: there.endpoints,
     });
-  await until("the command warns", async () => (await quorumfs("site replicate kept")).err.includes(name));
+  await waitUntil("the command warns", async () => (await quorumfs("site replicate kept")).err.includes(name));
   for (const one of [cluster, site]) expect((await quorumfs("doctor", one)).out).toContain(`the copy needs ${name}`);
 
   const gateway = await startGateway("c", [wrong], site);
@@ -209,7 +210,7 @@ describe("in a cluster that has rotated away from a key", () => {
     });
 
   beforeAll(async () => {
-    volume = smallVolume({ bytes: 272 * 2 ** 20 });
+    volume = isSoak ? smallVolume({ bytes: 272 * 2 ** 20 }) : undefined;
     site = await startCluster({ kind: "processes", s3: true, nodes: 1, dataDir: volume?.path ?? at("rotated") });
     await site.gateway.stop();
     await site.superNode.stop();
@@ -253,10 +254,13 @@ describe("in a cluster that has rotated away from a key", () => {
     const line = `replicate replica quorumfs://${site.endpoints[0]}/mirror --state-file ${at("mirror.json")}`;
     await using replicator = new Program(binary("client"), [...line.split(" "), "-e", cluster.endpoints.join()]);
     const keep = `kms keep main ${second.version}`;
-    await until("it names the way out", async () => replicator.stderr.includes(keep));
+    await waitUntil("it names the way out", async () => replicator.stderr.includes(keep));
     await expect(site.admin.stat("mirror/a")).rejects.toMatchObject({ code: "not_found" });
     expect(await run(keep)).toMatchObject({ code: 0 });
-    await until("it arrives", async () => (await gateway.read("a", { Bucket: "mirror" }).catch(String)) === "small");
+    await waitUntil(
+      "it arrives",
+      async () => (await gateway.read("a", { Bucket: "mirror" }).catch(String)) === "small",
+    );
   });
 
   test("a rewrap does not put the old key back after a copy onto itself", async () => {
@@ -287,7 +291,7 @@ describe("in a cluster that has rotated away from a key", () => {
     rmSync(store, { recursive: true });
     cpSync(at("before-the-record"), store, { recursive: true });
     await site.superNode.start();
-    await until("the SuperNode finds that it went back", async () => Boolean((await site.admin.status()).outdated));
+    await waitUntil("the SuperNode finds that it went back", async () => Boolean((await site.admin.status()).outdated));
     expect(await run("supernode reseed")).toMatchObject({ code: 0 });
     await gateway.give(wrong);
     await expect(gateway.put("refused")).rejects.toThrow(`needs version ${third.version}`);
@@ -295,10 +299,11 @@ describe("in a cluster that has rotated away from a key", () => {
     await retire(third, fourth);
   });
 
-  test("on a full disk, objects are read, and a rotation fails harmlessly until there is room", async () => {
+  // The simulator's story "a rewrap that fails lifts its fence" checks the rule.
+  soakTest("on a full disk, objects are read, and a rotation fails harmlessly until there is room", async () => {
     if (!volume) return console.warn("SKIPPED: named keys on a full disk. This needs the right to mount a tmpfs.");
     const untilFull = (full) =>
-      until("the node notices", async () => (await site.admin.nodes())[0].load?.full === full);
+      waitUntil("the node notices", async () => (await site.admin.nodes())[0].load?.full === full);
     const readAll = async () =>
       expect([await gateway.read("small"), await gateway.read("large")]).toEqual(["small", large]);
     const [filler, { bavail, bsize }] = [join(volume.path, "filler"), statfsSync(volume.path)];

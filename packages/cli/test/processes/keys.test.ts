@@ -1,24 +1,19 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { binary, buildOnce, buildTimeoutMs, type Cluster, Program, startCluster } from "@quorumfs/test-support";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
+import { runInProcess } from "./in-process.js";
 
 let cluster: Cluster;
 
 beforeAll(async () => {
-  buildOnce();
-  cluster = await startCluster({ nodes: 1, superNode: { partitions: 64 } });
-}, buildTimeoutMs);
+  cluster = await startCluster({ nodes: 1, superNode: { partitions: 8 } });
+});
 
 afterAll(() => cluster.close());
 
-async function key(args: readonly string[], environment: Readonly<Record<string, string>> = {}) {
-  const program = new Program(binary("client"), ["key", ...args], {
-    QUORUMFS_ENDPOINT: cluster.endpoints.join(","),
-    ...environment,
-  });
-  const { code } = await program.ended;
-  return { code, stdout: program.stdout, stderr: program.stderr };
+function key(args: readonly string[], environment: Readonly<Record<string, string>> = {}) {
+  return runInProcess(["key", ...args], { QUORUMFS_ENDPOINT: cluster.endpoints.join(","), ...environment });
 }
 
 interface Created {

@@ -13,12 +13,13 @@ import {
   hashesIn,
   hashOf,
   localPorts,
-  Program,
   salvaged,
   startCluster,
   stateOf,
   waitUntil,
 } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
+import { runInProcess } from "./in-process.js";
 
 const root = mkdtempSync(join(tmpdir(), "quorumfs-salvage-"));
 const [source, ssd] = [join(root, "source"), join(root, "source", "ssd")];
@@ -128,10 +129,7 @@ test("an encrypted object is kept apart with its envelope, and put --salvaged br
   expect(findings).toMatchObject([{ kind: "note", reason: expect.stringContaining("--salvaged") }]);
 
   await using fresh = await startCluster({ nodes: 1 });
-  const run = async (...args: string[]) => {
-    await using program = new Program(binary("client"), [...args, "--endpoint", fresh.endpoints.join()]);
-    return { ...(await program.ended), stdout: program.stdout, stderr: program.stderr };
-  };
+  const run = (...args: string[]) => runInProcess([...args, "--endpoint", fresh.endpoints.join()]);
   expect(await run("put", "-r", "--salvaged", join(output, "_encrypted/files/dir"), "files/back")).toMatchObject({
     code: 0,
   });
@@ -153,7 +151,8 @@ test("an encrypted object is kept apart with its envelope, and put --salvaged br
 test("any two nodes are enough to decode the shards, also after the metadata directory has moved", async () => {
   renameSync(ssd, `${ssd}-moved`);
   try {
-    for (const absent of nodes) {
+    // At least one of two nodes has a data shard, whose absence needs decoding.
+    for (const absent of isSoak ? nodes : nodes.slice(0, 2)) {
       const present = nodes.filter((node) => node !== absent);
       const { code, written } = await salvaged(present, newOutput(), "--metadata-dir", `${ssd}-moved`);
       expect([code, named(written)]).toEqual([0, expected]);

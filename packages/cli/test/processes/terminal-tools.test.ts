@@ -1,11 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { binary, buildOnce, buildTimeoutMs, type Cluster, Program, startCluster } from "@quorumfs/test-support";
+import { soakTest } from "@quorumfs/test-support/suite";
 
 let cluster: Cluster;
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await startCluster({ nodes: 3, superNode: { partitions: 64 } });
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 8 } });
 }, buildTimeoutMs);
 
 afterAll(() => cluster.close());
@@ -101,7 +102,8 @@ describe("the terminal tools, run as processes", () => {
     expect(ids).toEqual([...new Set(ids)].toSorted((a, b) => a - b));
   });
 
-  test.each([
+  // terminal.test.ts completes commands and flags in a real shell.
+  soakTest.each([
     [["quorumfs", "to"], "top"],
     [["quorumfs", "top", "--int"], "--interval"],
   ])("completion of %j offers %s", async (words, offered) => {

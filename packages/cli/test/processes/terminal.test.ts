@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { buildOnce, buildTimeoutMs, canRun, clone, type Cluster, Shell, startCluster } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 
 // The pseudo-terminal needs `script` of util-linux, which macOS and Windows lack.
 (canRun("bash") ? describe : describe.skip)("quorumfs on a terminal", () => {
@@ -21,7 +22,7 @@ import { buildOnce, buildTimeoutMs, canRun, clone, type Cluster, Shell, startClu
 
   beforeAll(async () => {
     buildOnce();
-    cluster = await startCluster({ nodes: 1, superNode: { partitions: 64 } });
+    cluster = await startCluster({ nodes: 1, superNode: { partitions: 8 } });
     fs = await cluster.client();
     home = mkdtempSync(join(tmpdir(), "quorumfs-terminal-"));
     mkdirSync(join(home, "bin"));
@@ -103,8 +104,10 @@ import { buildOnce, buildTimeoutMs, canRun, clone, type Cluster, Shell, startClu
         await fs.put("files/odd dir/a:b=$(echo x) `y` 'ü\"!&.txt", "found\n");
         await using own = await new Shell(name, home).ready();
         await output(`source <(quorumfs completion ${name}); echo hello > 'local file'`, own);
-        expect(await output("quorumfs ca\tfi\tod\t\t", own)).toBe("found\n");
         expect(await output("quorumfs cat files/odd\\ dir/a:b\t", own)).toBe("found\n");
+        // The second shell gets the same words from the command, so one completion shows that its script works.
+        if (name === "zsh" && !isSoak) return;
+        expect(await output("quorumfs ca\tfi\tod\t\t", own)).toBe("found\n");
         expect(await output("quorumfs cat 'files/odd dir/a\t", own)).toBe("found\n");
         expect(await output("quorumfs put loc\tfiles/ --dry\t--context=t\t", own)).toContain(
           "local file -> files/local file",

@@ -17,6 +17,8 @@ import {
   startCluster,
   waitUntil,
 } from "@quorumfs/test-support";
+import { isSoak, soakTest } from "@quorumfs/test-support/suite";
+import { runInProcess } from "./in-process.js";
 
 const seed = Number(process.env["SEED"] ?? 1);
 
@@ -44,6 +46,8 @@ async function quorumfs(...args: readonly string[]) {
   const { code } = await program.ended;
   return { code, stdout: program.stdout, stderr: program.stderr };
 }
+
+const inProcess = (...args: readonly string[]) => runInProcess(args, environment);
 
 /** Runs a line of shell in which `$Q` is the command. */
 async function shell(line: string) {
@@ -82,18 +86,20 @@ describe("large files", () => {
     expect(await quorumfs("get", "files/piped", at("out"))).toMatchObject({ code: 0, stderr: "" });
     expect(same(await readFile(at("out")), content)).toBe("same");
     const edge = 4 * mebibyte;
-    for (const [range, from, to] of [
+    const ranges = [
       [`${edge - 1}-${edge}`, edge - 1, edge + 1],
       [`${2 * edge - 70_000}-`, 2 * edge - 70_000, content.length],
       ["-100", content.length - 100, content.length],
       ["0-0", 0, 1],
-    ] as const) {
+    ] as const;
+    for (const [range, from, to] of isSoak ? ranges : ranges.slice(0, 1)) {
       expect(await shell(`$Q get files/piped - --range=${range} > part`)).toMatchObject({ code: 0, stderr: "" });
       expect([range, same(await readFile(at("part")), content.subarray(from, to))]).toEqual([range, "same"]);
     }
   });
 
-  test("can be appended to from standard input and from a file", async () => {
+  // commands/put.test.ts checks both in process.
+  soakTest("can be appended to from standard input and from a file", async () => {
     await writeFile(at("in"), content);
     expect(await quorumfs("put", at("in"), "files/log")).toMatchObject({ code: 0 });
     expect(await shell("echo more | $Q put - files/log --append")).toMatchObject({ code: 0 });
@@ -104,14 +110,14 @@ describe("large files", () => {
   });
 
   test("the command exits quietly when its reader closes the pipe", async () => {
-    await writeFile(at("in"), content);
-    await quorumfs("put", at("in"), "files/read");
+    await cluster.admin.put("files/read", content);
     const { stdout, stderr } = await shell('( $Q cat files/read; echo "code $?" >&2 ) | head -c 10 | wc -c');
     expect(stdout.trim()).toBe("10");
     expect(stderr).toBe("code 0\n");
   });
 
-  test("get --resume verifies the partial file and continues from it", async () => {
+  // commands/get.test.ts checks this in process.
+  soakTest("get --resume verifies the partial file and continues from it", async () => {
     await writeFile(at("in"), content);
     await quorumfs("put", at("in"), "files/resumed");
     const part = at(`.out.${sha256(content).slice(0, 16)}.part`);
@@ -143,17 +149,17 @@ describe("large files", () => {
       await using program = new Program(binary("client"), ["put", at("large"), `files/killed-${bytes}`], environment);
       let ended = false;
       void program.ended.then(() => (ended = true));
-      // Up to six chunks, or 18 copies, can be stored before the client knows that any is durable, so wait for more.
-      await waitUntil("21 chunk copies are stored, or the put has ended", () => ended || chunkFiles() >= before + 21);
+      // Up to six chunks can be stored before the client knows that any is durable, so wait for more.
+      await waitUntil("seven chunks are stored, or the put has ended", () => ended || chunkFiles() >= before + 7);
       program.signal("SIGKILL");
       const { signal } = await program.ended;
       if (signal !== "SIGKILL" && bytes < 512 * mebibyte) continue;
       expect(signal).toBe("SIGKILL");
-      expect(await quorumfs("stat", `files/killed-${bytes}`)).toMatchObject({ code: 3 });
+      expect(await inProcess("stat", `files/killed-${bytes}`)).toMatchObject({ code: 3 });
       const resumed = await quorumfs("put", at("large"), `files/killed-${bytes}`, "--resume", "-o", "json");
       expect(resumed).toMatchObject({ code: 0 });
       expect(JSON.parse(resumed.stdout)).toMatchObject([{ etag: sha256(large), resumedBytes: expect.any(Number) }]);
-      expect(await quorumfs("get", `files/killed-${bytes}`, at("out"))).toMatchObject({ code: 0 });
+      expect(await inProcess("get", `files/killed-${bytes}`, at("out"))).toMatchObject({ code: 0 });
       expect(same(await readFile(at("out")), large)).toBe("same");
       expect(await readdir(at("state/quorumfs/uploads"))).toEqual([]);
       return;
@@ -162,14 +168,14 @@ describe("large files", () => {
 
   test("a get interrupted by a signal leaves no temporary file", async () => {
     const large = sample(64 * mebibyte, seed + 2);
-    await writeFile(at("large"), large);
-    await quorumfs("put", at("large"), "files/interrupted");
-    for (const [signal, exitCode] of [
+    await cluster.admin.put("files/interrupted", large);
+    const signals = [
       ["SIGINT", 130],
       ["SIGHUP", 129],
       ["SIGQUIT", 131],
       ["SIGTERM", 143],
-    ] as const) {
+    ] as const;
+    for (const [signal, exitCode] of isSoak ? signals : signals.slice(0, 1)) {
       const directory = at(signal);
       await mkdir(directory);
       const target = join(directory, "out");
@@ -187,8 +193,7 @@ describe("large files", () => {
   });
 
   test("exits with code 5 when standard output is full, even for the last bytes only", async () => {
-    await writeFile(at("in"), "x".repeat(5000));
-    await quorumfs("put", at("in"), "files/short");
+    await cluster.admin.put("files/short", "x".repeat(5000));
     expect(await shell("$Q cat files/short > /dev/full")).toMatchObject({
       code: 5,
       stderr: "quorumfs: cannot write to standard output: the disk is full\n",
@@ -198,8 +203,7 @@ describe("large files", () => {
   });
 
   test("a full destination disk is reported, and the old file stays intact", async () => {
-    await writeFile(at("in"), content);
-    await quorumfs("put", at("in"), "files/full");
+    await cluster.admin.put("files/full", content);
     const mountPoint = at("small");
     await mkdir(mountPoint);
     const mount = spawnSync("mount", ["-t", "tmpfs", "-o", "size=6m", "tmpfs", mountPoint]);
@@ -221,7 +225,8 @@ describe("large files", () => {
 });
 
 describe("directories", () => {
-  test("if some files cannot be sent, the rest are, and the exit code is 9", async () => {
+  // commands/put.test.ts checks this in process.
+  soakTest("if some files cannot be sent, the rest are, and the exit code is 9", async () => {
     await write({ "d/a": "a", "d/b/c": "c" });
     await symlink("a", at("d/link"));
     expect(await quorumfs("put", "-r", at("d"), "files/partial")).toMatchObject({
@@ -232,7 +237,8 @@ describe("directories", () => {
     expect(await tree("back")).toEqual({ a: "a", "b/c": "c" });
   });
 
-  test("sync uploads and downloads a tree, and honors --delete and --dry-run", async () => {
+  // sync/sync.test.ts checks these rules, and terminal.test.ts runs sync as a process.
+  soakTest("sync uploads and downloads a tree, and honors --delete and --dry-run", async () => {
     await write({ "site/a": "1", "site/b/c": "2", "site/b.d": "3", "site/large": "l".repeat(300_000) });
     const first = await quorumfs("sync", at("site"), "files/site", "-o", "json");
     expect(first.code).toBe(0);
@@ -264,11 +270,11 @@ describe("maintenance", () => {
       ["status", "paused"],
       ["start", "running"],
     ] as const) {
-      const { code, stdout } = await quorumfs("scrub", command, "-o", "json");
+      const { code, stdout } = await inProcess("scrub", command, "-o", "json");
       expect(code).toBe(0);
       expect([command, JSON.parse(stdout)]).toMatchObject([command, [{ node: 1, scrub: { state } }]]);
     }
-    const { stdout } = await quorumfs("status");
+    const { stdout } = await inProcess("status");
     expect(stdout).toMatch(/RECLAIMABLE +UPLOADING/);
   });
 });

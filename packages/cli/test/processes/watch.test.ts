@@ -8,13 +8,14 @@ import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { binary, buildOnce, buildTimeoutMs, type Cluster, Program, startCluster } from "@quorumfs/test-support";
+import { runInProcess } from "./in-process.js";
 
 let cluster: Cluster;
 let client: QuorumFs;
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await startCluster({ nodes: 1 });
+  cluster = await startCluster({ nodes: 1, superNode: { partitions: 8 } });
   client = await cluster.client();
 }, buildTimeoutMs);
 
@@ -23,10 +24,7 @@ afterAll(() => cluster.close());
 const start = (...args: readonly string[]) =>
   new Program(binary("client"), [...args, "-e", cluster.endpoints[0] ?? ""]);
 
-async function run(...args: readonly string[]) {
-  const program = start(...args);
-  return { ...(await program.ended), stdout: program.stdout, stderr: program.stderr };
-}
+const run = (...args: readonly string[]) => runInProcess([...args, "-e", cluster.endpoints[0] ?? ""]);
 
 test("watch prints changes and says how to resume, until the feed is reset", async () => {
   await using watch = start("watch", "files/logs/");

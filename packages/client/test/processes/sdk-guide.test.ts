@@ -18,7 +18,7 @@ let directory: TemporaryDirectory;
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await startCluster({ superNode: { partitions: 64 } });
+  cluster = await startCluster({ superNode: { partitions: 8 } });
   directory = await temporaryDirectory("quorumfs-guide-");
 }, buildTimeoutMs);
 

@@ -1,15 +1,18 @@
-/** Tests uploads and downloads while nodes die or stall and files are overwritten. */
+/**
+ * Tests uploads and downloads while nodes die or stall and files are overwritten. The soak tests repeat rules that
+ * transfer/upload.test.ts and transfer/download.test.ts check against scripted servers.
+ */
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import type { Fault } from "@quorumfs/local-cluster";
 import { type Cluster, inPieces, mebibyte, readAll, same, sample, startCluster } from "@quorumfs/test-support";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 
 let cluster: Cluster;
 let client: QuorumFs;
 
 beforeEach(async () => {
-  cluster = await startCluster({ nodes: 4, replicas: 3, superNode: { partitions: 64 } });
+  cluster = await startCluster({ nodes: 4, replicas: 3, superNode: { partitions: isSoak ? 64 : 16 } });
   client = await cluster.client();
 });
 
@@ -38,7 +41,7 @@ describe("upload", () => {
     expect(cluster.nodes[victim - 1]?.running).toBe(false);
   });
 
-  test("continues without a replica that stalls mid-chunk with its connections open", async () => {
+  soakTest("continues without a replica that stalls mid-chunk with its connections open", async () => {
     // With a fourth node, the stalled one might get none of the remaining chunks.
     await using small = await startCluster({ nodes: 3, superNode: { partitions: 64 } });
     const other = await small.client();
@@ -57,7 +60,7 @@ describe("upload", () => {
     small.heal();
   });
 
-  test("fails and keeps the old version when two of three replicas are down", async () => {
+  soakTest("fails and keeps the old version when two of three replicas are down", async () => {
     await using small = await startCluster({ nodes: 3, superNode: { partitions: 64 } });
     const other = await small.client();
     const old = sample(5 * mebibyte, 6);
@@ -118,7 +121,7 @@ describe("upload", () => {
     expect(same((await other.get(name)).content, content)).toBe("same");
   });
 
-  test("does not resend durable chunks when resumed", async () => {
+  soakTest("does not resend durable chunks when resumed", async () => {
     const content = sample(24 * mebibyte, 10);
     const abort = new AbortController();
     const held = deferred();
@@ -157,7 +160,7 @@ describe("download", () => {
     await expect(client.get(name)).rejects.toMatchObject({ code: "not_found" });
   });
 
-  test("never mixes versions while the file is repeatedly overwritten", async () => {
+  soakTest("never mixes versions while the file is repeatedly overwritten", async () => {
     const versions = [1, 2, 3].map((fill) => Buffer.alloc(6 * mebibyte + fill, fill));
     await client.put(name, versions[0] ?? "");
     let writing = true;
@@ -170,13 +173,13 @@ describe("download", () => {
         reads += 1;
       }
     });
-    for (let round = 0; round < (isSoak ? 12 : 6); round += 1) await client.put(name, versions[round % 3] ?? "");
+    for (let round = 0; round < 12; round += 1) await client.put(name, versions[round % 3] ?? "");
     writing = false;
     await Promise.all(readers);
     expect(reads).toBeGreaterThanOrEqual(4);
   });
 
-  test.each(isSoak ? [2, 3] : [2])("is unaffected when DataNode %d is killed mid-file", async (victim) => {
+  soakTest.each([2, 3])("is unaffected when DataNode %d is killed mid-file", async (victim) => {
     const content = sample(24 * mebibyte, 20 + victim);
     await client.put(name, content);
     const reading = await startDownload(client, name);
@@ -184,7 +187,7 @@ describe("download", () => {
     expect(same(await reading.rest(), content)).toBe("same");
   });
 
-  test("continues from the third replica when two stall mid-file", async () => {
+  soakTest("continues from the third replica when two stall mid-file", async () => {
     const content = sample(24 * mebibyte, 30);
     await client.put(name, content);
     const reading = await startDownload(client, name);
@@ -195,7 +198,7 @@ describe("download", () => {
     expect(faults.reduce((hits, fault) => hits + fault.hits, 0)).toBeGreaterThan(0);
   });
 
-  test("resumes where a paused reader left off, and does not block others meanwhile", async () => {
+  soakTest("resumes where a paused reader left off, and does not block others meanwhile", async () => {
     const content = sample(24 * mebibyte, 31);
     await client.put(name, content);
     const idle = await Promise.all(Array.from({ length: 20 }, () => startDownload(client, name)));

@@ -13,7 +13,7 @@ const mebibyte = 1024 * 1024;
 const minuteMs = 60_000;
 
 let source: Cluster;
-/** The restore target. Its replication factor differs from the source's. */
+/** The restore target. */
 let target: Cluster;
 let fs: QuorumFs;
 let restored: QuorumFs;
@@ -24,8 +24,8 @@ let nowMs = Date.UTC(2026, 0, 1);
 
 beforeAll(async () => {
   [source, target] = await Promise.all([
-    startCluster({ nodes: 3, superNode: { partitions: 64 } }),
-    startCluster({ nodes: 1, superNode: { partitions: 64 } }),
+    startCluster({ nodes: 1, superNode: { partitions: 8 } }),
+    startCluster({ nodes: 1, superNode: { partitions: 8 } }),
   ]);
   [fs, restored] = await Promise.all([source.client(), target.client()]);
 });
@@ -127,19 +127,21 @@ describe("create and restore", () => {
   });
 
   test("keep a bucket's settings, except quorums that were meant for a different N", async () => {
+    await using wide = await startCluster({ nodes: 3, superNode: { partitions: 8 } });
+    const client = await wide.client();
     bucket += "-set";
-    await fs.buckets.create(bucket, { readQuorum: 1, writeQuorum: 3, durability: "memory", audit: "writes" });
-    await fs.buckets.setFeed(bucket, 60 * minuteMs);
-    await create();
-    await backup("restore", [bucket, "--to", `${bucket}-2`]);
+    await client.buckets.create(bucket, { readQuorum: 1, writeQuorum: 3, durability: "memory", audit: "writes" });
+    await client.buckets.setFeed(bucket, 60 * minuteMs);
+    await create({ on: wide });
+    await backup("restore", [bucket, "--to", `${bucket}-2`], { on: wide });
     await backup("restore", [], { on: target });
     const kept = { durability: "memory", audit: "writes", feedKeepMs: 60 * minuteMs };
-    expect(await fs.buckets.info(`${bucket}-2`)).toMatchObject({ ...kept, readQuorum: 1, writeQuorum: 3 });
+    expect(await client.buckets.info(`${bucket}-2`)).toMatchObject({ ...kept, readQuorum: 1, writeQuorum: 3 });
     expect(await restored.buckets.info(bucket)).toMatchObject({ ...kept, readQuorum: 1, writeQuorum: 1 });
 
     // Every new cluster has this bucket already.
-    await fs.buckets.setAudit("files", "all");
-    await backup("create", ["files"]);
+    await client.buckets.setAudit("files", "all");
+    await backup("create", ["files"], { on: wide });
     await backup("restore", [], { on: target });
     expect(await restored.buckets.info("files")).toMatchObject({ audit: "all" });
   });

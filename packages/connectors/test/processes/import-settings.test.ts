@@ -198,7 +198,7 @@ describe("from another S3 store", () => {
   const everybody = { Principal: "*" };
 
   beforeAll(async () => {
-    const cluster = await startCluster({ superNode: { partitions: 8 } });
+    const cluster = await startCluster({ nodes: 1, superNode: { partitions: 8 } });
     started.push(cluster);
     source = await cluster.client();
     const pair = await source.keys.create("owner", { allow: ["all:*"] });

@@ -7,17 +7,10 @@ import { GetObjectCommand, HeadObjectCommand, paginateListObjectsV2, PutObjectCo
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { decodeWords } from "@quorumfs/platform";
-import {
-  binary,
-  buildOnce,
-  buildTimeoutMs,
-  type Cluster,
-  isInstalled,
-  Program,
-  startCluster,
-} from "@quorumfs/test-support";
+import { buildTimeoutMs, type Cluster, isInstalled, startCluster } from "@quorumfs/test-support";
 import { type OtherStore, startOtherStore, startProxy } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
+import { runInProcess } from "./in-process.js";
 
 jest.setTimeout(buildTimeoutMs);
 
@@ -28,8 +21,7 @@ let bucket: string;
 let buckets = 0;
 
 beforeAll(async () => {
-  buildOnce();
-  cluster = await startCluster({ nodes: 1, superNode: { partitions: 64 } });
+  cluster = await startCluster({ nodes: 1, superNode: { partitions: 8 } });
   fs = await cluster.client();
 });
 
@@ -46,10 +38,10 @@ async function addFiles(paths: readonly string[]): Promise<void> {
   await Promise.all(paths.map((path) => fs.put(`${bucket}/${path}`, path)));
 }
 
-function start(...flags: string[]): Program {
+function replicate(...flags: string[]) {
   const args = ["replicate", bucket, `s3://${store.bucket}/${bucket}`, ...flags];
   const home = { XDG_STATE_HOME: cluster.dataDir, XDG_CONFIG_HOME: cluster.dataDir };
-  return new Program(binary("client"), args, {
+  return runInProcess(args, {
     ...store.environment,
     ...home,
     QUORUMFS_ENDPOINT: cluster.endpoints.join(),
@@ -61,14 +53,13 @@ function start(...flags: string[]): Program {
  * @returns the last status, and the paths that were reported as failed
  */
 async function catchUp(...flags: string[]) {
-  const program = start("--once", "-o", "json", ...flags);
-  const { code } = await program.ended;
-  const messages = program.stderr.split("\n").flatMap((line) => /"message":("(?:[^"\\]|\\.)*")/.exec(line)?.[1] ?? []);
+  const { code, stdout, stderr } = await replicate("--once", "-o", "json", ...flags);
+  const messages = stderr.split("\n").flatMap((line) => /"message":("(?:[^"\\]|\\.)*")/.exec(line)?.[1] ?? []);
   const paths = messages.flatMap(
     (text) => /^cannot replicate [^/]*\/(.*?): /s.exec(String(JSON.parse(text)))?.[1] ?? [],
   );
-  const status = JSON.parse(program.stdout.split("\n").at(-2) ?? "{}") as object;
-  return { code, ...status, stderr: program.stderr, failed: [...new Set(paths)].sort() };
+  const status = JSON.parse(stdout.split("\n").at(-2) ?? "{}") as object;
+  return { code, ...status, stderr, failed: [...new Set(paths)].sort() };
 }
 
 const objectAt = (path: string) => ({ Bucket: store.bucket, Key: `${bucket}/${path}` });
@@ -210,11 +201,10 @@ for (const { name, refused } of isSoak ? stores : stores.slice(0, 1)) {
       const attributes = { "s3:tags": "a=b" };
       await fs.put(`${bucket}/small`, "small", { attributes });
       await fs.put(`${bucket}/large`, Buffer.alloc(8 * 1024 * 1024 + 1), { attributes });
-      const program = start("--once", "--verify", "--s3-endpoint", proxy.url);
-      expect(await program.ended).toMatchObject({ code: 0 });
-      expect(program.stdout).toMatch(/in sync.* 3 copied/);
-      for (const path of ["small", "large"])
-        expect(program.stderr).toContain(`attributes of ${bucket}/${path}: s3:tags`);
+      const { code, stdout, stderr } = await replicate("--once", "--verify", "--s3-endpoint", proxy.url);
+      expect(code).toBe(0);
+      expect(stdout).toMatch(/in sync.* 3 copied/);
+      for (const path of ["small", "large"]) expect(stderr).toContain(`attributes of ${bucket}/${path}: s3:tags`);
     });
   });
 }

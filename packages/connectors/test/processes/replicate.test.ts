@@ -9,6 +9,7 @@ import { mix32, pause } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
 import { binary, type Cluster, Program, startCluster, waitUpTo } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
+import { runInProcess } from "./in-process.js";
 
 /** How long the target stays down. Set it to 600 for an outage of ten minutes. */
 const outageSeconds = Number(process.env["QUORUMFS_TEST_OUTAGE_SECONDS"] ?? 2);
@@ -28,14 +29,14 @@ let remote: Cluster<"processes">;
 
 beforeAll(async () => {
   remote = await startCluster({ kind: "processes", s3: true, nodes: 1 });
-  source = await startCluster({ nodes: 3, superNode: { partitions: 64 } });
+  source = await startCluster({ nodes: 3, superNode: { partitions: isSoak ? 64 : 8 } });
   fs = await source.client();
 });
 
 afterAll(() => Promise.all([source.close(), remote[Symbol.asyncDispose]()]));
 
-function quorumfs(...args: string[]): Program {
-  return new Program(binary("client"), args, {
+function environment(): Record<string, string> {
+  return {
     QUORUMFS_ENDPOINT: source.endpoints.join(","),
     XDG_STATE_HOME: remote.directory,
     XDG_CONFIG_HOME: remote.directory,
@@ -43,32 +44,26 @@ function quorumfs(...args: string[]): Program {
     AWS_ACCESS_KEY_ID: remote.adminKey.accessKey,
     AWS_SECRET_ACCESS_KEY: remote.adminKey.secretKey,
     AWS_SESSION_TOKEN: "",
-  });
+  };
 }
 
-/** Replicates a bucket to `files/KIND/BUCKET/` of the target. */
-function replicate(kind: Kind, bucket: string, ...flags: string[]): Program {
+const quorumfs = (...args: string[]) => new Program(binary("client"), args, environment());
+
+/** The arguments that replicate a bucket to `files/KIND/BUCKET/` of the target. */
+function argumentsFor(kind: Kind, bucket: string, flags: readonly string[]): string[] {
   const server = kind === "s3" ? "s3:/" : `quorumfs://${remote.endpoints.join(",")}`;
-  return quorumfs(
-    "replicate",
-    bucket,
-    `${server}/files/${kind}/${bucket}`,
-    "-o",
-    "json",
-    "--interval",
-    "100ms",
-    ...flags,
-  );
+  return ["replicate", bucket, `${server}/files/${kind}/${bucket}`, "-o", "json", "--interval", "100ms", ...flags];
 }
 
-function statusOf({ stdout }: Program): { state?: string; lagSeconds?: number; failing?: number } {
+const replicate = (kind: Kind, bucket: string, ...flags: string[]) => quorumfs(...argumentsFor(kind, bucket, flags));
+
+function statusOf({ stdout }: { stdout: string }): { state?: string; lagSeconds?: number; failing?: number } {
   return JSON.parse(stdout.split("\n").at(-2) ?? "{}") as object;
 }
 
 async function catchUp(kind: Kind, bucket: string, ...flags: string[]) {
-  const program = replicate(kind, bucket, "--once", ...flags);
-  const { code } = await program.ended;
-  return { code, stderr: program.stderr, ...statusOf(program) };
+  const { code, stdout, stderr } = await runInProcess(argumentsFor(kind, bucket, ["--once", ...flags]), environment());
+  return { code, stderr, ...statusOf({ stdout }) };
 }
 
 /** Path, hash of the content as it is read, and the attribute `owner` of each file. */
@@ -139,7 +134,7 @@ test("an expired cursor leads to a full pass that deletes nothing, and the advic
   const diverged = await catchUp("cluster", "expired");
   expect(diverged).toMatchObject({ code: 9, state: "diverged", copied: 1, deleted: 0, kept: 1 });
   const [, copyBack] = /`quorumfs (.*?)`/.exec(diverged.stderr);
-  expect(await quorumfs(...copyBack.split(" ")).ended).toMatchObject({ code: 0 });
+  expect(await runInProcess(copyBack.split(" "), environment())).toMatchObject({ code: 0 });
   expect(await catchUp("cluster", "expired")).toMatchObject({ code: 0, state: "in sync", deleted: 0 });
   await expectEqual("cluster", "expired");
 });
@@ -177,7 +172,9 @@ test("does not touch a target that has other files, or whose source was replaced
     refused("not the bucket that was replicated"),
   );
   expect(await contentsOf(remote.admin, "files", "cluster/guarded/")).toHaveLength(2);
-  expect(await quorumfs("replicate", "guarded", "guarded/inside", "--once").ended).toMatchObject({ code: 2 });
+  expect(await runInProcess(["replicate", "guarded", "guarded/inside", "--once"], environment())).toMatchObject({
+    code: 2,
+  });
 });
 
 test("a new process continues a large upload to S3 after its last whole part", async () => {
@@ -250,7 +247,7 @@ test("both copies equal the source after every process has been killed under loa
       const name = `busy/${(writes >> 2) + (mix32(writes) & 7)}`;
       const content = Buffer.alloc(writes % 23 === 0 ? 200_000 : 100, `${writes} `);
       await (writes % 5 === 0 ? fs.delete(name) : fs.put(name, content)).catch(() => undefined);
-      await pause(systemClock(), 20);
+      await pause(systemClock(), isSoak ? 20 : 100);
     }
   })();
   const moreWrites = (goal = writes + 30) => until("more writes have completed", () => writes >= goal);

@@ -1,13 +1,13 @@
 /** Loses a site and gets it back, with the commands of the manual, between two single machines with TLS. */
-import { execFile } from "node:child_process";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { promisify } from "node:util";
 import { expect, test } from "@jest/globals";
 import { formatLogin } from "@quorumfs/client";
 import { noop } from "@quorumfs/core";
-import { binary, buildOnce, patienceMs, startCluster, waitUpTo } from "@quorumfs/test-support";
+import { buildOnce, patienceMs, startCluster, waitUpTo } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
+import { runInProcess } from "./in-process.js";
 
 // Some of these waits span dozens of writes at both sites.
 const waitUntil = waitUpTo(3 * patienceMs);
@@ -22,13 +22,12 @@ test("a site is destroyed under load, the other takes over, and hands back to th
   buildOnce();
   await using main = await startCluster({ kind: "machine" });
   await using backup = await startCluster({ kind: "machine" });
+  const environment = { XDG_CONFIG_HOME: backup.directory, QUORUMFS_TIMEOUT: `${patienceMs}ms` };
   const type = async (block) => {
     let output = "";
     for (const line of block.split("\n")) {
-      const words = [binary("client"), ...line.split(" ").slice(1)];
-      const { stdout, stderr } = await promisify(execFile)(process.execPath, words, {
-        env: { HOME: backup.directory, QUORUMFS_TIMEOUT: `${patienceMs}ms` },
-      });
+      const { code, stdout, stderr } = await runInProcess(line.split(" ").slice(1), environment);
+      if (code !== 0) throw new Error(`${line} has ended with the code ${code}:\n${stdout}${stderr}`);
       output += stdout + stderr;
     }
     return output;
@@ -72,7 +71,8 @@ test("a site is destroyed under load, the other takes over, and hands back to th
   const load = (async () => {
     while (isMainUp) {
       await write(writer).catch(noop);
-      await sleep(100);
+      // Once there is enough to check, a few writes keep the load going.
+      await sleep(isSoak || written.length <= 40 ? 100 : 1000);
     }
   })();
   await waitUntil("some writes have arrived", async () => {

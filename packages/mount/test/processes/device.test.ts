@@ -12,7 +12,7 @@ import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals
 import { commandScript } from "@quorumfs/platform";
 import { buildOnce, isInstalled, startCluster } from "@quorumfs/test-support";
 import { canMountIn, mountNamespaces } from "@quorumfs/test-support/fuse";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 
 const timeoutMs = 300_000;
 jest.setTimeout(timeoutMs);
@@ -21,7 +21,7 @@ const isRoot = process.getuid?.() === 0;
 const namespaces = [...(isRoot ? [] : ["--map-root-user"]), ...mountNamespaces];
 const canMount = canMountIn(namespaces);
 // These tests run third-party programs on the mount, and are skipped if the program is not installed.
-const testWith = (name) => (isInstalled(name) ? test : test.skip);
+const testWith = (name, run = test) => (isInstalled(name) ? run : test.skip);
 let cluster, client, directory, namespace;
 
 /** Runs a script beside the mounts `a` and `b`, and returns its output. */
@@ -59,7 +59,7 @@ async function versionsOf(prefix) {
   beforeAll(async () => {
     buildOnce();
     directory = await mkdtemp(join(tmpdir(), "quorumfs-mount-"));
-    cluster = await startCluster({ nodes: 3 });
+    cluster = await startCluster({ nodes: 3, ...(!isSoak && { superNode: { partitions: 8 } }) });
     client = await cluster.client();
     await client.buckets.create("saves", { versioning: "enabled" });
     namespace = spawn("unshare", [...namespaces, "sh", "-c", "echo; read _"]);
@@ -85,7 +85,7 @@ async function versionsOf(prefix) {
           await cluster.kill(1 + (round % 3));
           await shell(`for i in $(seq ${0.4 * rounds}); do echo $i > a/beat; done`);
           await cluster.restart(1 + (round % 3));
-          await cluster.ready(60_000);
+          await cluster.ready();
         }
       })();
       const races = shell(`
@@ -142,7 +142,8 @@ async function versionsOf(prefix) {
     expect(output).toBe(`${rounds / 2} ${rounds / 2}`);
   });
 
-  test("writers that pause in the middle of large files do not block another writer", async () => {
+  // The SDK's upload.test.ts checks that an upload does not wait for the slow sources of others.
+  soakTest("writers that pause in the middle of large files do not block another writer", async () => {
     await shell(`
       head -c 5M /dev/urandom > five
       perl -e 'undef $/; open F, "<five"; $five = <F>; for (0..8) { open $f[$_], ">a/paused$_"; syswrite $f[$_], $five }
@@ -157,12 +158,14 @@ async function versionsOf(prefix) {
       tar cf tree.tar tree; tar xf tree.tar -C a; tar df tree.tar -C b`);
   });
 
-  testWith("rsync")("rsync finds nothing to do after a copy", async () => {
+  // A further program: the test of tar checks the same metadata.
+  testWith("rsync", soakTest)("rsync finds nothing to do after a copy", async () => {
     // Without the times of directories, which another mount advances as the feed reports their entries.
     expect(await shell("rsync -a tree/ a/synced/; rsync -aicO tree/ b/synced/")).toBe("");
   });
 
-  testWith("git")(
+  // A further program: the tests of tar, of exclusive creation and of a renamed directory check its calls.
+  testWith("git", soakTest)(
     "git commits, moves a directory, clones and repacks",
     async () => {
       const output = await shell(`
@@ -174,7 +177,8 @@ async function versionsOf(prefix) {
     timeoutMs,
   );
 
-  testWith("vim")("vim can save a file", async () => {
+  // A further program: file-system.test.ts checks saves through another file.
+  testWith("vim", soakTest)("vim can save a file", async () => {
     expect(
       await shell("echo old > a/note; vim -es -u NONE -c 'set backup' -c 's/old/new/' -c wq a/note; cat b/note"),
     ).toBe("new");
