@@ -19,8 +19,6 @@ import { printable } from "../output/wording.js";
 
 // A call that takes longer is reported as a finding.
 const callTimeoutMs = 5000;
-// A leader whose disk hangs steps down only after ten seconds, and its successor can tell what has happened.
-const attemptsMax = 3;
 const checkChars = 9;
 const levelChars = 7;
 
@@ -64,15 +62,9 @@ async function diagnose(context: Context, withDisks: boolean): Promise<readonly 
   const endDisplay = printer.progress(() => `waiting for: ${pendingChecks.join(", ")}`);
   try {
     const cluster = await context.cluster();
-    for (let attempt = 1; ; attempt += 1) {
-      const here = { endpoints, version, runtimeVersion: nodeJsVersion(), nowMs: clock.wallMs() };
-      const onWaiting = (checks: readonly string[]) => (pendingChecks = checks);
-      try {
-        return examine(await gatherFacts({ cluster, here, withDisks, call: callOf(context), onWaiting }));
-      } catch (thrown) {
-        if (attempt === attemptsMax || QuorumError.from(thrown).code !== "unavailable") throw thrown;
-      }
-    }
+    const here = { endpoints, version, runtimeVersion: nodeJsVersion() };
+    const onWaiting = (checks: readonly string[]) => (pendingChecks = checks);
+    return examine(await gatherFacts({ cluster, here, clock, withDisks, call: callOf(context), onWaiting }));
   } catch (thrown) {
     const failure = QuorumError.from(thrown);
     if (failure.code !== "unavailable") throw thrown;

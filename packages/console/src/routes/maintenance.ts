@@ -58,7 +58,8 @@ export function maintenanceRoutes(options: {
       const call = { timeoutMs: doctorTimeoutMs, signal };
       const findings = await gatherFacts({
         cluster,
-        here: { endpoints, version, runtimeVersion: process.version, nowMs: clock.wallMs() },
+        here: { endpoints, version, runtimeVersion: process.version },
+        clock,
         withDisks: fields.flag("disks") ?? false,
         call,
         onWaiting: () => undefined,

@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import { QuorumError } from "@quorumfs/core";
+import { type Clock, QuorumError } from "@quorumfs/core";
 import { findMinioSurprises, type MinioSurprise } from "./check-minio-rules.js";
 import type {
   ClusterEvent,
@@ -70,7 +70,8 @@ export function activeNodes({ status }: Facts): readonly NodeInfo[] {
 export interface GatherOptions {
   readonly cluster: QuorumFs;
   /** The facts about the calling process. */
-  readonly here: Pick<Facts, "endpoints" | "version" | "runtimeVersion" | "nowMs">;
+  readonly here: Pick<Facts, "endpoints" | "version" | "runtimeVersion">;
+  readonly clock: Clock;
   /** Whether to measure the DataNodes' disks, which writes to them. */
   readonly withDisks: boolean;
   readonly call: { readonly timeoutMs: number; readonly signal: AbortSignal };
@@ -78,6 +79,8 @@ export interface GatherOptions {
   readonly onWaiting: (queryNames: readonly string[]) => void;
 }
 
+/** A leader whose disk hangs steps down only after ten seconds, and its successor can tell what has happened. */
+const attemptsMax = 3;
 const errorWindowMs = 60 * 60 * 1000;
 const errorsMax = 100;
 const probeWaitMs = 3000;
@@ -93,7 +96,18 @@ const plaintextWindowMs = 5 * 60 * 1000;
  * @throws QuorumError `unavailable` if the SuperNode does not answer
  */
 export async function gatherFacts(options: GatherOptions): Promise<Facts> {
-  const { cluster, here, withDisks, call, onWaiting } = options;
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await queryAll(options);
+    } catch (thrown) {
+      if (attempt === attemptsMax || QuorumError.from(thrown).code !== "unavailable") throw thrown;
+    }
+  }
+}
+
+async function queryAll(options: GatherOptions): Promise<Facts> {
+  const { cluster, clock, withDisks, call, onWaiting } = options;
+  const here = { ...options.here, nowMs: clock.wallMs() };
   // Each query listens to it.
   setMaxListeners(0, call.signal);
   const pendingQueries = new Set<string>();
