@@ -84,10 +84,10 @@ const rules = [
   },
 ];
 
-describe.each(rules)("$name", ({ without, holds }) => {
-  const [unchanged, mutant] = [[], [without]];
-  const load = mutantLoader(without.file, [unchanged, mutant]);
+describe.each(rules)("$name", (rule) => {
+  const [unchanged, mutant] = [[], [rule.without]];
+  const load = mutantLoader(rule.without.file, [unchanged, mutant]);
 
-  test("holds", async () => expect(await holds(await load(unchanged))).toBe(true));
-  test("fails without its rule", async () => expect(await holds(await load(mutant))).toBe(false));
+  test("holds", async () => expect(await rule.holds(await load(unchanged))).toBe(true));
+  test("fails without its rule", async () => expect(await rule.holds(await load(mutant))).toBe(false));
 });
