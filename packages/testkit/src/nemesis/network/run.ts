@@ -43,6 +43,12 @@ const patienceMs = 120_000;
 const roundPauseMs = { first: 3000, longest: 12_000 };
 /** Only a brief run lets the pauses grow: many attempts start a command, which takes processor time from the servers. */
 const retryPauseMs = { first: 500, longest: 4000 };
+/** The ways of keeping a key from writing, as arguments of `quorumfs key`. */
+const withdrawals = {
+  deleted: ["delete"],
+  disabled: ["disable"],
+  narrowed: ["set", "--allow=read:*"],
+} as const;
 /** As in the servers' logs. */
 const timeOfDay = new Intl.DateTimeFormat("en-GB", { timeStyle: "medium", timeZone: "UTC" });
 
@@ -56,7 +62,7 @@ class Run {
   readonly #report: NetworkReport = { passed: {}, violations: [] };
   /** The rounds of `useFiles` that were acknowledged. */
   readonly #written: string[] = [];
-  /** All machines know it. The next phase deletes it. */
+  /** All machines know it. The next phase withdraws it. */
   #key: (Key & { readonly name: string }) | undefined;
   #phase: { readonly name: string; readonly sinceMs: number };
   #names = 0;
@@ -170,9 +176,10 @@ class Run {
 
   async #replaceKey(operator: Host, serving: readonly Host[]): Promise<void> {
     const old = this.#key;
-    if (old && (await this.#deleteKey(operator, old.name)))
+    const [how, command] = this.#random.pick(Object.entries(withdrawals));
+    if (old && (await this.#changeKey(operator, [...command, old.name])))
       await this.#checkEach(
-        "a deleted key",
+        `a ${how} key`,
         serving,
         (host) => expectRefusal(writeWith(host, old), "403"),
         keysSpreadMs,
@@ -184,12 +191,12 @@ class Run {
     if (key) await this.#checkEach("a new key", serving, (host) => writeWith(host, key), keysSpreadMs);
   }
 
-  #deleteKey(operator: Host, name: string): Promise<true | undefined> {
+  #changeKey(operator: Host, args: readonly string[]): Promise<true | undefined> {
     let attempts = 0;
-    return this.#check("deleting a key", operator, async () => {
+    return this.#check(`key ${args.join(" ")}`, operator, async () => {
       attempts += 1;
-      await operator.quorumfs(["key", "delete", name]).catch((thrown: unknown) => {
-        // An attempt that has lost its answer may have worked.
+      await operator.quorumfs(["key", ...args]).catch((thrown: unknown) => {
+        // An attempt that has lost its answer may have deleted the key.
         if (attempts === 1 || !failureText(thrown).includes("not_found")) throw thrown;
       });
       return true as const;
