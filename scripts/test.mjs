@@ -50,6 +50,7 @@ const suites = {
     mutants: { title: "mutation tests, and simulations of whole clusters", ...computing },
     faults: { title: "faults, overload and the browser", workers: 1 },
     install: { title: "the installed package and its manual", workers: 1, joins: "processes" },
+    // With a third worker on two cores, clusters starve: they hold elections, and their tests take longer and fail.
     processes: { title: "tests of processes and other programs", workers: 2 },
   },
   soak: {
@@ -152,9 +153,7 @@ async function performAll(names) {
   for (const name of names.filter((one) => !names.includes(steps[one].joins))) {
     const projects = [name, ...names.filter((other) => steps[other].joins === name)];
     const title = projects.map((one) => steps[one].title).join("; ");
-    // More workers help only tests that wait.
-    const workers = (steps[name].background ? [name] : projects).reduce((sum, one) => sum + steps[one].workers, 0);
-    await perform(name, { ...steps[name], title, workers, projects });
+    await perform(name, { ...steps[name], title, projects });
   }
 }
 

@@ -85,7 +85,13 @@ class Machine {
 
   async untilAll(expected: RegExp): Promise<void> {
     let answers: string[] = [];
-    const areAsExpected = async () => (answers = await this.readiness()).every((answer) => expected.test(answer));
+    const fit = () => answers.every((answer) => expected.test(answer));
+    // Asking all of them all the time would take the processor from a machine that starts.
+    const areAsExpected = async () => {
+      answers = [await this.ask(90, "/readyz")];
+      if (fit()) answers = await this.readiness();
+      return fit();
+    };
     await until(`all checks match ${expected}`, areAsExpected).catch((cause: unknown) => {
       throw new Error(`${answers.join("\n")}\n${this.program?.stderr.slice(-6000)}`, { cause });
     });
@@ -374,6 +380,12 @@ describe("three machines", () => {
   // A frozen volume still answers reads. A disk that does not would stop the thread that has the stores.
   test("serve through the gateway of one whose stores block their thread", async () => {
     if (process.platform !== "linux") return;
+    // A role that has failed, as it may on the frozen volume, has left the thread.
+    if (first.program?.stderr.includes("server.process-exited")) {
+      await first.stop();
+      first.start();
+      await first.ready();
+    }
     expect(first.children).toHaveLength(hasStorageThread ? 0 : 1);
     {
       await using _storage = await first.blockStorage();

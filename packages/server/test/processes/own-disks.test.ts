@@ -245,6 +245,10 @@ test("a disk whose process cannot be spawned is tried again alone, and all close
   const server = launch(args, 0, { NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ""} ${preload}` });
   await server.said(/machine\.process-exited.*ENOMEM/);
   await until("both disks serve", () => server.stderr.match(/datanode\.serving/g)?.length >= 2);
+  // A process that is still starting exits at once.
+  await server.said(/^ready /m);
+  cluster = await connectAs(`127.0.0.1:${port}`, root);
+  await untilWhole();
   expect(server.stderr).not.toContain("server.process-exited");
   server.signal("SIGUSR2");
   // The children share its output, so this waits for them too.

@@ -6,7 +6,7 @@ import type { KeyPair } from "@quorumfs/core";
 import { binaryScript, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { binary } from "../processes/built.js";
 import { Program } from "../processes/program.js";
-import { waitUntil } from "../wait-until.js";
+import { patienceMs, waitUntil } from "../wait-until.js";
 
 type Member = number | "supernode" | "gateway";
 
@@ -135,7 +135,7 @@ class ManualCluster implements AsyncDisposable {
   }
 
   async ready(login?: Login | false): Promise<void> {
-    await using client = await this.client(login);
+    await using client = await this.client(login, { timeoutMs: patienceMs });
     const isReady = async () => {
       const { ready, nodes } = await client.status();
       return ready && nodes.filter(({ state }) => state === "up").length === this.#nodes;

@@ -148,7 +148,8 @@ export function describeContainers(): void {
         expect(await engine.run("docker logs store 2>&1")).toMatch(/^API: http:/m);
       });
 
-      check("docs/SITES.md: the copy survives an attack on the source", () => survivesAttack(engine));
+      // CI has the recovery in compat/test/site-scripts.test.ts, and the copy's rules in the simulator.
+      if (isSoak) check("docs/SITES.md: the copy survives an attack on the source", () => survivesAttack(engine));
 
       const inside = block("docs/OPERATIONS.md", "compose.yaml exec");
       step("docs/OPERATIONS.md", "compose.yaml up", "start with Compose, and run commands inside", async ({ text }) => {
