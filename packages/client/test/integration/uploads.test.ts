@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import type { QuorumFs, UploadedPart } from "@quorumfs/client";
 import { type Cluster, inPieces, mebibyte, same, sample, sha256, startCluster } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 
 let cluster: Cluster;
 let client: QuorumFs;
@@ -80,7 +81,7 @@ describe("an upload in parts", () => {
     expect(Buffer.from(await contentOf(name)).toString()).toBe("version 11");
   });
 
-  test.each([1, 4])("survives when DataNode %d is killed between two parts", async (victim) => {
+  test.each(isSoak ? [1, 4] : [1])("survives when DataNode %d is killed between two parts", async (victim) => {
     const first = await part(1);
     await cluster.kill(victim);
     const parts = [first, await part(2), await part(3)];

@@ -5,7 +5,7 @@ import { type Cluster, startCluster } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
 
 const clients = 32;
-const files = isSoak ? 1_000 : 64;
+const files = isSoak ? 1_000 : 16;
 // These tests are about who wins, so no deadline may decide that.
 const timeoutMs = 5 * 60_000;
 jest.setTimeout(timeoutMs);
@@ -66,7 +66,7 @@ describe("races", () => {
       const { content, file } = await client.get("files/list");
       return { entries: JSON.parse(new TextDecoder().decode(content)) as string[], version: file.version };
     };
-    const entriesOfEach = 25;
+    const entriesOfEach = isSoak ? 25 : 8;
     const outcomes = new Map<string, Outcome>();
     const extend = async (client: QuorumFs, index: number): Promise<void> => {
       for (let attempt = 0; ; attempt += 1) {

@@ -11,13 +11,14 @@ import {
   startCluster,
   Workers,
 } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 
 let cluster: Cluster | undefined;
 afterEach(() => cluster?.close());
 
 describe("partitions that move under load", () => {
   test("adding a fourth node and draining the first causes no failure and leaves no data behind", async () => {
-    cluster = await startCluster({ nodes: 3, superNode: { partitions: 64 } });
+    cluster = await startCluster({ nodes: 3, superNode: { partitions: isSoak ? 64 : 16 } });
     const client = await cluster.client();
     await fill(client);
     const workers = new Workers({ client, count: 4 });

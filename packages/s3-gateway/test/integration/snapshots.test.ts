@@ -7,6 +7,7 @@ import { systemClock, systemRandom } from "@quorumfs/platform";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
 import { mebibyte, same, sample, startCluster } from "@quorumfs/test-support";
 import { send } from "@quorumfs/test-support/s3";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { changing } from "../support/changed-requests.js";
 
 const patienceMs = 120_000;
@@ -213,7 +214,8 @@ test("a bucket without versioning goes on as one, with a snapshot between any tw
   await s3("DeleteBucket");
 });
 
-test("in 100 snapshots under load, the last of them with a DataNode down, each pointer has its target", async () => {
+test("in snapshots under load, the last of them with a DataNode down, each pointer has its target", async () => {
+  const snapshots = isSoak ? 100 : 20;
   const s3 = inBucket("files");
   const acknowledged = [0, 0];
   const advance = async (writer) => {
@@ -226,11 +228,11 @@ test("in 100 snapshots under load, the last of them with a DataNode down, each p
   await Promise.all([0, 1].map(advance));
   const taken = [];
   const write = async (writer) => {
-    while (taken.length < 100) await advance(writer);
+    while (taken.length < snapshots) await advance(writer);
   };
   const take = async () => {
-    while (taken.length < 100) {
-      if (taken.length === 95) await cluster.kill(2);
+    while (taken.length < snapshots) {
+      if (taken.length === snapshots - 5) await cluster.kill(2);
       const before = [...acknowledged];
       const { readAs } = await admin.snapshots.create("files", { name: `s${taken.length}` });
       taken.push({ readAs, before, after: [...acknowledged] });

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
+import { isSoak } from "@quorumfs/test-support/suite";
 import fc from "fast-check";
 import { emptyTree, OrderedTree, type TreeState } from "../../src/tree/ordered-tree.js";
 
@@ -83,7 +84,7 @@ describe("ordered tree", () => {
           expect(rows.stored.size).toBe(0);
         },
       ),
-      { numRuns: 150 },
+      { numRuns: isSoak ? 150 : 50 },
     );
   });
 

@@ -1,8 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { FileState, QuorumFs, StateOptions, StateSummary } from "@quorumfs/client";
 import { type Cluster, startCluster } from "@quorumfs/test-support";
+import { isSoak } from "@quorumfs/test-support/suite";
 
-const files = Number(process.env["QUORUMFS_TEST_STATE_FILES"] ?? 2000);
+const files = Number(process.env["QUORUMFS_TEST_STATE_FILES"] ?? (isSoak ? 2000 : 800));
 const atOnce = 256;
 const patienceMs = 60_000;
 
@@ -45,7 +46,7 @@ async function ask(options: StateOptions): Promise<{ files: FileState[]; summary
   return { files: found, summary: query.summary };
 }
 
-describe("state of thousands of files on four nodes, N=3", () => {
+describe("state of many files on four nodes, N=3", () => {
   let all: readonly FileState[];
 
   beforeAll(async () => {

@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { type Ballot, type ChunkRange } from "@quorumfs/core";
 import { settle } from "@quorumfs/test-support/fakes";
+import { isSoak } from "@quorumfs/test-support/suite";
 import fc from "fast-check";
 import { bytesOf, keyOf, owner, range, retireAfterMs, TestStore } from "../fixture.js";
 
@@ -457,7 +458,7 @@ describe("random sequences of operations", () => {
         }
         await node.store.close();
       }),
-      { numRuns: 300 },
+      { numRuns: isSoak ? 300 : 100 },
     );
   });
 });
