@@ -201,14 +201,15 @@ const load = mutantLoader(
   mutants.map(({ patches }) => patches),
 );
 const seeds = Array.from({ length: isSoak ? 25 : 1 }, (_, index) => index + 1);
+// "versions under faults" plays the same faults.
+const randomNames = Object.keys(randomStories).filter((story) => isSoak || story !== "files under faults");
 
 test.each(Object.keys(stories))("%s", (story) => stories[story]());
 
 test("apply leaves the source's keys confined", () => applyStory());
 
-test.each(seeds.flatMap((seed) => Object.keys(randomStories).map((story) => [story, seed])))(
-  "%s, seed %d",
-  (story, seed) => randomStories[story](seed),
+test.each(seeds.flatMap((seed) => randomNames.map((story) => [story, seed])))("%s, seed %d", (story, seed) =>
+  randomStories[story](seed),
 );
 
 test.each(mutants)("a story fails without this rule: $rule", async ({ story, patches }) => {

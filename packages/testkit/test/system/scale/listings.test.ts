@@ -10,8 +10,9 @@ import { World } from "../../../src/system/world/world.js";
 
 type File = readonly [string, GeneratedState];
 
-const variants = /tombstones, (48|400|with)|markers, 3/;
-const checkedCosts = listingCosts.filter(({ name, goal }) => goal !== undefined && (isSoak || !variants.test(name)));
+const checkedCosts = listingCosts.filter(
+  ({ name, goal }) => goal !== undefined && (isSoak || !name.includes("over 50,000")),
+);
 const threeNodes = [1, 1, 1];
 const run = (prefix: string, count: number, state: GeneratedState) =>
   Array.from({ length: count }, (_, index): File => [prefix + String(index).padStart(6, "0"), state]);
@@ -19,6 +20,18 @@ const run = (prefix: string, count: number, state: GeneratedState) =>
 describe("the cost of a listing", () => {
   test.each(checkedCosts)("$name: at most $goal", async ({ goal, measure }) => {
     expect(await measure()).toBeLessThanOrEqual(goal ?? 0);
+  });
+
+  test.each([
+    ["tombstones", "deleted", {}],
+    ["delete markers, with a delimiter", "marked", { delimiter: "/" }],
+    ["purged keys, listing versions", "purged", { versions: true }],
+  ] as const)("a small page takes at most 50 rounds over 10,000 %s", async (_what, state, options) => {
+    const files: File[] = [["a", "live"], ...run("photos/", 10_000, state), ["z", "live"]];
+    const bucket = new GeneratedBucket({ weights: threeNodes, files });
+    const { paths, rounds, reads } = await bucket.list({ ...options, pageSize: 2, count: 2 });
+    expect({ paths, reads }).toEqual({ paths: ["a", "z"], reads: 0 });
+    expect(rounds).toBeLessThanOrEqual(50);
   });
 
   test("a page takes one round on nodes of very different sizes", async () => {
