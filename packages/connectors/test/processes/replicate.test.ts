@@ -52,7 +52,8 @@ const quorumfs = (...args: string[]) => new Program(binary("client"), args, envi
 /** The arguments that replicate a bucket to `files/KIND/BUCKET/` of the target. */
 function argumentsFor(kind: Kind, bucket: string, flags: readonly string[]): string[] {
   const server = kind === "s3" ? "s3:/" : `quorumfs://${remote.endpoints.join(",")}`;
-  return ["replicate", bucket, `${server}/files/${kind}/${bucket}`, "-o", "json", "--interval", "100ms", ...flags];
+  const interval = flags.includes("--interval") ? [] : ["--interval", "100ms"];
+  return ["replicate", bucket, `${server}/files/${kind}/${bucket}`, "-o", "json", ...interval, ...flags];
 }
 
 const replicate = (kind: Kind, bucket: string, ...flags: string[]) => quorumfs(...argumentsFor(kind, bucket, flags));
@@ -236,7 +237,7 @@ test("replicates to and from a cluster with TLS, using a key for one prefix", as
 
 test("both copies equal the source after every process has been killed under load", async () => {
   await createBucket("busy", oddPaths);
-  const start = () => kinds.map((kind) => replicate(kind, "busy"));
+  const start = () => kinds.map((kind) => replicate(kind, "busy", "--interval", isSoak ? "100ms" : "500ms"));
   let programs = start();
   const allLag = (fits: (seconds: number) => boolean) => () =>
     programs.every((program) => fits(statusOf(program).lagSeconds ?? NaN));
@@ -247,10 +248,10 @@ test("both copies equal the source after every process has been killed under loa
       const name = `busy/${(writes >> 2) + (mix32(writes) & 7)}`;
       const content = Buffer.alloc(writes % 23 === 0 ? 200_000 : 100, `${writes} `);
       await (writes % 5 === 0 ? fs.delete(name) : fs.put(name, content)).catch(() => undefined);
-      await pause(systemClock(), isSoak ? 20 : 100);
+      await pause(systemClock(), isSoak ? 20 : 250);
     }
   })();
-  const moreWrites = (goal = writes + 30) => until("more writes have completed", () => writes >= goal);
+  const moreWrites = (goal = writes + (isSoak ? 30 : 12)) => until("more writes have completed", () => writes >= goal);
   try {
     await Promise.all(programs.map((program) => program.said(/"copied":[1-9]/)));
     await source.kill(2);

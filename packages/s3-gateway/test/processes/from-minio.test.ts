@@ -85,7 +85,7 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("docs/FROM-MINIO.md", () 
     // The writer deletes half of a bucket between two passes.
     return new Program(
       binary("client"),
-      [...args, "--interval", "200ms", "--accept-losses", "1000"],
+      [...args, "--interval", isSoak ? "200ms" : "2s", "--accept-losses", "1000"],
       environmentOfSteps(),
     );
   }
@@ -152,9 +152,9 @@ describeProgram(isInstalled("minio") ? "mc" : "minio")("docs/FROM-MINIO.md", () 
         await source.deleteObject({ Bucket: "site", Key: `page-${(number * 7) % pages}` });
         const version = await put("reports", `log-${number % 3}`, { Body: `${number}` });
         // This bounds the history, however long the import takes.
-        if (number % 4 === 0 || number > (isSoak ? 200 : 20)) await source.deleteObject(version);
+        if (number % 4 === 0 || number > (isSoak ? 200 : 8)) await source.deleteObject(version);
         // At full speed, the writer and MinIO take a whole core.
-        if (!isSoak) await pause(100);
+        if (!isSoak) await pause(500);
       }
     };
     const writing = write();

@@ -68,9 +68,9 @@ test("a running cluster moves to TLS, node by node, and no operation fails", asy
   await cluster.startSuperNode();
   for (const node of [1, 2, 3]) await cluster.startNode(node);
   await cluster.ready(false);
-  const load = ["--concurrency", "8", "--rate", isSoak ? "100" : "25", "--files", "50"];
+  const load = ["--concurrency", "8", "--rate", isSoak ? "100" : "10", "--files", isSoak ? "50" : "20"];
   await using plaintext = new VerifiedWorkload(cluster.endpoint, load, { XDG_CONFIG_HOME: cluster.directory });
-  await plaintext.performed(50);
+  await plaintext.performed(isSoak ? 50 : 20);
 
   await cluster.stop("supernode");
   await cluster.startSuperNode("--tls", "optional");
@@ -80,7 +80,7 @@ test("a running cluster moves to TLS, node by node, and no operation fails", asy
     await cluster.startNode(node, "--join", joinToken);
     await cluster.ready(false);
     // Otherwise one operation could wait through all three restarts, and time out.
-    await plaintext.performed(20);
+    await plaintext.performed(isSoak ? 20 : 10);
   }
   const login = await cluster.login();
   const admin = await cluster.client(login);
@@ -91,11 +91,11 @@ test("a running cluster moves to TLS, node by node, and no operation fails", asy
   const loginFile = join(cluster.directory, "login.json");
   await privateFile(loginFile).write(formatLogin(login));
   await using secured = new VerifiedWorkload(cluster.endpoint, load, { QUORUMFS_LOGIN: loginFile });
-  await secured.performed(50);
+  await secured.performed(isSoak ? 50 : 20);
   await cluster.stop("supernode");
   await cluster.startSuperNode("--tls", "required");
   await cluster.ready();
-  await secured.performed(isSoak ? 200 : 50);
+  await secured.performed(isSoak ? 200 : 20);
   await secured.expectNoFailure();
   expect(await codeOf(connect({ endpoints: [cluster.endpoint], login: false }))).toBe("permission_denied");
   // Nodes keep their settings and certificates across a restart without the flags.

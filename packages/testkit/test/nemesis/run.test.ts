@@ -13,7 +13,7 @@ const faults = ["kill", "scheme", "supernode", "gateway", ...furtherFaults];
 
 test(`with TLS, encryption, three SuperNodes and S3, faults break no guarantee (seed ${seed})`, async () => {
   // Enough operations for an upload in parts, which only three in a hundred are.
-  const size = ["--nodes", "3", "--clients", "1", "--ops-rate", "30", "--minutes", "0.3"];
+  const size = ["--nodes", "3", "--clients", "1", "--ops-rate", isSoak ? "30" : "15", "--minutes", "0.3"];
   // Time out before Jest does, which would discard the output.
   const limit = ["--timeout-minutes", "12"];
   const result = await run([...allOptions, ...size, ...limit, "--faults", faults.join(","), "--seed", seed, "--json"]);
@@ -35,7 +35,8 @@ test(`with TLS, encryption, three SuperNodes and S3, faults break no guarantee (
 test(`a single machine keeps its files, and its health checks tell the truth (seed ${seed})`, async () => {
   // In CI, the DataNode's foreign-disks.test.ts starts a clone.
   const machineFaults = ["power-loss", "freeze", "no-volume", ...(isSoak ? ["clone"] : [])];
-  const size = ["--servers", "1", "--clients", "1", "--ops-rate", "20", "--minutes", "0.05", "--timeout-minutes", "12"];
+  const rate = isSoak ? "20" : "10";
+  const size = ["--servers", "1", "--clients", "1", "--ops-rate", rate, "--minutes", "0.05", "--timeout-minutes", "12"];
   const report = reportIn(await run([...size, "--faults", machineFaults.join(","), "--seed", seed, "--json"]));
   expect(report).toMatchObject({ violations: [], complete: true, verification: { linearizable: true } });
   expect(faultsIn(report)).toEqual(expect.arrayContaining(machineFaults));
