@@ -7,7 +7,6 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { build } from "esbuild";
 import { buildOnce } from "@quorumfs/test-support";
-import { isSoak } from "@quorumfs/test-support/suite";
 import { compatDirectory, patienceMs, runNode } from "./clone.js";
 import { readRecorded, recorded, recording, writeRecorded } from "./recorded.js";
 
@@ -62,10 +61,7 @@ test("the program of 0.1.0 uses every export of that release", () => {
   expect(exported.filter((name) => !used.has(name))).toEqual([]);
 });
 
-const releases = ["0.1.0", "1d06c879", "0.2.0", "0.3.0", "0.4.0", "0.5.0"];
-
-// CI runs the oldest program and the newest.
-test.each(isSoak || recording ? releases : [...releases.slice(0, 1), ...releases.slice(-1)])(
+test.each(["0.1.0", "1d06c879", "0.2.0", "0.3.0", "0.4.0", "0.5.0"])(
   "the program of %s gets the results that it got",
   async (release) => {
     const outfile = join(built, `${release}.mjs`);

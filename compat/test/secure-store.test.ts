@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { Login } from "@quorumfs/client";
 import { buildOnce } from "@quorumfs/test-support";
-import { isSoak, soakTest } from "@quorumfs/test-support/suite";
+import { soakTest } from "@quorumfs/test-support/suite";
 import { s3Requests as laterS3Requests } from "../0.2.0/routes.js";
 import { secureCommands } from "../1d06c879/commands.js";
 import { s3Requests } from "../1d06c879/routes.js";
@@ -31,10 +31,7 @@ if (folders.includes(`${recording}/secure`) && !existsSync(join(compatDirectory,
   await makeSecureStore(`${recording}/secure`);
 }
 
-// CI opens the oldest store and the newest.
-const opened = isSoak || recording ? folders : [...folders.slice(0, 1), ...folders.slice(-1)];
-
-describe.each(opened)("the store in %s", (release) => {
+describe.each(folders)("the store in %s", (release) => {
   const old = readExpected(release);
   const directory = unpackStore(release);
   const cluster = new SecureCluster(directory);
