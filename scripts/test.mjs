@@ -2,7 +2,8 @@
 // all: each test of Jest, and each other step as one. Before it, the failures are repeated, since CI shows only the end of the output.
 //
 // Tests of whole clusters wait most of the time. Steps that only compute therefore run beside them, in the background and at the
-// lowest priority: they use the idle processors, and take none from a test that has deadlines.
+// lowest priority: they use the idle processors, and take none from a test that has deadlines. A third worker for clusters
+// would starve them on two cores.
 import { spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { availableParallelism, constants, setPriority, tmpdir } from "node:os";
@@ -42,7 +43,7 @@ const suites = {
     docs: check("generated documents", "check:docs"),
     simulation: { title: "simulation tests", ...computing, joins: "virtual" },
     virtual: { title: "unit tests that only compute", ...computing },
-    integration: { title: "integration tests", workers: 3 },
+    integration: { title: "integration tests", workers: 2 },
     alone: { title: "tests that need the machine for themselves", workers: 1 },
     unit: { title: "other unit tests", workers: allCores, flags: [memoryLimit] },
   },
@@ -50,7 +51,6 @@ const suites = {
     mutants: { title: "mutation tests, and simulations of whole clusters", ...computing },
     faults: { title: "faults, overload and the browser", workers: 1 },
     install: { title: "the installed package and its manual", workers: 1, joins: "processes" },
-    // With a third worker on two cores, clusters starve: they hold elections, and their tests take longer and fail.
     processes: { title: "tests of processes and other programs", workers: 2 },
   },
   soak: {

@@ -75,9 +75,13 @@ describe("an upload in parts", () => {
     for (let version = 0; version < 12; version += 1) await client.put(name, `version ${version}`);
     for (const { id } of cluster.nodes) await cluster.restart(id);
     const other = await cluster.client();
-    await expect(other.uploads.complete(name, { uploadId, parts })).rejects.toMatchObject({
-      code: "invalid_argument",
+    let outcome;
+    // An attempt that a node fails to answer, so soon after its restart, leaves the outcome unknown.
+    await cluster.waitUntil("the outcome is known", async () => {
+      outcome = await other.uploads.complete(name, { uploadId, parts }).catch((error: unknown) => error);
+      return outcome.code !== "unknown_outcome";
     });
+    expect(outcome).toMatchObject({ code: "invalid_argument" });
     expect(Buffer.from(await contentOf(name)).toString()).toBe("version 11");
   });
 
