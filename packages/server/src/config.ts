@@ -12,7 +12,7 @@ import {
   Secret,
 } from "@quorumfs/service/flags";
 import { environmentName, type Settings } from "@quorumfs/service/settings";
-import { type ownFlags, passedFlags, type Role } from "./flags.js";
+import { flags as allFlags, type ownFlags, passedFlags, type Role } from "./flags.js";
 import type { RootUser } from "./minio/root-user.js";
 import { type MinioSettings, urlOf } from "./minio/settings.js";
 import { type MachineSettings, planMachine, usualFacts } from "./plan.js";
@@ -102,6 +102,7 @@ type Values = FlagValues<typeof ownFlags> & KmsFlagValues & Readonly<Record<stri
 
 /** @throws QuorumError `invalid_argument` */
 export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSettings): ServerConfig {
+  requireTexts(allFlags, values);
   const port = checkPort("--port", values.port, portOffsets.s3Metrics);
   const listedPeers = listOf(values.peers).map((text) => parsePeer(text, port));
   const host = values.host?.replace(/^\[(.*)\]$/, "$1").toLowerCase();
@@ -249,10 +250,15 @@ function firstKeyOf({ "access-key": accessKey, "secret-key": secretKey }: Values
 function givenOf(flags: Settings, values: Values): Readonly<Record<string, unknown>> {
   const isGiven = (name: string) =>
     values[name] !== undefined && !isDeepStrictEqual(values[name], flags[name]?.default);
-  // The parser lets `false` through for a text, from --no-FLAG or a file.
-  const valueOf = (name: string, value = values[name]) =>
-    typeof value === "boolean" && flags[name]?.type === "string" ? String(value) : value;
-  return Object.fromEntries(Object.keys(flags).flatMap((name) => (isGiven(name) ? [[name, valueOf(name)]] : [])));
+  return Object.fromEntries(Object.keys(flags).flatMap((name) => (isGiven(name) ? [[name, values[name]]] : [])));
+}
+
+/** The parser lets `true` and `false` through for a text, from --no-FLAG or a file. */
+function requireTexts(settings: Settings, values: Values): void {
+  for (const [name, { type }] of Object.entries(settings)) {
+    if (type === "string" && [values[name]].flat().some((value) => typeof value === "boolean"))
+      throw invalidArgument(`--${name} takes a value, and is not a switch; see --help`);
+  }
 }
 
 function summaryOf(settings: MachineSettings, givenFor: ServerConfig["givenFor"]): Summary {

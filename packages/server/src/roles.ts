@@ -101,7 +101,7 @@ export class Roles {
       const running = startOrFail(() => places.start(role, place, launch));
       place = planned.placeAfterFailure;
       if (role === "s3")
-        void launch.values.then(({ join }) => (this.#gatewayWithoutToken = join ? undefined : running));
+        void launch.values.then(({ join }) => (this.#gatewayWithoutToken = join ? undefined : running), noop);
       running.ready.then(onServing, noop);
       void running.exited.then(() => exited.abort());
       return running;

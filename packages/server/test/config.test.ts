@@ -145,6 +145,6 @@ test("a machine whose authority is being replaced does not pass the replicas of 
   expect(await replicasWith("known")).toBeUndefined();
 });
 
-test("a role gets a text for a setting that takes one, also from --no-FLAG", async () => {
-  expect(dataNodeSettings(await configOf("--no-capacity")).capacity).toBe("false");
-});
+test.each(["capacity", "cache-dir", "data-dir", "disks"])("--no-%s is refused, since that setting is a text", (name) =>
+  expect(configOf(`--no-${name}`)).rejects.toThrow(`--${name} takes a value`),
+);
