@@ -2,7 +2,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
-import type { QuorumFs } from "@quorumfs/client";
+import { connect, type ConnectOptions, type QuorumFs } from "@quorumfs/client";
+import { systemClock } from "@quorumfs/platform";
 import { VirtualClock } from "./fakes/index.js";
 import { uploadCheckpoints } from "../../cli/src/adapters/upload-checkpoints.js";
 import { commands } from "../../cli/src/commands/index.js";
@@ -145,5 +146,26 @@ export class CliBench {
 
   close(): void {
     rmSync(this.directory, { recursive: true, force: true });
+  }
+}
+
+/**
+ * Runs a command in the test's process, which saves the start of another one. It connects as the real command does, so
+ * the arguments or the environment must name the cluster.
+ */
+export async function runInProcess(args: readonly string[], environment: Readonly<Record<string, string>> = {}) {
+  const bench = new CliBench(undefined);
+  const clients: QuorumFs[] = [];
+  const connectTo = async (options: ConnectOptions) => {
+    const client = await connect(options);
+    clients.push(client);
+    return client;
+  };
+  try {
+    const { code, out, err } = await bench.run(args, { environment, clock: systemClock(), connectTo });
+    return { code, stdout: out, stderr: err };
+  } finally {
+    await Promise.all(clients.map((client) => client.close()));
+    bench.close();
   }
 }

@@ -6,8 +6,8 @@ import { isDeepStrictEqual } from "node:util";
 import { S3Client } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { binary, buildOnce, buildTimeoutMs, localPorts, Program, waitUntil } from "@quorumfs/test-support";
+import { runInProcess } from "@quorumfs/test-support/cli";
 import { send } from "@quorumfs/test-support/s3";
-import { runInProcess } from "./in-process.js";
 
 const host = "127.0.0.1";
 const Bucket = "files";

@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { binary, buildOnce, buildTimeoutMs, type Cluster, Program, startCluster } from "@quorumfs/test-support";
+import { runInProcess } from "@quorumfs/test-support/cli";
 import { soakTest } from "@quorumfs/test-support/suite";
-import { runInProcess } from "./in-process.js";
 
 let cluster: Cluster;
 let directory: TemporaryDirectory;

@@ -18,11 +18,10 @@ import {
   startCluster,
   waitUntil,
 } from "@quorumfs/test-support";
-import { CliBench } from "@quorumfs/test-support/cli";
+import { CliBench, runInProcess } from "@quorumfs/test-support/cli";
 import { smallVolume } from "@quorumfs/test-support/disks";
 import { send } from "@quorumfs/test-support/s3";
 import { isSoak, soakTest } from "@quorumfs/test-support/suite";
-import { runInProcess } from "./in-process.js";
 
 function newKey() {
   const secret = randomBytes(32);

@@ -2,7 +2,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { type Cluster, startCluster } from "@quorumfs/test-support";
-import { runInProcess } from "./in-process.js";
+import { runInProcess } from "@quorumfs/test-support/cli";
 
 let cluster: Cluster;
 

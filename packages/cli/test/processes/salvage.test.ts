@@ -18,8 +18,8 @@ import {
   stateOf,
   waitUntil,
 } from "@quorumfs/test-support";
+import { runInProcess } from "@quorumfs/test-support/cli";
 import { isSoak } from "@quorumfs/test-support/suite";
-import { runInProcess } from "./in-process.js";
 
 const root = mkdtempSync(join(tmpdir(), "quorumfs-salvage-"));
 const [source, ssd] = [join(root, "source"), join(root, "source", "ssd")];

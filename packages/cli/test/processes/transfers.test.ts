@@ -17,8 +17,8 @@ import {
   startCluster,
   waitUntil,
 } from "@quorumfs/test-support";
+import { runInProcess } from "@quorumfs/test-support/cli";
 import { isSoak, soakTest } from "@quorumfs/test-support/suite";
-import { runInProcess } from "./in-process.js";
 
 const seed = Number(process.env["SEED"] ?? 1);
 

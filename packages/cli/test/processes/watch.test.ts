@@ -8,7 +8,7 @@ import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { binary, buildOnce, buildTimeoutMs, type Cluster, Program, startCluster } from "@quorumfs/test-support";
-import { runInProcess } from "./in-process.js";
+import { runInProcess } from "@quorumfs/test-support/cli";
 
 let cluster: Cluster;
 let client: QuorumFs;

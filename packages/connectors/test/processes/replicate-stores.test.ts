@@ -8,9 +8,9 @@ import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals
 import type { QuorumFs } from "@quorumfs/client";
 import { decodeWords } from "@quorumfs/platform";
 import { buildTimeoutMs, type Cluster, isInstalled, startCluster } from "@quorumfs/test-support";
+import { runInProcess } from "@quorumfs/test-support/cli";
 import { type OtherStore, startOtherStore, startProxy } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
-import { runInProcess } from "./in-process.js";
 
 jest.setTimeout(buildTimeoutMs);
 

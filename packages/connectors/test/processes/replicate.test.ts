@@ -8,8 +8,8 @@ import { formatLogin, type QuorumFs } from "@quorumfs/client";
 import { mix32, pause } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
 import { binary, type Cluster, Program, startCluster, waitUpTo } from "@quorumfs/test-support";
+import { runInProcess } from "@quorumfs/test-support/cli";
 import { isSoak } from "@quorumfs/test-support/suite";
-import { runInProcess } from "./in-process.js";
 
 /** How long the target stays down. Set it to 600 for an outage of ten minutes. */
 const outageSeconds = Number(process.env["QUORUMFS_TEST_OUTAGE_SECONDS"] ?? 2);

@@ -6,8 +6,8 @@ import { expect, test } from "@jest/globals";
 import { formatLogin } from "@quorumfs/client";
 import { noop } from "@quorumfs/core";
 import { buildOnce, patienceMs, startCluster, waitUpTo } from "@quorumfs/test-support";
+import { runInProcess } from "@quorumfs/test-support/cli";
 import { isSoak } from "@quorumfs/test-support/suite";
-import { runInProcess } from "./in-process.js";
 
 // Some of these waits span dozens of writes at both sites.
 const waitUntil = waitUpTo(3 * patienceMs);

@@ -611,6 +611,7 @@ describe.each([undefined, "enabled"])("a snapshot, with versioning %s,", (versio
     expect(outcome).toBe(versioning ? "read" : "permission_denied");
   });
 
+  // CI runs it on the bucket without versioning.
   (isSoak || !versioning ? test : test.skip)(
     "is closed to the public, and open to a key as far as its rules go",
     async () => {

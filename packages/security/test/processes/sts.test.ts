@@ -351,7 +351,7 @@ describe("AssumeRoleWithWebIdentity", () => {
     };
   }
 
-  // The soak suite takes the token from a real API server.
+  // CI signs a token of the same form itself. The soak suite takes one from a real API server, if that is installed.
   (!isSoak || ["etcd", "kube-apiserver"].every(isInstalled) ? test : test.skip)(
     "the AWS SDK's default credential chain works with the token of a Kubernetes service account",
     async () => {
