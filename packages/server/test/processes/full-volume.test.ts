@@ -70,6 +70,10 @@ function fillVolume(): void {
   }).toThrow("ENOSPC");
 }
 
+function leaveFree(bytes: number): void {
+  appendFileSync(pathOf("other"), content.subarray(0, Math.max(0, volumeSpace(pathOf()).freeBytes - bytes)));
+}
+
 const until = waitUpTo(240_000);
 const succeeds = (request: () => Promise<unknown>) => () =>
   request().then(
@@ -126,20 +130,24 @@ testOnVolume("when the volume fills up under a running server, even audited dele
 
 testOnVolume("logs and the audit log leave the last room to deletes, and go on when there is more", async () => {
   await using cluster = await admin();
-  appendFileSync(pathOf("other"), content.subarray(0, volumeSpace(pathOf()).freeBytes - 4 * mebibyte));
-  const refusal = "cannot write its audit log (its volume is nearly full)";
-  const isRefused = () =>
-    cluster.get("audited/a", { timeoutMs: 3000 }).then(
-      () => false,
-      (error: Error) => error.message.includes(refusal),
+  // A role that restarts after the full volume frees the rest of the ballast, perhaps only now.
+  const whileNearlyFull = (what: string, condition: () => Promise<boolean>) =>
+    until(what, () => {
+      leaveFree(4 * mebibyte);
+      return condition();
+    });
+  await whileNearlyFull("an audited read is refused", async () => {
+    await expect(cluster.get("audited/a", { timeoutMs: 3000 })).rejects.toThrow(
+      "cannot write its audit log (its volume is nearly full)",
     );
-  await until("an audited read is refused", isRefused);
+    return true;
+  });
   await s3.send(new ListObjectsV2Command({ Bucket: "audited" }));
   await remove("c", "audited");
   const logText = () => readFileSync(pathOf(`data/logs/supernode-${port}.log`), "utf8");
   let count = 0;
   const logSomething = () => cluster.buckets.create(`bucket-${(count += 1)}`);
-  await until("a line is left out", async () => {
+  await whileNearlyFull("a line is left out", async () => {
     await logSomething();
     return (
       server?.stderr.includes("logs: the volume is nearly full") === true && !logText().includes(`bucket-${count}`)
