@@ -76,6 +76,8 @@ export class Reconciler {
   readonly #worker: Worker;
   /** Stuck and lost chunks that were last tried before this time are due. The first pass sets it. */
   #retryBeforeMs = Infinity;
+  /** Whether a retry was asked for since the running batch began, perhaps with an older view. */
+  #isBatchOutdated = false;
 
   constructor(options: ReconcilerOptions) {
     this.#options = options;
@@ -89,6 +91,7 @@ export class Reconciler {
 
   retryNow(): void {
     this.#retryBeforeMs = this.#options.clock.wallMs();
+    this.#isBatchOutdated = true;
     this.#worker.wake();
   }
 
@@ -97,9 +100,11 @@ export class Reconciler {
     const { owed } = this.#options.chunks;
     for await (const { tasks, isRanked } of this.#batches()) {
       if (signal.aborted) break;
+      this.#isBatchOutdated = false;
       const outcomes = await (isRanked ? this.advance(tasks, signal) : this.#rank(tasks, signal));
       if (signal.aborted) break;
       await owed.settle(outcomes);
+      if (this.#isBatchOutdated && [...outcomes.values()].some((filing) => filing?.lane === "lost")) this.retryNow();
       // A success shows that an obstacle is gone. One retry of the others is enough, not one for each batch.
       const wasStuck = ({ debt, atMs }: ChunkDebt) =>
         (debt.attempts ?? 0) > quickAttemptsMax && hasCause(debt, "missing", "listed") && atMs >= this.#retryBeforeMs;
