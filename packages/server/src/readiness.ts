@@ -32,7 +32,7 @@ export async function readinessObstacle(
       ({ address }) => address === addressAt(self),
     );
     if (ownSuperNodes.length === 0 || ownSuperNodes.some(({ state }) => state !== "up"))
-      return "its SuperNode to follow the leader";
+      return "its SuperNode to follow the leader; if this lasts, run quorumfs doctor";
   }
   if (!hasDataNode) return undefined;
   if (!status.nodes.some((node) => runsOnMachine(self, node))) return "its DataNodes to join";
