@@ -89,7 +89,8 @@ export class Heartbeats {
             activity: activity.take(),
             events: events.due(),
             agreedTimeMs: clock.isInDoubt === false ? clock.wallMs() : undefined,
-            needsNoReply: isAnswered && events.undelivered === 0,
+            // The peers may be lost because large packets do not arrive here. Only a padded reply can show that.
+            needsNoReply: isAnswered && events.undelivered === 0 && ranges.length === 0,
             restMs: pace && restTickMs,
             fault,
             hasEnvelopes: store.hasEnvelopes,

@@ -61,6 +61,38 @@ const rules = [
     },
   },
   {
+    name: "a DataNode that cannot reach a peer asks for an answer to its heartbeats",
+    without: { file: "datanode/src/cluster/heartbeats.ts", find: "ranges.length === 0", replace: "true" },
+    holds({ Heartbeats }) {
+      const [beats, unreached] = [[], []];
+      const stream = {
+        write: (beat) => beats.push(beat) > 0,
+        onMessage: (listener) => listener({}),
+        onDrain: noop,
+        onEnd: noop,
+      };
+      const heartbeats = new Heartbeats({
+        superNode: { heartbeat: () => stream },
+        peers: { unreached: () => unreached },
+        clock: new VirtualClock(),
+        store: { view: {} },
+        activity: { take: noop, skip: noop },
+        events: { due: noop, delivered: noop, undelivered: 0 },
+        synced: () => [],
+        self: {},
+        disk: {},
+        access: {},
+        load: noop,
+        diskFault: noop,
+        onAnswered: noop,
+      });
+      void heartbeats.run(new AbortController().signal);
+      unreached.push(2);
+      heartbeats.sendNow();
+      return beats[0].needsNoReply && !beats[1].needsNoReply;
+    },
+  },
+  {
     name: "a SuperNode that is down, and has never reported its format, counts as no older than the founder",
     without: {
       file: "supernode/src/buckets/upgrade-gate.ts",
