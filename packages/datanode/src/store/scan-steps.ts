@@ -11,6 +11,12 @@ import { asBuffer } from "./records/as-buffer.js";
 /** More than a step takes in memory, and less than one seek of a hard disk. */
 const stepMsMax = 5;
 
+/**
+ * Fetching a row takes the thread about as long as reading it, and cannot end by time. This many fit into a step, even if
+ * each is decrypted by itself.
+ */
+const coldRowsMax = 64;
+
 interface StepOptions {
   readonly clock: Clock;
   readonly rowsMax: number;
@@ -27,6 +33,16 @@ type RowPicker<Item> = (key: Buffer, value: Buffer) => Item | undefined;
 
 export const copyRow: RowPicker<RowEntry> = (key, value) => ({ key: Buffer.from(key), value: Buffer.from(value) });
 
+/** How many rows one step may fetch and read. */
+export function rowsOfStep(table: Table, rowsMax: number): number {
+  return table.prefetcher ? Math.min(rowsMax, coldRowsMax) : rowsMax;
+}
+
+/** @returns undefined if there is nothing to wait for */
+export function fetchStep(table: Table, range: KeyRange, rowsMax: number): Promise<void> | undefined {
+  return table.prefetcher?.range(range, rowsOfStep(table, rowsMax));
+}
+
 /** @returns a function to call after each row, which says whether the step is over */
 export function beginStep({ clock, rowsMax }: StepOptions): () => boolean {
   const endMs = clock.nowMs() + stepMsMax;
@@ -34,10 +50,10 @@ export function beginStep({ clock, rowsMax }: StepOptions): () => boolean {
   return () => (rows += 1) >= rowsMax || clock.nowMs() >= endMs;
 }
 
-/** Reads one step, of at least one row. The time that `pick` takes counts. The caller prefetches. */
+/** Reads one step, of at least one row. The time that `pick` takes counts. Call {@link fetchStep} first. */
 export function readStep<Item>(table: Table, range: KeyRange, options: StepOptions, pick: RowPicker<Item>): Step<Item> {
   const items: Item[] = [];
-  const isOver = beginStep(options);
+  const isOver = beginStep({ clock: options.clock, rowsMax: rowsOfStep(table, options.rowsMax) });
   for (const { key, value } of table.range(range)) {
     const item = pick(asBuffer(key), asBuffer(value));
     if (item !== undefined) items.push(item);
@@ -59,7 +75,7 @@ export async function* stepsOf<Item>(
 ): AsyncGenerator<Item[], void, undefined> {
   for (let rest = range; ;) {
     if (table.prefetcher) {
-      await table.prefetcher.range(rest, options.rowsMax);
+      await fetchStep(table, rest, options.rowsMax);
       await options.prefetchFor?.(readStep(table, rest, options, (key) => Buffer.from(key)).items);
     }
     const { items, lastKey } = readStep(table, rest, options, pick);

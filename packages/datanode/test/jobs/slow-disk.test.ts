@@ -39,6 +39,16 @@ test("no scan holds the thread for more than a few seeks", async () => {
   expect(rowsMax).toBeLessThan(10);
 });
 
+test("no scan fetches more rows at once than it can read in one step", async () => {
+  const counts: number[] = [];
+  const prefetcher = { range: (_, rowsMax) => void counts.push(rowsMax), keys: () => undefined };
+  const records = Object.assign(disk.table("records"), { prefetcher });
+  await cluster.startNode(0, disk);
+  await turnUntil(() => records.scannedRows >= 2 * files);
+  expect((await cluster.files(0).list({ limit: 1000 })).files).toHaveLength(files + 2);
+  expect(Math.max(...counts)).toBeLessThan(files);
+});
+
 test("a lone node serves, and is in sync, while its scans wait for the disk", async () => {
   let deliver;
   const fetched = new Promise((resolve) => (deliver = resolve));

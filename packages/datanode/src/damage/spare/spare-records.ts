@@ -31,7 +31,7 @@ import type { FileState } from "../../store/records/file-state.js";
 import type { RecordChanges } from "../../store/records/record-changes.js";
 import { prefixRange, rawKey } from "../../store/records/record-key.js";
 import type { StoredRecord } from "../../store/records/record.js";
-import { copyRow, readStep } from "../../store/scan-steps.js";
+import { copyRow, fetchStep, readStep } from "../../store/scan-steps.js";
 import { classifyRow } from "../classify.js";
 import { RowCopier, type RowCopierOptions } from "./row-copier.js";
 import { SpareLog } from "./spare-log.js";
@@ -455,8 +455,9 @@ export class SpareRecords implements RecordChanges {
     const coverage = this.#coverage;
     assert(coverage.from !== undefined, "a comparison is owed");
     const own = await stepOf(disk, { start: coverage.from }, clock);
-    const spared = await stepOf(spare, { start: coverage.from }, clock);
-    const [last] = [own, spared].flatMap(({ lastKey }) => lastKey ?? []).sort((a, b) => a.compare(b));
+    const end = own.lastKey && { end: keyAfter(own.lastKey) };
+    const spared = await stepOf(spare, { start: coverage.from, ...end }, clock);
+    const last = spared.lastKey ?? own.lastKey;
     const keys = spared.items.flatMap(({ key, value }) =>
       classifyRow(rawKey(key), value).kind === "intact" ? [key] : [],
     );
@@ -488,6 +489,6 @@ export class SpareRecords implements RecordChanges {
 
 async function stepOf(disk: Disk, range: KeyRange, clock: Clock) {
   const records = disk.table("records");
-  await records.prefetcher?.range(range, rowsPerStep);
+  await fetchStep(records, range, rowsPerStep);
   return readStep(records, range, { clock, rowsMax: rowsPerStep }, copyRow);
 }

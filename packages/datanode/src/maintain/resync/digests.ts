@@ -34,7 +34,7 @@ import {
 import type { BucketCount } from "@quorumfs/proto";
 import type { Jobs } from "../../jobs/jobs.js";
 import type { Worker } from "../../jobs/worker.js";
-import { readStep } from "../../store/scan-steps.js";
+import { fetchStep, readStep } from "../../store/scan-steps.js";
 import type { FileState } from "../../store/records/file-state.js";
 import type { RecordChanges } from "../../store/records/record-changes.js";
 import {
@@ -251,8 +251,8 @@ export class Digests implements RecordChanges {
     });
     let records = 0;
     for (let savedAtMs = startedAtMs; rebuild.position !== "end";) {
-      const { prefetcher } = this.#records;
-      if (prefetcher) await prefetcher.range(remainingRange(rebuild.position), stepRecordsDefault);
+      const fetching = fetchStep(this.#records, remainingRange(rebuild.position), stepRecordsDefault);
+      if (fetching) await fetching;
       const items = this.#step(rebuild);
       records += items;
       jobs.get("digests").count({ items });

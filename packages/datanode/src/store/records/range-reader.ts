@@ -39,7 +39,7 @@ import {
   wholeRange,
 } from "./record-key.js";
 import type { StoredRecord } from "./record.js";
-import { stepsOf } from "../scan-steps.js";
+import { rowsOfStep, stepsOf } from "../scan-steps.js";
 
 /** Records read before yielding to the event loop: about two milliseconds of work. */
 const stepRecordsMax = 512;
@@ -111,8 +111,10 @@ export class RangeReader {
     for (;;) {
       const stopAtCount = rows.count + stepRecordsMax;
       while (range && rows.count < stopAtCount && !isFull(draft)) {
-        const { prefetcher } = this.#options.records;
-        const stepRows = Math.min(stopAtCount - rows.count, prefetcher ? rowsToFetch(draft) : Infinity);
+        const { records } = this.#options;
+        const { prefetcher } = records;
+        const fetchedRows = prefetcher ? rowsOfStep(records, rowsToFetch(draft)) : Infinity;
+        const stepRows = Math.min(stopAtCount - rows.count, fetchedRows);
         const fetching = prefetcher?.range(range, stepRows);
         if (fetching) await fetching;
         range = this.#readStep(range, draft, {

@@ -8,7 +8,7 @@
 import { Buffer } from "node:buffer";
 import type { BucketId, Clock, Disk, Table, TableWrite } from "@quorumfs/core";
 import { wholeTable } from "../chunks/row-range.js";
-import { readStep, stepsOf } from "../scan-steps.js";
+import { fetchStep, readStep, stepsOf } from "../scan-steps.js";
 import { asBuffer } from "./as-buffer.js";
 import { bucketOfKey, keySeed, pathOfKey, rangeAfterKey, wholeRange } from "./record-key.js";
 import { openRecord, type StoredRecord } from "./record.js";
@@ -79,7 +79,7 @@ export class TombstoneIndex {
     clock: Clock,
   ): Promise<{ readonly writes: readonly TableWrite[]; readonly after: Buffer | undefined }> {
     const range = rangeAfterKey(wholeRange, after);
-    await this.#records.prefetcher?.range(range, rowsPerStep);
+    await fetchStep(this.#records, range, rowsPerStep);
     const { items: rows, lastKey } = readStep(this.#records, range, { clock, rowsMax: rowsPerStep }, (key, value) =>
       rowOf(key, recordIn(key, value)),
     );

@@ -32,7 +32,7 @@ import { openRecord, type StoredRecord } from "./record.js";
 import { WindowRows } from "./window-rows.js";
 import { WindowTallies } from "./window-tallies.js";
 import type { Window, WindowRequest } from "./window.js";
-import { beginStep } from "../scan-steps.js";
+import { beginStep, fetchStep, rowsOfStep } from "../scan-steps.js";
 
 /** Records read before yielding to the event loop: about a millisecond of work. */
 const stepRecordsMax = 512;
@@ -91,7 +91,7 @@ export class WindowReader {
     };
     let lastKey: Buffer | undefined;
     for (;;) {
-      if (records.prefetcher) await records.prefetcher.range(range, Math.min(request.limit, stepRecordsMax));
+      if (records.prefetcher) await fetchStep(records, range, Math.min(request.limit, stepRecordsMax));
       lastKey = this.#step(range, draft);
       if (lastKey === undefined || isFull(draft)) break;
       range = rangeAfterKey(range, lastKey);
@@ -109,8 +109,9 @@ export class WindowReader {
 
   /** @returns the last key that was scanned; undefined at the end of the range */
   #step(range: KeyRange, draft: WindowDraft): Buffer | undefined {
-    const isOver = beginStep({ clock: this.#options.clock, rowsMax: stepRecordsMax });
-    for (const { key, value } of this.#options.records.range({ ...range, reuseBuffer: true })) {
+    const { records, clock } = this.#options;
+    const isOver = beginStep({ clock, rowsMax: rowsOfStep(records, stepRecordsMax) });
+    for (const { key, value } of records.range({ ...range, reuseBuffer: true })) {
       this.#addRecord(draft, asBuffer(key), value);
       draft.scannedRecords += 1;
       if (isOver() || isFull(draft)) return Buffer.from(key);

@@ -218,6 +218,22 @@ export const stories: Readonly<Record<string, () => Promise<void>>> = {
       assert.ok(disk.table("records").scannedRows < 35, "the comparison began again");
     }),
 
+  "a step of a comparison reads no further in the spare than in the store": () =>
+    onCluster(1, async ({ cluster, spare, client, stop, start, wait }) => {
+      await start(await stop(), spare);
+      for (let at = 0; at < 50; at += 1) await cluster.files(0).put(`small-${at}`, "x");
+      await client.write("very last", 1, bytes);
+      await wait();
+      // A run without the spare makes a comparison due.
+      await start(await stop());
+      const slow = await stop();
+      slow.table("records").onScanned = () => cluster.clock.block(8);
+      await cluster.startNode(0, slow, { spareDirectory: spare });
+      await wait(10);
+      const { scannedRows = 0 } = spare.disk?.table("records") ?? {};
+      assert.ok(scannedRows > 0 && scannedRows < 10, `the spare's row was scanned ${scannedRows} times`);
+    }),
+
   "a spare that cannot be written stops no write, and catches up": () =>
     onCluster(1, async ({ spare, client, wait }) => {
       spare.isFull = true;
