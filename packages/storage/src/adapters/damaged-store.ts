@@ -23,6 +23,7 @@ import { decodeNote, mendNotesTable } from "../mend/mend-notes.js";
 import { salvageCommit, type SalvagedCommit, type SalvageOptions } from "../salvage/commit-salvage.js";
 import { findCommits } from "../salvage/found-commits.js";
 import {
+  forEachKey,
   isLost,
   lostTable,
   type RowChecks,
@@ -39,6 +40,7 @@ import { idIn } from "./journal-replay.js";
 import { allChangesIn, type FoundJournal, lastKnownMeta, salvageJournal } from "./journal-salvage.js";
 import { isMoveComplete, moveTable } from "./moving-tables.js";
 import { isEncrypted, keyNeededError } from "./open-tables.js";
+import { ReadAhead } from "./read-ahead.js";
 
 /** LMDB uses the page size of the machine that created the file. */
 const pageSizes = [4096, 8192, 16_384, 32_768, 65_536] as const;
@@ -107,7 +109,9 @@ type Reading = Omit<DamagedStore, "close" | typeof Symbol.dispose>;
  */
 export function readDamagedStore(options: DamagedStoreOptions): DamagedStore {
   const descriptors: number[] = [];
+  const threads: ReadAhead[] = [];
   const close = (): void => {
+    for (const thread of threads.splice(0)) thread[Symbol.dispose]();
     for (const descriptor of descriptors.splice(0)) closeSync(descriptor);
   };
   const open = (...names: readonly string[]): TolerantFile | undefined => {
@@ -115,7 +119,10 @@ export function readDamagedStore(options: DamagedStoreOptions): DamagedStore {
       const path = join(options.directory, ...names);
       const descriptor = openSync(path, "r");
       descriptors.push(descriptor);
-      return tolerantFile(path, descriptor);
+      const file = tolerantFile(path, descriptor);
+      const ahead = new ReadAhead(file);
+      threads.push(ahead);
+      return { ...file, ahead };
     } catch (error) {
       if (isMissing(error)) return undefined;
       throw error;
@@ -201,8 +208,7 @@ function isOlderBetter({ older, newer }: Record<"older" | "newer", CommitReading
   if (!older.areCommitsLost && (newer.areCommitsLost || older.lostRanges === 0)) return true;
   const rowsIn = ({ table }: CommitReading): number => {
     let count = 0;
-    for (const name of Object.keys(rowChecks))
-      if (name !== journalTable) for (const _ of table(name).rows()) count += 1;
+    for (const name of Object.keys(rowChecks)) if (name !== journalTable) forEachKey(table(name), () => (count += 1));
     return count;
   };
   const gain = rowsIn(older) - rowsIn(newer);
@@ -268,6 +274,7 @@ function namesOf(tables: ReadonlyMap<string, SalvagedTable>): readonly string[] 
 interface TolerantFile {
   readonly path: string;
   readonly size: number;
+  readonly ahead?: ReadAhead;
   /** A sector that the disk cannot read comes back as zeros, like anything beyond the end. */
   read(position: number, length: number): Buffer;
 }
@@ -276,10 +283,13 @@ function tolerantFile(path: string, descriptor: number): TolerantFile {
   const fill = (bytes: Buffer, position: number): void => {
     try {
       // A read ends early just before a bad sector.
-      for (let filled = 0, last = 1; filled < bytes.length && last > 0; filled += last)
+      let filled = 0;
+      for (let last = 1; filled < bytes.length && last > 0; filled += last)
         last = readSync(descriptor, bytes, filled, bytes.length - filled, position + filled);
+      if (filled < bytes.length) bytes.fill(0, filled);
     } catch (error) {
       if (!isUnreadable(error)) throw error;
+      bytes.fill(0);
       if (bytes.length <= sectorBytes) return;
       for (let offset = 0; offset < bytes.length; offset += sectorBytes)
         fill(bytes.subarray(offset, offset + sectorBytes), position + offset);
@@ -289,7 +299,7 @@ function tolerantFile(path: string, descriptor: number): TolerantFile {
     path,
     size: fstatSync(descriptor).size,
     read(position, length) {
-      const bytes = Buffer.alloc(length);
+      const bytes = Buffer.allocUnsafe(length);
       fill(bytes, position);
       return bytes;
     },
@@ -305,5 +315,6 @@ function pagesOf(file: TolerantFile): PageFile {
   const hasMetaPage = (bytes: number) => [0, bytes].some((at) => isMetaPage(file.read(at, metaHeadBytes), bytes));
   const pageBytes = pageSizes.find(hasMetaPage) ?? pageSizes[0];
   const pages = Math.ceil(file.size / pageBytes);
-  return { pageBytes, pages, read: (page, count) => file.read(page * pageBytes, count * pageBytes) };
+  const read = (page: number, count: number) => file.read(page * pageBytes, count * pageBytes);
+  return { pageBytes, pages, read, readAhead: file.ahead?.ofPages(pageBytes) };
 }

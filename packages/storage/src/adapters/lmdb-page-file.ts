@@ -20,6 +20,7 @@ import { findTreeDamage, type PageFile, unlessDamaged } from "../lmdb/tree-check
 import { locateFlippedBit } from "../lmdb/tree-mend.js";
 import type { DamagePlace } from "../lmdb/tree-page.js";
 import { occasionally, withCheckProgress } from "../salvage/progress.js";
+import { ReadAhead } from "./read-ahead.js";
 
 /** A store up to this size is checked completely when it is opened, which takes less than 0.1 s. */
 export const checkedAtStartBytesMax = 32 * 2 ** 20;
@@ -46,11 +47,13 @@ export function checkLmdbTrees(path: string, log?: Log, rowChecks?: Readonly<Rec
     // A bad sector in a free page does no harm.
     if (size <= checkedAtStartBytesMax) unlessDamaged(() => warmCache(descriptor, size));
     const file = pageFile(() => descriptor);
+    using ahead = new ReadAhead({ path, size });
     const onProgress = occasionally(
       (fields) => log?.info("store.checking", { path, ...fields }),
       () => performance.now(),
     );
-    const damage = findTreeDamage(withCheckProgress(file, onProgress), undefined, rowChecks);
+    const checked = withCheckProgress({ ...file, readAhead: ahead.ofPages(file.pageBytes) }, onProgress);
+    const damage = findTreeDamage(checked, undefined, rowChecks);
     if (damage) {
       const flipped = locateFlippedBit(file, damage);
       if (!flipped) throw uncorrectableError(path, damage);

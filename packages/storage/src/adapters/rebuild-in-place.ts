@@ -35,7 +35,8 @@ export function rebuildInPlace(
   const endPage = Math.max(metaPages, pages.pages);
   commitInPlace({ path, pageBytes: pages.pageBytes, highestTxn, endPage }, (options, fileNow) => {
     const metas = appendCommit(rows, options);
-    const damage = findTreeDamage(withCheckProgress(fileNow(), pages.onProgress), commitIn(metas));
+    const file = withCheckProgress({ ...fileNow(), readAhead: pages.readAhead }, pages.onProgress);
+    const damage = findTreeDamage(file, commitIn(metas));
     if (damage) throw damage;
     beforeSwitch?.();
     return metas;

@@ -111,7 +111,7 @@ export class PageFetcher {
   }
 
   async #fetchAll(wanted: Runs): Promise<void> {
-    const runs = joined(wanted).entries();
+    const runs = joinedRuns(wanted).entries();
     const work = async (): Promise<void> => {
       for (const [page, count] of runs) await (this.#inFlight.get(page) ?? this.#fetch(page, count));
     };
@@ -174,7 +174,7 @@ function lacksPage(read: () => unknown): boolean {
 }
 
 /** In the order of the file, which suits a hard disk, and with adjacent runs as one. */
-function joined(wanted: Runs): Runs {
+export function joinedRuns(wanted: Runs): Runs {
   if (wanted.size === 1) return wanted;
   const runs: Runs = new Map();
   let [first, end] = [-1, -1];

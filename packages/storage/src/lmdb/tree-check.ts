@@ -37,6 +37,8 @@ export interface PageFile {
   readonly pages: number;
   /** Reads consecutive pages into a new buffer. */
   read(page: number, count: number): Buffer;
+  /** A hint that these pages will be read soon. Their numbers may be garbage. */
+  readonly readAhead?: ((runs: readonly PageRun[]) => void) | undefined;
 }
 
 export const metaPages = 2;
@@ -157,6 +159,15 @@ export function unlessDamaged<Result>(read: () => Result): Result | undefined {
   }
 }
 
+/** @param page a branch */
+export function childrenOf(page: TreePage): number[] {
+  return Array.from({ length: page.count }, (_, index) => page.child(index));
+}
+
+export function readPagesAhead(file: PageFile, pages: readonly number[]): void {
+  file.readAhead?.(pages.map((first) => ({ first, count: 1 })));
+}
+
 type OnEntry = (key: Buffer, page: TreePage, index: number) => void;
 
 interface Visit {
@@ -256,6 +267,7 @@ class TreeCheck {
   #visitBranch(page: TreePage, visit: Visit): number {
     const { levels, bounds } = visit;
     let entries = 0;
+    if (this.#file.readAhead) unlessDamaged(() => this.#readAhead(childrenOf(page), levels === 2));
     for (let index = 0; index < page.count; index += 1) {
       entries += this.#visit({
         ...visit,
@@ -265,6 +277,17 @@ class TreeCheck {
       });
     }
     return entries;
+  }
+
+  /** A leaf may have only a few large values, so the headers of all leaves' values are asked for together. */
+  #readAhead(children: readonly number[], areLeaves: boolean): void {
+    readPagesAhead(this.#file, children);
+    const headers = (areLeaves ? children : []).flatMap((page) => {
+      const leaf = new TreePage(this.#file.read(page, 1), { page, isLeaf: true, txn: this.#txn });
+      const values = Array.from({ length: leaf.count }, (_, index) => leaf.value(index));
+      return values.flatMap((value) => (value.kind === "overflow" ? value.page : []));
+    });
+    readPagesAhead(this.#file, headers);
   }
 
   #markOverflowPages(page: TreePage, index: number): void {

@@ -119,7 +119,8 @@ export function rowOfNode(file: PageFile, { key, value, valueBytes }: LeafNode, 
   const end = pageHeaderBytes + valueBytes;
   const pages = Math.ceil(end / file.pageBytes);
   if (value + pages > file.pages) return { key, value: () => Buffer.alloc(0) };
-  return { key, place: { leaf, value }, value: () => file.read(value, pages).subarray(pageHeaderBytes, end) };
+  const read = () => file.read(value, pages).subarray(pageHeaderBytes, end);
+  return { key, place: { leaf, value }, overflow: { first: value, count: pages }, value: read };
 }
 
 export function byKey(a: { readonly key: Buffer }, b: { readonly key: Buffer }): number {

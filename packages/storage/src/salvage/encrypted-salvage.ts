@@ -10,6 +10,7 @@ import { type Branch, decodeNode, type Leaf } from "../tree/tree-node.js";
 import { decodeRoot, rootRow, rowKeyBytes, rowKeyOf, rowNumberOf, type TableState } from "../tree/tree-root.js";
 import {
   allKeys,
+  forEachKey,
   type LeafRow,
   leavesWithin,
   type LostRange,
@@ -21,7 +22,14 @@ import {
   tableOfLeaves,
   withRows,
 } from "./salvaged-table.js";
-import { type Orphan, orphansAmong, type SalvageObserver, type SoundNode, Subtrees } from "./subtrees.js";
+import {
+  type Orphan,
+  orphansAmong,
+  type SalvageObserver,
+  type SoundNode,
+  type SoundNodes,
+  Subtrees,
+} from "./subtrees.js";
 import {
   findRows,
   type FoundRows,
@@ -94,6 +102,8 @@ class EncryptedSalvage {
   readonly #progress = { step: "reading rows" as const, done: 0, total: 0 };
   readonly #searches = new Map<number, TableSearch>();
   #reached = new PageSet();
+  /** Kept, because finding them reads all of LMDB's leaves. */
+  readonly #rowNumbers = new Map<SalvagedTable, PageSet>();
   /** In keys of the tree, which begin with the number of their table. */
   readonly #lostNodes: LostRange[] = [];
   readonly #damage: string[] = [];
@@ -101,7 +111,12 @@ class EncryptedSalvage {
   constructor(rows: EncryptedRows, options: EncryptedSalvageOptions) {
     this.#rows = rows;
     this.#options = options;
-    this.#subtrees = new Subtrees((id) => this.#soundNode(id), options.observer);
+    const nodes: SoundNodes = {
+      read: (id) => this.#soundNode(id),
+      readAhead: (ids) => this.#readAhead(ids),
+      readValuesAhead: (next) => this.#readAhead(next.flatMap(({ place }) => place?.value ?? [])),
+    };
+    this.#subtrees = new Subtrees(nodes, options.observer);
     this.#reached.add(rootRow);
   }
 
@@ -118,7 +133,7 @@ class EncryptedSalvage {
     if (this.#lostNodes.length > 0) this.#adopt(this.#lostNodes, this.#findOrphans());
     const tables = [...this.#searches.values()].map(({ name, number, count, rowCount, leaves, lost }) => {
       const missing = rowCount === count ? [] : this.#lostNodes.flatMap((range) => partOf(range, number));
-      return [name, tableOfLeaves(leaves, [...lost, ...missing])] as const;
+      return [name, tableOfLeaves(leaves, [...lost, ...missing], this.#subtrees)] as const;
     });
     return { tables: new Map(tables), damage: this.#damage, unreached };
   }
@@ -143,7 +158,8 @@ class EncryptedSalvage {
     this.#adopt([allKeys], orphans);
     // The rows of the other tables are still to be found.
     this.#reached = reachedBefore;
-    return new Map([...this.#searches.values()].map(({ name, leaves }) => [name, tableOfLeaves(leaves, [allKeys])]));
+    const searches = [...this.#searches.values()];
+    return new Map(searches.map(({ name, leaves }) => [name, tableOfLeaves(leaves, [allKeys], this.#subtrees)]));
   }
 
   /** @returns the table, if all below the node is intact and of one table. It has then added one span to that */
@@ -162,6 +178,7 @@ class EncryptedSalvage {
 
   #visitChildren(branch: Branch, range: LostRange): readonly (TableSearch | undefined)[] {
     const keys = branch.keys.map((key) => Buffer.from(key, "latin1"));
+    this.#readAhead(branch.children);
     return branch.children.map((child, index) =>
       this.#visit(child, { start: (index > 0 && keys[index]) || range.start, end: keys[index + 1] ?? range.end }),
     );
@@ -175,6 +192,7 @@ class EncryptedSalvage {
       const search = this.#searches.get(number);
       if (!search) return undefined;
       const rows = this.#rowsOf(node, { id, table: number });
+      if (search.check) this.#subtrees.readValuesAhead(rows);
       const damaged = rows.filter((row) => search.check?.(row.key, row.value()) === false);
       if (damaged.length > 0) this.#damage.push(`table ${search.name}: row ${id} of the encrypted store is damaged`);
       search.lost.push(...damaged.map(({ key }) => rangeOfKey(key)));
@@ -241,14 +259,9 @@ class EncryptedSalvage {
   }
 
   *#unreachedIn(rows: SalvagedTable): Generator<number> {
-    const unreachedId = (key: Buffer): number | undefined => {
-      const id = rowNumberOf(key);
-      return id === undefined || this.#reached.has(id) ? undefined : id;
-    };
-    for (const row of rows.rows((key) => unreachedId(key) !== undefined)) {
-      const id = unreachedId(row.key);
-      if (id !== undefined) yield id;
-    }
+    let ids = this.#rowNumbers.get(rows);
+    if (!ids) this.#rowNumbers.set(rows, (ids = rowNumbersIn(rows)));
+    for (const id of ids.from(0)) if (!this.#reached.has(id)) yield id;
   }
 
   *#unreachedValues(): Generator<UnreachedValue & { readonly at: number }> {
@@ -282,11 +295,24 @@ class EncryptedSalvage {
     return bytes && decodeNode(bytes);
   }
 
+  #readAhead(ids: readonly number[]): void {
+    this.#rows.all.readAhead?.(ids.map(rowKeyOf));
+  }
+
   #read(id: number, rows: SalvagedTable): Buffer | undefined {
     const key = rowKeyOf(id);
     const row = rows.get(key);
     return row && this.#options.cipher.decrypt(key, row);
   }
+}
+
+function rowNumbersIn(rows: SalvagedTable): PageSet {
+  const ids = new PageSet();
+  forEachKey(rows, (key) => {
+    const id = rowNumberOf(key);
+    if (id !== undefined) ids.add(id);
+  });
+  return ids;
 }
 
 function tablesIn({ keys }: Leaf): readonly number[] {

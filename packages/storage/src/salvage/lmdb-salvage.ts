@@ -9,7 +9,15 @@
 import { Buffer } from "node:buffer";
 import type { RowCheck } from "../lmdb/page-cache.js";
 import { PageSet } from "../lmdb/page-set.js";
-import { type Commit, freePagesOf, metaPages, tablesOf, unlessDamaged } from "../lmdb/tree-check.js";
+import {
+  childrenOf,
+  type Commit,
+  freePagesOf,
+  metaPages,
+  readPagesAhead,
+  tablesOf,
+  unlessDamaged,
+} from "../lmdb/tree-check.js";
 import { compareBytes, numberAt, pageFlags, pageHeaderBytes, type Tree, TreePage } from "../lmdb/tree-page.js";
 import { rowsTable } from "../tree/tree-root.js";
 import { byKey, chainedNodes, judgeNodes, type LeafNode, listedNodes, nodeAt, rowOfNode } from "./damaged-leaf.js";
@@ -27,7 +35,7 @@ import {
   tableOfLeaves,
   withChanges,
 } from "./salvaged-table.js";
-import { type ObservedFile, type Orphan, orphansAmong, type SoundNode, Subtrees } from "./subtrees.js";
+import { type ObservedFile, type Orphan, orphansAmong, type SoundNode, type SoundNodes, Subtrees } from "./subtrees.js";
 import type { SalvagedTables, Unreached } from "./unreached.js";
 
 /** A commit whose list of free pages may be unknown. */
@@ -76,7 +84,12 @@ class LmdbSalvage {
     const { free } = commit;
     this.#file = file;
     this.#commit = commit;
-    this.#subtrees = new Subtrees((number) => this.#soundNode(number), file);
+    const nodes: SoundNodes = {
+      read: (number) => this.#soundNode(number),
+      readAhead: (numbers) => readPagesAhead(file, numbers),
+      readValuesAhead: (rows) => file.readAhead?.(rows.flatMap(({ overflow }) => overflow ?? [])),
+    };
+    this.#subtrees = new Subtrees(nodes, file);
     this.#trees = unlessDamaged(() => tablesOf(file, commit));
     this.#rowsInAll = [...(this.#trees?.values() ?? [])].reduce((sum, { entries }) => sum + entries, 0);
     const listed = free && unlessDamaged(() => freePagesOf(file, { ...commit, free }));
@@ -111,7 +124,7 @@ class LmdbSalvage {
     for (const search of searches) search.lostBranches.push(allKeys);
     this.#adoptOrphans(searches);
     const found = searches.filter(({ leaves }) => leaves.length > 0);
-    const unlisted = new Map(found.map(({ name, leaves }) => [name, tableOfLeaves(leaves, [allKeys])]));
+    const unlisted = new Map(found.map(({ name, leaves }) => [name, this.#tableOf(leaves, [allKeys])]));
     return { tables: undefined, unlisted, damage, unreached };
   }
 
@@ -128,6 +141,7 @@ class LmdbSalvage {
       return false;
     }
     const spansBefore = search.leaves.length;
+    if (level > 1) readPagesAhead(this.#file, childrenOf(page));
     let isIntact = level > 1 || this.#addListedLeaf(search, number, range);
     for (let index = 0; level > 1 && index < page.count; index += 1) {
       const { low = allKeys.start, high } = page.boundsOfChild(index, { low: range.start, high: range.end });
@@ -143,10 +157,8 @@ class LmdbSalvage {
     const page = unlessDamaged(() => new TreePage(bytes, { page: number, isLeaf, txn: this.#commit.txn }));
     if (!page) return undefined;
     const indexes = () => Array.from({ length: page.count }, (_, index) => index);
-    if (!isLeaf) {
-      const children = () => indexes().map((index) => page.child(index));
-      return { kind: "branch", children, childFor: (key) => page.child(page.childFor(key)) };
-    }
+    if (!isLeaf)
+      return { kind: "branch", children: () => childrenOf(page), childFor: (key) => page.child(page.childFor(key)) };
     const rowAt = (index: number): LeafRow | undefined => {
       const node = nodeAt(bytes, page.offset(index), allKeys);
       if (!node) this.#file.onLateDamage();
@@ -248,7 +260,7 @@ class LmdbSalvage {
       else branches.add(number);
     }
     for (const number of candidates.from(0)) if (!this.#reached.has(number)) ids.add(number);
-    const childrenOf = (number: number) => {
+    const below = (number: number) => {
       const node = branches.has(number) ? this.#soundNode(number) : undefined;
       return node?.kind === "branch" ? node.children() : undefined;
     };
@@ -262,7 +274,11 @@ class LmdbSalvage {
       const owner = owners.length === 1 ? owners[0] : undefined;
       return span && { first: span.first, last: span.last, rowCount: nodes.length, owner };
     };
-    return orphansAmong({ ids, childrenOf, leaf });
+    return orphansAmong({ ids, childrenOf: below, leaf });
+  }
+
+  #tableOf(leaves: readonly SalvagedSpan[], lost: readonly LostRange[]): SalvagedTable {
+    return tableOfLeaves(leaves, lost, this.#file.readAhead && this.#subtrees);
   }
 
   #finish(search: TableSearch): SalvagedTable {
@@ -281,7 +297,7 @@ class LmdbSalvage {
     }
     // A mend leaves the pages of the rows that it drops. An encrypted tree still names those rows, so they are looked for.
     if (tree.isMended && search.name === rowsTable) lost.push(allKeys);
-    const table = tableOfLeaves(leaves, search.rowCount === tree.entries ? lost : [...lost, ...doubtful]);
+    const table = this.#tableOf(leaves, search.rowCount === tree.entries ? lost : [...lost, ...doubtful]);
     return withChanges(table, new Map([...misplaced].filter(([key]) => !table.get(Buffer.from(key, "latin1")))));
   }
 }

@@ -1,6 +1,10 @@
 /** What can be read of one table of a damaged store, and the parts from which both kinds of tree assemble that. */
 import { Buffer } from "node:buffer";
 import type { RowCheck } from "../lmdb/page-cache.js";
+import type { PageRun } from "../lmdb/page-set.js";
+
+/** How many values are asked for at once. Each has up to 128 KiB, or rarely 1 MiB. */
+const rowsAhead = 64;
 
 /** Where a row is stored: in which pages or, in an encrypted store, in which rows of its tree. */
 export interface Place {
@@ -27,10 +31,12 @@ export interface SalvagedTable {
   /**
    * In key order. If the table has a row check, each has passed it; otherwise the caller must verify the values.
    *
-   * @param isWanted the values of other rows are not read
+   * @param isWanted called once for each row; the values of the others are not read
    */
   rows(isWanted?: KeyFilter): Iterable<SalvagedRow>;
   get(key: Uint8Array): Buffer | undefined;
+  /** A hint that these keys will be looked up soon. */
+  readonly readAhead?: ((keys: readonly Buffer[]) => void) | undefined;
   /**
    * Sorted and disjoint. A key in one of these that has no row may have had one. A row within a range is as good as any
    * other. If the key of a lost row is known, its range holds that key alone; see {@link soleKeyOf}.
@@ -44,6 +50,8 @@ export type RowChecks = Readonly<Record<string, RowCheck>>;
 export interface LeafRow {
   readonly key: Buffer;
   readonly place?: Place | undefined;
+  /** The pages of a value that LMDB keeps outside its leaf. */
+  readonly overflow?: PageRun;
   value(): Buffer;
 }
 
@@ -55,8 +63,22 @@ export interface KeySpan {
 
 /** Adjacent rows: what is left of a leaf, or a whole subtree. */
 export interface SalvagedSpan extends KeySpan {
+  /** The top node, if it is a subtree. */
+  readonly node?: number;
   rows(): Iterable<LeafRow>;
   get(key: Buffer): LeafRow | undefined;
+}
+
+/** Starts the reads that will soon be needed, so that the disk gets many at once. */
+export interface TableReadAhead {
+  readValuesAhead(rows: readonly LeafRow[]): void;
+  readKeysAhead(lookups: readonly Lookup[]): void;
+}
+
+/** The way to a key, which has got as far as a node. */
+export interface Lookup {
+  readonly key: Buffer;
+  readonly node: number | undefined;
 }
 
 export const allKeys: LostRange = { start: Buffer.alloc(0), end: undefined };
@@ -78,6 +100,15 @@ export function soleKeyOf({ start, end }: LostRange): Buffer | undefined {
 
 export function isInRange(key: Uint8Array, { start, end }: LostRange): boolean {
   return Buffer.compare(start, key) <= 0 && (!end || Buffer.compare(key, end) < 0);
+}
+
+/** Reads no value. */
+export function forEachKey(table: SalvagedTable, action: (key: Buffer) => void): void {
+  const noRows = table.rows((key) => {
+    action(key);
+    return false;
+  });
+  Array.from(noRows);
 }
 
 /** Whether a table has no row under this key, but may have had one. */
@@ -120,24 +151,36 @@ export function leavesWithin<Leaf extends KeySpan>(range: LostRange, candidates:
   return overlaps ? [] : leaves;
 }
 
-export function tableOfLeaves(unsorted: readonly SalvagedSpan[], lost: readonly LostRange[]): SalvagedTable {
+export function tableOfLeaves(
+  unsorted: readonly SalvagedSpan[],
+  lost: readonly LostRange[],
+  ahead?: TableReadAhead,
+): SalvagedTable {
   const leaves = [...unsorted].sort((a, b) => Buffer.compare(a.first, b.first));
+  const leafFor = (key: Uint8Array): SalvagedSpan | undefined => {
+    let [low, high] = [0, leaves.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((leaves[middle]?.last.compare(key) ?? 0) < 0) low = middle + 1;
+      else high = middle;
+    }
+    return leaves[low];
+  };
+  function* withValues(rows: readonly LeafRow[]): Generator<SalvagedRow> {
+    ahead?.readValuesAhead(rows);
+    for (const row of rows) yield { key: row.key, value: row.value(), place: row.place };
+  }
   return {
     lost: joinedRanges(lost),
     *rows(isWanted = () => true) {
+      const next: LeafRow[] = [];
       for (const leaf of leaves)
         for (const row of leaf.rows())
-          if (isWanted(row.key)) yield { key: row.key, value: row.value(), place: row.place };
+          if (isWanted(row.key) && next.push(row) === rowsAhead) yield* withValues(next.splice(0));
+      yield* withValues(next);
     },
-    get(key) {
-      let [low, high] = [0, leaves.length];
-      while (low < high) {
-        const middle = (low + high) >>> 1;
-        if ((leaves[middle]?.last.compare(key) ?? 0) < 0) low = middle + 1;
-        else high = middle;
-      }
-      return leaves[low]?.get(Buffer.from(key))?.value();
-    },
+    get: (key) => leafFor(key)?.get(Buffer.from(key))?.value(),
+    readAhead: ahead && ((keys) => ahead.readKeysAhead(keys.map((key) => ({ key, node: leafFor(key)?.node })))),
   };
 }
 
@@ -167,14 +210,15 @@ export function withRows(
   }
   return {
     lost: table.lost.filter((range) => !soleKeyOf(range) || !changes.has(nameOf(range.start))),
+    readAhead: table.readAhead,
     get: (key) => (changes.has(nameOf(key)) ? changes.get(nameOf(key))?.value() : table.get(key)),
     *rows(isWanted = () => true) {
       let next = 0;
-      for (const row of table.rows(isWanted)) {
+      for (const row of table.rows((key) => !changes.has(nameOf(key)) && isWanted(key))) {
         const [name, from] = [nameOf(row.key), next];
         while (next < names.length && (names[next] ?? "") <= name) next += 1;
         yield* changed(from, next, isWanted);
-        if (!changes.has(name)) yield row;
+        yield row;
       }
       yield* changed(next, names.length, isWanted);
     },

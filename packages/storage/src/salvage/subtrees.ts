@@ -7,10 +7,10 @@ import { assert } from "@quorumfs/core";
 import type { PageFile } from "../lmdb/tree-check.js";
 import { PageSet } from "../lmdb/page-set.js";
 import type { OnProgress } from "./progress.js";
-import type { KeySpan, LeafRow, SalvagedSpan } from "./salvaged-table.js";
+import type { KeySpan, LeafRow, Lookup, SalvagedSpan, TableReadAhead } from "./salvaged-table.js";
 
-/** The paths of a few lookups that advance side by side, and the branches near the root. */
-const cachedNodesMax = 64;
+/** The paths of the lookups that were read ahead, and the branches near the root. */
+const cachedNodesMax = 256;
 
 export interface SalvageObserver {
   readonly onProgress: OnProgress;
@@ -25,26 +25,52 @@ export type SoundNode =
   | { readonly kind: "branch"; children(): readonly number[]; childFor(key: Buffer): number | undefined }
   | { readonly kind: "leaf"; rows(): readonly LeafRow[]; get(key: Buffer): LeafRow | undefined };
 
-export class Subtrees {
-  readonly #read: (id: number) => SoundNode | undefined;
+export interface SoundNodes {
+  readonly read: (id: number) => SoundNode | undefined;
+  readonly readAhead: (ids: readonly number[]) => void;
+  readonly readValuesAhead: (rows: readonly LeafRow[]) => void;
+}
+
+export class Subtrees implements TableReadAhead {
+  readonly #nodes: SoundNodes;
   readonly #observer: SalvageObserver;
   readonly #cache = new Map<number, SoundNode>();
 
-  constructor(read: (id: number) => SoundNode | undefined, observer: SalvageObserver) {
-    this.#read = read;
+  constructor(nodes: SoundNodes, observer: SalvageObserver) {
+    this.#nodes = nodes;
     this.#observer = observer;
   }
 
   /** The rows below a node. @param parts its rows or children, in order */
   span(id: number, parts: readonly KeySpan[]): SalvagedSpan {
     const { first, last } = spanOfAll(parts);
-    return { first, last, rows: () => this.#rows(id), get: (key) => this.#get(id, key) };
+    return { first, last, node: id, rows: () => this.#rows(id), get: (key) => this.#get(id, key) };
+  }
+
+  readValuesAhead(rows: readonly LeafRow[]): void {
+    this.#nodes.readValuesAhead(rows);
+  }
+
+  /** The lookups advance side by side, one level at a time. */
+  readKeysAhead(lookups: readonly Lookup[]): void {
+    this.#nodes.readAhead(lookups.flatMap(({ node }) => (node === undefined || this.#cache.has(node) ? [] : node)));
+    const [below, rows]: [Lookup[], LeafRow[]] = [[], []];
+    for (const { key, node: id } of lookups) {
+      const node = id === undefined ? undefined : this.#node(id);
+      const row = node?.kind === "leaf" && node.get(key);
+      if (row) rows.push(row);
+      if (node?.kind === "branch") below.push({ key, node: node.childFor(key) });
+    }
+    this.readValuesAhead(rows);
+    if (below.length > 0) this.readKeysAhead(below);
   }
 
   *#rows(id: number): Generator<LeafRow> {
     const node = this.#node(id);
-    if (node?.kind === "leaf") yield* node.rows();
-    else for (const child of node?.children() ?? []) yield* this.#rows(child);
+    if (node?.kind === "leaf") return yield* node.rows();
+    const children = node?.children() ?? [];
+    this.#nodes.readAhead(children);
+    for (const child of children) yield* this.#rows(child);
   }
 
   #get(id: number | undefined, key: Buffer): LeafRow | undefined {
@@ -53,7 +79,7 @@ export class Subtrees {
   }
 
   #node(id: number): SoundNode | undefined {
-    const node = this.#cache.get(id) ?? this.#read(id);
+    const node = this.#cache.get(id) ?? this.#nodes.read(id);
     if (this.#cache.size === cachedNodesMax) this.#cache.clear();
     if (node) this.#cache.set(id, node);
     else this.#observer.onLateDamage();
