@@ -1,3 +1,5 @@
+import { writeSync } from "node:fs";
+import { isMainThread } from "node:worker_threads";
 import { type Log, type LogFields, noop } from "@quorumfs/core";
 import winston from "winston";
 import { type LogLevel, logLevels } from "../log-flags.js";
@@ -69,7 +71,19 @@ function consoleTransportOf(kind: "human" | "json"): winston.transport {
   return new winston.transports.Console({
     stderrLevels: [...logLevels],
     format: kind === "json" ? winston.format.json({ replacer }) : winston.format.printf(humanLine),
+    ...(!isMainThread && { log: writeFromThread }),
   });
+}
+
+/** A thread's own `process.stderr` holds lines back while that thread is busy, which is for hours in a rebuild. */
+function writeFromThread(info: winston.Logform.TransformableInfo, done: () => void): void {
+  let rest = Buffer.from(`${String(info[Symbol.for("message")])}\n`);
+  try {
+    while (rest.length > 0) rest = rest.subarray(writeSync(2, rest));
+  } catch {
+    process.stderr.write(rest);
+  }
+  done();
 }
 
 /** `12:00:00.123 warn datanode-2 peer.lost peer=3 reason="connection refused"` */
