@@ -8,17 +8,27 @@ beforeAll(buildOnce, buildTimeoutMs);
 
 const processLog = pathToFileURL(join(import.meta.dirname, "../../dist/log/adapters/process-log.js"));
 
-/** Logs, and ends the process before its event loop has had another turn. */
-const thread = `
-  import("${processLog}").then(async ({ createLog }) => {
-    const log = createLog({ component: "datanode", level: "info", console: "human" });
-    await new Promise(setImmediate);
-    for (const percent of [10, 20, 30]) log.info("progress", { percent });
-    process.kill(process.pid, "SIGKILL");
-  });`;
-
-test("the lines of a thread that stays busy reach standard error", () => {
+/** The numbers in the lines that a second thread logs. */
+function loggedBy(body) {
+  const thread = `
+    import("${processLog}").then(async ({ createLog }) => {
+      const log = createLog({ component: "datanode", level: "info", console: "json" });
+      await new Promise(setImmediate);
+      ${body}
+    });`;
   const main = `new (require("node:worker_threads").Worker)(process.argv[1], { eval: true })`;
   const { stderr } = spawnSync(process.execPath, ["-e", main, thread], { encoding: "utf8" });
-  expect(stderr.match(/percent=\d+/g)).toEqual(["percent=10", "percent=20", "percent=30"]);
+  return stderr.match(/.+/g).map((line) => JSON.parse(line).number);
+}
+
+test("the lines of a thread that stays busy reach standard error", () => {
+  const body = `
+    for (const number of [1, 2, 3]) log.info("progress", { number });
+    process.kill(process.pid, "SIGKILL");`;
+  expect(loggedBy(body)).toEqual([1, 2, 3]);
+});
+
+test("short lines do not overtake long ones", () => {
+  const body = `for (const number of [1, 2, 3, 4]) log.info("text", { number, text: "x".repeat(number % 2 ? 9000 : 9) });`;
+  expect(loggedBy(body)).toEqual([1, 2, 3, 4]);
 });

@@ -75,13 +75,24 @@ function consoleTransportOf(kind: "human" | "json"): winston.transport {
   });
 }
 
-/** A thread's own `process.stderr` holds lines back while that thread is busy, which is for hours in a rebuild. */
+/** A pipe takes this much as a whole, or not at all. */
+const atomicBytesMax = 4096;
+let queuedLines = 0;
+
+/**
+ * A thread's own `process.stderr` holds lines back while that thread is busy, as in a rebuild. So it only gets those that
+ * might be torn, or cannot be written now, and any that would overtake these.
+ */
 function writeFromThread(info: winston.Logform.TransformableInfo, done: () => void): void {
   let rest = Buffer.from(`${String(info[Symbol.for("message")])}\n`);
   try {
-    while (rest.length > 0) rest = rest.subarray(writeSync(2, rest));
+    if (queuedLines === 0 && rest.length <= atomicBytesMax) rest = rest.subarray(writeSync(2, rest));
   } catch {
-    process.stderr.write(rest);
+    // The pipe is full.
+  }
+  if (rest.length > 0) {
+    queuedLines += 1;
+    process.stderr.write(rest, () => (queuedLines -= 1));
   }
   done();
 }
