@@ -1,4 +1,5 @@
 /** Tells people how far the work on a damaged store has got, which can take hours. */
+import { PageSet } from "../lmdb/page-set.js";
 import type { PageFile } from "../lmdb/tree-check.js";
 
 /** A step may come more than once, as for the commit before the newest. */
@@ -29,11 +30,13 @@ export function occasionally(
 
 /** A file for one check of its trees. Most pages of large values are not read, so the check may end early. */
 export function withCheckProgress(file: PageFile, onProgress: OnProgress): PageFile {
+  const counted = new PageSet();
   let done = 0;
   return {
     ...file,
     read(page, count) {
-      done += count;
+      if (!counted.has(page)) done += count;
+      counted.add(page);
       onProgress({ step: "checking pages", done, total: file.pages });
       return file.read(page, count);
     },

@@ -11,6 +11,7 @@ import { DataKeys, saltBytes } from "../../src/encryption/data-keys.js";
 import { RowCipher } from "../../src/encryption/row-cipher.js";
 import { findTreeDamage, newestCommit } from "../../src/lmdb/tree-check.js";
 import { salvageCommit } from "../../src/salvage/commit-salvage.js";
+import { withCheckProgress } from "../../src/salvage/progress.js";
 
 const rows = 3000;
 let directory;
@@ -69,8 +70,10 @@ describe.each([
 ])("a %s store", (_, keys) => {
   test("is checked with few waits for the disk", async () => {
     const { file, counts } = await watchedStore(keys);
-    expect(findTreeDamage(file)).toBeUndefined();
+    let progress;
+    expect(findTreeDamage(withCheckProgress(file, (newest) => (progress = newest)))).toBeUndefined();
     expectFewWaits(counts);
+    expect(progress.done).toBeLessThanOrEqual(counts.read.size + 8);
   });
 
   test("is salvaged with few waits for the disk", async () => {
