@@ -54,7 +54,7 @@ async function fillThroughS3(name: StoreName, options: GenerateOptions): Promise
   let next = 0;
   const putNext = (client: S3Client): Promise<void> => {
     const object = next++;
-    return client.put(keyOf(object), contentOf(object));
+    return retry(() => client.put(keyOf(object), contentOf(object)));
   };
   // Each run has new clients, whose signatures are fresh.
   for (let left = options.objects; left > 0; left = options.objects - next) {
