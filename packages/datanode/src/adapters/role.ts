@@ -84,7 +84,9 @@ async function startNode(config: BinaryConfig, { number, count, disk }: Slot, ho
   // With `--disks`, the main process has already refused a disk that may only be unmounted.
   const storesDirectory = await locateStore({ dataDirectory, metadataDirectory, mayBeNew: disk !== undefined, log });
   if (isShared && isMarkedDamaged(join(storesDirectory, mainStore))) {
-    const message = "the check of its damaged store would block the other roles, so it needs a process of its own";
+    const message =
+      "its store is damaged. The repair would block the other roles, so it needs a process of its own, " +
+      "which starts now and logs its progress";
     throw new QuorumError({ code: "unavailable", message });
   }
   releaseBallastIfFull(storesDirectory);

@@ -66,17 +66,20 @@ export async function rebuildStore<Plan extends RebuiltStore>(
   const { directory, keys } = options;
   const unlock = lockDirectory(directory);
   const draft = join(directory, "rebuilding");
-  let rowsInAll = 0;
+  let [rowsInAll, isWriting] = [0, false];
   const onProgress = (progress: Progress): void => {
     if (progress.step === "reading rows") rowsInAll = Math.max(progress.done, progress.total);
-    options.onProgress?.(progress);
+    // Those rows are the ones that are being written.
+    if (progress.step !== "searching rows" || !isWriting) options.onProgress?.(progress);
   };
   function* counted(writes: Iterable<PlacedWrite>): Generator<PlacedWrite> {
     let done = 0;
+    isWriting = true;
     for (const write of writes) {
       onProgress({ step: "writing rows", done: (done += 1), total: rowsInAll });
       yield write;
     }
+    isWriting = false;
   }
   try {
     let planned: Plan;

@@ -8,6 +8,7 @@ import type { RowCheck } from "../lmdb/page-cache.js";
 import { PageSet } from "../lmdb/page-set.js";
 import { type Branch, decodeNode, type Leaf } from "../tree/tree-node.js";
 import { decodeRoot, rootRow, rowKeyBytes, rowKeyOf, rowNumberOf, type TableState } from "../tree/tree-root.js";
+import { withScanProgress } from "./progress.js";
 import {
   allKeys,
   forEachKey,
@@ -133,7 +134,8 @@ class EncryptedSalvage {
     if (this.#lostNodes.length > 0) this.#adopt(this.#lostNodes, this.#findOrphans());
     const tables = [...this.#searches.values()].map(({ name, number, count, rowCount, leaves, lost }) => {
       const missing = rowCount === count ? [] : this.#lostNodes.flatMap((range) => partOf(range, number));
-      return [name, tableOfLeaves(leaves, [...lost, ...missing], this.#subtrees)] as const;
+      const table = tableOfLeaves(leaves, [...lost, ...missing], this.#subtrees);
+      return [name, withScanProgress(table, rowCount, this.#options.observer.onProgress)] as const;
     });
     return { tables: new Map(tables), damage: this.#damage, unreached };
   }

@@ -22,6 +22,7 @@ import { compareBytes, numberAt, pageFlags, pageHeaderBytes, type Tree, TreePage
 import { rowsTable } from "../tree/tree-root.js";
 import { byKey, chainedNodes, judgeNodes, type LeafNode, listedNodes, nodeAt, rowOfNode } from "./damaged-leaf.js";
 import { unreachedPages } from "./page-scan.js";
+import { withScanProgress } from "./progress.js";
 import {
   allKeys,
   keyAfter,
@@ -298,7 +299,8 @@ class LmdbSalvage {
     // A mend leaves the pages of the rows that it drops. An encrypted tree still names those rows, so they are looked for.
     if (tree.isMended && search.name === rowsTable) lost.push(allKeys);
     const table = this.#tableOf(leaves, search.rowCount === tree.entries ? lost : [...lost, ...doubtful]);
-    return withChanges(table, new Map([...misplaced].filter(([key]) => !table.get(Buffer.from(key, "latin1")))));
+    const moved = new Map([...misplaced].filter(([key]) => !table.get(Buffer.from(key, "latin1"))));
+    return withScanProgress(withChanges(table, moved), search.rowCount, this.#file.onProgress);
   }
 }
 

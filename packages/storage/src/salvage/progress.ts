@@ -1,10 +1,11 @@
 /** Tells people how far the work on a damaged store has got, which can take hours. */
 import { PageSet } from "../lmdb/page-set.js";
 import type { PageFile } from "../lmdb/tree-check.js";
+import type { SalvagedTable } from "./salvaged-table.js";
 
 /** A step may come more than once, as for the commit before the newest. */
 export interface Progress {
-  readonly step: "checking pages" | "reading rows" | "searching pages" | "writing rows";
+  readonly step: "checking pages" | "reading rows" | "searching pages" | "searching rows" | "writing rows";
   readonly done: number;
   /** An estimate. */
   readonly total: number;
@@ -39,6 +40,20 @@ export function withCheckProgress(file: PageFile, onProgress: OnProgress): PageF
       counted.add(page);
       onProgress({ step: "checking pages", done, total: file.pages });
       return file.read(page, count);
+    },
+  };
+}
+
+/** @param total about how many rows the table has */
+export function withScanProgress(table: SalvagedTable, total: number, onProgress: OnProgress): SalvagedTable {
+  return {
+    ...table,
+    rows(isWanted = () => true) {
+      let done = 0;
+      return table.rows((key) => {
+        onProgress({ step: "searching rows", done: (done += 1), total });
+        return isWanted(key);
+      });
     },
   };
 }

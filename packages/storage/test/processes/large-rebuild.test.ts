@@ -60,7 +60,7 @@ test.each(isSoak ? [false, true] : [false])(
     await directory.remove();
     expect(status === 0 ? "" : stderr).toBe("");
     const { peak, intact, steps } = JSON.parse(stdout);
-    expect(steps).toEqual(["searching pages", "reading rows", "checking pages"]);
+    expect(steps).toEqual(["searching pages", "reading rows", "searching rows", "checking pages"]);
     expect(intact).toBeGreaterThanOrEqual(rows - 3);
     expect(peak).toBeLessThan(5 * 2 ** 20);
   },

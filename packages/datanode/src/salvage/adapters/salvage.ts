@@ -72,17 +72,20 @@ export async function salvage(options: SalvageOptions): Promise<SalvageSummary> 
   try {
     const stores = remains.stores.flatMap((store): readonly FoundStore[] => {
       try {
+        // Afterwards, the rows are read for the files, which have a report of their own.
+        let { onReading } = options;
         const tables = readDamagedStore({
           ...store,
           keys: keys.get(store.home),
           rowChecks: voteRowChecks,
           search: rowSearch,
           onProgress: occasionally(
-            (progress) => options.onReading?.({ directory: store.directory, ...progress }),
+            (progress) => onReading?.({ directory: store.directory, ...progress }),
             () => performance.now(),
           ),
           onLateDamage: () => void failing.add(store.directory),
         });
+        onReading = undefined;
         opened.push(tables);
         unproven.push(...doubtfulPartsOf(store, tables));
         return [{ ...store, tables }];
