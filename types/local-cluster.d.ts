@@ -569,13 +569,16 @@ interface ThrottleOptions {
   readonly clock: Clock;
   /** Whether clients are queueing up. Default: never. */
   readonly isBusy?: () => boolean;
+  /** Whether they have done so lately, for work that can adapt only every few seconds. Default: `isBusy`. */
+  readonly wasBusy?: () => boolean;
   /** The operator's rate in bytes per second; 0, the default, leaves it to the throttle. */
   readonly fixedRate?: () => number;
 }
 declare class Throttle {
   #private;
   readonly isBusy: () => boolean;
-  constructor({ clock, isBusy, fixedRate }: ThrottleOptions);
+  readonly wasBusy: () => boolean;
+  constructor({ clock, isBusy, wasBusy, fixedRate }: ThrottleOptions);
   /** Whether the operator has set the limit. */
   get isFixed(): boolean;
   /** The current limit for all jobs together; Infinity if there is none. */

@@ -85,6 +85,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   // The parts depend on each other, so these callbacks refer to parts that are created further down.
   const isFull = () => chunks.isFull;
   const isBusy = () => serve.loadMeter.isBusy;
+  const wasBusy = () => serve.loadMeter.wasBusy;
   const sync = () => maintain.syncStatus;
   const hasCaughtUp = () => maintain.catchUp.hasCaughtUp;
   const shareOfVolume = (volumeBytes: number) =>
@@ -119,7 +120,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const time = new Timekeeper({ clock, local, peers, events, disk, log });
   const context = replicaContext({ ...local, clock, refresh: () => fetchNewerLayout().catch(noop) });
   const partitions = () => partitionCountOf(local.store.view.layout);
-  const jobs = new Jobs({ isBusy, fixedRate: () => local.store.view.jobBytesPerSecond, clock, log });
+  const jobs = new Jobs({ isBusy, wasBusy, fixedRate: () => local.store.view.jobBytesPerSecond, clock, log });
   const catchUpLimit = { itemsPerSecond: config.catchUpRecordsPerSecond, bytesPerSecond: config.catchUpBytesPerSecond };
   for (const name of ["catch-up", "chunks"] as const) jobs.get(name).limit = () => catchUpLimit;
   const { incarnation: run, summarizedSince } = local.identity;

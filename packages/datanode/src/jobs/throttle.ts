@@ -30,6 +30,8 @@ export interface ThrottleOptions {
   readonly clock: Clock;
   /** Whether clients are queueing up. Default: never. */
   readonly isBusy?: () => boolean;
+  /** Whether they have done so lately, for work that can adapt only every few seconds. Default: `isBusy`. */
+  readonly wasBusy?: () => boolean;
   /** The operator's rate in bytes per second; 0, the default, leaves it to the throttle. */
   readonly fixedRate?: () => number;
 }
@@ -38,6 +40,7 @@ const emptyWindow = { repair: 0, upkeep: 0, repairedBytes: 0, steps: 0, busyStep
 
 export class Throttle {
   readonly isBusy: () => boolean;
+  readonly wasBusy: () => boolean;
   readonly #clock: Clock;
   readonly #fixedRate: () => number;
   readonly #all: RateLimiter;
@@ -48,8 +51,9 @@ export class Throttle {
   /** The most that repair has written in a second: what the disk and the network are known to manage. */
   #peakRate = 0;
 
-  constructor({ clock, isBusy = () => false, fixedRate = () => 0 }: ThrottleOptions) {
+  constructor({ clock, isBusy = () => false, wasBusy = isBusy, fixedRate = () => 0 }: ThrottleOptions) {
     this.isBusy = isBusy;
+    this.wasBusy = wasBusy;
     this.#clock = clock;
     this.#fixedRate = fixedRate;
     this.#all = new RateLimiter(clock, () => this.bytesPerSecond);

@@ -17,7 +17,7 @@ import {
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
-import type { Jobs } from "../../jobs/jobs.js";
+import { shareWhenBusy } from "../../jobs/throttle.js";
 import { FileTakeover, type FileTakeoverOptions, type TakeoverResult } from "./file-takeover.js";
 import {
   type FileName,
@@ -34,9 +34,14 @@ import {
  */
 const filesAtOnce = 32;
 
+/** The throttle sees only this node's load, but a read of a file costs its source about as much. */
+const filesAtOnceWhenBusy = Math.floor(filesAtOnce * shareWhenBusy);
+
+/** Files that need nothing wait for nothing. After this many, a worker lets the node serve its clients. */
+const heldFilesPerTurn = 4;
+
 export interface RecordTakeoverOptions extends RecordWindowsOptions, FileTakeoverOptions {
   readonly store: ClusterStore;
-  readonly jobs: Jobs;
   readonly refresh: () => Promise<void>;
   /** Called when a file has been copied or settled. */
   readonly onFileCopied: (bytes: number) => void;
@@ -120,25 +125,30 @@ export class RecordTakeover {
     }
   }
 
-  async #takeAll({ files, respondents }: RecordWindow, signal: AbortSignal): Promise<void> {
-    const { jobs, onFileCopied } = this.#options;
+  async #takeAll({ files, respondents, isBusy }: RecordWindow, signal: AbortSignal): Promise<void> {
+    const { jobs, onFileCopied, clock } = this.#options;
     let nextIndex = 0;
     const runWorker = async (): Promise<void> => {
+      let heldFiles = 0;
       for (let file = files[nextIndex++]; file && !signal.aborted; file = files[nextIndex++]) {
         const partition = this.#remaining.get(file.partition);
         if (!partition) continue;
         try {
           const bytes = await this.#take(file, partition, respondents, signal);
-          if (bytes === "held") continue;
-          onFileCopied(bytes);
-          await jobs.get("takeover").spend(bytes, signal);
+          if (bytes !== "held") {
+            onFileCopied(bytes);
+            await jobs.get("takeover").spend(bytes, signal);
+          } else if ((heldFiles += 1) % heldFilesPerTurn === 0) {
+            await new Promise<void>((resolve) => clock.endOfTurn(resolve));
+          }
         } catch (thrown) {
           const { message } = QuorumError.from(thrown);
           this.#block(file.partition, `${this.#nameOf(file)}: ${message}`);
         }
       }
     };
-    await Promise.all(Array.from({ length: filesAtOnce }, runWorker));
+    const workers = isBusy && !jobs.throttle.isFixed ? filesAtOnceWhenBusy : filesAtOnce;
+    await Promise.all(Array.from({ length: workers }, runWorker));
   }
 
   async #take(

@@ -20,6 +20,7 @@ import {
 } from "@quorumfs/core";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
 import type { Peers } from "../../cluster/peers.js";
+import type { Jobs } from "../../jobs/jobs.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { type PulledPage, type PulledRecord, pullRecords } from "../resync/pull-records.js";
@@ -44,6 +45,8 @@ export interface RecordWindow {
   readonly files: readonly WindowFile[];
   /** The nodes that have reported the whole window. */
   readonly respondents: ReadonlySet<NodeId>;
+  /** Whether clients have lately had to wait for one of them. */
+  readonly isBusy: boolean;
   /** Errors of the other nodes. */
   readonly failures: ReadonlyMap<NodeId, QuorumError>;
   /** The last file of this window, after which the next one begins; undefined if this is the last window. */
@@ -67,6 +70,7 @@ export interface RecordWindowsOptions {
   readonly context: ReplicaContext;
   readonly peers: Peers;
   readonly clock: Clock;
+  readonly jobs: Jobs;
   readonly self: NodeId;
 }
 
@@ -75,6 +79,8 @@ interface Listing {
   readonly records: readonly PulledRecord[];
   /** Undefined if the node has more records. */
   readonly floors: ReadonlyMap<number, number> | undefined;
+  /** False in a leftover, since that news would be old. */
+  readonly isBusy: boolean;
 }
 
 /**
@@ -83,7 +89,7 @@ interface Listing {
  * @param partitions those of the previous window, or some of them. Files of the others may still appear.
  */
 export async function readWindow(
-  { self, replica, context, peers, clock }: RecordWindowsOptions,
+  { self, replica, context, peers, clock, jobs }: RecordWindowsOptions,
   partitions: readonly WindowPartition[],
   previous: RecordWindow | undefined,
   signal: AbortSignal,
@@ -96,8 +102,10 @@ export async function readWindow(
   ): AsyncGenerator<PulledPage> {
     const numbers = new Set<number>(selected.map(({ partition }) => partition));
     const filter = (file: FileName): boolean => numbers.has(partitionOf(file));
-    for await (const records of replica.scans.survey({ filter, ...(after && { after }) }))
-      yield { kind: "records", records };
+    for await (const records of replica.scans.survey({ filter, ...(after && { after }) })) {
+      yield { kind: "records", records, isBusy: jobs.throttle.wasBusy() };
+      await jobs.get("takeover").yieldToClients(signal);
+    }
     const floors = await replica.floorsOf(numbers);
     yield { kind: "floors", floors: new Map([...floors].map(([partition, floor]) => [partition, floor ?? 0])) };
   }
@@ -105,7 +113,7 @@ export async function readWindow(
   const listings = new Map<NodeId, Listing>();
   const failures = new Map<NodeId, QuorumError>();
   const list = async ([node, selected]: [NodeId, WindowPartition[]]) => {
-    const leftover = previous?.leftovers.get(node) ?? { records: [], floors: undefined };
+    const leftover = previous?.leftovers.get(node) ?? { records: [], floors: undefined, isBusy: false };
     if (leftover.floors || leftover.records.length >= windowRecords / 2) return void listings.set(node, leftover);
     const after = leftover.records.at(-1) ?? previous?.endsAt;
     try {
@@ -126,7 +134,7 @@ export async function readWindow(
   const leftovers = new Map<NodeId, Listing>();
   for (const [node, { records, floors: nodeFloors }] of listings) {
     const later = endsAt ? records.filter((record) => compareNames(record, endsAt) > 0) : [];
-    leftovers.set(node, { records: later, floors: nodeFloors });
+    leftovers.set(node, { records: later, floors: nodeFloors, isBusy: false });
     for (const record of records) {
       const { bucket, path } = record;
       if (endsAt && compareNames(record, endsAt) > 0) break;
@@ -141,17 +149,28 @@ export async function readWindow(
       floors.set(partition, Math.max(floor, floors.get(partition) ?? 0));
     }
   }
-  return { files: [...files.values()], respondents: new Set(listings.keys()), failures, endsAt, floors, leftovers };
+  const isBusy = [...listings.values()].some((listing) => listing.isBusy);
+  return {
+    files: [...files.values()],
+    respondents: new Set(listings.keys()),
+    isBusy,
+    failures,
+    endsAt,
+    floors,
+    leftovers,
+  };
 }
 
 async function listingOf(leftover: Listing, pages: AsyncIterable<PulledPage>): Promise<Listing> {
   const records = [...leftover.records];
+  let isBusy = false;
   for await (const page of pages) {
-    if (page.kind === "floors") return { records, floors: page.floors };
+    if (page.kind === "floors") return { records, floors: page.floors, isBusy };
     records.push(...page.records);
+    isBusy ||= page.isBusy;
     if (records.length >= windowRecords) break;
   }
-  return { records, floors: undefined };
+  return { records, floors: undefined, isBusy };
 }
 
 /** The earliest end among the incomplete listings. */

@@ -29,7 +29,8 @@ export type PulledRecord =
   | Extract<SurveyedRecord, { kind: "corrupt" }>;
 
 export type PulledPage =
-  | { readonly kind: "records"; readonly records: readonly PulledRecord[] }
+  /** `isBusy`: clients have lately had to wait for that node. */
+  | { readonly kind: "records"; readonly records: readonly PulledRecord[]; readonly isBusy: boolean }
   /**
    * The final page: the floors of all requested partitions, read after the last record. A floor is an upper bound on
    * the ballot counters of the tombstones that were collected.
@@ -75,7 +76,8 @@ export async function* pullRecords(options: {
     signal,
   });
   for await (const message of messages) {
-    if (message.records.length > 0) yield { kind: "records", records: message.records.map(recordFromWire) };
+    if (message.records.length > 0)
+      yield { kind: "records", records: message.records.map(recordFromWire), isBusy: message.busy ?? false };
     if (message.last) {
       yield { kind: "floors", floors: floorsFrom(message, partitions) };
       return;

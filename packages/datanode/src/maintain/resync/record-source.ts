@@ -116,8 +116,10 @@ export class RecordSource {
   async *#listAll(request: SurveyRequest, signal: CancelSignal): AsyncGenerator<PullRecordsResponse> {
     const { replica, clock, jobs } = this.#options;
     const survey = replica.scans.surveyForPeer(request);
-    for await (const records of inMessages(survey, { clock, job: jobs.get("catch-up"), signal }))
-      yield { records: records.map(recordToWire), floors: [], last: false };
+    for await (const records of inMessages(survey, { clock, job: jobs.get("catch-up"), signal })) {
+      const load = jobs.throttle.wasBusy() && { busy: true };
+      yield { records: records.map(recordToWire), floors: [], last: false, ...load };
+    }
   }
 
   #filterOf(selection: Selection): SurveyRequest["filter"] {

@@ -45,6 +45,9 @@ const busyDelayMs = 20;
 /** After this long without a client, a lag is caused by the background work itself, and delays nobody. */
 const clientsGoneMs = 5000;
 
+/** About as long as a slowed takeover needs for a window of records. */
+const busyMemoryMs = 10_000;
+
 /** For a node with a metadata directory: reports the store's volume as that, and the chunks' volume as its disk. */
 export function withMetadataApart(load: Load, content: Pick<ContentFiles, "space">): Load {
   const { freeBytes, totalBytes } = content.space();
@@ -71,6 +74,7 @@ export class LoadMeter {
   #samples = 0;
   #records = 0;
   #isLagging = false;
+  #busyAtMs = -Infinity;
   #clientWork = { count: 0, atMs: -Infinity };
 
   constructor(options: LoadMeterOptions) {
@@ -81,6 +85,11 @@ export class LoadMeter {
   /** Whether background work should yield to client traffic. */
   get isBusy(): boolean {
     return this.#options.admission.inFlight >= busyOperations || this.#isLagging;
+  }
+
+  /** Whether the node is busy, or was so a few seconds ago. */
+  get wasBusy(): boolean {
+    return this.isBusy || this.#options.clock.nowMs() - this.#busyAtMs < busyMemoryMs;
   }
 
   /** The load since the previous sample. */
@@ -94,6 +103,7 @@ export class LoadMeter {
     const count = admission.finished + admission.inFlight + transfers.bytesRead + transfers.bytesWritten;
     if (count !== this.#clientWork.count) this.#clientWork = { count, atMs: nowMs };
     this.#isLagging = eventLoopDelayMs >= busyDelayMs && nowMs - this.#clientWork.atMs < clientsGoneMs;
+    if (this.isBusy) this.#busyAtMs = nowMs;
     const elapsedS = Math.max(0.001, (nowMs - this.#sampledAtMs) / 1000);
     const operationsPerSecond = (admission.finished - this.#finishedAtLastSample) / elapsedS;
     this.#sampledAtMs = nowMs;

@@ -26,6 +26,7 @@ interface Node {
 /** Node 1 is the reader. Nodes 1, 2, 3 and so on hold the given files, which all count as one partition. */
 class Subject {
   readonly asked: { node: number; after: string }[] = [];
+  yields = 0;
   readonly options: RecordWindowsOptions;
   readonly #nodes: readonly Node[];
 
@@ -46,6 +47,10 @@ class Subject {
       context: { layout: () => layout },
       peers,
       clock: new VirtualClock(),
+      jobs: {
+        throttle: { wasBusy: () => false },
+        get: () => ({ yieldToClients: async () => void (this.yields += 1) }),
+      },
     };
   }
 
@@ -131,6 +136,12 @@ describe("windows over the records of several nodes", () => {
     expect([1, 2, 3].map(scansOf)).toEqual([1, 5, 1]);
     expect(found.get(pathOf(19_000))?.toSorted()).toEqual([2, 3]);
     expect(last.floors.get(partition)).toBe(9);
+  });
+
+  test("gives way to clients while it scans its own store", async () => {
+    const subject = new Subject({ has: range(0, 10) });
+    await subject.readAll();
+    expect(subject.yields).toBe(1);
   });
 
   test("returns the highest floor in the last window", async () => {

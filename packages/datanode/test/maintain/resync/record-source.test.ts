@@ -179,7 +179,8 @@ test("recent changes of a sub-range come first, so that a peer that needs no mor
   const options = { channel: subject.connect(), clock: subject.clock, signal, recentOnly: true };
   const pages: PulledPage[] = [];
   for await (const page of pullRecords({ ...options, partitions })) pages.push(page);
-  expect(pages).toEqual([{ kind: "records", records: [{ ...outline("file-7", 2), size: "content 2".length }] }]);
+  const records = [{ ...outline("file-7", 2), size: "content 2".length }];
+  expect(pages).toEqual([{ kind: "records", records, isBusy: false }]);
 });
 
 describe("a listing", () => {
@@ -228,6 +229,13 @@ describe("a listing", () => {
     const pulled = subject.all().finally(() => (done = true));
     while (!done) await subject.clock.advance(10);
     expect((await pulled).records).toHaveLength(3000);
+  });
+
+  test.each([false, true])("tells the caller whether the node is busy: %s", async (isBusy) => {
+    const subject = await started();
+    await ask(subject.replica, "a", accept(1));
+    subject.busy = isBusy;
+    expect((await subject.pull().next()).value).toMatchObject({ kind: "records", isBusy });
   });
 });
 

@@ -68,3 +68,17 @@ test("the node is busy when the last sample showed event loop lag", () => {
   meter.sample();
   expect(meter.isBusy).toBe(false);
 });
+
+test("the node remembers for ten seconds that it was busy", async () => {
+  const { meter, process, transfers, clock } = subject();
+  expect(meter.wasBusy).toBe(false);
+  process.eventLoopDelayMs = 25;
+  transfers.bytesRead = 1;
+  meter.sample();
+  process.eventLoopDelayMs = 3;
+  await clock.advance(9000);
+  meter.sample();
+  expect([meter.isBusy, meter.wasBusy]).toEqual([false, true]);
+  await clock.advance(1000);
+  expect(meter.wasBusy).toBe(false);
+});

@@ -80,6 +80,8 @@ export interface PullRecordsResponse {
   /** In the last message: the floors of all requested partitions. */
   floors: PartitionFloor[];
   last: boolean;
+  /** Clients have lately had to wait for this node, so the caller should fetch few of these files at once. */
+  busy?: boolean | undefined;
 }
 
 export interface PulledRecord {
@@ -615,7 +617,7 @@ export const PartitionSelection: MessageFns<PartitionSelection> = {
 };
 
 function createBasePullRecordsResponse(): PullRecordsResponse {
-  return { records: [], floors: [], last: false };
+  return { records: [], floors: [], last: false, busy: undefined };
 }
 
 export const PullRecordsResponse: MessageFns<PullRecordsResponse> = {
@@ -628,6 +630,9 @@ export const PullRecordsResponse: MessageFns<PullRecordsResponse> = {
     }
     if (message.last !== false) {
       writer.uint32(24).bool(message.last);
+    }
+    if (message.busy !== undefined) {
+      writer.uint32(32).bool(message.busy);
     }
     return writer;
   },
@@ -669,6 +674,14 @@ export const PullRecordsResponse: MessageFns<PullRecordsResponse> = {
             message.last = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.busy = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -689,6 +702,7 @@ export const PullRecordsResponse: MessageFns<PullRecordsResponse> = {
     message.records = object.records?.map((e) => PulledRecord.fromPartial(e)) || [];
     message.floors = object.floors?.map((e) => PartitionFloor.fromPartial(e)) || [];
     message.last = object.last ?? false;
+    message.busy = object.busy ?? undefined;
     return message;
   },
 };
