@@ -11,7 +11,7 @@ const processLog = pathToFileURL(join(import.meta.dirname, "../../dist/log/adapt
 /** The numbers in the lines that a second thread logs. */
 function loggedBy(body) {
   const thread = `
-    import("${processLog}").then(async ({ createLog }) => {
+    import("${processLog.href}").then(async ({ createLog }) => {
       const log = createLog({ component: "datanode", level: "info", console: "json" });
       await new Promise(setImmediate);
       ${body}
