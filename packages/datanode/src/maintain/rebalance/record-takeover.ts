@@ -34,7 +34,7 @@ import {
  */
 const filesAtOnce = 32;
 
-/** The throttle sees only this node's load, but a read of a file costs its source about as much. */
+/** While this node or any source is busy. The throttle alone would see only this node's load. */
 const filesAtOnceWhenBusy = Math.floor(filesAtOnce * shareWhenBusy);
 
 /** Files that need nothing wait for nothing. After this many, a worker lets the node serve its clients. */

@@ -45,7 +45,7 @@ const busyDelayMs = 20;
 /** After this long without a client, a lag is caused by the background work itself, and delays nobody. */
 const clientsGoneMs = 5000;
 
-/** About as long as a slowed takeover needs for a window of records. */
+/** A takeover asks only once for thousands of files, and one quiet second must not bring it back to full speed. */
 const busyMemoryMs = 10_000;
 
 /** For a node with a metadata directory: reports the store's volume as that, and the chunks' volume as its disk. */
