@@ -43,7 +43,7 @@ if (stockFlag && !vm.SourceTextModule) {
 // Signs that a test depends on the real clock, network or disk, or has a time limit of its own.
 // All of test-support counts as one, except for the entries that are named here.
 const realTime =
-  /test-support(?!\/(fakes|fuzz|suite|policies|register-values|test-keys|content-contract|chunk-caller|rpc-internals))|temporaryDirectory|systemClock|machineClock|performance\.now|Date\.now|hrtime|setTimeout\(|AbortSignal\.timeout|grpcNetwork|Lmdb|"node:(fs|net|http|tls|timers|child_process)|[})], [\d_]{4,}\);|^ +[\d_]{5,},\n *\);/m;
+  /test-support(?!\/(fakes|fuzz|needs|suite|policies|register-values|test-keys|content-contract|chunk-caller|rpc-internals))|temporaryDirectory|systemClock|machineClock|performance\.now|Date\.now|hrtime|setTimeout\(|AbortSignal\.timeout|grpcNetwork|Lmdb|"node:(fs|net|http|tls|timers|child_process)|[})], [\d_]{4,}\);|^ +[\d_]{5,},\n *\);/m;
 
 /** Whether a test file or one of its helpers does so. */
 function usesRealTime(path: string, seen = new Set<string>()): boolean {

@@ -1,6 +1,9 @@
 // Test files run in the worker's own context; see test-runtime.cjs. This prepares it for each file.
+import { appendFileSync } from "node:fs";
+import { relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { setFlagsFromString } from "node:v8";
+import { cpuSeconds } from "./cpu-time.mjs";
 
 const isNode20 = process.version.startsWith("v20.");
 
@@ -19,8 +22,11 @@ export default class WorkerEnvironment {
   global = {};
   #project;
   #variables = { ...process.env };
+  #path;
+  #start = { cpuSeconds: cpuSeconds(), ms: performance.now() };
 
-  constructor({ projectConfig }) {
+  constructor({ projectConfig }, { testPath }) {
+    this.#path = relative(projectConfig.rootDir, testPath);
     this.#project = projectConfig.displayName?.name;
   }
 
@@ -35,6 +41,10 @@ export default class WorkerEnvironment {
   teardown() {
     for (const name of Object.keys(process.env)) delete process.env[name];
     Object.assign(process.env, this.#variables);
+    if (process.env.TEST_TIMES_FILE === undefined) return;
+    const seconds = [cpuSeconds() - this.#start.cpuSeconds, (performance.now() - this.#start.ms) / 1000];
+    const row = [...seconds.map((each) => each.toFixed(1)), this.#project, this.#path];
+    appendFileSync(process.env.TEST_TIMES_FILE, `${row.join("\t")}\n`);
   }
 
   getVmContext() {

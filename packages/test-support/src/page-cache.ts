@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { test } from "@jest/globals";
+import { testIf } from "./needs.js";
 
 /** How much of the file is in the page cache. */
 export function cachedBytes(path = ""): number {
@@ -18,5 +18,4 @@ function canBypassCache(): boolean {
   return cached === 0;
 }
 
-// Needs util-linux's fincore, and a file system with direct I/O.
-export const testCache: typeof test.skip = canBypassCache() ? test : test.skip;
+export const testCache = testIf(canBypassCache(), "fincore, and a file system with direct I/O");

@@ -14,7 +14,8 @@ import { formatLogin, type QuorumFs } from "@quorumfs/client";
 import type { KeyPair } from "@quorumfs/core";
 import { binaryScript } from "@quorumfs/local-cluster";
 import { binary, buildOnce, buildTimeoutMs, clone, Program, startCluster, waitUntil } from "@quorumfs/test-support";
-import { CuttingProxy, describeProgram, startOtherStore } from "@quorumfs/test-support/s3";
+import { describeWith } from "@quorumfs/test-support/needs";
+import { CuttingProxy, startOtherStore } from "@quorumfs/test-support/s3";
 
 jest.setTimeout(2 * buildTimeoutMs);
 
@@ -173,7 +174,7 @@ test("a key that is limited to one bucket can back up that bucket, but not the s
   expect(await create("photos")).toMatchObject({ code: 0, secrets: "no keys" });
 });
 
-describeProgram("jq")("docs/BACKUP.md", () => {
+describeWith("jq")("docs/BACKUP.md", () => {
   test("the commands in the manual work as typed, and recover a file with standard tools", async () => {
     await Promise.all(["a", "index.html", "z"].map((name) => fresh.fs.put(`files/www/${name}`, `in ${name}`)));
     const manual = readFileSync(join(clone, "docs/BACKUP.md"), "utf8");
@@ -185,7 +186,7 @@ describeProgram("jq")("docs/BACKUP.md", () => {
   });
 });
 
-describeProgram("minio")("in MinIO", () => {
+describeWith("minio")("in MinIO", () => {
   test("after kill -9, the next run stores only the remainder, even if a response is lost", async () => {
     await using store = await startOtherStore("minio");
     await old.fs.buckets.create("logs");

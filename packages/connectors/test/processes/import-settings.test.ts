@@ -5,9 +5,9 @@ import { AccessKeys, type KeyPair, publicAccessBlock, silentLog } from "@quorumf
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
 import { buildOnce, buildTimeoutMs, startCluster, waitUntil } from "@quorumfs/test-support";
+import { describeWith } from "@quorumfs/test-support/needs";
 import {
   allowedRequests,
-  describeProgram,
   fillSettings,
   mc,
   minioKeys,
@@ -56,7 +56,7 @@ const policyOf = (...Statement: object[]) => JSON.stringify({ Version: "2012-10-
 const isAllowed = async (who: string, action: string, resource: string, context = {}) =>
   (await fs.access.check({ who, action, resource, context })).allowed;
 
-describeProgram("minio")("from MinIO", () => {
+describeWith("minio")("from MinIO", () => {
   let store: OtherStore;
   let root: KeyPair;
   const fromMinio = (cluster = fs) => importFrom(store.url, root, cluster);

@@ -3,7 +3,8 @@ import { appendFile, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { buildTimeoutMs, clone, waitUntil } from "@quorumfs/test-support";
-import { describeProgram, S3Program } from "@quorumfs/test-support/s3";
+import { describeWith } from "@quorumfs/test-support/needs";
+import { S3Program } from "@quorumfs/test-support/s3";
 import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 import { modifiedAt, readTree, writeTree } from "../support/local-tree.js";
 import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
@@ -21,7 +22,7 @@ beforeAll(async () => {
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-describeProgram("aws")("aws", () => {
+describeWith("aws")("aws", () => {
   let aws: S3Program;
   const s3 = (...args: readonly string[]) => aws.run("s3", ...args);
   beforeAll(() => {
@@ -66,7 +67,7 @@ describeProgram("aws")("aws", () => {
   });
 });
 
-describeProgram("rclone")("rclone", () => {
+describeWith("rclone")("rclone", () => {
   let rclone: S3Program;
   beforeAll(() => {
     rclone = new S3Program(cluster, "rclone", {
@@ -124,7 +125,7 @@ describeProgram("rclone")("rclone", () => {
   });
 });
 
-describeProgram("s3cmd")("s3cmd", () => {
+describeWith("s3cmd")("s3cmd", () => {
   let s3cmd: S3Program;
   beforeAll(async () => {
     const config = join(cluster.directory, "s3cfg");
@@ -152,7 +153,7 @@ describeProgram("s3cmd")("s3cmd", () => {
   });
 });
 
-describeProgram("restic")("restic", () => {
+describeWith("restic")("restic", () => {
   // In CI, aws and rclone write, list, read and delete.
   soakTest("init, two backups, a check of all data, restore, forget and prune work", async () => {
     const restic = new S3Program(cluster, "restic", {

@@ -13,7 +13,8 @@ import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import { Client as MinioClient } from "minio";
 import { pack } from "tar-stream";
 import { buildTimeoutMs, type Cluster, sample, sha256, startCluster, waitUntil } from "@quorumfs/test-support";
-import { describeProgram, S3Program, send } from "@quorumfs/test-support/s3";
+import { describeWith } from "@quorumfs/test-support/needs";
+import { S3Program, send } from "@quorumfs/test-support/s3";
 import { soakTest } from "@quorumfs/test-support/suite";
 import { changing } from "../support/changed-requests.js";
 
@@ -347,7 +348,7 @@ describe("the early refusal of a 50 MB request", () => {
   });
 });
 
-describeProgram("aws")("aws", () => {
+describeWith("aws")("aws", () => {
   const aws = (...args: readonly string[]) =>
     new S3Program(cluster, "aws").run("--endpoint-url", cluster.s3Url, ...args);
 
@@ -367,7 +368,7 @@ describeProgram("aws")("aws", () => {
   });
 });
 
-describeProgram("s5cmd")("s5cmd", () => {
+describeWith("s5cmd")("s5cmd", () => {
   test("mv moves the object whose key has a space, not the one with a plus sign", async () => {
     const s5cmd = new S3Program(cluster, "s5cmd", { args: ["--endpoint-url", cluster.s3Url] });
     await Promise.all([put("a b", "space"), put("a+b", "plus"), put("a c", "alone")]);
@@ -378,7 +379,7 @@ describeProgram("s5cmd")("s5cmd", () => {
   });
 });
 
-describeProgram("curl")("curl", () => {
+describeWith("curl")("curl", () => {
   test("--aws-sigv4 uploads, lists and downloads, but only with the right secret", async () => {
     const curl = (secret: string, ...args: string[]) =>
       new S3Program(cluster, "curl").run(
@@ -403,7 +404,7 @@ describeProgram("curl")("curl", () => {
   });
 });
 
-describeProgram("mc")("mc", () => {
+describeWith("mc")("mc", () => {
   let mc: S3Program;
   const mcOf = ({ accessKey, secretKey }: Cluster<"processes">["adminKey"]) => {
     const MC_HOST_q = cluster.s3Url.replace("//", `//${accessKey}:${secretKey}@`);
@@ -575,7 +576,7 @@ describe("minio-js listens to a bucket", () => {
   }, 180_000);
 });
 
-describeProgram("chromium")("Chromium", () => {
+describeWith("chromium")("Chromium", () => {
   // It depends on `Vary: Origin`, which the tests of "reads" check in CI.
   soakTest(
     "a script can fetch an object cross-origin after the page has loaded it without an Origin header",

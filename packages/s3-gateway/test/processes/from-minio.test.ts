@@ -16,9 +16,9 @@ import {
   startCluster,
   waitUntil,
 } from "@quorumfs/test-support";
+import { describeWith } from "@quorumfs/test-support/needs";
 import {
   allowedRequests,
-  describeProgram,
   fillSettings,
   mc,
   type OtherStore,
@@ -39,7 +39,7 @@ const reader = { accessKey: "mover", secretKey: "may-only-read" };
 const pages = isSoak ? 40 : 10;
 const inDays = (days: number) => new Date(Math.floor(Date.now() / 1000) * 1000 + days * 86_400_000);
 
-describeProgram(isInstalled("minio") ? "mc" : "minio")("docs/FROM-MINIO.md", () => {
+describeWith("minio", "mc")("docs/FROM-MINIO.md", () => {
   let cluster: Cluster<"processes">;
   let minio: OtherStore;
   let source: S3;

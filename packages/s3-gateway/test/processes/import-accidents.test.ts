@@ -4,12 +4,13 @@ import { join } from "node:path";
 import { S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { binary, buildTimeoutMs, Program, waitUntil } from "@quorumfs/test-support";
-import { describeProgram, mc, type OtherStore, startOtherStore, statement } from "@quorumfs/test-support/s3";
+import { describeWith } from "@quorumfs/test-support/needs";
+import { mc, type OtherStore, startOtherStore, statement } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { runCommand } from "../support/command.js";
 import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
-describeProgram("minio")("an import whose source has had an accident", () => {
+describeWith("minio")("an import whose source has had an accident", () => {
   let cluster: GatewayCluster;
   let minio: OtherStore;
   let source: S3;

@@ -6,13 +6,14 @@ import type { AddressInfo } from "node:net";
 import { S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { buildTimeoutMs } from "@quorumfs/test-support";
-import { describeProgram, type OtherStore, startOtherStore } from "@quorumfs/test-support/s3";
+import { describeWith } from "@quorumfs/test-support/needs";
+import { type OtherStore, startOtherStore } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { objectsOf, putInParts } from "../support/bucket-contents.js";
 import { runCommand } from "../support/command.js";
 import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
-describeProgram("minio")("quorumfs import", () => {
+describeWith("minio")("quorumfs import", () => {
   let cluster: GatewayCluster;
   let minio: OtherStore;
   let source: S3;

@@ -14,7 +14,8 @@ import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { buildTimeoutMs, clone, type Cluster, type Program, startCluster, waitUntil } from "@quorumfs/test-support";
 import { askRaw } from "@quorumfs/test-support/console-requests";
-import { describeProgram, S3Program, send, startOtherStore } from "@quorumfs/test-support/s3";
+import { describeWith } from "@quorumfs/test-support/needs";
+import { S3Program, send, startOtherStore } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { runCommand } from "../support/command.js";
 
@@ -52,7 +53,7 @@ async function quorumfs(args: readonly string[], environment = {}): Promise<stri
 function testClient(client: string, roundTrip: (kind: "kms" | "customer", name: string) => Promise<unknown>): void {
   // One client is enough for CI, where integration/encryption.test.ts has uploads in parts.
   if (!isSoak && client !== "mc") return;
-  describeProgram(client)(client, () => {
+  describeWith(client)(client, () => {
     test.each(["kms", "customer"] as const)("uploads and downloads with a %s key", async (kind) => {
       const name = `${client}-${kind}`;
       await roundTrip(kind, name);
@@ -132,7 +133,7 @@ test("a presigned link takes a customer's key from its holder only if it signs t
   expect(envelopeOf((await cluster.admin.stat("files/linked")).file)).toMatchObject({ kind: "customer" });
 });
 
-describeProgram("minio")("an import from MinIO", () => {
+describeWith("minio")("an import from MinIO", () => {
   test("encrypts again what was encrypted, keeps the bucket's default, and verifies", async () => {
     await using minio = await startOtherStore("minio", { MINIO_KMS_SECRET_KEY: keyLine });
     const Bucket = minio.bucket;
@@ -189,7 +190,7 @@ describeProgram("minio")("an import from MinIO", () => {
   });
 });
 
-describeProgram("vault")("Vault", () => {
+describeWith("vault")("Vault", () => {
   const rootToken = randomBytes(16).toString("hex");
   const object = { Bucket: "in-vault", Key: "a" };
   let vault: ChildProcess, gateway: Program, address: string, flags: string[], s3, token: string;

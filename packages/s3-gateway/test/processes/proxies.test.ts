@@ -24,7 +24,8 @@ import {
   startCluster,
   waitUntil,
 } from "@quorumfs/test-support";
-import { describeProgram, send } from "@quorumfs/test-support/s3";
+import { describeWith } from "@quorumfs/test-support/needs";
+import { send } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { changing } from "../support/changed-requests.js";
 
@@ -166,7 +167,7 @@ describe("without a proxy", () => {
 for (const [name, configure] of Object.entries(proxies)) {
   // One proxy is enough for CI.
   if (!isSoak && name !== "nginx") continue;
-  describeProgram(name)(name, () => {
+  describeWith(name)(name, () => {
     let proxy: ChildProcess;
     let ended: Promise<unknown>;
     let endpoint: string;

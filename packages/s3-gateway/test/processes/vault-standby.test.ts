@@ -6,7 +6,8 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "@jest/globals";
 import { buildTimeoutMs, type Cluster, localPorts, startCluster, waitUntil } from "@quorumfs/test-support";
 import { askRaw } from "@quorumfs/test-support/console-requests";
-import { describeProgram, S3Program, send } from "@quorumfs/test-support/s3";
+import { describeWith } from "@quorumfs/test-support/needs";
+import { S3Program, send } from "@quorumfs/test-support/s3";
 
 const programs: ChildProcess[] = [];
 let cluster: Cluster<"processes">;
@@ -56,8 +57,8 @@ async function gatewayOf(url: string) {
   return cluster.s3Client({ endpoint: gateway.url, maxAttempts: 1 });
 }
 
-describeProgram("vault")("Vault", () => {
-  describeProgram("etcd")("with a standby", () => {
+describeWith("vault")("Vault", () => {
+  describeWith("etcd")("with a standby", () => {
     test(
       "a gateway follows the redirect, but not from HTTPS to HTTP",
       async () => {

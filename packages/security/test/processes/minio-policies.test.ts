@@ -5,8 +5,9 @@
 import { AssumeRoleCommand } from "@aws-sdk/client-sts";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { type KeyPair, noop, type SigningKey } from "@quorumfs/core";
-import { type Cluster, isInstalled, startCluster } from "@quorumfs/test-support";
-import { describeProgram, mc, type OtherStore, sessionOf, startOtherStore, stsAt } from "@quorumfs/test-support/s3";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
+import { describeWith } from "@quorumfs/test-support/needs";
+import { mc, type OtherStore, sessionOf, startOtherStore, stsAt } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { accountPolicyOf, SettingsImport } from "@quorumfs/test-support/connectors-internals";
 import {
@@ -49,7 +50,7 @@ const rounds = Array.from({ length: cases.length / userNames.length }, (_, round
   cases.slice(round * userNames.length, (round + 1) * userNames.length),
 );
 
-describeProgram(isInstalled("minio") ? "mc" : "minio")("beside a real MinIO", () => {
+describeWith("minio", "mc")("beside a real MinIO", () => {
   let cluster: Cluster<"secure">;
   let minio: OtherStore;
   let ours: Store;

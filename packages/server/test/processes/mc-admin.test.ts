@@ -12,17 +12,8 @@ import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { type QuorumFs } from "@quorumfs/client";
 import { binaryScript, freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import {
-  binary,
-  buildOnce,
-  buildTimeoutMs,
-  clone,
-  connectAs,
-  fastStart,
-  isInstalled,
-  waitUpTo,
-} from "@quorumfs/test-support";
-import { describeProgram } from "@quorumfs/test-support/s3";
+import { binary, buildOnce, buildTimeoutMs, clone, connectAs, fastStart, waitUpTo } from "@quorumfs/test-support";
+import { describeWith } from "@quorumfs/test-support/needs";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { Client } from "minio";
 import { eventsOfListener, partSize, resultsOfCalls } from "../support/minio-js-calls.js";
@@ -49,7 +40,7 @@ function comparable(value, ignored = ownFields) {
 
 const sorted = (items) => items.toSorted((a, b) => JSON.stringify(a).localeCompare(JSON.stringify(b)));
 
-describeProgram(isInstalled("minio") ? "mc" : "minio")("mc", () => {
+describeWith("minio", "mc")("mc", () => {
   const children: { child: ChildProcess; ended: Promise<unknown> }[] = [];
   const events = { minio: [], ours: [] };
   const receiver = createServer((request, response) => {

@@ -23,7 +23,7 @@ import { outerAddress, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { Secret } from "@quorumfs/service/settings";
 import { binary, buildOnce, buildTimeoutMs, clone, connectAs, waitUntil } from "@quorumfs/test-support";
-import { describeProgram } from "@quorumfs/test-support/s3";
+import { describeWith } from "@quorumfs/test-support/needs";
 import { systemFiles } from "../../src/minio/adapters/system-files.js";
 import { openIdRolesOf, setOpenIdRoles } from "../../src/minio/openid.js";
 import { rootUserOf, setRootUser } from "../../src/minio/root-user.js";
@@ -287,7 +287,7 @@ test(
   startMs,
 );
 
-describeProgram("mc")("the real mc", () => {
+describeWith("mc")("the real mc", () => {
   const mc = async (...args: readonly string[]) => {
     const env = { PATH: process.env["PATH"], HOME: directory, MC_UPDATE: "off" };
     return (await promisify(execFile)("mc", args, { env })).stdout;

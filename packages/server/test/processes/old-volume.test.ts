@@ -10,14 +10,14 @@ import { afterAll, expect, jest, test } from "@jest/globals";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { binary, buildOnce, buildTimeoutMs, clone } from "@quorumfs/test-support";
-import { describeProgram } from "@quorumfs/test-support/s3";
+import { describeWith } from "@quorumfs/test-support/needs";
 
 jest.setTimeout(buildTimeoutMs + 300_000);
 
 const yaml = createRequire(`${clone}packages/cli/package.json`)("yaml");
 const settings = { MINIO_ROOT_USER: "admin", MINIO_ROOT_PASSWORD: "old password", OLD_VOLUME: "old" };
 
-describeProgram("minio")("compose.from-minio.yaml", () => {
+describeWith("minio")("compose.from-minio.yaml", () => {
   const directory = mkdtempSync(join(tmpdir(), "quorumfs-old-volume-"));
   const stops: (() => Promise<unknown>)[] = [];
 

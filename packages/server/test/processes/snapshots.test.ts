@@ -15,7 +15,8 @@ import {
   startCluster,
   waitUntil,
 } from "@quorumfs/test-support";
-import { describeProgram, S3Program } from "@quorumfs/test-support/s3";
+import { describeWith } from "@quorumfs/test-support/needs";
+import { S3Program } from "@quorumfs/test-support/s3";
 import { soakTest } from "@quorumfs/test-support/suite";
 
 jest.setTimeout(buildTimeoutMs);
@@ -91,7 +92,7 @@ test("a restore that is killed together with the server can be repeated and undo
   expect(await fs.snapshots.restore("many", "undo1-old")).toMatchObject({ restored: 300, deleted: 1, skipped: 0 });
 });
 
-describeProgram("restic")("restic", () => {
+describeWith("restic")("restic", () => {
   // The gateway's integration tests check snapshots under load with a client of their own.
   soakTest("a repository passes its check in each state that snapshots have caught during backups", async () => {
     const program = new S3Program({ directory, adminKey: key }, "restic", {
@@ -123,7 +124,7 @@ describeProgram("restic")("restic", () => {
   });
 });
 
-describeProgram("mc")("mc", () => {
+describeWith("mc")("mc", () => {
   // The command line's snapshot-commands.test.ts checks the same rule.
   soakTest("a locked snapshot survives the forced removal of its bucket", async () => {
     const environment = { MC_HOST_q: `http://${key.accessKey}:${key.secretKey}@${s3Address}` };

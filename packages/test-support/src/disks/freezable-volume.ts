@@ -1,5 +1,11 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { testIf } from "../needs.js";
+
+export const testOnLoopDevice = testIf(
+  process.getuid?.() === 0 && spawnSync("losetup", ["--find"]).status === 0,
+  "root and a loop device",
+);
 
 /** A file system of the test's own, which it can freeze: every write then waits, as on a disk that hangs. */
 export interface FreezableVolume {

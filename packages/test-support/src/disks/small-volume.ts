@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { testIf } from "../needs.js";
 
 export interface SmallVolume {
   readonly path: string;
@@ -40,6 +41,11 @@ export function smallVolume(options: {
     },
   };
 }
+
+const probe = smallVolume({ bytes: 2 ** 20 });
+probe?.remove();
+export const canMountVolume = probe !== undefined;
+export const testOnVolume = testIf(canMountVolume, "the right to mount a tmpfs");
 
 function mountBtrfs(path: string, bytes: number): void {
   const image = `${path}.img`;

@@ -2,15 +2,7 @@
 import { spawn } from "node:child_process";
 import { accessSync, constants, mkdirSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { describe } from "@jest/globals";
 import type { Cluster } from "../clusters/start-cluster.js";
-
-/** Returns `describe` if the program is installed. Otherwise prints a notice and returns `describe.skip`. */
-export function describeProgram(name: string): typeof describe | typeof describe.skip {
-  if (pathsOf(name).length > 0) return describe;
-  console.warn(`SKIPPED: ${name} is not installed, so nothing here tests it; on Debian, npm run test:long installs it`);
-  return describe.skip;
-}
 
 /** The program's locations on the PATH, in order. */
 function pathsOf(name: string): readonly string[] {
