@@ -56,6 +56,7 @@ const condaForge = {
   "docker-compose": "docker-compose",
   etcd: "etcd",
   garage: "garage",
+  grpcurl: "grpcurl",
   helm: "kubernetes-helm",
   "kube-apiserver": "kubernetes-server",
   mc: "minio-client",

@@ -5,7 +5,7 @@ import { BinaryWriter } from "@bufbuild/protobuf/wire";
 import { eachField, lengthDelimited, varint } from "./plugin-messages.mjs";
 
 const protoFileOfRequest = 15;
-const sourceInfoOfFile = 12;
+const sourceInfoOfFile = 9;
 const supportedFeatures = 2;
 const proto3Optional = 1;
 
