@@ -5,8 +5,12 @@ export function addressOf(host: string, port: number): string {
   return `${host.includes(":") && !host.startsWith("[") ? `[${host}]` : host}:${port}`;
 }
 
-/** The reverse of {@link addressOf}. The host has no brackets. */
-export function splitAddress(address: string): { readonly host: string; readonly port: number } {
+/** What gRPC allows before `HOST:PORT`: `dns:`, `dns:///`, `dns://SERVER/`, `ipv4:` or `ipv6:`. */
+const grpcScheme = /^(?:dns|ipv4|ipv6):(?:\/\/[^/]*\/)?(?=.+:\d+$)/;
+
+/** The reverse of {@link addressOf}, which also takes gRPC's forms. The host has no brackets. */
+export function splitAddress(text: string): { readonly host: string; readonly port: number } {
+  const address = text.replace(grpcScheme, "");
   const colon = address.lastIndexOf(":");
   return { host: address.slice(0, colon).replace(/^\[|\]$/g, ""), port: Number(address.slice(colon + 1)) };
 }

@@ -18,6 +18,7 @@ import { BulkClient } from "./bulk/bulk-client.js";
 import { ClientDuplex } from "./client-duplex.js";
 import { codecOf, encodeRequest } from "./codec.js";
 import { Connection, type Session } from "./connection.js";
+import { Dialer } from "./dialer.js";
 import { DirectCalls, directMethods } from "./direct-call.js";
 import { GrpcJsTransport } from "./grpc-js-transport.js";
 import { Http2Transport } from "./http2-transport.js";
@@ -57,6 +58,7 @@ export class GrpcChannel implements Channel {
   readonly #contexts: TlsContexts | undefined;
   /** The TLS context of the polls' streams. */
   #pollContext: SecureContext | undefined;
+  readonly #dialer: Dialer;
   readonly #ordinary: Connection<GrpcJsTransport>;
   readonly #duplexes: Connection<Http2Transport>;
   readonly #direct: Connection<Http2Transport>;
@@ -71,8 +73,9 @@ export class GrpcChannel implements Channel {
     this.#options = options;
     this.#clock = clock;
     this.#contexts = options.server && contexts;
+    const dialer = (this.#dialer = new Dialer(options, clock, this.#contexts));
     const onSilence = (): void => this.#bulk.dropSuspects();
-    const connection = { peer: options, contexts: this.#contexts, clock, neighbors, onSilence };
+    const connection = { peer: options, dialer, contexts: this.#contexts, clock, neighbors, onSilence };
     this.#ordinary = new Connection({ ...connection, transport: GrpcJsTransport, handshakeGraceMs });
     this.#direct = new Connection({ ...connection, transport: Http2Transport });
     this.#duplexes = new Connection({
@@ -80,9 +83,9 @@ export class GrpcChannel implements Channel {
       transport: Http2Transport,
       ...(options.purpose === "bulk" && { silenceMsMax: chunkSilenceMsMax }),
     });
-    this.#bulk = new BulkClient(options, this.#contexts, local);
+    this.#bulk = new BulkClient(options, { dialer, contexts: this.#contexts, local });
     this.#inProcess = inProcessAs && new InProcessClient(options, inProcessAs);
-    this.#headers = { ...callHeaders, ":authority": options.address, ...Object.fromEntries(options.identity) };
+    this.#headers = { ...callHeaders, ":authority": dialer.authority, ...Object.fromEntries(options.identity) };
   }
 
   get isLocal(): boolean {
@@ -161,6 +164,7 @@ export class GrpcChannel implements Channel {
     this.#duplexes.close();
     this.#direct.close();
     this.#bulk.close();
+    this.#dialer.close();
     this.#inProcess?.close();
   }
 

@@ -2,6 +2,7 @@ import type { Socket } from "node:net";
 import type { SecureContext } from "node:tls";
 import { assert, type CancelSignal, type CancelTimer, type Clock, type ConnectOptions } from "@quorumfs/core";
 import type { TlsContexts } from "@quorumfs/platform";
+import type { Dialer } from "./dialer.js";
 import { afterListening, KeepAlive } from "./keep-alive.js";
 import { answerTimeoutMs } from "./limits.js";
 
@@ -18,6 +19,7 @@ export interface Transport {
 
 export interface TransportOptions {
   readonly peer: ConnectOptions;
+  readonly dialer: Dialer;
   readonly context: SecureContext | undefined;
   /** The server has sent its first frame. */
   readonly onOpen: () => void;
@@ -32,6 +34,7 @@ export interface TransportOptions {
 interface ConnectionOptions<Carrier> {
   readonly transport: new (options: TransportOptions) => Carrier;
   readonly peer: ConnectOptions;
+  readonly dialer: Dialer;
   readonly contexts: TlsContexts | undefined;
   readonly clock: Clock;
   readonly neighbors: Set<KeepAlive>;
@@ -100,11 +103,12 @@ export class Session<Carrier extends Transport> {
   #streams = 0;
 
   constructor(options: ConnectionOptions<Carrier>, onEnd: () => void) {
-    const { peer, contexts, clock, handshakeGraceMs } = (this.#options = options);
+    const { peer, dialer, contexts, clock, handshakeGraceMs } = (this.#options = options);
     this.#onEnd = onEnd;
     this.context = contexts?.context;
     this.transport = new options.transport({
       peer,
+      dialer,
       context: this.context,
       onOpen: () => this.#onOpen(),
       onLost: (error = new Error("connection lost")) => {

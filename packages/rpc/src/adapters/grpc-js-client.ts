@@ -4,7 +4,8 @@
  * both. Their interfaces are experimental, so the version is pinned, and `channel.test.ts` covers what we rely on.
  */
 import { CallCredentials, ChannelCredentials, type ChannelOptions, Client, experimental } from "@grpc/grpc-js";
-import { invalidArgument, noop, splitAddress } from "@quorumfs/core";
+import { invalidArgument, noop } from "@quorumfs/core";
+import type { Dialer } from "./dialer.js";
 import { clientOptions } from "./limits.js";
 
 const scheme = "quorumfs";
@@ -17,17 +18,17 @@ interface SocketHooks {
   readonly secure: experimental.SecureConnector["connect"];
 }
 
-export function grpcJsClient(address: string, { signal, secure }: SocketHooks): Client {
-  const { host, port } = splitAddress(address);
+export function grpcJsClient({ target, authority }: Dialer, { signal, secure }: SocketHooks): Client {
+  const { host, port } = target;
   // `net.connect` would throw, and leave a socket behind on which the signal raises an uncaught error.
   if (!(Number.isInteger(port) && port >= 0 && port <= 65_535) || host.includes("\0"))
     throw invalidArgument("it is not a valid address");
   experimental.registerResolver(scheme, GivenEndpoint);
   return new Client(`${scheme}:peer`, new OwnHandshake({ signal, secure }), {
     ...clientOptions,
-    "grpc.default_authority": address,
+    "grpc.default_authority": authority,
     // grpc-js passes an address to `net.connect` as it is, which looks the name up and obeys the signal.
-    [endpointOption]: { addresses: [{ host, port, signal }] },
+    [endpointOption]: { addresses: [{ ...target, signal }] },
   });
 }
 

@@ -3,7 +3,6 @@ import type { Socket } from "node:net";
 import { type Client, type ClientUnaryCall, connectivityState, Metadata, type ServiceError } from "@grpc/grpc-js";
 import { type CallOptions, type Method, noop, QuorumError } from "@quorumfs/core";
 import type { Transport, TransportOptions } from "./connection.js";
-import { adopt, dial } from "./dial.js";
 import { grpcJsClient } from "./grpc-js-client.js";
 import { concurrentStreamsMax, streamWindowBytes } from "./limits.js";
 import { errorDetailKey, fromStatus } from "./status.js";
@@ -34,7 +33,7 @@ export class GrpcJsTransport implements Transport {
   constructor(options: TransportOptions) {
     this.#options = options;
     const secure = async (plain: Socket) => ({ socket: await this.#secure(plain), secure: !!options.peer.server });
-    this.#client = grpcJsClient(options.peer.address, { signal: this.#dialing.signal, secure });
+    this.#client = grpcJsClient(options.dialer, { signal: this.#dialing.signal, secure });
     this.#followAttempt();
   }
 
@@ -135,10 +134,10 @@ export class GrpcJsTransport implements Transport {
   }
 
   async #secure(plain: Socket): Promise<Socket> {
-    const { peer, context } = this.#options;
+    const { peer, dialer, context } = this.#options;
     plain.on("error", noop);
     if (this.#state !== "connecting" || this.#socket) throw new Error("connection lost");
-    const socket = (this.#socket = adopt(plain, peer, context));
+    const socket = (this.#socket = dialer.adopt(plain, context));
     socket.on("error", (error) => this.#lose(error)).once("close", () => this.#lose());
     if (peer.server) await once(socket, "secureConnect");
     return socket;
@@ -166,7 +165,8 @@ export class GrpcJsTransport implements Transport {
     if (this.#state !== "connecting") return;
     const reason = /Last error: (?:Error: )?(.*?)(?:\. Resolution note|$)/.exec(details)?.[1] ?? details;
     if (reason !== "AggregateError") return this.#lose(new Error(reason));
-    this.#socket = dial(this.#options.peer, "h2", this.#options.context)
+    this.#socket = this.#options.dialer
+      .dial("h2", this.#options.context)
       .on("error", (error) => this.#lose(error))
       .once("connect", () => this.#lose());
   }

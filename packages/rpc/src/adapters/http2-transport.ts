@@ -2,7 +2,6 @@ import { type ClientHttp2Session, type ClientHttp2Stream, connect, type Outgoing
 import type { Socket } from "node:net";
 import { noop } from "@quorumfs/core";
 import type { Transport, TransportOptions } from "./connection.js";
-import { dial } from "./dial.js";
 import { answerTimeoutMs, connectionWindowBytes, sessionMemoryMbMax, streamWindowBytes } from "./limits.js";
 
 /** Carries duplex streams and direct calls, for which grpc-js costs too much (see `client-duplex.ts`). */
@@ -13,8 +12,8 @@ export class Http2Transport implements Transport {
   #hasAnswered = false;
 
   constructor(options: TransportOptions) {
-    const { peer, context, onOpen, onLost } = (this.#options = options);
-    const socket = (this.socket = dial(peer, "h2", context));
+    const { peer, dialer, context, onOpen, onLost } = (this.#options = options);
+    const socket = (this.socket = dialer.dial("h2", context));
     // Each stream names the server in its headers.
     const http2 = (this.#http2 = connect(peer.server ? "https://quorumfs" : "http://quorumfs", {
       createConnection: () => socket,

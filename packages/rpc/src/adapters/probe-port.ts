@@ -1,20 +1,17 @@
 /**
- * Finds out how far packets get to a server's port. It speaks the first words of HTTP/2 in plaintext, which servers of
- * all releases answer without a key. TLS would not do: its handshake may already need large packets.
+ * Finds out how far packets get to a server's port. It speaks HTTP/2 in plaintext. TLS would not do: its handshake may
+ * already need large packets.
  */
-import { connect, type Socket } from "node:net";
-import { type Clock, type LinkState, splitAddress } from "@quorumfs/core";
+import type { Socket } from "node:net";
+import type { Clock, LinkState } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
+import { connectPlainly } from "./host-lookup.js";
+import { frame, frameTypes, greeting } from "./http2-frames.js";
 import { afterListening } from "./keep-alive.js";
 
 /** For each step. It allows for one lost SYN. */
 const stepTimeoutMs = 2000;
 
-const frameTypes = { settings: 4, ping: 6 };
-const greeting = Buffer.concat([
-  Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"),
-  frame(frameTypes.settings, Buffer.alloc(0)),
-]);
 /**
  * More than a jumbo frame. The server echoes them all in one write, so large packets travel both ways. Node.js takes
  * 1,000 pings at once for a flood.
@@ -63,7 +60,7 @@ class Probe {
 
   constructor(address: string, clock: Clock) {
     this.#clock = clock;
-    this.#socket = connect({ ...splitAddress(address), noDelay: true })
+    this.#socket = connectPlainly(address, clock)
       .once("connect", () => (this.failure = "silent"))
       .on("error", ({ code = "" }: NodeJS.ErrnoException) => {
         if (this.failure !== "silent") this.failure = statesByCode[code] ?? "no_route";
@@ -96,11 +93,4 @@ class Probe {
   close(): void {
     this.#socket.destroy();
   }
-}
-
-function frame(type: number, payload: Buffer): Buffer {
-  const header = Buffer.alloc(9);
-  header.writeUIntBE(payload.length, 0, 3);
-  header[3] = type;
-  return Buffer.concat([header, payload]);
 }

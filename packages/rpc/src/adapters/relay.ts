@@ -6,16 +6,10 @@
  * covers the client's first TLS record, which makes it useless for any other connection.
  */
 import { createHash, sign, verify, X509Certificate } from "node:crypto";
-import { connect, type Socket } from "node:net";
-import {
-  type ConnectOptions,
-  type ListenOptions,
-  noop,
-  type OwnCertificate,
-  splitAddress,
-  type TlsSource,
-} from "@quorumfs/core";
-import { checkCaller, onFirstByte } from "@quorumfs/platform";
+import type { Socket } from "node:net";
+import { type ConnectOptions, type ListenOptions, noop, type OwnCertificate, type TlsSource } from "@quorumfs/core";
+import { checkCaller, onFirstByte, systemClock } from "@quorumfs/platform";
+import { connectPlainly } from "./host-lookup.js";
 import { keepAliveMs } from "./limits.js";
 
 /** An introduction is framed like a TLS record: its kind, two unused bytes, and the length of the rest. */
@@ -65,7 +59,7 @@ export function relayOrServe(socket: Socket, { tls, relaysTo, serve }: ArrivalOp
 }
 
 function passOn(client: Socket, address: string, introduction: Buffer): void {
-  const server = connect({ ...splitAddress(address), noDelay: true });
+  const server = connectPlainly(address, systemClock());
   server.on("error", noop).once("close", () => client.destroySoon());
   client.setKeepAlive(true, keepAliveMs).once("close", () => server.destroy());
   server.write(introduction);

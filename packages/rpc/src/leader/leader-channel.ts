@@ -69,8 +69,10 @@ export class LeaderChannel implements Channel {
   #check: { readonly everyMs: number; readonly cancel: CancelTimer } | undefined;
 
   constructor(options: LeaderChannelOptions) {
-    this.#options = options;
-    this.#leader = { address: options.addresses[0] ?? "", term: "" };
+    // One address in gRPC's form may list several: `ipv4:10.0.0.1:7000,10.0.0.2:7000`.
+    const addresses = options.addresses.flatMap((address) => address.split(","));
+    this.#options = { ...options, addresses };
+    this.#leader = { address: addresses[0] ?? "", term: "" };
   }
 
   /** The address of the last known leader, or of the follower that relays to it. */

@@ -1,7 +1,8 @@
 /** The rules of PROTOCOL.md, "Connections", that need a whole channel: with and without each rule. */
+import dns from "node:dns";
 import { once } from "node:events";
-import { type AddressInfo, connect, createServer, type Socket } from "node:net";
-import { describe, expect, test } from "@jest/globals";
+import { type AddressInfo, connect, createServer, Socket } from "node:net";
+import { describe, expect, jest, test } from "@jest/globals";
 import { duplexRoute, noop, silentLog, splitAddress, unaryRoute } from "@quorumfs/core";
 import {
   ChunkServiceService,
@@ -17,11 +18,13 @@ import { mutantLoader } from "../patched-sources.js";
 
 const channelFile = "rpc/src/adapters/channel.ts";
 const paddingFile = "rpc/src/adapters/padding.ts";
+const lookupFile = "rpc/src/adapters/host-lookup.ts";
 const bulkFile = "rpc/src/adapters/bulk/bulk-client.ts";
 const { checkHealth, probeLinks } = MaintenanceServiceService;
 const { writeChunk } = ChunkServiceService;
 const { controlVote } = ControlServiceService;
 const { heartbeat } = ClusterServiceService;
+const loopback = { address: "127.0.0.1", family: 4 };
 
 /** A channel to a server behind a firewall. */
 async function startBed(rpc) {
@@ -33,7 +36,7 @@ async function startBed(rpc) {
   ];
   const listener = await rpc.grpcNetwork({ log: silentLog }).listen({ host: "127.0.0.1", port: 0, routes });
   const links: { outer: Socket; inner: Socket }[] = [];
-  const state = { isCut: false };
+  const state = { isCut: false, answerLookup: (done) => done(null, [loopback]) };
   const firewall = createServer((outer) => {
     const inner = connect(splitAddress(listener.address)).on("error", noop);
     links.push({ outer, inner });
@@ -42,7 +45,8 @@ async function startBed(rpc) {
   });
   await once(firewall.listen(0, "127.0.0.1"), "listening");
   const clock = new VirtualClock();
-  const address = `127.0.0.1:${(firewall.address() as AddressInfo).port}`;
+  const address = `store.test:${(firewall.address() as AddressInfo).port}`;
+  const lookup = jest.spyOn(dns, "lookup").mockImplementation((_name, _options, done) => state.answerLookup(done));
   const channel = new rpc.GrpcChannel(
     { address, purpose: "bulk", identity: new Map() },
     { clock, neighbors: new Set() },
@@ -65,6 +69,7 @@ async function startBed(rpc) {
       for (const { outer, inner } of links) outer.pipe(inner);
     },
     async [Symbol.asyncDispose]() {
+      lookup.mockRestore();
       channel.close();
       for (const { outer, inner } of links) for (const socket of [outer, inner]) socket.destroy();
       await Promise.all([listener.close(0), once(firewall.close(), "close")]);
@@ -72,7 +77,51 @@ async function startBed(rpc) {
   };
 }
 
+const lookupFails = (code: string) => (done) => done(Object.assign(new Error(code), { code }));
+
 const rules = [
+  {
+    name: "a connection goes to the address that answers, not to the first that accepts",
+    without: [{ file: lookupFile, find: "found.length > 1 &&", replace: "false &&" }],
+    async holds({ clock, links, state, write }) {
+      // Both lead to the firewall, which leaves only the first connection without an answer.
+      state.answerLookup = (done) => done(null, [loopback, loopback]);
+      state.isCut = true;
+      const written = write();
+      await turnUntil(() => links[1]?.outer.readableLength > 0);
+      state.isCut = false;
+      const dial = jest.spyOn(Socket.prototype, "connect");
+      await clock.advance(250);
+      const triesAnother = dial.mock.calls.length > 0;
+      dial.mockRestore();
+      return triesAnother && (await written) === undefined;
+    },
+  },
+  {
+    name: "the last known address is used while the name server fails",
+    without: [{ file: lookupFile, find: "if (this.#known.length > 0) resolve", replace: "if (false) resolve" }],
+    async holds({ state, write }) {
+      state.answerLookup = lookupFails("EAI_AGAIN");
+      return (await write()) === undefined;
+    },
+  },
+  {
+    name: "and while it hangs",
+    without: [{ file: lookupFile, find: "() => resolve(known)", replace: '() => reject(new Error("no answer"))' }],
+    async holds({ clock, state, write }) {
+      state.answerLookup = noop;
+      const [error] = await Promise.all([write(), clock.advance(1000)]);
+      return error === undefined;
+    },
+  },
+  {
+    name: "but not once it says that the name is gone",
+    without: [{ file: lookupFile, find: 'error.code === "ENOTFOUND"', replace: "false" }],
+    async holds({ state, write }) {
+      state.answerLookup = lookupFails("ENOTFOUND");
+      return (await write()) !== undefined;
+    },
+  },
   {
     name: "a health probe does not fit into one packet",
     without: [{ file: channelFile, find: "withPadding(method, this.#clock)", replace: "method" }],

@@ -5,7 +5,7 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { describe, expect, test } from "@jest/globals";
 import { noop } from "@quorumfs/core";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
-import { Http2Transport } from "@quorumfs/test-support/rpc-internals";
+import { Dialer, Http2Transport } from "@quorumfs/test-support/rpc-internals";
 import { mutantLoader, type SourcePatch } from "../patched-sources.js";
 
 const connectionFile = "rpc/src/adapters/connection.ts";
@@ -24,7 +24,8 @@ async function startBed({ Connection }, silenceMsMax: number | undefined) {
   });
   for (const one of [server, firewall]) await once(one.listen(0, "127.0.0.1"), "listening");
   const peer = { address: `127.0.0.1:${(firewall.address() as AddressInfo).port}` };
-  const options = { transport: Http2Transport, peer, clock, silenceMsMax, neighbors: new Set() };
+  const dialer = new Dialer(peer, clock, undefined);
+  const options = { transport: Http2Transport, peer, dialer, clock, silenceMsMax, neighbors: new Set() };
   const [connection, neighbor] = [new Connection(options), new Connection(options)];
   const request = (session) => session.transport.request({ ":method": "POST", ":path": "/" }).on("error", noop);
   const bed = {

@@ -11,7 +11,7 @@ import {
 } from "@quorumfs/core";
 import { type LocalSockets, plainBuffers, systemClock, type TlsContexts } from "@quorumfs/platform";
 import { BulkCall } from "@quorumfs/proto";
-import { dial } from "../dial.js";
+import type { Dialer } from "../dialer.js";
 import { afterListening } from "../keep-alive.js";
 import { answerTimeoutMs, bulkConnectionsMax, bulkIdleMs, keepAliveMs } from "../limits.js";
 import { fromStatus } from "../status.js";
@@ -22,9 +22,16 @@ import { FramedSocket, type FrameHandler, type FrameKind, frameKinds } from "./f
 /** If the server never answers on a bulk connection, calls fall back to gRPC for at least this long. */
 const fallbackMs = 10_000;
 
+interface BulkContext {
+  readonly dialer: Dialer;
+  readonly contexts: TlsContexts | undefined;
+  readonly local: LocalSockets | undefined;
+}
+
 /** The bulk connections to one server. Each carries one call at a time, and is kept for the next. */
 export class BulkClient {
   readonly #options: ConnectOptions;
+  readonly #dialer: Dialer;
   readonly #contexts: TlsContexts | undefined;
   readonly #local: LocalSockets | undefined;
   readonly #connections = new Set<BulkConnection>();
@@ -36,8 +43,9 @@ export class BulkClient {
   #fallbackUntilMs = -Infinity;
   #isClosed = false;
 
-  constructor(options: ConnectOptions, contexts: TlsContexts | undefined, local: LocalSockets | undefined) {
+  constructor(options: ConnectOptions, { dialer, contexts, local }: BulkContext) {
     this.#options = options;
+    this.#dialer = dialer;
     this.#contexts = contexts;
     this.#local = local;
   }
@@ -89,7 +97,7 @@ export class BulkClient {
     const localSocket = server && this.#isLocal ? this.#local?.connect(server) : undefined;
     const connection = new BulkConnection({
       address,
-      socket: localSocket ?? dial(this.#options, bulkProtocol, this.#contexts?.context),
+      socket: localSocket ?? this.#dialer.dial(bulkProtocol, this.#contexts?.context),
       readyEvent: server && !localSocket ? "secureConnect" : "connect",
       onIdle: () => this.#idle.push(connection),
       onClose: (wasRefused) => {
