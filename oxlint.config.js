@@ -68,6 +68,13 @@ const sharedByPath = {
   message: "Import the package by name. What it does not export goes through @quorumfs/test-support.",
 };
 
+const unsupportedInTests = ["test", "it", "describe"].flatMap((object) => [
+  { object, property: "skip", message: "Say what the test needs, with @quorumfs/test-support/needs." },
+  { object, property: "todo", message: "Write the test, or leave it out." },
+  { object, property: "only", message: "It would skip the file's other tests." },
+  { object, property: "concurrent", message: "scripts/test-runtime.cjs runs one test at a time." },
+]);
+
 // In a DataNode, `serve` and `maintain` are siblings above `content`.
 const dataNodeLayers = Object.entries({ content: "serve|maintain", serve: "maintain", maintain: "serve" }).map(
   ([layer, others]) => ({
@@ -213,6 +220,7 @@ export default defineConfig({
       },
     },
     { files: ["**/test/**/*.ts"], rules: { "no-restricted-imports": ["error", { patterns: [sharedByPath] }] } },
+    { files: ["**/test/**/*.ts"], rules: { "no-restricted-properties": ["error", ...unsupportedInTests] } },
     { files: [testSupport], rules: { "no-restricted-imports": "off" } },
   ],
 });

@@ -19,7 +19,7 @@ const testTimeout = Symbol.for("TEST_TIMEOUT_SYMBOL");
 
 /**
  * Jest keeps track of the running test in an AsyncLocalStorage, one more for each file, and never disables them. Before Node.js 24,
- * each of them adds work to every promise. A variable is enough, because no file here uses `test.concurrent`.
+ * each of them adds work to every promise. A variable is enough, because lint forbids `test.concurrent`.
  */
 class RunningTest {
   #store;

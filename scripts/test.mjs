@@ -1,21 +1,24 @@
-// `npm test`, `npm run test:long` and `npm run test:soak`. A failing step does not hide the later ones. The last line counts them
-// all: each test of Jest, and each other step as one. Before it, the failures are repeated, since CI shows only the end of the output.
+// `npm test`, `npm run check`, `npm run test:long`, `npm run test:soak` and CI. A failing step does not hide the later ones. The last
+// line counts them all: each test of Jest, and each other step as one.
 //
 // Tests of whole clusters wait most of the time. Steps that only compute therefore run beside them, in the background and at the
 // lowest priority: they use the idle processors, and take none from a test that has deadlines. A third worker for clusters
 // would starve them on two cores.
 import { spawn } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, constants, setPriority, tmpdir } from "node:os";
-import { join, relative } from "node:path";
-import { parseArgs, stripVTControlCharacters } from "node:util";
+import { dirname, join, relative } from "node:path";
+import { parseArgs } from "node:util";
+import { cpuSeconds } from "./cpu-time.mjs";
 import { installTestPrograms } from "./test-programs.mjs";
+import { countsOf, resultOf, summaryOf } from "./test-results.mjs";
 import { root, setUp } from "./setup.mjs";
 import { filesOfParts, soakFiles, soakParts } from "./soak-parts.mjs";
 
-// Enough for what was expected and what was received. With many failures, only the first ones get them.
-const failureLinesMax = 8;
-const detailedFailuresMax = 20;
+/** The reasons for which CI may skip a test. No installation and no privilege can change them. */
+const expectedSkips = [];
+/** Each test file's CPU seconds, seconds, step and path. */
+const timesFile = "node_modules/.cache/test-times.tsv";
 
 // By default, Jest leaves one processor out, which is half of two.
 const allCores = availableParallelism();
@@ -35,12 +38,14 @@ const computing = {
  * its run, so that its workers go on with the other's files. The soak suite runs only the files of soak-parts.mjs.
  */
 const suites = {
-  short: {
+  check: {
     generated: check("generated code", "check:generated"),
     lint: check("lint", "lint"),
     types: check("types", "types"),
     knip: check("unused code", "knip"),
     docs: check("generated documents", "check:docs"),
+  },
+  short: {
     simulation: { title: "simulation tests", ...computing, joins: "virtual" },
     virtual: { title: "unit tests that only compute", ...computing },
     integration: { title: "integration tests", workers: 2 },
@@ -70,8 +75,8 @@ const suites = {
     processes: { title: "all variants of tests of processes and other programs", workers: 2 },
   },
 };
-// In one run, the background steps of both suites can use all the time that their other steps spend waiting.
-suites.ci = { ...suites.short, ...suites.long };
+// In one run, the background steps of all suites can use all the time that their other steps spend waiting.
+suites.ci = { ...suites.check, ...suites.short, ...suites.long };
 
 const { values, positionals: paths } = parseArguments();
 if (!Object.hasOwn(suites, values.suite)) usage(`there is no suite "${values.suite}"`);
@@ -89,32 +94,33 @@ const patterns = chosenPatterns();
 await setUp();
 // Some tests run in several suites, with other seeds or sizes.
 process.env.QUORUMFS_TEST_SUITE = values.suite;
-if (values.suite !== "short") {
+const isLong = !["check", "short"].includes(values.suite);
+if (isLong) {
   // A run that fails prints this seed, and `SEED=... npm run test:long` draws the same random numbers again.
   process.env.SEED ??= String(Math.floor(Math.random() * 2 ** 32));
 }
 const temporary = mkdtempSync(join(tmpdir(), "quorumfs-test-"));
-const total = { passed: 0, failures: [] };
+const total = { passed: 0, failures: [], skips: [] };
+process.env.TEST_TIMES_FILE = join(root, timesFile);
+mkdirSync(dirname(process.env.TEST_TIMES_FILE), { recursive: true });
+writeFileSync(process.env.TEST_TIMES_FILE, "");
 try {
   // Some checks use only one processor, so they run beside the tests, not before them.
   const checks = performAll(chosen.filter((name) => steps[name].script));
   const background = performAll(chosen.filter((name) => steps[name].background && !steps[name].script));
   const foreground = chosen.filter((name) => !steps[name].background);
-  if (values.suite !== "short" && foreground.length > 0) await installTestPrograms({ isSoak: values.suite === "soak" });
+  if (isLong && foreground.length > 0) await installTestPrograms({ isSoak: values.suite === "soak" });
   await Promise.all([checks, background, performAll(foreground)]);
 } finally {
   rmSync(temporary, { recursive: true, force: true });
 }
-if (patterns.length > 0 && total.passed + total.failures.length === 0)
+if (patterns.length > 0 && total.passed + total.failures.length + total.skips.length === 0)
   usage(`no test of these steps matches ${values.part ?? paths.join(" or ")}`);
-for (const [index, { name, message }] of total.failures.entries()) {
-  console.log(`\nFAILED ${name}`);
-  const lines = stripVTControlCharacters(index < detailedFailuresMax ? message : "").split("\n");
-  for (const line of lines.filter((text) => text.trim()).slice(0, failureLinesMax))
-    console.log(`    ${line.slice(0, 300)}`);
-}
+const [minutes, cpuMinutes] = [process.uptime(), cpuSeconds()].map((seconds) => (seconds / 60).toFixed(1));
+console.log(`\n${minutes} minutes${process.platform === "linux" ? `, ${cpuMinutes} CPU minutes` : ""}`);
+for (const line of summaryOf(total)) console.log(line);
 if (total.failures.length > 0 && process.env.SEED) console.log(`\nSEED=${process.env.SEED}`);
-console.log(`\n${total.passed} passed, ${total.failures.length} failed`);
+console.log(`\n${countsOf(total)}`);
 process.exitCode = total.failures.length === 0 ? 0 : 1;
 
 function parseArguments() {
@@ -160,17 +166,17 @@ async function performAll(names) {
 async function perform(name, step) {
   if (!step.background) console.log(`\n=== ${step.title}`);
   const startedAt = performance.now();
-  const { passed, failures } = await (step.script ? runScript(name, step) : runJest(name, step));
-  total.passed += passed;
-  total.failures.push(...failures);
+  const result = { passed: 0, failures: [], skips: [], ...(await (step.script ? runScript : runJest)(name, step)) };
+  total.passed += result.passed;
+  total.failures.push(...result.failures);
+  total.skips.push(...result.skips);
   const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
-  console.log(`=== ${step.title}: ${passed} passed, ${failures.length} failed, ${seconds} s`);
+  console.log(`=== ${step.title}: ${countsOf(result)}, ${seconds} s`);
 }
 
 async function runScript(name, step) {
   const { failure, output } = await run("npm", ["run", "--silent", step.script], step);
-  if (!failure) return { passed: 1, failures: [] };
-  return { passed: 0, failures: [{ name: `step ${name}: ${failure}`, message: output }] };
+  return failure ? { failures: [{ name: `step ${name}: ${failure}`, message: output }] } : { passed: 1 };
 }
 
 async function runJest(project, step) {
@@ -183,21 +189,14 @@ async function runJest(project, step) {
   const { failure } = await run(process.execPath, [...(step.nodeFlags ?? []), ...args], step);
   const stepFailure = (message) => ({ name: `step ${project}: ${failure ?? "no report"}`, message });
   try {
-    const { numPassedTests: passed, testResults } = JSON.parse(readFileSync(report, "utf8"));
-    const failures = testResults.flatMap(failuresOfFile);
-    return { passed, failures: failure && failures.length === 0 ? [stepFailure("no test has failed")] : failures };
+    const parsed = JSON.parse(readFileSync(report, "utf8"));
+    for (const file of parsed.testResults) file.name = relative(root, file.name);
+    const result = resultOf(parsed, values.suite === "ci" ? expectedSkips : undefined);
+    if (failure && result.failures.length === 0) result.failures.push(stepFailure("no test has failed"));
+    return result;
   } catch (error) {
-    return { passed: 0, failures: [stepFailure(`Jest wrote no report: ${error.message}`)] };
+    return { failures: [stepFailure(`Jest wrote no report: ${error.message}`)] };
   }
-}
-
-/** A file can also fail outside its tests: while it is loaded, in `afterAll`, or because its worker dies. */
-function failuresOfFile({ name, status, message, assertionResults }) {
-  const file = relative(root, name);
-  const failures = assertionResults
-    .filter((test) => test.status === "failed")
-    .map(({ fullName, failureMessages }) => ({ name: `${file}: ${fullName}`, message: failureMessages.join("\n") }));
-  return status === "failed" && failures.length === 0 ? [{ name: file, message }] : failures;
 }
 
 /** Resolves to the output that was held back, and to a `failure` unless the command ended with code 0 and in time. */

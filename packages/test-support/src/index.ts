@@ -1,4 +1,6 @@
 export { filesOfParts, soakFiles, soakParts } from "../../../scripts/soak-parts.mjs";
+export { countsOf, resultOf, summaryOf } from "../../../scripts/test-results.mjs";
+export { skipping, soakOnly } from "../../../scripts/test-skips.mjs";
 export { debianRoot, imageNode, isInstalled, pathOf } from "../../../scripts/test-programs.mjs";
 export { seededRandom } from "../../local-cluster/src/cluster/seeded-random.js";
 export * from "./clusters/changes.js";
