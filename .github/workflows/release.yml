@@ -1,5 +1,6 @@
-# For a tag vVERSION: builds the release on each system, tries it there, and publishes it. Started by hand, it publishes
-# nothing. The files come first, and each registry has a job of its own, so that one that refuses holds up nothing else.
+# For a tag vVERSION: runs the tests, builds the release on each system, tries it there, and publishes it. Started by
+# hand, it publishes nothing. The files come first, and each registry has a job of its own, so that one that refuses
+# holds up nothing else.
 # CONTRIBUTING.md lists the owner's steps.
 name: release
 
@@ -16,6 +17,9 @@ defaults:
     shell: bash
 
 jobs:
+  test:
+    uses: ./.github/workflows/test.yml
+
   build:
     strategy:
       fail-fast: false
@@ -59,7 +63,7 @@ jobs:
 
   files:
     if: github.event_name == 'push'
-    needs: build
+    needs: [test, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions: { contents: write }

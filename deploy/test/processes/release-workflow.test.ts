@@ -4,20 +4,22 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync,
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { runInNewContext } from "node:vm";
-import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
+import { afterEach, beforeEach, expect, test } from "@jest/globals";
 import { clone, imageNode, isInstalled } from "@quorumfs/test-support";
+import { describeIf, testWith } from "@quorumfs/test-support/needs";
 import { parse } from "yaml";
 import { readText } from "../../src/services.js";
 
 interface Job {
   readonly if?: string;
-  readonly needs: string;
+  readonly needs: string | readonly string[];
   readonly permissions?: object;
   readonly env: Record<string, string>;
   readonly steps: readonly { readonly uses?: string; readonly run?: string }[];
 }
 
-const { build, ...jobs }: Record<string, Job> = parse(readText(".github/workflows/release.yml")).jobs;
+const workflow = parse(readText(".github/workflows/release.yml"));
+const { build, test: _test, ...jobs }: Record<string, Job> = workflow.jobs;
 const nothingSet = { vars: { REGISTRY: "", PUBLISH_TO_NPM: "" }, secrets: {} };
 const allSet = {
   vars: { REGISTRY: "docker.io/team", PUBLISH_TO_NPM: "true" },
@@ -36,13 +38,21 @@ const list = (path: string) => readdirSync(join(home, "world", path)).sort();
 const read = (path: string) => readFileSync(join(home, "world", path), "utf8");
 
 /** @returns for each job that has run, `passed` or its errors */
-function runWorkflow({ version = "1.0.0", settings = nothingSet, event = "push", refused = "", content = "" } = {}) {
+function runWorkflow({
+  version = "1.0.0",
+  settings = nothingSet,
+  event = "push",
+  refused = "",
+  content = "",
+  tests = "passed",
+} = {}) {
   const context = { ...settings, github: { event_name: event, token: "token", actor: "Owner" } };
   // As far as the workflow uses them, GitHub's expressions are JavaScript.
   const evaluate = (expression: string) => runInNewContext(expression.replace(/^\$\{\{|\}\}$/g, ""), context);
   const results: Record<string, string> = {};
   for (const [name, job] of Object.entries(jobs)) {
-    if ((job.needs !== "build" && results[job.needs] !== "passed") || !evaluate(job.if ?? "true")) continue;
+    const earlier = { ...results, build: "passed", test: tests };
+    if ([job.needs].flat().some((need) => earlier[need] !== "passed") || !evaluate(job.if ?? "true")) continue;
     const cwd = mkdtempSync(join(home, name));
     const uses = (action: string) => job.steps.some((step) => step.uses?.startsWith(`actions/${action}@`));
     if (uses("checkout")) symlinkSync(`${clone}scripts`, join(cwd, "scripts"));
@@ -71,7 +81,12 @@ test("the archive and the image get the same Node.js", () => {
   expect(new Set(readText("deploy/docker/Dockerfile").match(/(?<=^FROM node:)\d+/gm))).toEqual(new Set([imageNode]));
 });
 
-(process.platform === "linux" && isInstalled("jq") ? describe : describe.skip)("on Linux, with jq", () => {
+testWith("actionlint")("actionlint accepts the workflows", () => {
+  const paths = readdirSync(`${clone}.github/workflows`).map((name) => `.github/workflows/${name}`);
+  expect(spawnSync("actionlint", paths, { cwd: clone, encoding: "utf8" })).toMatchObject({ status: 0, stdout: "" });
+});
+
+describeIf(process.platform === "linux" && isInstalled("jq"), "Linux and jq")("publishing", () => {
   beforeEach(() => {
     home = mkdtempSync(join(tmpdir(), "quorumfs-workflow-"));
     mkdirSync(join(home, "bin"));
@@ -87,6 +102,11 @@ test("the archive and the image get the same Node.js", () => {
     expect(list("releases/v1.0.0")).toEqual(wholeRelease);
     for (const tag of ["1.0.0", "latest"]) expect(read(`ghcr.io/owner/quorumfs:${tag}`)).toMatch(/x64.*arm64/);
     expect(list("ghcr.io/owner/charts")).toEqual(["quorumfs:1.0.0"]);
+  });
+
+  test("nothing is published unless the tests have passed", () => {
+    expect(workflow.jobs.test).toEqual({ uses: "./.github/workflows/test.yml" });
+    expect(runWorkflow({ settings: allSet, tests: "failed" })).toEqual({});
   });
 
   test("a run that is started by hand publishes nothing", () => {
