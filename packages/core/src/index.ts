@@ -24,6 +24,14 @@ export * from "./access/bucket-policy.js";
 export * from "./access/bucket-settings.js";
 export * from "./access/key-record.js";
 export * from "./access/named-keys.js";
+export {
+  isForEverybody,
+  listOf,
+  publicFoldersChange,
+  publicRules,
+  supportingActions,
+  withoutPublicFolder,
+} from "./access/public-folders.js";
 export * from "./access/certificate-name.js";
 export { isRecord } from "./access/document-checks.js";
 export * from "./access/identities.js";

@@ -1,6 +1,7 @@
 import type { BucketSettings, BucketSettingsChange, BucketSettingsInfo, CorsRule } from "@quorumfs/client";
 import {
   enforcedPolicy,
+  formatAccessRule,
   type Grant,
   grantsOf,
   invalidArgument,
@@ -8,6 +9,8 @@ import {
   isBucketEncryption,
   publicAccessBlock,
   publicAcls,
+  publicFoldersChange,
+  publicRules,
   type SettingKind,
   withPublicAccess,
 } from "@quorumfs/core";
@@ -46,7 +49,13 @@ export const set = command({
       describe: "What everybody may do: nothing, read files, or read and list them; replaces earlier public access",
       requiresArg: true,
     },
-    prefix: { ...text, array: true, describe: "Limit --public to paths that begin with this; repeatable" },
+    "add-public": {
+      choices: ["read", "list"] as const,
+      describe: "Like --public for each --prefix, but all else that is public stays so",
+      requiresArg: true,
+    },
+    "remove-public": { type: "boolean", describe: "Close each --prefix; all else that is public stays so" },
+    prefix: { ...text, array: true, describe: "Limit public access to paths that begin with this; repeatable" },
     policy: { ...text, describe: "File with an S3 bucket policy, - for standard input, or none" },
     acl: {
       choices: ["private", ...publicAcls] as const,
@@ -93,6 +102,8 @@ export const set = command({
     ["$0 bucket set site --public read", "Everybody can download its files from a gateway"],
     ["$0 bucket set site --public read --website", "And browse them, on a gateway's --website-port"],
     ["$0 bucket set app --public read --prefix avatars/", "Only those below avatars/"],
+    ["$0 bucket set app --add-public read --prefix logos/", "And those below logos/"],
+    ["$0 bucket set app --remove-public --prefix avatars/", "No longer those below avatars/"],
     ["$0 bucket set media --public-acls honor", "Objects that were uploaded as public-read are public"],
     ["$0 bucket set site --public none", "Close it again"],
   ],
@@ -109,8 +120,9 @@ export const set = command({
     } = values;
     if (encryption !== undefined && encryption !== "none" && !isBucketEncryption(encryption))
       throw invalidArgument("--encryption takes AES256, aws:kms, aws:kms:KEY or none");
-    if (prefixes && (access ?? "none") === "none")
-      throw invalidArgument("--prefix needs --public read or --public list");
+    const folders = foldersOf(values);
+    if (prefixes && !folders && (access ?? "none") === "none")
+      throw invalidArgument("--prefix needs --public read, --public list, --add-public or --remove-public");
     if (prefixes?.some((prefix) => prefix.includes("*"))) throw invalidArgument("give --prefix without a *");
     if (block === "on" && acls === "honor") throw invalidArgument("--block-public on contradicts --public-acls honor");
     const store = storeChangeOf(values);
@@ -142,6 +154,7 @@ export const set = command({
       change.policy = withPublicAccess(policy, publicAccess) ?? null;
       if (settings.acl) change.acl ??= null;
     }
+    if (folders) Object.assign(change, publicFoldersChange(settings, name, folders));
     // Single files may have public ACLs, so `--public none` also makes the bucket ignore those.
     if (acls !== undefined || access === "none") {
       const base = (block === undefined ? settings : change).publicAccessBlock ?? publicAccessBlock(false);
@@ -160,9 +173,41 @@ export const set = command({
     if (store) await cluster.buckets.setStore(name, store, operationOptions(context));
     if (change.encryption && !(change.encryption === "AES256" && cluster.buckets.areEncrypted()))
       context.printer.note(`${name} now takes only encrypted content; the gateways and SuperNodes need the key`);
+    if (access === "read" || access === "list") {
+      const closed = closedRules(name, { before: settings, after: updatedInfo.settings }).join(" ");
+      if (closed) context.printer.note(`No longer public: ${closed}. To add a folder to the others, use --add-public.`);
+    }
     await print(context, name, updatedInfo);
   },
 });
+
+/** @returns what `--add-public` or `--remove-public` asks for, or undefined without them */
+function foldersOf(values: {
+  readonly "add-public"?: "read" | "list" | undefined;
+  readonly "remove-public"?: boolean | undefined;
+  readonly public?: string | undefined;
+  readonly policy?: string | undefined;
+  readonly acl?: string | undefined;
+  readonly prefix?: readonly string[] | undefined;
+}) {
+  const { "add-public": access, "remove-public": removes, prefix: prefixes } = values;
+  if (access === undefined && !removes) return undefined;
+  const flag = removes ? "--remove-public" : "--add-public";
+  if ([access, removes, values.public, values.policy, values.acl].filter(Boolean).length > 1)
+    throw invalidArgument("--add-public and --remove-public go neither together, nor with --public, --policy or --acl");
+  if (!prefixes || prefixes.includes("")) throw invalidArgument(`${flag} needs --prefix; for the bucket, use --public`);
+  return prefixes.map((prefix) => ({ prefix, actions: publicActions[access ?? "none"] }));
+}
+
+/** What the public could do before, and no longer can. */
+function closedRules(bucket: string, settings: Readonly<Record<"before" | "after", BucketSettings>>): string[] {
+  const open = publicRules(settings.after, bucket);
+  return publicRules(settings.before, bucket).flatMap((rule) => {
+    const covering = open.filter(({ prefix }) => rule.prefix.startsWith(prefix));
+    const rights = rule.rights.filter((right) => !covering.some((one) => one.rights.includes(right)));
+    return rights.length > 0 ? formatAccessRule({ ...rule, rights }) : [];
+  });
+}
 
 function corsRuleFor(origins: readonly string[]): CorsRule {
   const invalidOrigin = origins.find((origin) => origin !== "*" && !/^[a-z][a-z\d+.-]*:\/\/[^/]+$/.test(origin));

@@ -1,5 +1,12 @@
 /** `mc anonymous`, which earlier clients call `mc policy`. It edits the bucket's policy, and keeps other statements. */
-import { invalidArgument, isRecord } from "@quorumfs/core";
+import {
+  invalidArgument,
+  isForEverybody,
+  isRecord,
+  listOf,
+  supportingActions,
+  withoutPublicFolder,
+} from "@quorumfs/core";
 import { readSmallStream } from "@quorumfs/platform";
 import { S3Refusal } from "../s3/adapters/s3-connection.js";
 import { print, readLocal } from "./adapters/local.js";
@@ -13,8 +20,6 @@ const policyBytesMax = 1024 * 1024;
 const query = { policy: "" };
 const permissions = ["private", "none", "download", "upload", "public"];
 const writing = ["s3:AbortMultipartUpload", "s3:DeleteObject", "s3:ListMultipartUploadParts", "s3:PutObject"];
-/** What comes with any access to objects, and is of no use without it. */
-const supporting = ["s3:GetBucketLocation", "s3:ListBucketMultipartUploads"];
 
 const namesOf = (verb: string) => [`anonymous ${verb}`, `policy ${verb}`];
 
@@ -57,7 +62,8 @@ async function setPermission(permission: string, operand: string, mc: Invocation
     throw invalidArgument(`the permission must be one of ${permissions.join(", ")}`);
   const remote = await mc.remote(operand.replace(/\*$/, ""), "bucket");
   const policy = await policyOf(remote);
-  const all = [...withoutAccess(statementsOf(policy), remote), ...statementsFor(permission, remote)];
+  const kept = withoutPublicFolder(statementsOf(policy), { bucket: remote.bucket, prefix: remote.key });
+  const all = [...kept, ...statementsFor(permission, remote)];
   const Statement = [...new Map(all.map((statement) => [JSON.stringify(statement), statement])).values()];
   const body = Buffer.from(JSON.stringify({ Version: "2012-10-17", ...policy, Statement }));
   await remote.connection.call(Statement.length > 0 ? { method: "PUT", query, body } : { method: "DELETE", query });
@@ -83,39 +89,12 @@ function statementsFor(permission: string, place: Place): Statement[] {
   const { bucketArn, objectsArn } = arnsOf(place);
   const lists = reads ? ["s3:ListBucket"] : [];
   const ofPrefix = { Condition: { StringEquals: { "s3:prefix": [place.key] } } };
-  const common = supporting.slice(0, writes ? 2 : reads ? 1 : 0);
+  const common = supportingActions.slice(0, writes ? 2 : reads ? 1 : 0);
   return [
     ...allow(place.key === "" ? [...common, ...lists] : common, bucketArn),
     ...allow(place.key === "" ? [] : lists, bucketArn, ofPrefix),
     ...allow([...(reads ? ["s3:GetObject"] : []), ...(writes ? writing : [])], objectsArn),
   ];
-}
-
-/** Takes away what everybody may do with exactly this prefix. */
-function withoutAccess(statements: readonly Statement[], place: Place): Statement[] {
-  const { bucketArn, objectsArn } = arnsOf(place);
-  const remaining = statements.flatMap((statement): Statement[] => {
-    if (!isForEverybody(statement)) return [statement];
-    const Resource = listOf(statement["Resource"]).filter((resource) => resource !== objectsArn);
-    if (Resource.length === 0) return statement["Resource"] === undefined ? [statement] : [];
-    if (!Resource.includes(bucketArn)) return [{ ...statement, Resource }];
-    const { Condition } = statement;
-    if (Condition === undefined && place.key === "" && statement["Action"] !== undefined) {
-      const Action = listOf(statement["Action"]).filter((action) => action !== "s3:ListBucket");
-      return Action.length > 0 ? [{ ...statement, Action, Resource }] : [];
-    }
-    const equals = isRecord(Condition) && isRecord(Condition["StringEquals"]) ? Condition["StringEquals"] : {};
-    const prefixes = listOf(equals["s3:prefix"]);
-    if (!isRecord(Condition) || !prefixes.includes(place.key)) return [{ ...statement, Resource }];
-    const others = prefixes.filter((prefix) => prefix !== place.key);
-    const narrowed = { ...Condition, StringEquals: { ...equals, "s3:prefix": others } };
-    return others.length > 0 ? [{ ...statement, Resource, Condition: narrowed }] : [];
-  });
-  const isSupport = (one: Statement) =>
-    isForEverybody(one) && listOf(one["Action"] ?? "*").every((action) => supporting.includes(String(action)));
-  return remaining.some((one) => isForEverybody(one) && !isSupport(one))
-    ? remaining
-    : remaining.filter((one) => !isSupport(one));
 }
 
 /** As MinIO's client names it: by the longest prefix that covers the place. */
@@ -134,14 +113,6 @@ function permissionOf(statements: readonly Statement[], place: Place): string {
   return statements.length > 0 ? "custom" : "private";
 }
 
-function isForEverybody({ Effect, Principal }: Statement): boolean {
-  return Effect === "Allow" && listOf(isRecord(Principal) ? Principal["AWS"] : Principal).includes("*");
-}
-
 function arnsOf({ bucket, key }: Place) {
   return { bucketArn: `arn:aws:s3:::${bucket}`, objectsArn: `arn:aws:s3:::${bucket}/${key}*` };
-}
-
-function listOf(value: unknown): readonly unknown[] {
-  return value === undefined ? [] : [value].flat();
 }

@@ -82,6 +82,8 @@ export interface SettingsRequest {
   /** Replaces all public grants of the policy and the ACL with this access to the files below `prefix`. */
   readonly publicAccess?: PublicAccess;
   readonly prefix?: string;
+  /** The new access to these folders, by prefix. All else that is public stays so. */
+  readonly publicFolders?: Readonly<Record<string, PublicAccess>>;
 }
 
 export interface LifecycleCounts {

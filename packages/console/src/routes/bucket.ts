@@ -5,7 +5,9 @@ import {
   type BucketSettings,
   type BucketSettingsChange,
   checkSettingsChange,
+  invalidArgument,
   type PolicyAction,
+  publicFoldersChange,
   withPublicAccess,
 } from "@quorumfs/core";
 import { gatewaysOf, websiteAddressText } from "@quorumfs/diagnostics";
@@ -22,7 +24,7 @@ import type {
 import { folderSizes } from "../files/folder-sizes.js";
 import { unlessDenied } from "../unless-denied.js";
 import { bucketView, grantViews, keysOfBucket, usageView } from "../views/bucket-view.js";
-import { readFields, required } from "./fields.js";
+import { readFields, required, textMap } from "./fields.js";
 import { listKeys } from "./keys.js";
 import type { RequestContext, Routes } from "./route.js";
 
@@ -95,12 +97,21 @@ async function bucketDetails(context: RequestContext): Promise<BucketDetails> {
 async function changeSettings(context: RequestContext): Promise<void> {
   const { query, response, signal } = context;
   const bucket = query.required("bucket");
-  const fields = await readFields(context, ["revision", "change", "publicAccess", "prefix"]);
+  const fields = await readFields(context, ["revision", "change", "publicAccess", "prefix", "publicFolders"]);
   const ifRevision = required(fields.number("revision"), "revision");
   const access = fields.oneOf("publicAccess", ["none", "read", "list"]);
   let change = checkSettingsChange(fields.unchecked("change") ?? {}, bucket);
   const { buckets, keys } = await context.client();
-  if (access !== undefined) {
+  if (fields.unchecked("publicFolders") !== undefined) {
+    if (access !== undefined) throw invalidArgument("give either publicAccess or publicFolders");
+    const folders = Object.entries(textMap(fields, "publicFolders")).map(([prefix, level]) => {
+      if (level !== "none" && level !== "read" && level !== "list")
+        throw invalidArgument("each of publicFolders must be none, read or list");
+      return { prefix, actions: publicActions[level] };
+    });
+    const { settings } = await buckets.settings(bucket, { signal });
+    if (folders.length > 0) change = { ...change, ...publicFoldersChange(settings, bucket, folders) };
+  } else if (access !== undefined) {
     const { settings } = await buckets.settings(bucket, { signal });
     change = { ...change, ...publicAccessChange(settings, { bucket, access, prefix: fields.text("prefix") ?? "" }) };
   }

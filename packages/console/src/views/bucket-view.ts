@@ -1,7 +1,6 @@
 import type { BucketInfo, BucketUsage } from "@quorumfs/client";
 import {
   anonymousName,
-  bucketAccessOf,
   type BucketSettings,
   everyBucket,
   type Grant,
@@ -9,7 +8,7 @@ import {
   isBasicPolicy,
   isPublicGrant,
   policyActions,
-  reachIn,
+  publicRules,
 } from "@quorumfs/core";
 import type { BucketView, GrantView, KeyView, UsageView } from "../api/index.js";
 import { quorumMeaning } from "./quorum-meaning.js";
@@ -66,10 +65,7 @@ function settingsGrants(bucket: string, settings: BucketSettings): readonly Gran
   if (settings.policy === undefined || isBasicPolicy(settings.policy, bucket)) {
     return grantsOf(settings, options).grants.map(grantView);
   }
-  const statements = bucketAccessOf(settings, options).statements.filter(({ isPublic }) => isPublic);
-  // A caller with a key and no name gets what is for everybody, and what is for any key.
-  const { rules } = reachIn({ kind: "key", name: "", rules: [] }, bucket, statements);
-  return rules.map(({ rights, prefix }) => {
+  return publicRules(settings, bucket).map(({ rights, prefix }) => {
     return { to: "everybody", isPublic: true, rights, paths: [`${prefix}*`], source: "policy or ACL" };
   });
 }

@@ -98,7 +98,7 @@ export function withPublicAccess(
   access: { readonly bucket: string; readonly actions: readonly PolicyAction[]; readonly prefixes: readonly string[] },
 ): string | undefined {
   const { bucket, actions, prefixes } = access;
-  const patterns = prefixes.map((prefix) => `${prefix.replaceAll(/\?|\$(?=\{)/g, "${$&}")}*`);
+  const patterns = prefixes.map(prefixPattern);
   const keptStatements = (policy === undefined ? [] : statementsOf(policy)).filter(
     (statement) => !isPolicyForEverybody(JSON.stringify({ Statement: statement }), bucket),
   );
@@ -114,13 +114,18 @@ export function withPublicAccess(
   return statements.length === 0 ? undefined : JSON.stringify({ Version: "2012-10-17", Statement: statements });
 }
 
+/** The pattern for all paths that begin with the prefix. */
+export function prefixPattern(prefix: string): string {
+  return `${prefix.replaceAll(/\?|\$(?=\{)/g, "${$&}")}*`;
+}
+
 function isPolicyForEverybody(policy: string, bucket: string): boolean {
   const nobody = { kind: "anonymous", rules: [] } as const;
   const statements = compilePolicy(policy, { title: "the policy", bucket });
   return statements.some((statement) => statement.effect === "Allow" && statement.reach(nobody, bucket));
 }
 
-function statementsOf(policy: string): unknown[] {
+export function statementsOf(policy: string): unknown[] {
   if (policy.length > policyLengthMax) throw policyError(`is longer than ${policyLengthMax} characters`);
   const { Version = "2012-10-17", Statement = [] } = fieldsOf(parseJson(policy), ["Version", "Id", "ID", "Statement"]);
   if (Version !== "2012-10-17" && Version !== "2008-10-17") throw unsupported("the Version", Version, "2012-10-17");

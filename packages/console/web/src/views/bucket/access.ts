@@ -1,30 +1,23 @@
 /** Who can reach a bucket, whether it is public, and its policy. */
 import { effect, signal } from "alien-signals";
-import type { BucketDetails, GrantView, PublicAccess, ReachView } from "../../../../src/api/index.js";
+import type { BucketDetails, GrantView, ReachView } from "../../../../src/api/index.js";
 import { api } from "../../api.js";
 import { bucketRights, may, mayInCluster } from "../../rights.js";
 import { linkTo } from "../../router.js";
 import { button } from "../../ui/button.js";
 import { slot } from "../../ui/dynamic.js";
 import { errorNote } from "../../ui/failure.js";
-import { textField } from "../../ui/fields.js";
 import { capitalized } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { loadable } from "../../ui/loadable.js";
 import { itemList, listItem, panel } from "../../ui/panel.js";
-import { segmented } from "../../ui/segmented.js";
 import { displayName } from "../../ui/display-name.js";
 import { untracked } from "../../ui/scope.js";
 import { note } from "../../ui/state.js";
 import { indented, policyField } from "../keys/policies.js";
 import { rightsText } from "../keys/rules.js";
 import { type EditedBucket, settingsDialog } from "./edited-bucket.js";
-
-const hints: Readonly<Record<PublicAccess, string>> = {
-  none: "Nobody gets in without a key.",
-  read: "Anybody who knows the name of a file can download it through an S3 gateway.",
-  list: "Anybody can list and download the files through an S3 gateway.",
-};
+import { changePublicAccess } from "./public-access.js";
 
 /** A cluster can have 10,000 users. */
 const reachShownMax = 50;
@@ -96,37 +89,5 @@ function changePolicy(bucket: EditedBucket): Promise<void> {
     isWide: true,
     build: () => policyField({ label: "Policy", value, hint, bucket: bucket.name }),
     request: () => ({ change: { policy: value().trim() === "" ? null : value() } }),
-  });
-}
-
-function changePublicAccess(bucket: EditedBucket): Promise<void> {
-  const publicGrants = bucket.details().grants.filter(({ isPublic }) => isPublic);
-  const policyGrants = publicGrants.filter(({ source }) => source !== "key anonymous");
-  const rights = policyGrants.flatMap((grant) => grant.rights);
-  const access = signal<PublicAccess>((["list", "read"] as const).find((right) => rights.includes(right)) ?? "none");
-  const prefix = signal(policyGrants[0]?.paths[0]?.replace(/\*$/, "") ?? "");
-  const prefixField = (): HTMLElement =>
-    textField({ label: "Only below this prefix", value: prefix, input: { placeholder: "the whole bucket" } });
-  return settingsDialog(bucket, {
-    title: "Public access",
-    build: () => [
-      segmented({
-        label: "Without a key, people may",
-        labelled: true,
-        value: access,
-        hint: () => hints[access()],
-        choices: [
-          { value: "none", label: "do nothing" },
-          { value: "read", label: "read" },
-          { value: "list", label: "read and list" },
-        ],
-      }),
-      slot(() => (access() === "none" ? undefined : prefixField())),
-      policyGrants.length > 0 &&
-        h("p", { class: "muted" }, "This replaces all that the policy and the ACL allow to everybody."),
-      publicGrants.length > policyGrants.length &&
-        note("warning", "The key anonymous opens this bucket too. “Do nothing” also removes its rules for the bucket."),
-    ],
-    request: () => ({ publicAccess: access(), prefix: prefix() }),
   });
 }
