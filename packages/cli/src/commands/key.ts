@@ -1,5 +1,12 @@
 import type { AccessKeyInfo, AccessKeyPairInfo, NewAccessKey } from "@quorumfs/client";
-import { anonymousName, invalidArgument, parseDuration } from "@quorumfs/core";
+import {
+  anonymousName,
+  everyBucket,
+  invalidArgument,
+  parseAccessRule,
+  parseDuration,
+  QuorumError,
+} from "@quorumfs/core";
 import { readSecret } from "../adapters/read-text.js";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
@@ -75,8 +82,22 @@ const create = command({
     });
     // The user supplied the secret, and may not want it in a log.
     await printNew(context, accessKey === undefined ? key : { ...key, secretKey: "" });
+    await noteMissingBuckets(context, grants.allow);
   },
 });
+
+/** A rule may name a bucket that is created later, but more often the name is mistyped. */
+async function noteMissingBuckets(context: Context, rules: readonly string[] = []): Promise<void> {
+  const { buckets } = await context.cluster();
+  for (const name of new Set(rules.map((rule) => parseAccessRule(rule).bucket))) {
+    if (name === everyBucket) continue;
+    const isMissing = await buckets.info(name, operationOptions(context)).then(
+      () => false,
+      (thrown: unknown) => QuorumError.from(thrown).code === "not_found",
+    );
+    if (isMissing) context.printer.note(`quorumfs: there is no bucket ${name}; its rule applies once it is created`);
+  }
+}
 
 async function secretOf({ environment, terminal }: Context, file: string | undefined): Promise<string> {
   if (file !== undefined) return readSecret(file, terminal);
@@ -114,6 +135,7 @@ const set = command({
       expiresAt,
     });
     await printAccessChange(context, key, keyBlock(key));
+    await noteMissingBuckets(context, grants.allow);
   },
 });
 

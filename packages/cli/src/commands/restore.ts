@@ -49,7 +49,7 @@ export const restore = command({
     if (versionId !== undefined && (selection.isMany || values.delete)) {
       throw invalidArgument("--version-id works with a single file only, and without --delete");
     }
-    await requireVersioning(context, selection, { mustBeOn: values.delete });
+    await requireVersioning(context, selection, { mustBeOn: values.delete, namesOtherWays: true });
     const matches =
       asOfMs === undefined ? (version: VersionInfo) => version.versionId === versionId : createdBy(asOfMs);
     let [existedCount, newerCount] = [0, 0];
@@ -121,13 +121,22 @@ async function rethrowWithHint(context: Context, { name, glob }: Selection, thro
 
 /**
  * @param options.mustBeOn set if files will be deleted, because a delete can be permanent while versioning is suspended
+ * @param options.namesOtherWays set if the error is to point to snapshots and backups
  */
-async function requireVersioning(context: Context, selection: Selection, options: { mustBeOn: boolean }) {
+async function requireVersioning(
+  context: Context,
+  selection: Selection,
+  options: { mustBeOn: boolean; namesOtherWays?: true },
+) {
   const { bucket } = splitRemote(selection.name);
   const { versioning } = await (await context.cluster()).buckets.info(bucket, operationOptions(context));
   if (options.mustBeOn ? versioning === "enabled" : versioning) return;
   const message = `versioning is ${versioning ?? "off"} in bucket ${bucket}; to keep versions from now on: quorumfs bucket set ${bucket} --versioning on`;
-  throw new QuorumError({ code: "precondition_failed", message });
+  const otherWays = `; a snapshot or a backup may have the earlier state: see quorumfs snapshot list ${bucket}, and quorumfs backup restore --help`;
+  throw new QuorumError({
+    code: "precondition_failed",
+    message: options.namesOtherWays ? message + otherWays : message,
+  });
 }
 
 function isSame(source: VersionInfo, latest: VersionInfo): boolean {

@@ -1,9 +1,10 @@
-import { parseDuration } from "@quorumfs/core";
+import { parseDuration, QuorumError } from "@quorumfs/core";
 import { gatewaysOf } from "@quorumfs/diagnostics";
 import { isLocalUrl, urlForOthers } from "../adapters/local-server.js";
 import { command } from "../command.js";
-import { operationOptions } from "../context.js";
+import { type Context, operationOptions } from "../context.js";
 import { timeText } from "../output/wording.js";
+import { splitRemote } from "../transfer/remote-files.js";
 
 export const share = command({
   names: ["share"],
@@ -30,15 +31,39 @@ export const share = command({
     const gateways = url === undefined ? await gatewaysOf(cluster, operationOptions(context)) : [];
     const running = gateways.filter(({ state }) => state === "up");
     const urls = [...running.map((gateway) => gateway.url), ...running.map(urlForOthers)];
-    const link = await cluster.share(name, { ...options, gatewayUrl: url ?? urls.find((one) => !isLocalUrl(one)) });
+    const link = await cluster
+      .share(name, { ...options, gatewayUrl: url ?? urls.find((one) => !isLocalUrl(one)) })
+      .catch((thrown: unknown) => explainFolder(context, name, thrown));
     await context.printer.one(link, link.url);
     context.printer.note(
       `Works until ${timeText(link.expiresAt)}.${upload ? " Upload with: curl -T FILE 'LINK'" : ""}`,
     );
-    if (url === undefined && isLocalUrl(link.url))
+    if (url !== undefined) return;
+    if (isLocalUrl(link.url)) {
+      context.printer.note("It works only on the server's machine. For other machines, or if a container publishes");
+      context.printer.note("another port, add --url http://HOST:PORT, or start the server with --public-url.");
+    }
+    if (link.url.startsWith("https:")) {
       context.printer.note(
-        "It works only on the server's machine. For other machines, or if a container publishes another port,\n" +
-          "add --url http://HOST:PORT, or start the server with --public-url.",
+        "Unless the gateway has a public certificate, whoever opens the link must trust the cluster's",
       );
+      context.printer.note("authority, which `quorumfs cert authority` saves.");
+    }
   },
 });
+
+/** Rethrows the error, with a better message if the name is that of a folder. */
+async function explainFolder(context: Context, name: string, thrown: unknown): Promise<never> {
+  // The key may lack the right to list.
+  if (QuorumError.from(thrown).code !== "not_found" || !(await isFolder(context, name).catch(() => false)))
+    throw thrown;
+  const message = `${name} is a folder, and a link is for one file; to open the folder to everybody, use quorumfs bucket set --add-public`;
+  throw new QuorumError({ code: "not_found", message, cause: thrown });
+}
+
+async function isFolder(context: Context, name: string): Promise<boolean> {
+  const { bucket, rest } = splitRemote(name);
+  const options = { ...operationOptions(context), prefix: rest.replace(/\/?$/, "/") };
+  for await (const _ of (await context.cluster()).list(bucket, options)) return true;
+  return false;
+}

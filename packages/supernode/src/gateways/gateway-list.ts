@@ -7,6 +7,7 @@ import {
   type Clock,
   type Disk,
   invalidArgument,
+  isLoopback,
   listensOn,
   type Log,
   pause,
@@ -170,9 +171,12 @@ export class GatewayList {
   async runningUrl(signal: CancelSignal): Promise<string> {
     const { clock } = this.#options;
     for (;;) {
-      const urls = this.list().flatMap(({ up, url }) => (up ? [url] : []));
-      const url = urls.find((one) => !/\/\/(127\.|localhost\b|\[::1\])/.test(one)) ?? urls[0];
-      if (url !== undefined) return url;
+      const running = this.list().filter(({ up }) => up);
+      const forOthers = running.find(({ url }) => !isLoopback(new URL(url).hostname));
+      if (forOthers) return forOthers.url;
+      const [local] = running;
+      // On its own machine, a gateway also serves plain HTTP, for which nobody has to trust the cluster's certificate.
+      if (local) return local.url === `https://${local.address}` ? `http://${local.address}` : local.url;
       if (signal.aborted || clock.nowMs() - this.#startedMs >= firstReportMs) {
         const message = "no S3 gateway is running, and links need one; start `quorumfs-s3`, or give a gateway's URL";
         throw new QuorumError({ code: "precondition_failed", message });
