@@ -20,7 +20,7 @@ export class Dialer {
     const { host, port } = splitAddress(peer.address);
     this.#peer = peer;
     this.#lookup = new HostLookup(clock, (ip) => this.#connect({ host: ip, port }, "h2", contexts?.context));
-    this.target = { host, port, ...this.#lookup.socketOptions };
+    this.target = { ...this.#lookup.socketOptions, host, port };
     this.authority = addressOf(host, port);
   }
 

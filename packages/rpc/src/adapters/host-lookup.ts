@@ -26,7 +26,7 @@ const nameServerMsMax = 1000;
 export function connectPlainly(address: string, clock: Clock): Socket {
   const { host, port } = splitAddress(address);
   const lookup = new HostLookup(clock, (ip) => connect(port, ip));
-  return connect({ host, port, noDelay: true, ...lookup.socketOptions }).once("close", () => lookup.close());
+  return connect({ ...lookup.socketOptions, host, port, noDelay: true }).once("close", () => lookup.close());
 }
 
 export class HostLookup {
