@@ -6,10 +6,9 @@
 // would starve them on two cores.
 import { spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { availableParallelism, constants, setPriority, tmpdir } from "node:os";
+import { availableParallelism, constants, cpus, setPriority, tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { parseArgs } from "node:util";
-import { cpuSeconds } from "./cpu-time.mjs";
 import { installTestPrograms } from "./test-programs.mjs";
 import { countsOf, resultOf, summaryOf } from "./test-results.mjs";
 import { root, setUp } from "./setup.mjs";
@@ -91,6 +90,7 @@ for (const name of chosen) if (!Object.hasOwn(steps, name)) usage(`there is no s
 if (values.help) usage();
 const patterns = chosenPatterns();
 
+const busyMsAtStart = busyMs();
 await setUp();
 // Some tests run in several suites, with other seeds or sizes.
 process.env.QUORUMFS_TEST_SUITE = values.suite;
@@ -116,12 +116,17 @@ try {
 }
 if (patterns.length > 0 && total.passed + total.failures.length + total.skips.length === 0)
   usage(`no test of these steps matches ${values.part ?? paths.join(" or ")}`);
-const [minutes, cpuMinutes] = [process.uptime(), cpuSeconds()].map((seconds) => (seconds / 60).toFixed(1));
-console.log(`\n${minutes} minutes${process.platform === "linux" ? `, ${cpuMinutes} CPU minutes` : ""}`);
+const [minutes, cpuMinutes] = [performance.now(), busyMs() - busyMsAtStart].map((ms) => (ms / 60_000).toFixed(1));
+console.log(`\n${minutes} minutes, in which this machine has used ${cpuMinutes} CPU minutes`);
 for (const line of summaryOf(total)) console.log(line);
 if (total.failures.length > 0 && process.env.SEED) console.log(`\nSEED=${process.env.SEED}`);
 console.log(`\n${countsOf(total)}`);
 process.exitCode = total.failures.length === 0 ? 0 : 1;
+
+/** The CPU time of the whole machine. A process is not told that of the descendants that nobody has waited for. */
+function busyMs() {
+  return cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0);
+}
 
 function parseArguments() {
   const options = {
