@@ -5,6 +5,7 @@ import { dirname, join, relative } from "node:path";
 import { connect, type ConnectOptions, type QuorumFs } from "@quorumfs/client";
 import { systemClock } from "@quorumfs/platform";
 import { VirtualClock } from "./fakes/index.js";
+import { ownEnvironment } from "./processes/program.js";
 import { uploadCheckpoints } from "../../cli/src/adapters/upload-checkpoints.js";
 import { commands } from "../../cli/src/commands/index.js";
 import { runCommandLine } from "../../cli/src/run.js";
@@ -168,4 +169,13 @@ export async function runInProcess(args: readonly string[], environment: Readonl
     await Promise.all(clients.map((client) => client.close()));
     bench.close();
   }
+}
+
+/** {@link runInProcess} for a user whose logins, contexts and caches are in `home`. Only one may run at a time. */
+export async function runAsUser(home: string, args: readonly string[], variables = {}) {
+  const environment = { XDG_CONFIG_HOME: home, XDG_CACHE_HOME: home, ...variables };
+  const outer = process.env;
+  // The SDK finds its logins through the variables of the process.
+  process.env = { ...ownEnvironment(), ...environment };
+  return runInProcess(args, environment).finally(() => (process.env = outer));
 }
