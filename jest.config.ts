@@ -62,6 +62,18 @@ const virtual = ["core", "client", "datanode", "supernode", "workload-generator"
     .map((file) => folder + file.replace(/\.test\.ts$/, "(?=\\.test)"));
 });
 
+/** The integration tests that `npm test` runs: one file for each main feature. */
+const mainFeatures = Object.entries({
+  cli: "apply|backup-moment|share",
+  client: "operations|missing-quorum|copy|watch|without-supernode",
+  connectors: "bucket-rules|site",
+  datanode: "replicas|versions",
+  mount: "file-system",
+  "s3-gateway": "bucket-settings|coding|encryption|snapshots|website",
+  security: "access-keys|audit",
+  supernode: "growth|supernodes",
+}).map(([name, files]) => `/packages/${name}/test/integration/(${files})(?=\\.test)`);
+
 /**
  * A test file belongs to the first project that has a pattern for its path. scripts/test.mjs says which command runs
  * which.
@@ -76,13 +88,12 @@ const patterns = {
   // These watch how a cluster reacts in real time, so nothing may compete with them for the processors.
   faults: ["/test/faults/", "/packages/console/test/browser/", "/packages/testkit/test/nemesis/run"],
   alone: ["/test/alone/"],
-  // Whole clusters in the test's own process.
-  integration: ["/test/integration/", "/packages/console/test/server/"],
+  integration: [...mainFeatures, "/packages/console/test/server/api", "/test/smoke/"],
+  // All other whole clusters in the test's own process.
+  clusters: ["/test/integration/", "/packages/console/test/server/"],
   // Virtual time: these only compute.
-  mutants: [
-    "/packages/testkit/test/(coding/|control/|system/(mutants/|seeds-|determinism)|(simulation|versions)/mutants)",
-  ],
-  simulation: ["/packages/testkit/test/(simulation|system)/"],
+  mutants: ["/packages/testkit/test/(coding/|control/|system/|(simulation|versions)/mutants)"],
+  simulation: ["/packages/testkit/test/simulation/"],
   virtual,
   unit: ["/packages/[^/]+/test/", "/deploy/test/"],
 };
