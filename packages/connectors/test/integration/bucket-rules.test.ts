@@ -4,15 +4,13 @@ import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { S3Client } from "@aws-sdk/client-s3";
 import { connect } from "@quorumfs/client";
 import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors";
-import { AccessKeys, dayMs, noop, ruleForChange, silentLog } from "@quorumfs/core";
+import { dayMs, noop, ruleForChange, silentLog } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { grpcNetwork } from "@quorumfs/rpc";
-import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
 import { startCluster } from "@quorumfs/test-support";
-import { send } from "@quorumfs/test-support/s3";
+import { send, startInProcessGateway } from "@quorumfs/test-support/s3";
 import { CliBench } from "@quorumfs/test-support/cli";
 
 const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
@@ -23,25 +21,15 @@ let cluster, fs, s3, bench;
  * Starts a cluster with a gateway. The key `admin` has all rights, and the key `creator` has only the `admin` right.
  */
 async function start(superNode = {}) {
-  const started = await startCluster({ nodes: 1, superNode: { partitions: 8, ...superNode } });
+  const started = await startCluster({ nodes: 1, superNode: { partitions: 4, ...superNode } });
   const client = await started.client();
   const pairs = [
     await client.keys.create("admin", { allow: ["all:*"] }),
     await client.keys.create("creator", { allow: ["admin:*"] }),
   ];
-  const credentials = new AccessKeys();
-  for await (const keys of client.keys.watch()) {
-    credentials.install(keys);
-    break;
-  }
-  const gateway = await startS3Gateway({ config: s3GatewayConfig({}), fs: client, credentials, ...ports });
-  const where = { endpoint: `http://${gateway.address}`, region: "us-east-1", forcePathStyle: true, maxAttempts: 1 };
-  const [admin, creator] = pairs.map(
-    ({ accessKey, secretKey }) =>
-      new S3Client({ ...where, credentials: { accessKeyId: accessKey, secretAccessKey: secretKey } }),
-  );
+  const gateway = await startInProcessGateway(client);
+  const [admin, creator] = pairs.map((pair) => gateway.client(pair));
   closers.push(async () => {
-    for (const one of [admin, creator]) one.destroy();
     await gateway.close();
     await started.close();
   });
@@ -176,49 +164,6 @@ describe("in a versioned bucket, a lifecycle pass", () => {
     expect(await historyOf(bucket)).toEqual(["a4", "-a", "a2", "a1", "-b", "b5", "null8", "null7"]);
   });
 
-  test("removes files with all their versions by MinIO's two actions, but not while a lock keeps one", async () => {
-    const fast = await start({ lifecycleDayMs: 720 });
-    const bucket = await newBucket([], fast);
-    await fast.fs.buckets.setSettings(bucket, { versioning: "enabled", objectLock: {} });
-    const write = (path, count) => Promise.all(numbered(count).map(() => fast.fs.put(`${bucket}/${path}`, "")));
-    // More versions than fit into one batch.
-    await write("all/many", 70);
-    const paths = ["all/held", "all/older-held", "all/deleted", "gone/deleted", "gone/held", "gone/live"];
-    for (const path of paths) await write(path, 1);
-    const holds = [];
-    const hold = async (path) => {
-      const { versionId } = (await fast.fs.put(`${bucket}/${path}`, "")).file;
-      await fast.fs.lock(`${bucket}/${path}`, { versionId, legalHold: true });
-      holds.push([`${bucket}/${path}`, { versionId, legalHold: false }]);
-    };
-    for (const path of ["all/held", "all/older-held", "gone/held"]) await hold(path);
-    await write("all/older-held", 1);
-    await write("young/deleted", 1);
-    for (const path of ["all/deleted", "gone/deleted", "gone/held", "young/deleted"])
-      await fast.fs.delete(`${bucket}/${path}`);
-    const lifecycle = [
-      { id: "all", prefix: "all/", expireDays: 1, expireAllVersions: true },
-      { id: "gone", prefix: "gone/", expireDeletedDays: 1 },
-      { id: "young", prefix: "young/", expireDeletedDays: 1000 },
-    ];
-    await fast.fs.buckets.setSettings(bucket, { lifecycle });
-    const leaves = async (counts) => {
-      const left = async () => {
-        const found = {};
-        for await (const { path } of fast.fs.versions(bucket)) found[path] = (found[path] ?? 0) + 1;
-        return found;
-      };
-      const isDone = () => fast.fs.lifecycle.run(bucket).then(async () => isDeepStrictEqual(await left(), counts));
-      await fast.cluster.waitUntil("the passes have removed what is due", isDone);
-      return fast.fs.lifecycle.run(bucket);
-    };
-    const untouched = { "all/deleted": 2, "gone/live": 1, "young/deleted": 2 };
-    const pass = await leaves({ ...untouched, "all/held": 2, "all/older-held": 2, "gone/held": 2 });
-    expect(pass).toMatchObject({ files: 0, versions: 0, markers: 0, locked: 5, failed: 0 });
-    for (const lifted of holds) await fast.fs.lock(...lifted);
-    expect(await leaves(untouched)).toMatchObject({ files: 0, versions: 0, markers: 0, locked: 0 });
-  });
-
   test("keeps the history of a file that is deleted anew, or gets a hold, during the pass", async () => {
     const bucket = await versioned("z", { objectLock: {} });
     const longAgo = { origin: { modifiedAt: new Date("2020-01-01") } };
@@ -295,26 +240,72 @@ describe("in a versioned bucket, a lifecycle pass", () => {
   });
 });
 
-test("the cluster applies lifecycle rules by itself, also after a restart of the SuperNode", async () => {
-  const fast = await start({ lifecycleDayMs: 720 });
-  const Bucket = await newBucket(["tmp/a", "kept"], fast);
-  await fast.fs.buckets.setSettings(Bucket, { versioning: "enabled" });
-  for (const Key of ["tmp/upload", "upload"]) await fast.s3("CreateMultipartUpload", { Bucket, Key });
-  const lifecycle = [{ id: "tmp", prefix: "tmp/", expireDays: 1, expireOlderDays: 1, abortUploadsDays: 1 }];
-  await fast.fs.buckets.setSettings(Bucket, { lifecycle });
-  await fast.cluster.kill("supernode");
-  await fast.cluster.restart("supernode");
-  const left = async () => {
-    const paths = (await fast.s3("ListMultipartUploads", { Bucket })).Uploads.map(({ Key }) => Key);
-    for await (const { path } of fast.fs.versions(Bucket)) paths.push(path);
-    return paths;
-  };
-  await fast.cluster.waitUntil(
-    "the file, its delete marker and the upload are gone",
-    async () => (await left()).length === 2,
-  );
-  expect(await left()).toEqual(["upload", "kept"]);
-  await closers.pop()();
+describe("with days of less than a second", () => {
+  let fast;
+  beforeAll(async () => void (fast = await start({ lifecycleDayMs: 720 })));
+  afterAll(() => closers.pop()());
+
+  test("MinIO's two actions remove files with all their versions, but not while a lock keeps one", async () => {
+    const bucket = await newBucket([], fast);
+    await fast.fs.buckets.setSettings(bucket, { versioning: "enabled", objectLock: {} });
+    const write = (path, count) => Promise.all(numbered(count).map(() => fast.fs.put(`${bucket}/${path}`, "")));
+    // More versions than fit into one batch.
+    await write("all/many", 70);
+    const paths = ["all/held", "all/older-held", "all/deleted", "gone/deleted", "gone/held", "gone/live"];
+    for (const path of paths) await write(path, 1);
+    const holds = [];
+    const hold = async (path) => {
+      const { versionId } = (await fast.fs.put(`${bucket}/${path}`, "")).file;
+      await fast.fs.lock(`${bucket}/${path}`, { versionId, legalHold: true });
+      holds.push([`${bucket}/${path}`, { versionId, legalHold: false }]);
+    };
+    for (const path of ["all/held", "all/older-held", "gone/held"]) await hold(path);
+    await write("all/older-held", 1);
+    await write("young/deleted", 1);
+    for (const path of ["all/deleted", "gone/deleted", "gone/held", "young/deleted"])
+      await fast.fs.delete(`${bucket}/${path}`);
+    const lifecycle = [
+      { id: "all", prefix: "all/", expireDays: 1, expireAllVersions: true },
+      { id: "gone", prefix: "gone/", expireDeletedDays: 1 },
+      { id: "young", prefix: "young/", expireDeletedDays: 1000 },
+    ];
+    await fast.fs.buckets.setSettings(bucket, { lifecycle });
+    const leaves = async (counts) => {
+      const left = async () => {
+        const found = {};
+        for await (const { path } of fast.fs.versions(bucket)) found[path] = (found[path] ?? 0) + 1;
+        return found;
+      };
+      const isDone = () => fast.fs.lifecycle.run(bucket).then(async () => isDeepStrictEqual(await left(), counts));
+      await fast.cluster.waitUntil("the passes have removed what is due", isDone);
+      return fast.fs.lifecycle.run(bucket);
+    };
+    const untouched = { "all/deleted": 2, "gone/live": 1, "young/deleted": 2 };
+    const pass = await leaves({ ...untouched, "all/held": 2, "all/older-held": 2, "gone/held": 2 });
+    expect(pass).toMatchObject({ files: 0, versions: 0, markers: 0, locked: 5, failed: 0 });
+    for (const lifted of holds) await fast.fs.lock(...lifted);
+    expect(await leaves(untouched)).toMatchObject({ files: 0, versions: 0, markers: 0, locked: 0 });
+  });
+
+  test("the cluster applies lifecycle rules by itself, also after a restart of the SuperNode", async () => {
+    const Bucket = await newBucket(["tmp/a", "kept"], fast);
+    await fast.fs.buckets.setSettings(Bucket, { versioning: "enabled" });
+    for (const Key of ["tmp/upload", "upload"]) await fast.s3("CreateMultipartUpload", { Bucket, Key });
+    const lifecycle = [{ id: "tmp", prefix: "tmp/", expireDays: 1, expireOlderDays: 1, abortUploadsDays: 1 }];
+    await fast.fs.buckets.setSettings(Bucket, { lifecycle });
+    await fast.cluster.kill("supernode");
+    await fast.cluster.restart("supernode");
+    const left = async () => {
+      const paths = (await fast.s3("ListMultipartUploads", { Bucket })).Uploads.map(({ Key }) => Key);
+      for await (const { path } of fast.fs.versions(Bucket)) paths.push(path);
+      return paths;
+    };
+    await fast.cluster.waitUntil(
+      "the file, its delete marker and the upload are gone",
+      async () => (await left()).length === 2,
+    );
+    expect(await left()).toEqual(["upload", "kept"]);
+  });
 });
 
 describe("S3's lifecycle configuration", () => {

@@ -2,15 +2,13 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { S3Client } from "@aws-sdk/client-s3";
 import { connect } from "@quorumfs/client";
 import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors";
-import { AccessKeys, noop, silentLog } from "@quorumfs/core";
+import { noop, silentLog } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
-import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
 import { startCluster } from "@quorumfs/test-support";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
-import { send } from "@quorumfs/test-support/s3";
+import { send, startInProcessGateway } from "@quorumfs/test-support/s3";
 import { CliBench } from "@quorumfs/test-support/cli";
 
 const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
@@ -18,23 +16,16 @@ const content = randomBytes(300 * 1024);
 let cluster, fs, gateway, client, bench;
 
 beforeAll(async () => {
-  cluster = await startCluster({ superNode: { partitions: 8 } });
+  cluster = await startCluster({ superNode: { partitions: 4 } });
   fs = await cluster.client();
-  const { accessKey: accessKeyId, secretKey: secretAccessKey } = await fs.keys.create("admin", { allow: ["all:*"] });
-  const credentials = new AccessKeys();
-  for await (const keys of fs.keys.watch()) {
-    credentials.install(keys);
-    break;
-  }
-  gateway = await startS3Gateway({ config: s3GatewayConfig({}), fs, credentials, ...ports });
-  const where = { endpoint: `http://${gateway.address}`, region: "us-east-1", forcePathStyle: true };
-  client = new S3Client({ ...where, credentials: { accessKeyId, secretAccessKey } });
+  const key = await fs.keys.create("admin", { allow: ["all:*"] });
+  gateway = await startInProcessGateway(fs);
+  client = gateway.client(key, { maxAttempts: 3 });
   bench = new CliBench(fs);
 });
 
 afterAll(async () => {
   bench.close();
-  client.destroy();
   await gateway.close();
   await cluster.close();
 });
@@ -69,14 +60,12 @@ test("bucket set shows the cost, and converts nothing without confirmation", asy
   await cli("bucket set files --store default --yes");
   expect(await cli("wait --in-sync --timeout 2m")).toMatchObject({ code: 0 });
   expect((await cli("doctor --no-disk")).out).toMatch(/^ok +shards +0 B in shards/m);
-}, 300_000);
+});
 
 test("objects get the scheme of their storage class, however they are written", async () => {
   await cli("bucket create media --class COLD=2+1 --after 0s");
-  await cluster.waitUntil(
-    "the gateway knows the bucket",
-    () => fs.buckets.known().some(({ name }) => name === "media"),
-    120_000,
+  await cluster.waitUntil("the gateway knows the bucket", () =>
+    fs.buckets.known().some(({ name }) => name === "media"),
   );
   const object = (Key) => ({ Bucket: "media", Key });
   const cold = (Key) => ({ ...object(Key), StorageClass: "COLD" });
@@ -98,13 +87,9 @@ test("objects get the scheme of their storage class, however they are written", 
   const { Contents } = await s3("ListObjectsV2", { Bucket: "media" });
   expect(Contents.map(({ StorageClass }) => StorageClass)).toEqual([...Array(5).fill("COLD"), "STANDARD"]);
   expect(await s3("HeadObject", object("changed"))).toMatchObject({ StorageClass: "COLD", ETag: Contents[5].ETag });
-  await cluster.waitUntil(
-    "five objects have three shards each",
-    async () => (await fs.status()).coding.shards === 15,
-    120_000,
-  );
+  await cluster.waitUntil("five objects have three shards each", async () => (await fs.status()).coding.shards === 15);
   expect(Buffer.from((await fs.get("media/changed")).content).equals(content)).toBe(true);
-}, 300_000);
+});
 
 test("a backup restores a bucket's schemes", async () => {
   const { store } = await fs.buckets.create("saved", { store: { scheme: "2x", afterMs: 5, classes: { COLD: "2+1" } } });

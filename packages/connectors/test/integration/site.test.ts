@@ -1,31 +1,22 @@
 /** A second site through S3 and the command line. The simulator has the failures. */
-import { S3Client } from "@aws-sdk/client-s3";
-import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { setTimeout as sleep } from "node:timers/promises";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
-import { AccessKeys, silentLog } from "@quorumfs/core";
-import { systemClock, systemRandom } from "@quorumfs/platform";
-import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
+import { systemClock } from "@quorumfs/platform";
 import { startCluster } from "@quorumfs/test-support";
-import { send } from "@quorumfs/test-support/s3";
+import { send, startInProcessGateway } from "@quorumfs/test-support/s3";
 import { CliBench } from "@quorumfs/test-support/cli";
 
-const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
 const Bucket = "photos";
 const rule = { ID: "all", Status: "Enabled", Destination: { Bucket: `arn:quorumfs:replication::other:${Bucket}` } };
 let a, b;
 
-async function start(superNodes) {
-  const cluster = await startCluster({ nodes: 1, superNodes, superNode: { partitions: 8 } });
+async function start() {
+  const cluster = await startCluster({ nodes: 1, superNode: { partitions: 4 } });
   const fs = await cluster.client();
-  const { accessKey: accessKeyId, secretKey: secretAccessKey } = await fs.keys.create("owner", { allow: ["all:*"] });
-  const credentials = new AccessKeys();
-  for await (const keys of fs.keys.watch()) {
-    credentials.install(keys);
-    break;
-  }
-  const gateway = await startS3Gateway({ config: s3GatewayConfig({}), fs, credentials, ...ports });
-  const where = { endpoint: `http://${gateway.address}`, region: "us-east-1", forcePathStyle: true, maxAttempts: 1 };
-  const client = new S3Client({ ...where, credentials: { accessKeyId, secretAccessKey } });
+  const key = await fs.keys.create("owner", { allow: ["all:*"] });
+  const gateway = await startInProcessGateway(fs);
+  const client = gateway.client(key);
   const bench = new CliBench(fs);
   const { endpoints } = cluster;
   return {
@@ -33,12 +24,11 @@ async function start(superNodes) {
     fs,
     site: { name: "other", clusterId: (await fs.status()).clusterId, endpoints },
     s3: (operation, input = {}) => send(client, operation, { Bucket, ...input }),
-    url: where.endpoint,
+    url: gateway.url,
     cli: async (line) =>
-      (await bench.run(line.split(" "), { connectTo: () => connect({ endpoints }), clock: ports.clock })).out,
+      (await bench.run(line.split(" "), { connectTo: () => connect({ endpoints }), clock: systemClock() })).out,
     async close() {
       bench.close();
-      client.destroy();
       await gateway.close();
       await cluster.close();
     },
@@ -46,7 +36,7 @@ async function start(superNodes) {
 }
 
 beforeAll(async () => {
-  [a, b] = [await start(1), await start(3)];
+  [a, b] = [await start(), await start()];
   await Promise.all([a.fs.sites.add(b.site), b.fs.sites.add(a.site)]);
   await a.fs.buckets.create(Bucket, { versioning: "enabled" });
 });
@@ -55,13 +45,16 @@ afterAll(() => Promise.all([a.close(), b.close()]));
 
 const put = (changed = {}) =>
   a.s3("PutBucketReplication", { ReplicationConfiguration: { Role: "", Rules: [{ ...rule, ...changed }] } });
+/** Snapshots take seconds to arrive, so this asks less often than `waitUntil` would. */
 const arrival = (path, bucket = Bucket) =>
-  b.cluster.waitUntil(`${path} has arrived`, () =>
-    b.fs.stat(`${bucket}/${path}`).then(
-      () => true,
-      () => false,
-    ),
-  );
+  b.cluster.waitUntil(`${path} has arrived`, () => b.fs.stat(`${bucket}/${path}`).catch(() => sleep(200, false)));
+
+async function uploadInParts(object, more = {}) {
+  const { UploadId } = await a.s3("CreateMultipartUpload", { ...object, ...more });
+  const { ETag } = await a.s3("UploadPart", { ...object, UploadId, PartNumber: 1, Body: Buffer.alloc(200_000, "p") });
+  const Parts = [{ PartNumber: 1, ETag }];
+  return a.s3("CompleteMultipartUpload", { ...object, UploadId, MultipartUpload: { Parts } });
+}
 
 test.each([
   [{ Filter: { Prefix: "a/" } }, "NotImplemented"],
@@ -70,27 +63,72 @@ test.each([
   [{ Destination: { Bucket: `arn:quorumfs:replication::unknown:${Bucket}` } }, "InvalidArgument"],
 ])("a rule with %j is refused", (changed, name) => expect(put(changed)).rejects.toMatchObject({ name }));
 
-test("a rule brings a multipart object and its snapshot over as S3 has shown them", async () => {
+describe("with snapshots", () => {
   const Key = "parts";
-  const { UploadId } = await a.s3("CreateMultipartUpload", { Key, Metadata: { by: "ada" } });
-  const part = await a.s3("UploadPart", { Key, UploadId, PartNumber: 1, Body: Buffer.alloc(200_000, "p") });
-  await a.s3("CompleteMultipartUpload", {
-    Key,
-    UploadId,
-    MultipartUpload: { Parts: [{ PartNumber: 1, ETag: part.ETag }] },
+  const ruined = { Bucket: "ruined", Key };
+  const attributes = { "s3:envelope": '{"kind":"customer","wrapped":"a"}', "s3:sealed": "{}" };
+  const content = Buffer.alloc(200_000, "e");
+  let untagged, whole;
+
+  // All three buckets start at once, so that the tests share the wait for their snapshots.
+  beforeAll(async () => {
+    await uploadInParts({ Key }, { Metadata: { by: "ada" } });
+    untagged = { Bucket: (await a.fs.snapshots.create(Bucket)).readAs, Key };
+    await a.s3("PutObjectTagging", { Key, Tagging: { TagSet: [{ Key: "a", Value: "b" }] } });
+
+    await a.fs.buckets.create("ruined");
+    whole = await uploadInParts(ruined);
+    await a.fs.snapshots.create("ruined", { name: "good" });
+    await a.fs.put("ruined/parts", "evil");
+
+    await a.fs.buckets.create("secret");
+    for (const path of ["kept", "gone"]) await a.fs.put(`secret/${path}`, content, { attributes, ciphertext: true });
+    await a.fs.snapshots.create("secret", { name: "s" });
+    await a.fs.delete("secret/gone");
+
+    await put();
+    for (const bucket of ["ruined", "secret"]) await a.fs.sites.replicate(bucket);
   });
-  const untagged = { Bucket: (await a.fs.snapshots.create(Bucket)).readAs, Key };
-  await a.s3("PutObjectTagging", { Key, Tagging: { TagSet: [{ Key: "a", Value: "b" }] } });
-  await put();
-  expect((await a.s3("GetBucketReplication")).ReplicationConfiguration.Rules).toMatchObject([rule]);
-  await arrival(Key);
-  const { $metadata: _, ...head } = await a.s3("HeadObject", { Key, PartNumber: 1 });
-  expect(await b.s3("HeadObject", { Key, PartNumber: 1, VersionId: head.VersionId })).toMatchObject(head);
-  await b.cluster.waitUntil("the snapshot is whole", async () => (await b.fs.snapshots.list(Bucket)).length > 0);
-  expect(await b.s3("GetObjectTagging", untagged)).toMatchObject({ TagSet: [] });
-  const { ETag, LastModified, Body } = await b.s3("GetObject", untagged);
-  expect([ETag, LastModified, await Body.transformToString()]).toEqual([head.ETag, head.LastModified, "p".repeat(2e5)]);
-  await expect(b.s3("DeleteObject", { Key })).rejects.toMatchObject({ name: "AccessDenied" });
+
+  test("a rule brings a multipart object and its snapshot over as S3 has shown them", async () => {
+    expect((await a.s3("GetBucketReplication")).ReplicationConfiguration.Rules).toMatchObject([rule]);
+    await arrival(Key);
+    await arrival(Key, untagged.Bucket);
+    const { $metadata: _, ...head } = await a.s3("HeadObject", { Key, PartNumber: 1 });
+    expect(await b.s3("HeadObject", { Key, PartNumber: 1, VersionId: head.VersionId })).toMatchObject(head);
+    await b.cluster.waitUntil("the snapshot is whole", async () => (await b.fs.snapshots.list(Bucket)).length > 0);
+    expect(await b.s3("GetObjectTagging", untagged)).toMatchObject({ TagSet: [] });
+    const { ETag, LastModified, Body } = await b.s3("GetObject", untagged);
+    expect([ETag, LastModified, await Body.transformToString()]).toEqual([
+      head.ETag,
+      head.LastModified,
+      "p".repeat(2e5),
+    ]);
+    await expect(b.s3("DeleteObject", { Key })).rejects.toMatchObject({ name: "AccessDenied" });
+  });
+
+  test("the copy restores a multipart object from its own snapshot, and does not advise the undo", async () => {
+    await arrival("parts", "ruined--good");
+    await a.fs.snapshots.restore("ruined", "good");
+    await arrival("parts", "ruined--undo1-good");
+    await b.cluster.waitUntil("it is restored", async () => (await b.fs.stat("ruined/parts")).file.isRestored);
+    const found = await b.s3("GetObject", ruined);
+    expect([found.ETag, await found.Body.transformToString()]).toEqual([whole.ETag, "p".repeat(200_000)]);
+    await a.fs.sites.stop("ruined");
+    expect(JSON.parse(await b.cli("site promote ruined --force --yes -o json")).newestSnapshot).toBe("good");
+    await b.fs.sites.stop("ruined");
+  });
+
+  test("an encrypted object arrives, also in a snapshot that alone still has it", async () => {
+    await arrival("gone", "secret--s");
+    for (const name of ["secret/kept", "secret--s/gone"]) {
+      const found = await b.fs.get(name, { ciphertext: true });
+      expect([content.equals(found.content), found.file.attributes]).toEqual([true, attributes]);
+    }
+    await a.fs.sites.stop("secret");
+    await b.fs.sites.promote("secret", { force: true });
+    await b.fs.sites.stop("secret");
+  });
 });
 
 test("the configuration comes back as it was put", async () => {
@@ -102,47 +140,6 @@ test("the configuration comes back as it was put", async () => {
   await a.s3("PutBucketReplication", { ReplicationConfiguration });
   await a.fs.sites.replicate(Bucket);
   expect((await a.s3("GetBucketReplication")).ReplicationConfiguration).toMatchObject(ReplicationConfiguration);
-});
-
-test("the copy restores a multipart object from its own snapshot, and does not advise the undo", async () => {
-  const object = { Bucket: "ruined", Key: "parts" };
-  await a.fs.buckets.create("ruined");
-  const { UploadId } = await a.s3("CreateMultipartUpload", object);
-  const { ETag } = await a.s3("UploadPart", { ...object, UploadId, PartNumber: 1, Body: Buffer.alloc(200_000, "p") });
-  const Parts = [{ PartNumber: 1, ETag }];
-  const whole = await a.s3("CompleteMultipartUpload", { ...object, UploadId, MultipartUpload: { Parts } });
-  await a.fs.snapshots.create("ruined", { name: "good" });
-  await a.fs.put("ruined/parts", "evil");
-  await a.fs.sites.replicate("ruined");
-  await arrival("parts", "ruined--good");
-  await a.fs.snapshots.restore("ruined", "good");
-  await arrival("parts", "ruined--undo1-good");
-  await b.cluster.waitUntil("it is restored", async () => (await b.fs.stat("ruined/parts")).file.isRestored);
-  const found = await b.s3("GetObject", object);
-  expect([found.ETag, await found.Body.transformToString()]).toEqual([whole.ETag, "p".repeat(200_000)]);
-  await a.fs.sites.stop("ruined");
-  expect(JSON.parse(await b.cli("site promote ruined --force --yes -o json")).newestSnapshot).toBe("good");
-  await b.fs.sites.stop("ruined");
-});
-
-test("an encrypted object arrives, also in a snapshot that alone still has it", async () => {
-  const [attributes, content] = [
-    { "s3:envelope": '{"kind":"customer","wrapped":"a"}', "s3:sealed": "{}" },
-    Buffer.alloc(200_000, "e"),
-  ];
-  await a.fs.buckets.create("secret");
-  for (const path of ["kept", "gone"]) await a.fs.put(`secret/${path}`, content, { attributes, ciphertext: true });
-  await a.fs.snapshots.create("secret", { name: "s" });
-  await a.fs.delete("secret/gone");
-  await a.fs.sites.replicate("secret");
-  await arrival("gone", "secret--s");
-  for (const name of ["secret/kept", "secret--s/gone"]) {
-    const found = await b.fs.get(name, { ciphertext: true });
-    expect([content.equals(found.content), found.file.attributes]).toEqual([true, attributes]);
-  }
-  await a.fs.sites.stop("secret");
-  await b.fs.sites.promote("secret", { force: true });
-  await b.fs.sites.stop("secret");
 });
 
 test("a copied policy that allows everything lets nobody delete or configure the copy", async () => {
@@ -166,8 +163,9 @@ test("a copied policy that allows everything lets nobody delete or configure the
   await b.cluster.waitUntil("all of it counts", async () => (await unsigned(b, "?notification", notify)) === 200);
 });
 
-test("the next leader goes on copying", async () => {
-  await b.cluster.kill(await b.cluster.leader());
+test("a SuperNode that has crashed goes on copying", async () => {
+  await b.cluster.kill("supernode");
+  await b.cluster.restart("supernode");
   await a.fs.put(`${Bucket}/later`, "later");
   await arrival("later");
   expect(await b.cli("status")).toContain("bucket photos is a read-only copy from site other");

@@ -22,7 +22,7 @@ const closers = [];
 let cluster, fs, gateway, honoring;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 1 });
+  cluster = await startCluster({ nodes: 1, superNode: { partitions: 4 } });
   // Unlike the gateways' clients, this one is not affected by partitions.
   fs = await connect({ endpoints: cluster.endpoints });
   for (const [name, allow] of Object.entries(rules)) pairs[name] = await fs.keys.create(name, { allow });
@@ -142,13 +142,14 @@ describe("a policy", () => {
 
   test("sees the source of a copy in one spelling", async () => {
     const Bucket = await newBucket();
+    await fs.put(`${Bucket}/top secret`, "secret");
     const [statement] = JSON.parse(policyOf(Bucket, "s3:PutObject")).Statement;
-    const Condition = { StringLike: { "s3:x-amz-copy-source": `${Bucket}/secr*` } };
+    const Condition = { StringLike: { "s3:x-amz-copy-source": `${Bucket}/top secr*` } };
     const Policy = JSON.stringify({ Statement: { ...statement, Effect: "Deny", Condition } });
     await gateway.s3("PutBucketPolicy", { Bucket, Policy });
     const copy = (CopySource) => gateway.s3("CopyObject", { Bucket, Key: "open/copy", CopySource });
     await copy(`${Bucket}/open/a`);
-    for (const source of [`${Bucket}/secret`, `/${Bucket}/secret`, `${Bucket}%2F%73ecret`]) {
+    for (const source of [`/${Bucket}/top%20secret`, `${Bucket}/top+secret`, `${Bucket}%2F%74op%20secret`]) {
       await expect(copy(source)).rejects.toMatchObject(denied);
     }
   });

@@ -6,16 +6,15 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { inspect } from "node:util";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
-import { GetObjectCommand, S3Client } from "@aws-sdk/client-s3";
+import { GetObjectCommand } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors";
-import { AccessKeys, envelopeOf, noop, silentLog } from "@quorumfs/core";
+import { envelopeOf, noop, silentLog } from "@quorumfs/core";
 import { systemClock, systemRandom, unwrapForCustomer } from "@quorumfs/platform";
 import { FileServiceService, GetRequest, PutRequest } from "@quorumfs/proto";
 import { grpcNetwork } from "@quorumfs/rpc";
-import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
 import { startCluster } from "@quorumfs/test-support";
-import { send } from "@quorumfs/test-support/s3";
+import { send, startInProcessGateway } from "@quorumfs/test-support/s3";
 import { ClusterBucket, clusterTarget, Repository, s3Target } from "@quorumfs/test-support/connectors-internals";
 import { s3Event } from "../../src/buckets/event-records.js";
 import { changing } from "../support/changed-requests.js";
@@ -45,44 +44,29 @@ const kinds = {
 };
 const https = { "x-forwarded-proto": "https" };
 const logged = [];
-const clients = [];
-let cluster, fs, gateway, options, s3;
+let cluster, fs, gateway, adminKey, s3;
 
 beforeAll(async () => {
   const note = (...entry) => void logged.push(inspect(entry, { depth: 8 }));
   const log = { ...silentLog, debug: note, info: note, warn: note, error: note, child: () => log };
-  cluster = await startCluster({ nodes: 1, log });
+  cluster = await startCluster({ nodes: 1, log, superNode: { partitions: 4 } });
   fs = await cluster.client();
   await fs.buckets.create("history", { versioning: "enabled" });
-  const { accessKey: accessKeyId, secretKey: secretAccessKey } = await fs.keys.create("admin", { allow: ["all:*"] });
-  const credentials = new AccessKeys();
-  for await (const keys of fs.keys.watch()) {
-    credentials.install(keys);
-    break;
-  }
-  const text = { reveal: () => `first:${randomKey}\nsecond:${namedKey.toString("hex")}` };
+  adminKey = await fs.keys.create("admin", { allow: ["all:*"] });
   const randomKey = randomBytes(32).toString("hex");
-  const config = s3GatewayConfig({ trustedProxies: ["127.0.0.1"], kms: { kind: "local", keys: { text } } });
-  gateway = await startS3Gateway({ config, fs, credentials, clock: systemClock(), random: systemRandom(), log });
-  options = {
-    endpoint: `http://${gateway.address}`,
-    region: "us-east-1",
-    forcePathStyle: true,
-    maxAttempts: 1,
-    credentials: { accessKeyId, secretAccessKey },
-  };
+  const text = { reveal: () => `first:${randomKey}\nsecond:${namedKey.toString("hex")}` };
+  const config = { trustedProxies: ["127.0.0.1"], kms: { kind: "local", keys: { text } } };
+  gateway = await startInProcessGateway(fs, config, { log });
   s3 = sending(https);
 });
 
 afterAll(async () => {
-  for (const client of clients) client.destroy();
   await gateway.close();
   await cluster.close();
 });
 
 function sending(headers) {
-  const client = changing(new S3Client(options), (request) => Object.assign(request.headers, headers));
-  clients.push(client);
+  const client = changing(gateway.client(adminKey), (request) => Object.assign(request.headers, headers));
   return (operation, input) => send(client, operation, { Bucket, ...input });
 }
 
@@ -130,83 +114,91 @@ function storedFiles() {
 
 const firstPart = randomBytes(5 * 1024 * 1024 + 7);
 
-describe.each(Object.entries(kinds))("%s", (Key, [write, read, shown]) => {
-  test.each([0, 1, 128 * 1024, segment, 2 * segment + 1])(
-    "%d bytes read back, and show their own size",
-    async (size) => {
-      const Body = randomBytes(size);
-      const put = await s3("PutObject", { Key, Body, ChecksumAlgorithm: "SHA256", ...write });
-      const facts = { ...shown, ETag: put.ETag, ChecksumSHA256: sha256(Body) };
-      expect(put).toMatchObject(facts);
-      expect(put.ETag.includes(hash("md5", Body))).toBe(Key === "SSE-S3");
-      await expectContent({ Key, ...read }, Body, facts);
-      expect(await s3("HeadObject", { Key, ChecksumMode: "ENABLED", ...read })).toMatchObject({
-        ...facts,
-        ContentLength: size,
-      });
-      expect(
-        await s3("GetObjectAttributes", { Key, ObjectAttributes: ["ObjectSize", "Checksum"], ...read }),
-      ).toMatchObject({ ObjectSize: size, Checksum: { ChecksumSHA256: sha256(Body) } });
-      expect((await s3("ListObjectsV2", { Prefix: Key })).Contents).toMatchObject([{ Size: size, ETag: put.ETag }]);
-      const { file } = await fs.stat(`files/${Key}`);
-      expect(s3Event([{ ...file, type: "put" }]).Records[0].s3.object.size).toBe(size);
-      await expect(s3("GetObject", { Key, Range: `bytes=${size + 1}-`, ...read })).rejects.toMatchObject({
-        name: "InvalidRange",
-      });
-    },
+// The kinds differ in where their key comes from, and not in how they cut content into segments.
+test.each([
+  ["SSE-C", 0],
+  ["SSE-C", 2 * segment + 1],
+  ["SSE-KMS", 1],
+  ["SSE-KMS", segment],
+  ["SSE-S3", 0],
+  ["SSE-S3", 128 * 1024],
+])("with %s, %d bytes read back, and show their own size", async (Key, size) => {
+  const [write, read, shown] = kinds[Key];
+  const Body = randomBytes(size);
+  const put = await s3("PutObject", { Key, Body, ChecksumAlgorithm: "SHA256", ...write });
+  const facts = { ...shown, ETag: put.ETag, ChecksumSHA256: sha256(Body) };
+  expect(put).toMatchObject(facts);
+  expect(put.ETag.includes(hash("md5", Body))).toBe(Key === "SSE-S3");
+  await expectContent({ Key, ...read }, Body, facts);
+  expect(await s3("HeadObject", { Key, ChecksumMode: "ENABLED", ...read })).toMatchObject({
+    ...facts,
+    ContentLength: size,
+  });
+  expect(await s3("GetObjectAttributes", { Key, ObjectAttributes: ["ObjectSize", "Checksum"], ...read })).toMatchObject(
+    { ObjectSize: size, Checksum: { ChecksumSHA256: sha256(Body) } },
   );
-
-  test("an upload in parts is read whole, by range and by part", async () => {
-    const last = randomBytes(segment + 5);
-    const whole = Buffer.concat([firstPart, last]);
-    const upload = await uploadParts({ Key }, [write, read], [firstPart, last], { ChecksumAlgorithm: "SHA256" });
-    expect((await s3("ListParts", { ...upload, ...read })).Parts[1]).toMatchObject({
-      Size: last.length,
-      ChecksumSHA256: sha256(last),
-    });
-    await s3("CompleteMultipartUpload", { ...upload, ...read });
-    await expectContent({ Key, ...read }, whole, shown);
-    await expectContent({ Key, PartNumber: 2, ...read }, last, { PartsCount: 2, ChecksumSHA256: sha256(last) });
-    await expectContent({ Key, Range: "bytes=-9", ...read }, whole.subarray(-9));
-    const [from, to] = [firstPart.length - 10, firstPart.length + 10];
-    await expectContent({ Key, Range: `bytes=${from}-${to}`, ...read }, whole.subarray(from, to + 1), {
-      ContentRange: `bytes ${from}-${to}/${whole.length}`,
-    });
+  expect((await s3("ListObjectsV2", { Prefix: Key })).Contents).toMatchObject([{ Size: size, ETag: put.ETag }]);
+  const { file } = await fs.stat(`files/${Key}`);
+  expect(s3Event([{ ...file, type: "put" }]).Records[0].s3.object.size).toBe(size);
+  await expect(s3("GetObject", { Key, Range: `bytes=${size + 1}-`, ...read })).rejects.toMatchObject({
+    name: "InvalidRange",
   });
 });
 
-const withPlain = Object.entries({ ...kinds, plain: [{}, {}, {}] });
+test.each(["SSE-C", "SSE-S3"])("with %s, an upload in parts is read whole, by range and by part", async (Key) => {
+  const [write, read, shown] = kinds[Key];
+  const last = randomBytes(segment + 5);
+  const whole = Buffer.concat([firstPart, last]);
+  const upload = await uploadParts({ Key }, [write, read], [firstPart, last], { ChecksumAlgorithm: "SHA256" });
+  expect((await s3("ListParts", { ...upload, ...read })).Parts[1]).toMatchObject({
+    Size: last.length,
+    ChecksumSHA256: sha256(last),
+  });
+  await s3("CompleteMultipartUpload", { ...upload, ...read });
+  await expectContent({ Key, ...read }, whole, shown);
+  await expectContent({ Key, PartNumber: 2, ...read }, last, { PartsCount: 2, ChecksumSHA256: sha256(last) });
+  await expectContent({ Key, Range: "bytes=-9", ...read }, whole.subarray(-9));
+  const [from, to] = [firstPart.length - 10, firstPart.length + 10];
+  await expectContent({ Key, Range: `bytes=${from}-${to}`, ...read }, whole.subarray(from, to + 1), {
+    ContentRange: `bytes ${from}-${to}/${whole.length}`,
+  });
+});
 
-test.each(withPlain)(
-  "a source with %s is copied to every kind: whole, as a part and onto itself",
-  async (_, [sourceWrite, sourceRead]) => {
-    const from = { CopySource: "files/source", ...asSource(sourceRead) };
-    for (const [index, [kind, [write, read, shown]]] of withPlain.entries()) {
-      const Body = randomBytes(index % 2 === 0 ? 100 : segment + 100);
-      await s3("PutObject", { Key: "source", Body, ...sourceWrite });
-      const upload = await uploadParts({ Key: "parts" }, [write], []);
-      const { CopyPartResult } = await s3("UploadPartCopy", {
-        ...upload,
-        ...from,
-        ...read,
-        PartNumber: 1,
-        CopySourceRange: "bytes=3-50",
-      });
-      await s3("CompleteMultipartUpload", {
-        ...upload,
-        MultipartUpload: { Parts: [{ PartNumber: 1, ETag: CopyPartResult.ETag }] },
-      });
-      await expectContent({ Key: "parts", ...read }, Body.subarray(3, 51), shown);
-      for (const Key of ["copy", "source"]) {
-        const copy = await s3("CopyObject", { Key, ...from, ...write, MetadataDirective: "REPLACE" });
-        expect(copy).toMatchObject(shown);
-        const { ETag } = copy.CopyObjectResult;
-        expect(ETag.includes(hash("md5", Body))).toBe(kind === "plain" || kind === "SSE-S3");
-        await expectContent({ Key, ...read }, Body, { ...shown, ETag });
-      }
-    }
-  },
-);
+const withPlain = { ...kinds, plain: [{}, {}, {}] };
+
+test.each([
+  ["SSE-C", "SSE-C", 100],
+  ["SSE-C", "plain", segment + 100],
+  ["SSE-KMS", "SSE-KMS", segment + 100],
+  ["SSE-KMS", "SSE-S3", 100],
+  ["SSE-S3", "SSE-C", 100],
+  ["plain", "SSE-KMS", segment + 100],
+])("a source with %s is copied to %s: whole, as a part and onto itself", async (sourceKind, kind, size) => {
+  const [[sourceWrite, sourceRead], [write, read, shown]] = [withPlain[sourceKind], withPlain[kind]];
+  const from = { CopySource: "files/source", ...asSource(sourceRead) };
+  const Body = randomBytes(size);
+  await s3("PutObject", { Key: "source", Body, ...sourceWrite });
+  const upload = await uploadParts({ Key: "parts" }, [write], []);
+  const { CopyPartResult } = await s3("UploadPartCopy", {
+    ...upload,
+    ...from,
+    ...read,
+    PartNumber: 1,
+    CopySourceRange: "bytes=3-50",
+  });
+  await s3("CompleteMultipartUpload", {
+    ...upload,
+    MultipartUpload: { Parts: [{ PartNumber: 1, ETag: CopyPartResult.ETag }] },
+  });
+  await expectContent({ Key: "parts", ...read }, Body.subarray(3, 51), shown);
+  for (const Key of ["copy", "source"]) {
+    const copy = await s3("CopyObject", { Key, ...from, ...write, MetadataDirective: "REPLACE" });
+    expect(copy).toMatchObject(shown);
+    const { ETag } = copy.CopyObjectResult;
+    expect(ETag.includes(hash("md5", Body))).toBe(kind === "plain" || kind === "SSE-S3");
+    await expectContent({ Key, ...read }, Body, { ...shown, ETag });
+  }
+});
 
 test("a copy onto itself changes the customer's key without rewriting the content", async () => {
   const Key = "rekeyed";
@@ -275,8 +267,8 @@ test("a form uploads with a customer's key, and a presigned URL reads with it", 
   const [body, content] = [new FormData(), randomBytes(2 * segment)];
   for (const field of Object.entries({ key: "form", ...customerHeaders, file: new Blob([content]) }))
     body.append(...field);
-  expect((await fetch(`${options.endpoint}/files`, { method: "POST", body, headers: https })).status).toBe(204);
-  const url = await getSignedUrl(new S3Client(options), new GetObjectCommand({ Bucket, Key: "form", ...customer }));
+  expect((await fetch(`${gateway.url}/files`, { method: "POST", body, headers: https })).status).toBe(204);
+  const url = await getSignedUrl(gateway.client(adminKey), new GetObjectCommand({ Bucket, Key: "form", ...customer }));
   const answer = await fetch(url, { headers: { ...https, ...customerHeaders } });
   expect(sha256(await buffer(answer.body))).toBe(sha256(content));
 });

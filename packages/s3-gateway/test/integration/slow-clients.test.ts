@@ -4,10 +4,8 @@ import { once } from "node:events";
 import { get, request } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { AccessKeys, silentLog } from "@quorumfs/core";
-import { systemClock, systemRandom } from "@quorumfs/platform";
-import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
 import { startCluster } from "@quorumfs/test-support";
+import { startInProcessGateway } from "@quorumfs/test-support/s3";
 
 const mebibyte = 1024 * 1024;
 const content = randomBytes(24 * mebibyte);
@@ -34,9 +32,8 @@ afterAll(async () => {
 
 /** @returns the URL of the bucket */
 async function startGateway(config = {}): Promise<string> {
-  const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
-  gateways.push(await startS3Gateway({ config: s3GatewayConfig(config), fs, credentials: new AccessKeys(), ...ports }));
-  return `http://${gateways.at(-1).address}/files`;
+  gateways.push(await startInProcessGateway(fs, config));
+  return `${gateways.at(-1).url}/files`;
 }
 
 /** Sends all but the last byte. @returns a function that sends it, and returns the status */

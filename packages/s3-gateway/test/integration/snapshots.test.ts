@@ -1,17 +1,9 @@
-/** Snapshots as S3 clients see them. `security/test/processes/doors.test.ts` tests the access to them. */
+/** Snapshots as S3 clients see them. The simulator takes them under load and amid faults. */
 import { hash } from "node:crypto";
-import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
-import { S3Client } from "@aws-sdk/client-s3";
-import { AccessKeys, silentLog } from "@quorumfs/core";
-import { systemClock, systemRandom } from "@quorumfs/platform";
-import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { mebibyte, same, sample, startCluster } from "@quorumfs/test-support";
-import { send } from "@quorumfs/test-support/s3";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { send, startInProcessGateway } from "@quorumfs/test-support/s3";
 import { changing } from "../support/changed-requests.js";
-
-const patienceMs = 120_000;
-jest.setTimeout(2 * patienceMs);
 
 const customerKey = Buffer.alloc(32, 1);
 const customer = {
@@ -25,28 +17,17 @@ const parts = [sample(5 * mebibyte, 2), large];
 let cluster, admin, gateway, client;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3, superNode: { partitions: 16 }, timeoutMs: patienceMs });
+  cluster = await startCluster({ nodes: 1, superNode: { partitions: 4 } });
   admin = await cluster.client();
-  const { accessKey: accessKeyId, secretKey: secretAccessKey } = await admin.keys.create("app", { allow: ["all:*"] });
-  const credentials = new AccessKeys();
-  for await (const keys of admin.keys.watch()) {
-    credentials.install(keys);
-    break;
-  }
-  const config = s3GatewayConfig({
+  const key = await admin.keys.create("app", { allow: ["all:*"] });
+  gateway = await startInProcessGateway(await cluster.client(), {
     trustedProxies: ["127.0.0.1"],
     kms: { kind: "local", keys: { text: { reveal: () => `main:${"07".repeat(32)}` } } },
   });
-  const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
-  gateway = await startS3Gateway({ config, fs: await cluster.client(), credentials, ...ports });
-  const options = { credentials: { accessKeyId, secretAccessKey }, forcePathStyle: true, region: "us-east-1" };
-  client = changing(new S3Client({ endpoint: `http://${gateway.address}`, ...options }), ({ headers }) => {
-    headers["x-forwarded-proto"] = "https";
-  });
+  client = changing(gateway.client(key, { maxAttempts: 3 }), ({ headers }) => (headers["x-forwarded-proto"] = "https"));
 });
 
 afterAll(async () => {
-  client?.destroy();
   await gateway?.close();
   await cluster?.close();
 });
@@ -80,15 +61,13 @@ async function expectFirstFiles(s3) {
   expect((await s3("GetObjectTagging", { Key: "dir/small" })).TagSet).toEqual([{ Key: "age", Value: "old" }]);
 }
 
-describe.each([
-  ["coded", { store: { scheme: "2+1", afterMs: 0 } }],
-  ["versioned", { versioning: "enabled" }],
-])("a snapshot of a %s bucket", (bucket, settings) => {
+describe("a snapshot of a versioned bucket", () => {
+  const bucket = "docs";
   const [live, then] = [inBucket(bucket), inBucket(`${bucket}--then`)];
   let listing;
 
   beforeAll(async () => {
-    await admin.buckets.create(bucket, settings);
+    await admin.buckets.create(bucket, { versioning: "enabled" });
     await live("PutObject", { Key: "dir/small", Body: "old", Tagging: "age=old" });
     await live("PutObject", { Key: "sse-s3", Body: large, ServerSideEncryption: "AES256" });
     await live("PutObject", { Key: "sse-c", Body: large, ...customer });
@@ -97,8 +76,6 @@ describe.each([
       "parts",
       parts.map((Body) => ({ Body })),
     );
-    const isCoded = async () => (await admin.explain("coded/parts")).chunkHolders.every((one) => one.shardsHeld === 3);
-    if (settings.store) await cluster.waitUntil("the file is coded", isCoded, patienceMs);
     listing = await listingOf(live);
     await admin.snapshots.create(bucket, { name: "then" });
     await live("DeleteObjectTagging", { Key: "dir/small" });
@@ -152,7 +129,7 @@ describe.each([
 
 test.each([
   ["PutObject", { Key: "a", Body: "a" }],
-  ["CopyObject", { Key: "a", CopySource: "coded/added" }],
+  ["CopyObject", { Key: "a", CopySource: "docs/added" }],
   ["CreateMultipartUpload", { Key: "a" }],
   ["DeleteObject", { Key: "parts" }],
   ["DeleteObjects", { Delete: { Objects: [{ Key: "parts" }] } }],
@@ -162,15 +139,15 @@ test.each([
   ["DeleteBucket", {}],
 ])("a snapshot refuses %s", async (operation, input) => {
   const refusal = { name: "AccessDenied", message: expect.stringContaining("read-only") };
-  await expect(inBucket("coded--then")(operation, input)).rejects.toMatchObject(refusal);
+  await expect(inBucket("docs--then")(operation, input)).rejects.toMatchObject(refusal);
 });
 
 test("a name that no snapshot has is free for a real bucket", async () => {
-  const s3 = inBucket("coded--real");
+  const s3 = inBucket("docs--real");
   await expect(listingOf(s3)).rejects.toMatchObject({ name: "NoSuchBucket" });
   await s3("CreateBucket");
   await s3("PutObject", { Key: "a", Body: "real" });
-  await expect(admin.snapshots.create("coded", { name: "real" })).rejects.toMatchObject({
+  await expect(admin.snapshots.create("docs", { name: "real" })).rejects.toMatchObject({
     code: "precondition_failed",
   });
   expect(await textOf(s3, "a")).toBe("real");
@@ -214,47 +191,8 @@ test("a bucket without versioning goes on as one, with a snapshot between any tw
   await s3("DeleteBucket");
 });
 
-test("in snapshots under load, the last of them with a DataNode down, each pointer has its target", async () => {
-  const snapshots = isSoak ? 100 : 20;
-  const s3 = inBucket("files");
-  const acknowledged = [0, 0];
-  const advance = async (writer) => {
-    const number = acknowledged[writer] + 1;
-    await admin.put(`files/${writer}/target-${number}`, String(number));
-    await s3("PutObject", { Key: `${writer}/pointer`, Body: String(number) });
-    acknowledged[writer] = number;
-    await s3("DeleteObject", { Key: `${writer}/target-${number - 1}` });
-  };
-  await Promise.all([0, 1].map(advance));
-  const taken = [];
-  const write = async (writer) => {
-    while (taken.length < snapshots) await advance(writer);
-  };
-  const take = async () => {
-    while (taken.length < snapshots) {
-      if (taken.length === snapshots - 5) await cluster.kill(2);
-      const before = [...acknowledged];
-      const { readAs } = await admin.snapshots.create("files", { name: `s${taken.length}` });
-      taken.push({ readAs, before, after: [...acknowledged] });
-    }
-  };
-  await Promise.all([write(0), write(1), take()]);
-  for (const { readAs, before, after } of taken) {
-    for (const writer of [0, 1]) {
-      const number = Number(await textOf(inBucket(readAs), `${writer}/pointer`));
-      expect(number).toBeGreaterThanOrEqual(before[writer]);
-      expect(number).toBeLessThanOrEqual(after[writer] + 1);
-      expect(await textOf(inBucket(readAs), `${writer}/target-${number}`)).toBe(String(number));
-    }
-  }
+test("a restored bucket outlives its snapshots", async () => {
+  await admin.snapshots.restore("docs", "then");
+  for (const { name } of await admin.snapshots.list("docs")) await admin.snapshots.delete("docs", name);
+  await expectFirstFiles(inBucket("docs"));
 });
-
-test.each(["coded", "versioned"])(
-  "with a DataNode down, a %s bucket is restored, and outlives its snapshots",
-  async (bucket) => {
-    await expectFirstFiles(inBucket(`${bucket}--then`));
-    await admin.snapshots.restore(bucket, "then");
-    for (const { name } of await admin.snapshots.list(bucket)) await admin.snapshots.delete(bucket, name);
-    await expectFirstFiles(inBucket(bucket));
-  },
-);

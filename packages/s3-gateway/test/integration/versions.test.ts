@@ -2,12 +2,8 @@
 import { hash, randomBytes } from "node:crypto";
 import { Readable } from "node:stream";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { S3Client } from "@aws-sdk/client-s3";
-import { AccessKeys, silentLog } from "@quorumfs/core";
-import { systemClock, systemRandom } from "@quorumfs/platform";
-import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
 import { startCluster } from "@quorumfs/test-support";
-import { send } from "@quorumfs/test-support/s3";
+import { send, startInProcessGateway } from "@quorumfs/test-support/s3";
 import { changing } from "../support/changed-requests.js";
 
 const rules = {
@@ -21,27 +17,17 @@ const clients = {};
 let cluster, fs, gateway;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 1, superNode: { partitions: 16 } });
+  cluster = await startCluster({ nodes: 1, superNode: { partitions: 4 } });
   fs = await cluster.client();
   const pairs = [];
   for (const [name, allow] of Object.entries(rules)) pairs.push(await fs.keys.create(name, { allow }));
-  const credentials = new AccessKeys();
-  for await (const keys of fs.keys.watch()) {
-    credentials.install(keys);
-    break;
-  }
-  const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
-  gateway = await startS3Gateway({ config: s3GatewayConfig({ publicAcls: "honor" }), fs, credentials, ...ports });
-  for (const { name, accessKey: accessKeyId, secretKey: secretAccessKey } of pairs) {
-    const own = { credentials: { accessKeyId, secretAccessKey }, maxAttempts: 1, forcePathStyle: true };
-    clients[name] = new S3Client({ endpoint: `http://${gateway.address}`, region: "us-east-1", ...own });
-  }
+  gateway = await startInProcessGateway(fs, { publicAcls: "honor" });
+  for (const pair of pairs) clients[pair.name] = gateway.client(pair);
   await fs.buckets.create("docs", { versioning: "enabled" });
   await fs.buckets.create("vault", { objectLock: {} });
 });
 
 afterAll(async () => {
-  for (const client of Object.values(clients)) client.destroy();
   await gateway.close();
   await cluster.close();
 });
@@ -49,7 +35,7 @@ afterAll(async () => {
 const s3 = (operation, input, key = "admin") => send(clients[key], operation, input);
 const put = async (object, Body, more = {}) => (await s3("PutObject", { ...object, Body, ...more })).VersionId;
 const text = async (object, VersionId) => (await s3("GetObject", { ...object, VersionId })).Body.transformToString();
-const anonymous = async (path, init) => (await fetch(`http://${gateway.address}/${path}`, init)).status;
+const anonymous = async (path, init) => (await fetch(`${gateway.url}/${path}`, init)).status;
 const denied = { name: "AccessDenied" };
 
 /** The status and headers of a request that fails. */

@@ -2,14 +2,12 @@
 import { once } from "node:events";
 import { request } from "node:http";
 import { text } from "node:stream/consumers";
-import { S3Client } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { AccessKeys, silentLog } from "@quorumfs/core";
 import { freePorts } from "@quorumfs/local-cluster";
-import { systemClock, systemRandom } from "@quorumfs/platform";
-import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
+import { systemRandom } from "@quorumfs/platform";
+import { s3GatewayConfig } from "@quorumfs/s3-gateway";
 import { startCluster } from "@quorumfs/test-support";
-import { send } from "@quorumfs/test-support/s3";
+import { send, startInProcessGateway } from "@quorumfs/test-support/s3";
 
 const host = "127.0.0.1";
 const IndexDocument = { Suffix: "index.html" };
@@ -35,26 +33,14 @@ const s3 = (operation, input = {}, by = "admin") => send(clients[by], operation,
 const configure = (WebsiteConfiguration, Bucket = "site") => s3("PutBucketWebsite", { Bucket, WebsiteConfiguration });
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 1 });
+  cluster = await startCluster({ nodes: 1, superNode: { partitions: 4 } });
   fs = await cluster.client();
   s3Port = await freePorts({ host, count: 2, random: systemRandom() });
   websitePort = s3Port + 1;
-  for (const [name, rule] of Object.entries({ admin: "all:*", writer: "read,write:*" })) {
-    const { accessKey: accessKeyId, secretKey: secretAccessKey } = await fs.keys.create(name, { allow: [rule] });
-    clients[name] = new S3Client({
-      endpoint: `http://${host}:${s3Port}`,
-      region: "us-east-1",
-      forcePathStyle: true,
-      credentials: { accessKeyId, secretAccessKey },
-    });
-  }
-  const credentials = new AccessKeys();
-  for await (const keys of fs.keys.watch()) {
-    credentials.install(keys);
-    break;
-  }
+  const admin = await fs.keys.create("admin", { allow: ["all:*"] });
+  const writer = await fs.keys.create("writer", { allow: ["read,write:*"] });
   // With so few transfers, one that is never ended makes the later tests fail.
-  const config = s3GatewayConfig({
+  const config = {
     port: s3Port,
     websitePort,
     websiteDomains: ["web.test"],
@@ -62,9 +48,9 @@ beforeAll(async () => {
     transfersMax: 2,
     trustedProxies: [host],
     kms: { kind: "local", keys: { text: { reveal: () => `main:${"07".repeat(32)}` } } },
-  });
-  const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
-  gateway = await startS3Gateway({ config, fs, credentials, tlsNames: ["console.example"], ...ports });
+  };
+  gateway = await startInProcessGateway(fs, config, { tlsNames: ["console.example"] });
+  for (const key of [admin, writer]) clients[key.name] = gateway.client(key, { maxAttempts: 3 });
   await s3("CreateBucket");
   const statement = (Effect, path) => ({
     Effect,
@@ -81,7 +67,6 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  for (const client of Object.values(clients)) client.destroy();
   await gateway?.close();
   await cluster.close();
 });
