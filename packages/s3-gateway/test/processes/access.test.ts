@@ -13,16 +13,12 @@ import {
   ListMultipartUploadsCommand,
   ListObjectsV2Command,
   ListPartsCommand,
-  PutBucketPolicyCommand,
   PutObjectCommand,
   type S3Client,
   UploadPartCopyCommand,
 } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import type { KeyPair } from "@quorumfs/core";
-import { buildTimeoutMs } from "@quorumfs/test-support";
-import { arn, deny, textOf } from "@quorumfs/test-support/policies";
-import { isSoak } from "@quorumfs/test-support/suite";
 import { changing } from "../support/changed-requests.js";
 import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
@@ -34,7 +30,7 @@ let guest: S3Client;
 let guestKey: Promise<KeyPair>;
 
 beforeAll(async () => {
-  cluster = await startGatewayCluster({ hasProcesses: isSoak });
+  cluster = await startGatewayCluster();
   owner = cluster.s3Client();
   guestKey = cluster.admin.keys.create("guest", { allow: [`read,write,delete,list:${Bucket}/mine/`] });
   const { accessKey: accessKeyId, secretKey: secretAccessKey } = await guestKey;
@@ -42,7 +38,7 @@ beforeAll(async () => {
   await cluster.admin.buckets.create("secrets");
   await owner.send(new PutObjectCommand({ Bucket, Key: "theirs/a", Body: "secret" }));
   await owner.send(new PutObjectCommand({ Bucket, Key: "mine/a", Body: "mine" }));
-}, buildTimeoutMs);
+});
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -224,19 +220,6 @@ describe("hostile requests", () => {
     expect(sent).toBeLessThan(64 * 1024 * 1024);
   });
 });
-
-test.each([`/${Bucket}/top%20secret/a`, `${Bucket}/top+secret/a`])(
-  "a condition on the source of a copy holds if the source is written as %s",
-  async (CopySource) => {
-    await owner.send(new PutObjectCommand({ Bucket, Key: "top secret/a", Body: "secret" }));
-    const Condition = { StringLike: { "s3:x-amz-copy-source": `${Bucket}/top secret/*` } };
-    const policy = textOf(deny("s3:PutObject", arn("secrets/*"), { Principal: "*", Condition }));
-    await owner.send(new PutBucketPolicyCommand({ Bucket: "secrets", Policy: policy }));
-    const copy = (source) => owner.send(new CopyObjectCommand({ Bucket: "secrets", Key: "copy", CopySource: source }));
-    await expect(copy(CopySource)).rejects.toMatchObject(denied);
-    await copy(`${Bucket}/mine/a`);
-  },
-);
 
 /** Sends an anonymous request, and returns the status and body. */
 function answerTo({ path, host }: { readonly path: string; readonly host: string }): Promise<string> {

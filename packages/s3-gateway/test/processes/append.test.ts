@@ -2,21 +2,21 @@
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { HeadObjectCommand, PutObjectCommand, type PutObjectCommandInput, type S3Client } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
-import { buildTimeoutMs, type Cluster, mebibyte, sample, sha256, startCluster } from "@quorumfs/test-support";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { mebibyte, sample, sha256 } from "@quorumfs/test-support";
 import { changing } from "../support/changed-requests.js";
+import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
 const Bucket = "files";
-let cluster: Cluster<"processes">;
+let cluster: GatewayCluster;
 let client: S3Client;
 /** A client of a second gateway. */
 let other: S3Client;
 
 beforeAll(async () => {
-  cluster = await startCluster({ kind: "processes", s3: true, nodes: isSoak ? 3 : 1 });
+  cluster = await startGatewayCluster();
   client = cluster.s3Client();
   other = cluster.s3Client({ endpoint: (await cluster.startGateway("other")).url });
-}, buildTimeoutMs);
+});
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 

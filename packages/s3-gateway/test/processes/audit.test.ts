@@ -13,14 +13,15 @@ import {
   PutObjectCommand,
 } from "@aws-sdk/client-s3";
 import type { AuditEntry } from "@quorumfs/client";
-import { buildTimeoutMs, type Cluster, otlpReceiver, startCluster, waitUntil } from "@quorumfs/test-support";
+import { type Cluster, otlpReceiver, startCluster, waitUntil } from "@quorumfs/test-support";
+import { startInProcessGateway } from "@quorumfs/test-support/s3";
 import { changing } from "../support/changed-requests.js";
 
 let cluster: Cluster<"processes">;
 
 beforeAll(async () => {
   cluster = await startCluster({ kind: "processes", s3: true, nodes: 1 });
-}, buildTimeoutMs);
+});
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -99,19 +100,19 @@ test("each request that the gateway refuses is logged once", async () => {
     "undefined stat plans AccessDenied",
   ]);
   expect(entries[0]).toMatchObject({ by: "gateway", address: expect.stringContaining("127.0.0.1:") });
-}, 60_000);
+});
 
 test("unauthenticated callers get a limited number of entries, and further requests are only counted", async () => {
   await cluster.admin.buckets.create("flooded", { audit: "writes" });
-  const { url, program } = await cluster.startGateway("flooded");
+  const { url, close } = await startInProcessGateway(await cluster.client());
   await Promise.all(Array.from({ length: 100 }, (_, index) => fetch(`${url}/flooded/${index}`, { method: "HEAD" })));
-  await program[Symbol.asyncDispose]();
+  await close();
   const entries = await entriesOf("flooded");
   expect(entries.filter(({ operation }) => operation === "stat")).toHaveLength(60);
   expect(entries.at(-1)?.note).toBe(
     "too many requests of callers without a valid key were refused; 40 more have no entry",
   );
-}, 60_000);
+});
 
 test("no audit entry, trace or debug log has a customer's key, whether its request succeeds or fails", async () => {
   await cluster.admin.buckets.create("keyed", { audit: "all" });
@@ -150,4 +151,4 @@ test("no audit entry, trace or debug log has a customer's key, whether its reque
     const text = inspect(place, { depth: null, maxArrayLength: null, maxStringLength: null });
     expect([control, ...secrets].filter((wanted) => text.includes(wanted))).toEqual([control]);
   }
-}, 60_000);
+});

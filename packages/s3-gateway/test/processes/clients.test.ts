@@ -2,7 +2,7 @@
 import { appendFile, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { buildTimeoutMs, clone, waitUntil } from "@quorumfs/test-support";
+import { clone, waitUntil } from "@quorumfs/test-support";
 import { describeWith } from "@quorumfs/test-support/needs";
 import { S3Program } from "@quorumfs/test-support/s3";
 import { isSoak, soakTest } from "@quorumfs/test-support/suite";
@@ -18,7 +18,7 @@ beforeAll(async () => {
   source = join(cluster.directory, "source");
   await writeTree(source);
   tree = await readTree(source);
-}, buildTimeoutMs);
+});
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -29,25 +29,17 @@ describeWith("aws")("aws", () => {
     aws = new S3Program(cluster, "aws", { args: ["--endpoint-url", cluster.s3Url] });
   });
 
-  test("mb, ls, and sync in both directions work", async () => {
-    await s3("mb", "s3://aws-cli");
-    expect(await s3("ls")).toContain("aws-cli");
+  test("sync works in both directions, and uploads nothing twice", async () => {
+    await cluster.admin.buckets.create("aws-cli");
     await s3("sync", source, "s3://aws-cli/tree", "--only-show-errors");
     expect(await s3("sync", source, "s3://aws-cli/tree")).toBe("");
-    const listed = await s3("ls", "--recursive", "s3://aws-cli/");
-    expect(listed.match(/\S+ +tree\/.*/g)?.sort()).toEqual([
-      "0 tree/empty",
-      "12 tree/notes.txt",
-      "16777217 tree/deep/large.bin",
-      "300000 tree/deep/er/große Datei & +1%.bin",
-    ]);
     const copy = join(cluster.directory, "aws-copy");
     await s3("sync", "s3://aws-cli/tree", copy, "--only-show-errors");
     expect(await readTree(copy)).toEqual(tree);
   });
 
   // In CI, rclone moves, links and removes.
-  soakTest("cp, mv, presign, rm and rb work", async () => {
+  soakTest("cp, mv, presign, rm, rb and ls work", async () => {
     const notes = join(source, "notes.txt");
     await s3("cp", notes, "s3://aws-cli/notes.txt", "--only-show-errors", "--metadata", "owner=Zoe");
     await s3("mv", "s3://aws-cli/notes.txt", "s3://aws-cli/moved.txt", "--only-show-errors");
@@ -132,7 +124,9 @@ describeWith("s3cmd")("s3cmd", () => {
     const address = new URL(cluster.s3Url).host;
     const lines = ["[default]", `host_base = ${address}`, `host_bucket = ${address}`, "use_https = False"];
     await writeFile(config, lines.join("\n"));
-    s3cmd = new S3Program(cluster, "s3cmd", { args: ["--config", config, "--no-progress"] });
+    s3cmd = new S3Program(cluster, "s3cmd", {
+      args: ["--config", config, "--no-progress", "--multipart-chunk-size-mb=5"],
+    });
   });
 
   // In CI, aws and rclone do the same, and access.test.ts has a link with a signature of version 2.

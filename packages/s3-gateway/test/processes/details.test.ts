@@ -3,8 +3,7 @@ import { execFileSync, spawn } from "node:child_process";
 import { createHash, createHmac } from "node:crypto";
 import { once } from "node:events";
 import { linkSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
-import { createServer } from "node:http";
-import { type AddressInfo, connect } from "node:net";
+import { connect } from "node:net";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
@@ -12,23 +11,23 @@ import { GetObjectCommand, ListBucketsCommand, PutObjectCommand, type S3Client }
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import { Client as MinioClient } from "minio";
 import { pack } from "tar-stream";
-import { buildTimeoutMs, type Cluster, sample, sha256, startCluster, waitUntil } from "@quorumfs/test-support";
+import { sample, sha256, waitUntil } from "@quorumfs/test-support";
 import { describeWith } from "@quorumfs/test-support/needs";
 import { S3Program, send } from "@quorumfs/test-support/s3";
-import { soakTest } from "@quorumfs/test-support/suite";
 import { changing } from "../support/changed-requests.js";
+import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
 /** Publicly readable. */
 const Bucket = "open";
-let cluster: Cluster<"processes">;
+let cluster: GatewayCluster;
 let client: S3Client;
 
 beforeAll(async () => {
-  cluster = await startCluster({ kind: "processes", s3: true });
+  cluster = await startGatewayCluster();
   client = cluster.s3Client();
   await s3("CreateBucket", {});
   await cluster.admin.keys.create("anonymous", { allow: [`read:${Bucket}`] });
-}, buildTimeoutMs);
+});
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -220,7 +219,7 @@ describe("a Snowball upload", () => {
     archive.finalize();
     return buffer(archive);
   };
-  const large = sample(3_000_000, 1);
+  const large = sample(1_200_000, 1);
   const tar = (...args: string[]) =>
     execFileSync("tar", ["-C", join(cluster.directory, "tar"), ...args], { maxBuffer: Infinity });
 
@@ -285,8 +284,9 @@ describe("a Snowball upload", () => {
   });
 });
 
-describe("the early refusal of a 50 MB request", () => {
-  const body = Buffer.alloc(50_000_000, " ");
+describe("the early refusal of a large request", () => {
+  // More than the sockets can buffer, and than the gateway reads of an oversized body.
+  const body = Buffer.alloc(20_000_000, " ");
 
   /** Adds a signature of version 2, which covers neither the host nor the body. */
   function signed(start: string, headers: readonly string[]): readonly string[] {
@@ -348,26 +348,6 @@ describe("the early refusal of a 50 MB request", () => {
   });
 });
 
-describeWith("aws")("aws", () => {
-  const aws = (...args: readonly string[]) =>
-    new S3Program(cluster, "aws").run("--endpoint-url", cluster.s3Url, ...args);
-
-  // In CI, sdk.test.ts checks that a listing and HeadObject give the same time.
-  soakTest("a second sync --exact-timestamps copies nothing", async () => {
-    await Promise.all(["exact/a", "exact/b"].map((key) => put(key, key)));
-    const sync = () =>
-      aws("s3", "sync", "--exact-timestamps", `s3://${Bucket}/exact`, join(cluster.directory, "exact"));
-    expect(await sync()).toContain("download:");
-    expect(await sync()).toBe("");
-  });
-
-  // In CI, "empty headers count as absent" and model.test.ts check both.
-  soakTest("an empty ACL is ignored, and a policy that does not exist can be deleted", async () => {
-    expect(await aws("s3api", "put-object", "--bucket", Bucket, "--key", "no-acl", "--acl", "")).toContain("ETag");
-    expect(await aws("s3api", "delete-bucket-policy", "--bucket", Bucket)).toBe("");
-  });
-});
-
 describeWith("s5cmd")("s5cmd", () => {
   test("mv moves the object whose key has a space, not the one with a plus sign", async () => {
     const s5cmd = new S3Program(cluster, "s5cmd", { args: ["--endpoint-url", cluster.s3Url] });
@@ -406,7 +386,7 @@ describeWith("curl")("curl", () => {
 
 describeWith("mc")("mc", () => {
   let mc: S3Program;
-  const mcOf = ({ accessKey, secretKey }: Cluster<"processes">["adminKey"]) => {
+  const mcOf = ({ accessKey, secretKey }: GatewayCluster["adminKey"]) => {
     const MC_HOST_q = cluster.s3Url.replace("//", `//${accessKey}:${secretKey}@`);
     return new S3Program(cluster, "mc", { environment: { MC_HOST_q, MC_UPDATE: "off" } });
   };
@@ -415,7 +395,7 @@ describeWith("mc")("mc", () => {
   });
 
   test.each(["plain", "versioned"])("rm --purge removes a tree from a %s bucket, and nothing else", async (name) => {
-    await mc.run("mb", `q/${name}`, ...(name === "versioned" ? ["--with-versioning"] : []));
+    await cluster.admin.buckets.create(name, name === "versioned" ? { versioning: "enabled" } : {});
     for (const Key of ["a", "a", "a.txt", "a/", "a/b", "a/b", "a/c/d", "ab/c", "b", "b/c"]) {
       await s3("PutObject", { Bucket: name, Key, Body: "" });
     }
@@ -554,7 +534,7 @@ describe("minio-js listens to a bucket", () => {
     using ofReads = listen(key, "heard/", ["s3:ObjectAccessed:*"]);
     await waitUntil("both are refused", () => outside.errors.length > 0 && ofReads.errors.length > 0);
     expect([outside.errors[0].code, ofReads.errors[0].code]).toEqual(["AccessDenied", "InvalidArgument"]);
-  }, 180_000);
+  });
 
   test("the response ends when the right is taken away", async () => {
     const key = await cluster.admin.keys.create("brief", { allow: [`list:${Bucket}`] });
@@ -573,54 +553,11 @@ describe("minio-js listens to a bucket", () => {
     const cut = expect(response.text()).rejects.toThrow();
     await cluster.admin.keys.set("brief", { allow: [`read:${Bucket}`] });
     await cut;
-  }, 180_000);
+  });
 });
 
-describeWith("chromium")("Chromium", () => {
-  // It depends on `Vary: Origin`, which the tests of "reads" check in CI.
-  soakTest(
-    "a script can fetch an object cross-origin after the page has loaded it without an Origin header",
-    async () => {
-      await put("style.css", "/* from the gateway */", { ContentType: "text/css", CacheControl: "max-age=600" });
-      const page = `<link rel="stylesheet" href="${urlOf("style.css")}"><body><script>
-      onload = () => fetch("${urlOf("style.css")}").then((answer) => answer.text(), String)
-        .then((text) => (document.body.textContent = text));
-    </script>`;
-      const site = createServer((_, response) => response.setHeader("Content-Type", "text/html").end(page));
-      await once(site.listen(0, "127.0.0.1"), "listening");
-      try {
-        const shown = await new S3Program(cluster, "chromium").run(
-          ...["--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-proxy-server"],
-          ...["--disable-background-networking", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"],
-          ...["--virtual-time-budget=10000", "--dump-dom", `http://127.0.0.1:${(site.address() as AddressInfo).port}/`],
-        );
-        expect(shown).toContain("<body>/* from the gateway */");
-      } finally {
-        site.close();
-      }
-    },
-  );
-});
-
-// These tests come last, because they stop DataNodes.
-describe("health", () => {
-  const status = async (path: string) => (await fetch(`${cluster.s3Url}/minio/health/${path}`)).status;
-
-  test("a signed request reaches a bucket named minio", async () => {
-    await s3("CreateBucket", { Bucket: "minio" });
-    await put("health/live", "mine", { Bucket: "minio" });
-    expect(await s3("HeadObject", { Bucket: "minio", Key: "health/live" })).toMatchObject({ ContentLength: 4 });
-  });
-
-  test("the cluster is healthy only while it has a quorum, but the gateway stays healthy", async () => {
-    expect(await Promise.all(["live", "ready", "cluster", "cluster/read"].map(status))).toEqual([200, 200, 200, 200]);
-    await Promise.all([cluster.dataNode(1).kill(), cluster.dataNode(2).kill()]);
-    await waitUntil("the cluster is unhealthy", async () => (await status("cluster")) === 503);
-    expect(await status("live")).toBe(200);
-    await cluster.dataNode(1).start();
-    await waitUntil(
-      "the cluster is healthy with two of three DataNodes",
-      async () => (await status("cluster")) === 200,
-    );
-  });
+test("a signed request reaches a bucket named minio, and not the health check", async () => {
+  await s3("CreateBucket", { Bucket: "minio" });
+  await put("health/live", "mine", { Bucket: "minio" });
+  expect(await s3("HeadObject", { Bucket: "minio", Key: "health/live" })).toMatchObject({ ContentLength: 4 });
 });

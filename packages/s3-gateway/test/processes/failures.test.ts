@@ -13,26 +13,24 @@ import {
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
 import { Upload } from "@aws-sdk/lib-storage";
-import {
-  buildTimeoutMs,
-  type Cluster,
-  mebibyte,
-  sample,
-  samplePieces,
-  sha256,
-  startCluster,
-} from "@quorumfs/test-support";
+import { mebibyte, type Program, sample, samplePieces, sha256, waitUntil } from "@quorumfs/test-support";
 import { CuttingProxy } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
+import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
 const Bucket = "files";
-let cluster: Cluster<"processes">;
+let cluster: GatewayCluster;
 let client: S3Client;
+/** A gateway in a process of its own, and its client. */
+let gateway: Program;
+let first: S3Client;
 
 beforeAll(async () => {
-  cluster = await startCluster({ kind: "processes", s3: true });
+  cluster = await startGatewayCluster({ nodes: 3 });
   client = cluster.s3Client();
-}, buildTimeoutMs);
+  const { url, program } = await cluster.startGateway("first");
+  [gateway, first] = [program, cluster.s3Client({ endpoint: url })];
+});
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -43,9 +41,9 @@ const get = async (Key: string, by = client) => {
   return Buffer.from((await Body?.transformToByteArray()) ?? []);
 };
 
-describe("kill -9", () => {
+describe("a crash", () => {
   test("of a DataNode during a large upload does not stop or damage the upload", async () => {
-    const size = (isSoak ? 1024 : 60) * mebibyte;
+    const size = (isSoak ? 256 : 20) * mebibyte;
     const hash = createHash("sha256");
     let sent = 0;
     let killed: Promise<void> | undefined;
@@ -53,38 +51,35 @@ describe("kill -9", () => {
       for (const piece of samplePieces(size, 1)) {
         hash.update(piece);
         sent += piece.length;
-        if (sent >= size / 2) killed ??= cluster.dataNode(2).kill();
+        if (sent >= 0.7 * size) killed ??= cluster.kill(2);
         yield piece;
       }
     }
     const params = { Bucket, Key: "large", Body: Readable.from(content()) };
-    const upload = new Upload({ client, params, partSize: Math.min(16 * mebibyte, size / 12), queueSize: 4 });
+    const upload = new Upload({ client: first, params, partSize: 5 * mebibyte, queueSize: 2 });
     await upload.done();
     await killed;
-    expect(cluster.dataNode(2).running).toBe(false);
-    const { Body, ContentLength } = await client.send(new GetObjectCommand({ Bucket, Key: "large" }));
+    expect(cluster.nodes[1].running).toBe(false);
+    const { Body, ContentLength } = await first.send(new GetObjectCommand({ Bucket, Key: "large" }));
     expect(ContentLength).toBe(size);
     const found = createHash("sha256");
     for await (const piece of Body as Readable) found.update(piece as Buffer);
     expect(found.digest("hex")).toBe(hash.digest("hex"));
     await client.send(new DeleteObjectCommand({ Bucket, Key: "large" }));
-    await cluster.start(cluster.dataNode(2));
-  }, 300_000);
+    await cluster.restart(2);
+  });
 
   test("of a gateway during an upload lets another gateway finish it", async () => {
-    const { url, program } = await cluster.startGateway("dies");
-    const first = cluster.s3Client({ endpoint: url });
     const target = { Bucket, Key: "taken-over" };
     const { UploadId } = await first.send(new CreateMultipartUploadCommand({ ...target, ContentType: "text/x-tale" }));
-    const contents = [sample(5 * mebibyte, 1), sample(6 * mebibyte, 2), sample(1000, 3)];
+    const contents = [sample(5 * mebibyte, 1), sample(1000, 2)];
     const send = async (PartNumber: number, by: S3Client) => {
       const part = { ...target, UploadId, PartNumber, Body: contents[PartNumber - 1] ?? "" };
       return { PartNumber, ETag: (await by.send(new UploadPartCommand(part))).ETag };
     };
-    const sent = await Promise.all([send(1, first), send(3, first)]);
-    program.signal("SIGKILL");
-    await program.ended;
-    const Parts = [...sent, await send(2, client)].sort((a, b) => a.PartNumber - b.PartNumber);
+    const firstPart = await send(1, first);
+    await gateway.stop("SIGKILL");
+    const Parts = [firstPart, await send(2, client)];
     const complete = () =>
       client.send(new CompleteMultipartUploadCommand({ ...target, UploadId, MultipartUpload: { Parts } }));
     const { ETag } = await complete();
@@ -95,11 +90,13 @@ describe("kill -9", () => {
 });
 
 describe("two gateways, one of them with two processes", () => {
+  const args = ["--processes", "2"];
   let second: S3Client;
+  let parent: Program;
   beforeAll(async () => {
-    const { url } = await cluster.startGateway("second", "--processes", "2");
-    second = cluster.s3Client({ endpoint: url });
-  }, 60_000);
+    const { url, program } = await cluster.startGateway("second", ...args);
+    [parent, second] = [program, cluster.s3Client({ endpoint: url })];
+  });
 
   test("exactly one of 64 racing `If-None-Match: *` writes wins", async () => {
     for (const Key of isSoak ? ["race-1", "race-2", "race-3"] : ["race-1"]) {
@@ -144,6 +141,19 @@ describe("two gateways, one of them with two processes", () => {
       await put("in-turn", String(round), {}, round % 2 === 0 ? client : second);
       expect((await get("in-turn", round % 2 === 0 ? second : client)).toString()).toBe(String(round));
     }
+  });
+
+  test("without a SuperNode, they keep serving, and one that has run before can start", async () => {
+    await parent.stop();
+    expect(await parent.ended).toMatchObject({ code: 0 });
+    await cluster.kill("supernode");
+    await put("served", "without");
+    const { url } = await cluster.startGateway("second", ...(isSoak ? args : []));
+    const restarted = cluster.s3Client({ endpoint: url });
+    expect((await get("served", restarted)).toString()).toBe("without");
+    await put("served", "again", {}, restarted);
+    expect((await get("served")).toString()).toBe("again");
+    await cluster.restart("supernode");
   });
 });
 
@@ -193,19 +203,12 @@ describe("a lost response", () => {
   });
 });
 
-describe("without a SuperNode", () => {
-  test("gateways keep serving, and one that has run before can start", async () => {
-    const args = isSoak ? ["--processes", "2"] : [];
-    const { program } = await cluster.startGateway("restarted", ...args);
-    program.signal("SIGTERM");
-    expect(await program.ended).toMatchObject({ code: 0 });
-    await cluster.superNode.kill();
-    await put("served", "without");
-    const { url } = await cluster.startGateway("restarted", ...args);
-    const restarted = cluster.s3Client({ endpoint: url });
-    expect((await get("served", restarted)).toString()).toBe("without");
-    await put("served", "again", {}, restarted);
-    expect((await get("served")).toString()).toBe("again");
-    await cluster.start(cluster.superNode);
-  }, 90_000);
+test("the cluster is healthy only while it has a quorum, but the gateway stays healthy", async () => {
+  const status = async (path: string) => (await fetch(`${cluster.s3Url}/minio/health/${path}`)).status;
+  expect(await Promise.all(["live", "ready", "cluster", "cluster/read"].map(status))).toEqual([200, 200, 200, 200]);
+  await Promise.all([cluster.kill(1), cluster.kill(2)]);
+  await waitUntil("the cluster is unhealthy", async () => (await status("cluster")) === 503);
+  expect(await status("live")).toBe(200);
+  await cluster.restart(1);
+  await waitUntil("the cluster is healthy with two of three DataNodes", async () => (await status("cluster")) === 200);
 });

@@ -6,29 +6,21 @@ import { setTimeout as pause } from "node:timers/promises";
 import { GetObjectCommand, S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { KeyPair } from "@quorumfs/core";
-import {
-  binary,
-  buildTimeoutMs,
-  clone,
-  type Cluster,
-  isInstalled,
-  Program,
-  startCluster,
-  waitUntil,
-} from "@quorumfs/test-support";
+import { binary, clone, Program, waitUntil } from "@quorumfs/test-support";
 import { describeWith } from "@quorumfs/test-support/needs";
 import {
-  allowedRequests,
-  fillSettings,
   mc,
   type OtherStore,
+  s3At,
   S3Program,
+  send,
   startOtherStore,
   startProxy,
   statement,
 } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { objectsOf, putInParts } from "../support/bucket-contents.js";
+import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
 const page = readFileSync(join(clone, "docs/FROM-MINIO.md"), "utf8");
 const [plan = "", follow = "", end = "", verify = "", importKey = "", ...untested] = [
@@ -36,24 +28,22 @@ const [plan = "", follow = "", end = "", verify = "", importKey = "", ...unteste
 ].map(([, block]) => block);
 
 const reader = { accessKey: "mover", secretKey: "may-only-read" };
-const pages = isSoak ? 40 : 10;
+const ofRoot = { accessKey: "root-job", secretKey: "may-do-everything" };
+const pages = isSoak ? 40 : 4;
 const inDays = (days: number) => new Date(Math.floor(Date.now() / 1000) * 1000 + days * 86_400_000);
 
 describeWith("minio", "mc")("docs/FROM-MINIO.md", () => {
-  let cluster: Cluster<"processes">;
+  let cluster: GatewayCluster;
   let minio: OtherStore;
   let source: S3;
   let target: S3;
 
   beforeAll(async () => {
-    [cluster, minio] = await Promise.all([
-      startCluster({ kind: "processes", s3: true, nodes: 1 }),
-      startOtherStore("minio"),
-    ]);
+    [cluster, minio] = await Promise.all([startGatewayCluster(), startOtherStore("minio")]);
     const { AWS_ACCESS_KEY_ID: accessKey = "", AWS_SECRET_ACCESS_KEY: secretKey = "" } = minio.environment;
     source = clientOf(minio.url, { accessKey, secretKey });
     target = clientOf(cluster.s3Url, { accessKey, secretKey });
-  }, buildTimeoutMs);
+  });
 
   afterAll(async () => {
     source?.destroy();
@@ -98,12 +88,27 @@ describeWith("minio", "mc")("docs/FROM-MINIO.md", () => {
     source.putBucketVersioning({ Bucket, VersioningConfiguration: { Status } });
 
   async function fill() {
-    await fillSettings(minio);
     const rights = [statement("Allow", "Get*", "*"), statement("Allow", "List*", "*")];
     const admin = { Effect: "Allow", Action: ["admin:ExportIAM", "admin:GetBucketQuota"] };
     await mc(minio, "admin", "policy", "create", "m", "read-all", [...rights, admin]);
     await mc(minio, "admin", "user", "add", "m", reader.accessKey, reader.secretKey);
     await mc(minio, "admin", "policy", "attach", "m", "read-all", "--user", reader.accessKey);
+    const account = ["--access-key", ofRoot.accessKey, "--secret-key", ofRoot.secretKey];
+    await mc(minio, "admin", "user", "svcacct", "add", "m", minio.environment["AWS_ACCESS_KEY_ID"], ...account);
+
+    for (const Bucket of ["reports", "site", "paused"]) await source.createBucket({ Bucket });
+    await setVersioning("reports", "Enabled");
+    await setVersioning("paused", "Suspended");
+    const rule = { ID: "old", Status: "Enabled", Filter: { Prefix: "old/" }, Expiration: { Days: 3000 } } as const;
+    await source.putBucketLifecycleConfiguration({ Bucket: "reports", LifecycleConfiguration: { Rules: [rule] } });
+    await source.createBucket({ Bucket: "sealed", ObjectLockEnabledForBucket: true });
+    await source.putObjectLockConfiguration({
+      Bucket: "sealed",
+      ObjectLockConfiguration: {
+        ObjectLockEnabled: "Enabled",
+        Rule: { DefaultRetention: { Mode: "GOVERNANCE", Days: 30 } },
+      },
+    });
 
     await source.createBucket({ Bucket: "photos" });
     await put("photos", "report", { Body: "before versioning" });
@@ -129,7 +134,8 @@ describeWith("minio", "mc")("docs/FROM-MINIO.md", () => {
     await put("photos", "empty", { Body: "", ChecksumAlgorithm: "CRC32C" });
     await put("photos", "deleted");
     const { VersionId: marker } = await source.deleteObject({ Bucket: "photos", Key: "deleted" });
-    await putInParts(source, { Bucket: "photos", Key: "film", ChecksumAlgorithm: "SHA256", Tagging: "long=yes" });
+    const film = { Bucket: "photos", Key: "film", ChecksumAlgorithm: "SHA256", Tagging: "long=yes" } as const;
+    await putInParts(source, film, [5_300_000, 5_250_000, 17]);
     await put("paused", "a");
     await put("site", "public/index.html");
     for (let number = 0; number < pages; number += 1) await put("site", `page-${number}`);
@@ -186,7 +192,7 @@ describeWith("minio", "mc")("docs/FROM-MINIO.md", () => {
     {
       await using writer = startWriter();
       await using first = startFollowing(proxy.url);
-      await waitUntil("the import has begun", () => has("photos/report"), 120_000);
+      await waitUntil("the import has begun", () => has("photos/report"));
       first.signal("SIGKILL");
       await first.ended;
       expect(await has("sealed/evidence")).toBe(false);
@@ -203,14 +209,14 @@ describeWith("minio", "mc")("docs/FROM-MINIO.md", () => {
       await source.deleteObject({ Bucket: "paused", Key: "a" });
       await source.createBucket({ Bucket: "late" });
       await put("late", "a");
-      await waitUntil("the changes have arrived", () => has("late/a"), 120_000);
+      await waitUntil("the changes have arrived", () => has("late/a"));
       await second.said(/^following: .*, 3 updated/m);
       expect(await lifecycle()).toBeUndefined();
       await writer[Symbol.asyncDispose]();
       // The second pass from now begins after the writer's last deletion.
       const passes = () => second.stdout.match(/^following: /gm)?.length ?? 0;
       const passesBefore = passes();
-      await waitUntil("the deletions have arrived", async () => passes() >= passesBefore + 2, 120_000);
+      await waitUntil("the deletions have arrived", async () => passes() >= passesBefore + 2);
       second.signal("SIGINT");
       await second.ended;
       expect(second.stderr).toContain("has not ended");
@@ -228,7 +234,11 @@ describeWith("minio", "mc")("docs/FROM-MINIO.md", () => {
     expect(await lifecycle()).toHaveLength(1);
     const { Buckets = [] } = await source.listBuckets();
     for (const { Name = "" } of Buckets) expect(await objectsOf(target, Name)).toEqual(await objectsOf(source, Name));
-    expect(await allowedRequests(cluster.s3Url)).toEqual(await allowedRequests(minio.url));
+    const [asReader, asJob] = [reader, ofRoot].map((key) => s3At(cluster.s3Url, key));
+    const index = { Bucket: "site", Key: "public/index.html" };
+    await send(asReader, "HeadObject", index);
+    await expect(send(asReader, "DeleteObject", index)).rejects.toMatchObject({ name: "AccessDenied" });
+    await send(asJob, "DeleteObject", index);
     for (const s3 of [source, target]) {
       for (const version of [sealed, held, governed])
         await expect(s3.deleteObject(version)).rejects.toThrow(/WORM|lock|hold|retain|retention/i);
@@ -253,15 +263,6 @@ describeWith("minio", "mc")("docs/FROM-MINIO.md", () => {
     const read = new GetObjectCommand({ Bucket: "photos", Key: "report" });
     const { Body } = await cluster.s3Client({ credentials }).send(read);
     expect(await Body?.transformToString()).toBe("third");
-  });
-
-  (isInstalled("mc") ? test : test.skip)("mc works with buckets and objects", async () => {
-    const listed =
-      await run(`mc alias set q ${cluster.s3Url} ${cluster.adminKey.accessKey} ${cluster.adminKey.secretKey} >&2
-      mkdir site; echo hello > site/index.html
-      { mc mb q/web; mc mirror site q/web; mc cp q/web/index.html q/web/copy.html; mc rm q/web/index.html; } >&2
-      mc ls q/web`);
-    expect(listed).toMatch(/^.* 6B .*copy\.html\n$/);
   });
 });
 

@@ -3,14 +3,13 @@ import { cp, mkdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { binary, buildTimeoutMs, Program, waitUntil } from "@quorumfs/test-support";
+import { binary, Program, waitUntil } from "@quorumfs/test-support";
 import { describeWith } from "@quorumfs/test-support/needs";
 import { mc, type OtherStore, startOtherStore, statement } from "@quorumfs/test-support/s3";
-import { isSoak } from "@quorumfs/test-support/suite";
 import { runCommand } from "../support/command.js";
 import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
-describeWith("minio")("an import whose source has had an accident", () => {
+describeWith("minio", "mc")("an import whose source has had an accident", () => {
   let cluster: GatewayCluster;
   let minio: OtherStore;
   let source: S3;
@@ -56,16 +55,20 @@ describeWith("minio")("an import whose source has had an accident", () => {
     expect(await held()).toEqual(before);
   }
 
-  const save = (name: string) => minio.restart((at) => cp(join(at, "data"), join(at, name), { recursive: true }));
-  const restore = (name: string, change?: (data: string) => Promise<unknown>) =>
+  /** Restarts MinIO on an empty volume, or on one that was kept earlier. The present one is kept under the name `keepAs`. */
+  const restore = (name: string, { keepAs = "", change = async (_data: string): Promise<unknown> => undefined } = {}) =>
     minio.restart(async (at) => {
-      await rm(join(at, "data"), { recursive: true });
-      await cp(join(at, name), join(at, "data"), { recursive: true });
-      await change?.(join(at, "data"));
+      if (keepAs) await rename(join(at, "data"), join(at, keepAs));
+      else await rm(join(at, "data"), { recursive: true });
+      if (name === "empty") {
+        // MinIO dates such buckets in the year 1.
+        for (const bucket of ["app", "sealed"]) await mkdir(join(at, "data", bucket), { recursive: true });
+      } else await cp(join(at, name), join(at, "data"), { recursive: true });
+      await change(join(at, "data"));
     });
 
   beforeAll(async () => {
-    [cluster, minio] = await Promise.all([startGatewayCluster({ hasProcesses: isSoak }), startOtherStore("minio")]);
+    [cluster, minio] = await Promise.all([startGatewayCluster(), startOtherStore("minio")]);
     const { AWS_ACCESS_KEY_ID: accessKeyId = "", AWS_SECRET_ACCESS_KEY: secretAccessKey = "" } = minio.environment;
     const credentials = { accessKeyId, secretAccessKey };
     source = new S3({ endpoint: minio.url, region: "us-east-1", forcePathStyle: true, credentials });
@@ -78,10 +81,9 @@ describeWith("minio")("an import whose source has had an accident", () => {
     for (const key of "abcdefgh") await put("app", key);
     await put("sealed", "other");
     await source.putObject({ Bucket: "sealed", Key: "held", Body: "x", ObjectLockLegalHoldStatus: "ON" });
-    await save("backup");
+    await restore("backup", { keepAs: "backup" });
     for (const key of ["x", "y", "z"]) await put("app", key);
-    await save("whole");
-  }, buildTimeoutMs);
+  });
 
   afterAll(async () => {
     source?.destroy();
@@ -95,23 +97,17 @@ describeWith("minio")("an import whose source has had an accident", () => {
     const before = await held();
     expect(before).toMatchObject({ keys: expect.arrayContaining(["reader"]), tags: { team: "web" } });
     expect(before.versions).toHaveLength(13);
-    await minio.restart(async (at) => {
-      await rm(join(at, "data"), { recursive: true });
-      // MinIO dates such buckets in the year 1.
-      for (const bucket of ["app", "sealed"]) await mkdir(join(at, "data", bucket), { recursive: true });
-      await cp(join(at, "data"), join(at, "empty"), { recursive: true });
-    });
+    await restore("empty", { keepAs: "whole" });
     await follower.said(/is another MinIO .* --accept-source [\w-]{36}/);
     expect(await held()).toEqual(before);
 
     await restore("whole");
     await put("app", "later");
-    await waitUntil("the import has gone on", async () => (await held()).versions.length === 14, 120_000);
-    await save("whole");
+    await waitUntil("the import has gone on", async () => (await held()).versions.length === 14);
   });
 
   test("a later run stops too, also with a ledger of 0.3.0, which has no deployment id", async () => {
-    await restore("empty");
+    await restore("empty", { keepAs: "later" });
     await expectStop(/is another MinIO/, ["--accept-losses", "100"]);
 
     const name = `.imports/settings/${encodeURIComponent(new URL(minio.url).host)}.json`;
@@ -121,33 +117,33 @@ describeWith("minio")("an import whose source has had an accident", () => {
   });
 
   test("a key that is not told the deployment id follows a deletion, since other objects are still there", async () => {
-    await restore("whole");
+    await restore("later");
     await source.deleteObject({ Bucket: "app", Key: "a" });
     expect(await run(["app"], reader)).toMatchObject({ code: 0 });
     expect((await held()).versions).toHaveLength(13);
-    await save("whole-2");
   });
 
   test("the same MinIO stops the import if it is restored from a backup, even in a dry run", async () => {
-    await restore("backup");
+    await restore("backup", { keepAs: "newest" });
     await expectStop(/lacks the newest versions that were imported in bucket app/);
     await expectStop(/--accept-losses 4/, ["--dry-run"]);
   });
 
   test("an object is not replaced by an older one, and a version under legal hold is not purged", async () => {
-    await restore("whole-2");
+    await restore("newest");
     await put("app", "b", "newer");
     expect(await run()).toMatchObject({ code: 0 });
-    await restore("whole-2", (data) => rm(join(data, "sealed", "held"), { recursive: true }));
+    await restore("newest", { change: (data) => rm(join(data, "sealed", "held"), { recursive: true }) });
     await expectStop(/1 object in bucket app in an older state .* 1 version under legal hold in bucket sealed/);
   });
 
   test("a bucket or the accounts are emptied only with the flag that the error names", async () => {
-    await restore("whole-2", async (data) => {
+    const change = async (data: string) => {
       await rename(join(data, "app"), join(data, "..", "lost-app"));
       await mkdir(join(data, "app"));
       await rm(join(data, ".minio.sys", "config", "iam"), { recursive: true });
-    });
+    };
+    await restore("newest", { change });
     await expectStop(/lacks 11 of the 11 imported .* app, and lacks 2 of the 3 imported accounts.* --accept-losses 13/);
     await expectStop(/--accept-losses 13/, ["--accept-losses", "12"]);
 

@@ -5,10 +5,8 @@ import { createServer, type IncomingMessage, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { buildTimeoutMs } from "@quorumfs/test-support";
 import { describeWith } from "@quorumfs/test-support/needs";
 import { type OtherStore, startOtherStore } from "@quorumfs/test-support/s3";
-import { isSoak } from "@quorumfs/test-support/suite";
 import { objectsOf, putInParts } from "../support/bucket-contents.js";
 import { runCommand } from "../support/command.js";
 import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
@@ -24,11 +22,11 @@ describeWith("minio")("quorumfs import", () => {
   let buckets = 0;
 
   beforeAll(async () => {
-    [cluster, minio] = await Promise.all([startGatewayCluster({ hasProcesses: isSoak }), startOtherStore("minio")]);
+    [cluster, minio] = await Promise.all([startGatewayCluster(), startOtherStore("minio")]);
     source = clientOf(minio.url, minio.environment);
     target = clientOf(cluster.s3Url, environmentOf(cluster));
     proxy = await startProxy(minio.url);
-  }, buildTimeoutMs);
+  });
 
   afterAll(async () => {
     source?.destroy();
@@ -364,7 +362,7 @@ describeWith("minio")("quorumfs import", () => {
   });
 
   test("a store without MinIO's extensions is imported with its ids, ACLs, locks and parts, and followed", async () => {
-    await using other = await startGatewayCluster({ hasProcesses: isSoak });
+    await using other = await startGatewayCluster();
     const s3 = clientOf(other.s3Url, environmentOf(other));
     await newBucket("locked", s3);
     const first = await put("a", "first", s3);

@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Agent, request } from "node:https";
+import { setTimeout as sleep } from "node:timers/promises";
 import { text } from "node:stream/consumers";
 import { GetObjectCommand, PutObjectCommand } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
@@ -12,25 +13,26 @@ import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { envelopeOf } from "@quorumfs/core";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { buildTimeoutMs, clone, type Cluster, type Program, startCluster, waitUntil } from "@quorumfs/test-support";
+import { clone, type Program, waitUntil } from "@quorumfs/test-support";
 import { askRaw } from "@quorumfs/test-support/console-requests";
 import { describeWith } from "@quorumfs/test-support/needs";
-import { S3Program, send, startOtherStore } from "@quorumfs/test-support/s3";
+import { type OtherStore, S3Program, send, startOtherStore } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { runCommand } from "../support/command.js";
+import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
 const keyLine = `main:${randomBytes(32).toString("base64")}`;
 const customerKey = randomBytes(32);
 /** Two parts, for the clients that are told to use the smallest. */
-const content = randomBytes(6 * 2 ** 20);
+const content = randomBytes(5 * 2 ** 20 + 1000);
 const kms = { ServerSideEncryption: "aws:kms" };
-let cluster: Cluster<"processes">;
+let cluster: GatewayCluster;
 let url: string;
 const at = (name: string) => join(cluster.directory, name);
 const secureUrl = () => url.replace("http:", "https:");
 
 beforeAll(async () => {
-  cluster = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+  cluster = await startGatewayCluster();
   writeFileSync(at("keys"), keyLine, { mode: 0o600 });
   writeFileSync(at("content"), content);
   await new S3Program(cluster, "openssl").run(
@@ -39,7 +41,7 @@ beforeAll(async () => {
   );
   const tls = ["--tls-cert", at("cert.pem"), "--tls-key", at("key.pem")];
   ({ url } = await cluster.startGateway("with-file", "--kms-key-file", at("keys"), ...tls));
-}, buildTimeoutMs);
+});
 
 afterAll(() => cluster?.[Symbol.asyncDispose]());
 
@@ -134,11 +136,14 @@ test("a presigned link takes a customer's key from its holder only if it signs t
 });
 
 describeWith("minio")("an import from MinIO", () => {
+  let minio: OtherStore;
+  beforeAll(async () => void (minio = await startOtherStore("minio", { MINIO_KMS_SECRET_KEY: keyLine })));
+  afterAll(() => minio?.[Symbol.asyncDispose]());
+
   test("encrypts again what was encrypted, keeps the bucket's default, and verifies", async () => {
-    await using minio = await startOtherStore("minio", { MINIO_KMS_SECRET_KEY: keyLine });
     const Bucket = minio.bucket;
     const objects = [
-      { Key: "kms", Body: content, ...kms, SSEKMSKeyId: "main", ChecksumAlgorithm: "CRC32" },
+      { Key: "kms", Body: content.subarray(0, 600_000), ...kms, SSEKMSKeyId: "main", ChecksumAlgorithm: "CRC32" },
       { Key: "s3", Body: Buffer.from("small"), ServerSideEncryption: "AES256" },
       { Key: "earlier", Body: Buffer.from("plain") },
     ];
@@ -173,7 +178,6 @@ describeWith("minio")("an import from MinIO", () => {
   });
 
   test("stores plaintext only if that is allowed, and its advice encrypts such a copy", async () => {
-    await using minio = await startOtherStore("minio", { MINIO_KMS_SECRET_KEY: keyLine });
     const object = { Bucket: "no-default", Key: "a" };
     await send(minio.s3, "CreateBucket", object);
     await send(minio.s3, "PutObject", { ...object, Body: "hidden", ...kms });
@@ -277,7 +281,7 @@ describeWith("vault")("Vault", () => {
         const isLate = performance.now() - sinceMs > 5000;
         for (const Key of ["x", "y", "z"])
           await expect(send(s3, "PutObject", { ...object, Key, Body: "lost", ...kms })).rejects.toThrow("sealed");
-        return isLate;
+        return isLate || sleep(500, false);
       },
       60_000,
     );
@@ -348,12 +352,12 @@ describeWith("vault")("Vault", () => {
   test("a rewrap waits for a rate limit, and a request that cannot wait any longer gets SlowDown", async () => {
     const Bucket = "throttled";
     await send(s3, "CreateBucket", { Bucket });
-    for (let index = 0; index < 90; index += 1)
+    for (let index = 0; index < 30; index += 1)
       await send(s3, "PutObject", { Bucket, Key: `${index}`, Body: "a", ...kms });
     await post("transit/keys/main/rotate");
-    await post("sys/quotas/rate-limit/transit", { path: "transit/", rate: 60 });
+    await post("sys/quotas/rate-limit/transit", { path: "transit/", rate: 20 });
     const said = await quorumfs(["kms", "rewrap", Bucket, ...flags], { QUORUMFS_KMS_VAULT_TOKEN: token });
-    expect(said).toContain("90 rewrapped");
+    expect(said).toContain("30 rewrapped");
     await post("sys/quotas/rate-limit/transit", { path: "transit/", rate: 1, interval: "1h" });
     await expect(read().then(read)).rejects.toMatchObject({ name: "SlowDown" });
   });

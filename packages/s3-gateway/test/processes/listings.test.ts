@@ -8,8 +8,6 @@ import {
   ListObjectVersionsCommand,
   type S3Client,
 } from "@aws-sdk/client-s3";
-import { buildTimeoutMs } from "@quorumfs/test-support";
-import { isSoak } from "@quorumfs/test-support/suite";
 import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
 const Bucket = "files";
@@ -22,13 +20,13 @@ let cluster: GatewayCluster;
 let client: S3Client;
 
 beforeAll(async () => {
-  cluster = await startGatewayCluster({ hasProcesses: isSoak });
+  cluster = await startGatewayCluster();
   client = cluster.s3Client();
   await Promise.all(keys.map((key) => cluster.admin.put(`${Bucket}/${key}`, "x")));
   await Promise.all(
     [...keys, "a", "c/d/e"].map((Key) => client.send(new CreateMultipartUploadCommand({ Bucket, Key }))),
   );
-}, buildTimeoutMs);
+});
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -86,7 +84,7 @@ describe.each([
 ])("prefix %j, delimiter %j", (Prefix, Delimiter) => {
   const asked = { Bucket, Prefix, Delimiter, EncodingType } as const;
   const wanted = listed(keys, { prefix: Prefix, delimiter: Delimiter });
-  const pageSizes = isSoak || (Prefix === "" && Delimiter === "/") ? [1, 3] : [3];
+  const pageSizes = Prefix === "" && Delimiter === "/" ? [1, 3] : [3];
 
   test.each(pageSizes)("lists each object once and in order, %i per page", async (MaxKeys) => {
     const second = allPages<string | undefined>(async (ContinuationToken) => {

@@ -2,8 +2,9 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import aws4 from "aws4";
 import { silentLog } from "@quorumfs/core";
-import { isInstalled, startCluster, waitUntil } from "@quorumfs/test-support";
+import { startCluster, waitUntil } from "@quorumfs/test-support";
 import { CliBench } from "@quorumfs/test-support/cli";
+import { describeWith } from "@quorumfs/test-support/needs";
 import { startOtherStore } from "@quorumfs/test-support/s3";
 
 function callerOf({ endpoint, credentials }) {
@@ -34,7 +35,10 @@ const unlisted = (bucket) =>
 const start = (hasMinioRules, log = silentLog) =>
   startCluster({ nodes: 1, log, s3: true, superNode: { partitions: 8, hasMinioRules } });
 
-describe.each(["--minio-rules", ...(isInstalled("minio") ? ["MinIO"] : [])])("with %s", (name) => {
+describe("with --minio-rules", () => testRules("--minio-rules"));
+describeWith("minio")("with MinIO", () => testRules("MinIO"));
+
+function testRules(name: "--minio-rules" | "MinIO"): void {
   let store, ask;
 
   beforeAll(async () => {
@@ -101,7 +105,7 @@ describe.each(["--minio-rules", ...(isInstalled("minio") ? ["MinIO"] : [])])("wi
     expect(await ask("PUT /app?policy", policyOf())).toMatchObject({ status: 204 });
     expect(await ask("GET /app/a", anonymous)).toMatchObject({ status: 403 });
   });
-});
+}
 
 test("--minio-rules covers the first bucket, but no copy of another, and no internal one", async () => {
   await using cluster = await start(true);

@@ -8,9 +8,7 @@ import { text } from "node:stream/consumers";
 import { Readable } from "node:stream";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { ChecksumAlgorithm, type S3Client } from "@aws-sdk/client-s3";
-import { buildTimeoutMs } from "@quorumfs/test-support";
 import { modelOperations, type Output, send } from "@quorumfs/test-support/s3";
-import { isSoak } from "@quorumfs/test-support/suite";
 import { changing } from "../support/changed-requests.js";
 import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
@@ -23,10 +21,17 @@ const clientOptions = { maxAttempts: 1, disableHostPrefix: true, requestChecksum
 
 let cluster: GatewayCluster;
 let client: S3Client;
+/** Each adds something that a later release of S3 might. */
+let laterClients: S3Client[];
 
 beforeAll(async () => {
-  cluster = await startGatewayCluster({ hasProcesses: isSoak });
+  cluster = await startGatewayCluster();
   client = cluster.s3Client(clientOptions);
+  laterClients = [
+    ({ query }) => (query.futureThing = ""),
+    ({ query }) => (query["x-id"] = "Future"),
+    ({ headers }) => (headers["x-amz-future"] = "1"),
+  ].map((addition) => changing(cluster.s3Client(clientOptions), addition));
   await send(client, "CreateBucket", { Bucket });
   await send(client, "CreateBucket", { Bucket: "configured", ObjectLockEnabledForBucket: true });
   await send(client, "PutObject", { Bucket, Key: "source", Body: content, Tagging: "from=source" });
@@ -34,7 +39,7 @@ beforeAll(async () => {
     await send(client, "PutObject", { Bucket, Key, Body: content });
     await send(client, "CreateMultipartUpload", { Bucket, Key });
   }
-}, buildTimeoutMs);
+});
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -304,8 +309,9 @@ test("the AWS SDK's model of the S3 API is loaded, with its operations and their
   });
 });
 
-describe.each(modelOperations.filter(({ name }) => name in supported))("$name", ({ name: operation, members }) => {
-  test("honors each header and query parameter, or answers 501", async () => {
+test.each(modelOperations.filter(({ name }) => name in supported))(
+  "$name honors each header and query parameter, or answers 501, as it does to unknown ones",
+  async ({ name: operation, members }) => {
     const plain = await prepare(operation);
     for (const { name, sample } of members.filter(({ wire }) => wire !== undefined)) {
       const effect = effects[`${operation}.${name}`] ?? effects[name];
@@ -313,25 +319,10 @@ describe.each(modelOperations.filter(({ name }) => name in supported))("$name", 
       else await expectRefused(operation, { ...plain, [name]: sample });
       if (name in onlyValues) await expectEffect(operation, name, holds(onlyValues[name]));
     }
+    for (const later of laterClients) await expectRefused(operation, plain, later);
     expect(await outcome(operation, await prepare(operation))).toMatchObject({ error: "" });
-  });
-
-  test("answers 501 to an unknown query parameter, x-id or x-amz- header", async () => {
-    const plain = await prepare(operation);
-    const additions = [
-      { query: { futureThing: "" } },
-      { query: { "x-id": "Future" } },
-      { headers: { "x-amz-future": "1" } },
-    ];
-    for (const { query, headers } of additions) {
-      const later = changing(cluster.s3Client(clientOptions), (request) => {
-        Object.assign(request.query, query);
-        Object.assign(request.headers, headers);
-      });
-      await expectRefused(operation, plain, later);
-    }
-  });
-});
+  },
+);
 
 describe("all other operations", () => {
   test.each(modelOperations.filter(({ name }) => !(name in supported)))(
@@ -340,7 +331,7 @@ describe("all other operations", () => {
       const required = members
         .filter(({ isRequired }) => isRequired)
         .map((member) => [member.name, member.sample] as const);
-      const input = { ...Object.fromEntries(required), ...(await prepare(name)) };
+      const input = { ...Object.fromEntries(required), Bucket, Key: "source" };
       // It needs a second site, and is tested with one.
       if (name === "PutBucketReplication") {
         const Rules = [{ Status: "Enabled", Destination: { Bucket: `arn:aws:s3:::${Bucket}` } }];

@@ -12,25 +12,15 @@ import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { GetObjectCommand, PutObjectCommand, type S3Client } from "@aws-sdk/client-s3";
 import { Upload } from "@aws-sdk/lib-storage";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
-import {
-  buildTimeoutMs,
-  clone,
-  type Cluster,
-  localPorts,
-  mebibyte,
-  type Program,
-  sample,
-  sha256,
-  startCluster,
-  waitUntil,
-} from "@quorumfs/test-support";
+import { clone, localPorts, mebibyte, type Program, sample, sha256, waitUntil } from "@quorumfs/test-support";
 import { describeWith } from "@quorumfs/test-support/needs";
 import { send } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { changing } from "../support/changed-requests.js";
+import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
 const Bucket = "files";
-let cluster: Cluster<"processes">;
+let cluster: GatewayCluster;
 let certificate: string;
 let privateKey: string;
 let agent: Agent;
@@ -41,7 +31,7 @@ let firstGateway: { url: string; program: Program };
 const [insider, outsider] = ["127.0.0.2", "127.0.0.3"];
 
 beforeAll(async () => {
-  cluster = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+  cluster = await startGatewayCluster();
   certificate = join(cluster.directory, "fullchain.pem");
   privateKey = join(cluster.directory, "privkey.pem");
   const key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", privateKey];
@@ -61,7 +51,7 @@ beforeAll(async () => {
   ]);
   firstGateway = first;
   secondGateway = new URL(second.url).host;
-}, buildTimeoutMs);
+});
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -266,7 +256,7 @@ for (const [name, configure] of Object.entries(proxies)) {
     });
 
     test("a large object is streamed in one request", async () => {
-      const content = sample(12 * mebibyte, 1);
+      const content = sample(5 * mebibyte, 1);
       await s3("PutObject", { Key: name, Body: Readable.from([content]), ContentLength: content.length });
       expect(sha256(await get(name))).toBe(sha256(content));
     });

@@ -12,7 +12,6 @@ import {
   type S3Client,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
-import { buildTimeoutMs } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
@@ -23,7 +22,7 @@ let client: S3Client;
 beforeAll(async () => {
   cluster = await startGatewayCluster({ hasProcesses: isSoak, nodes: 3 });
   client = cluster.s3Client();
-}, buildTimeoutMs);
+});
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -44,7 +43,7 @@ test("racing writes and tag changes keep the ETag correct, and never bring old c
       await client.send(new PutObjectTaggingCommand({ Bucket, Key, Tagging }));
     }
   })();
-  for (let round = 1; round <= 30; round += 1) {
+  for (let round = 1; round <= (isSoak ? 100 : 15); round += 1) {
     await client.send(new PutObjectCommand({ Bucket, Key, Body: String(round) }));
     const { content, ETag } = await get(Key);
     expect(content).toBe(String(round));

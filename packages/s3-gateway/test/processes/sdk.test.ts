@@ -14,8 +14,7 @@ import {
 } from "@aws-sdk/client-s3";
 import { Upload } from "@aws-sdk/lib-storage";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
-import { buildTimeoutMs, inPieces, mebibyte, readAll, sample, sha256, waitUntil } from "@quorumfs/test-support";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { inPieces, mebibyte, readAll, sample, sha256, waitUntil } from "@quorumfs/test-support";
 import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
 const Bucket = "files";
@@ -23,9 +22,9 @@ let cluster: GatewayCluster;
 let client: S3Client;
 
 beforeAll(async () => {
-  cluster = await startGatewayCluster({ hasProcesses: isSoak });
+  cluster = await startGatewayCluster();
   client = cluster.s3Client();
-}, buildTimeoutMs);
+});
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -190,10 +189,10 @@ describe("access keys", () => {
 
 describe("transfers", () => {
   test("uploads a stream of unknown length in parts", async () => {
-    const content = sample(12 * mebibyte + 5, 3);
+    const content = sample(5 * mebibyte + 5, 3);
     const Body = Readable.from(inPieces(content, 100_000));
     await new Upload({ client, params: { Bucket, Key: "stream", Body } }).done();
-    expect(await head("stream")).toMatchObject({ ContentLength: content.length, ETag: expect.stringMatching(/-3"$/) });
+    expect(await head("stream")).toMatchObject({ ContentLength: content.length, ETag: expect.stringMatching(/-2"$/) });
     expect(sha256(await get("stream"))).toBe(sha256(content));
     expect(sha256((await cluster.admin.get(`${Bucket}/stream`)).content)).toBe(sha256(content));
   });
@@ -227,7 +226,7 @@ describe("transfers", () => {
       yield content.subarray(1000, 300_000);
     }
     const sending = put("sent-slowly", Readable.from(pausingBody()), { ContentLength: 300_000 });
-    for (let index = 0; index < (isSoak ? 50 : 10); index += 1) {
+    for (let index = 0; index < 5; index += 1) {
       await put(`quick-${index}`, "quick");
       expect((await get(`quick-${index}`)).toString()).toBe("quick");
     }

@@ -10,19 +10,18 @@ import {
   type S3Client,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
-import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import { buildTimeoutMs, type Cluster, startCluster, waitUntil } from "@quorumfs/test-support";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { waitUntil } from "@quorumfs/test-support";
 import { runCommand } from "../support/command.js";
-
-jest.setTimeout(buildTimeoutMs);
+import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
 const Bucket = "files";
 const Body = Buffer.alloc(300_000, "part");
-let cluster: Cluster<"processes">;
+let cluster: GatewayCluster;
 let s3: S3Client;
 
 beforeAll(async () => {
-  cluster = await startCluster({ kind: "processes", s3: true });
+  cluster = await startGatewayCluster({ nodes: 3 });
   s3 = cluster.s3Client();
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
@@ -104,7 +103,7 @@ test("`uploads list` shows native and S3 uploads, and `uploads abort` also ends 
 test("no message names the internal bucket, even when the cluster has lost its quorum", async () => {
   await begin("busy");
   const said = [await quorumfs("top", "--once"), await quorumfs("events")];
-  await Promise.all([1, 2].map((id) => cluster.dataNode(id).kill()));
+  await Promise.all([1, 2].map((id) => cluster.kill(id)));
   await waitUntil("the quorum is lost", async () => !(await cluster.admin.status()).ready);
   const orFailure = (error: Error) => error.message;
   said.push(await quorumfs("status").catch(orFailure), await quorumfs("doctor", "--no-disk").catch(orFailure));

@@ -1,8 +1,8 @@
 /** `quorumfs-workload --s3 --verify`, on our gateway and on a store that ignores conditions. */
 import { expect, test } from "@jest/globals";
-import { buildOnce, buildTimeoutMs, clone, Program } from "@quorumfs/test-support";
+import { clone, Program } from "@quorumfs/test-support";
+import { testWith } from "@quorumfs/test-support/needs";
 import { startOtherStore } from "@quorumfs/test-support/s3";
-import { isSoak } from "@quorumfs/test-support/suite";
 import { startGatewayCluster } from "../support/gateway-cluster.js";
 
 async function verify(url: string, bucket: string, environment, ...more: string[]) {
@@ -13,43 +13,34 @@ async function verify(url: string, bucket: string, environment, ...more: string[
   return { code, said: program.stderr, ...(program.stdout && JSON.parse(program.stdout)) };
 }
 
-test(
-  "conditional writes through our gateway are linearizable, and the run removes its files",
-  async () => {
-    await using cluster = await startGatewayCluster({ hasProcesses: isSoak });
-    const { s3Url: url } = cluster;
-    const environment = {
-      AWS_ACCESS_KEY_ID: cluster.adminKey.accessKey,
-      AWS_SECRET_ACCESS_KEY: cluster.adminKey.secretKey,
-    };
-    const { code, verification, kinds } = await verify(url, "files", environment);
-    expect({ code, verification }).toMatchObject({ code: 0, verification: { linearizable: true, operations: 604 } });
-    for (const name of ["put if absent", "put if match"]) {
-      const { missed, latency } = kinds.find((kind) => kind.name === name);
-      expect([name, missed > 0, missed < latency.count]).toEqual([name, true, true]);
-    }
-    for await (const { path } of cluster.admin.list("files")) throw new Error(`${path} is left`);
+test("conditional writes through our gateway are linearizable, and the run removes its files", async () => {
+  await using cluster = await startGatewayCluster();
+  const { s3Url: url } = cluster;
+  const environment = {
+    AWS_ACCESS_KEY_ID: cluster.adminKey.accessKey,
+    AWS_SECRET_ACCESS_KEY: cluster.adminKey.secretKey,
+  };
+  const { code, verification, kinds } = await verify(url, "files", environment);
+  expect({ code, verification }).toMatchObject({ code: 0, verification: { linearizable: true, operations: 604 } });
+  for (const name of ["put if absent", "put if match"]) {
+    const { missed, latency } = kinds.find((kind) => kind.name === name);
+    expect([name, missed > 0, missed < latency.count]).toEqual([name, true, true]);
+  }
+  for await (const { path } of cluster.admin.list("files")) throw new Error(`${path} is left`);
 
-    expect(await verify(url, "missing", environment)).toEqual({
-      code: 2,
-      said: expect.stringContaining("NoSuchBucket"),
-    });
-    const withoutKey = await verify(url, "files", { AWS_ACCESS_KEY_ID: "" });
-    expect(withoutKey).toEqual({ code: 2, said: expect.stringContaining("needs AWS_ACCESS_KEY_ID") });
-  },
-  buildTimeoutMs,
-);
+  expect(await verify(url, "missing", environment)).toEqual({
+    code: 2,
+    said: expect.stringContaining("NoSuchBucket"),
+  });
+  const withoutKey = await verify(url, "files", { AWS_ACCESS_KEY_ID: "" });
+  expect(withoutKey).toEqual({ code: 2, said: expect.stringContaining("needs AWS_ACCESS_KEY_ID") });
+});
 
-test(
-  "a store that ignores the conditions of writes is found out",
-  async () => {
-    buildOnce();
-    await using garage = await startOtherStore("garage");
-    const result = await verify(garage.url, garage.bucket, garage.environment, "--no-deletes");
-    expect(result).toMatchObject({ code: 1, verification: { linearizable: false } });
-    expect(result.kinds.map(({ name }) => name)).toEqual(["get", "put", "put if absent", "put if match"]);
-    const { kinds } = await verify(garage.url, garage.bucket, garage.environment, "--no-conditions");
-    expect(kinds.map(({ name }) => name)).toEqual(["get", "put", "delete"]);
-  },
-  buildTimeoutMs,
-);
+testWith("garage")("a store that ignores the conditions of writes is found out", async () => {
+  await using garage = await startOtherStore("garage");
+  const result = await verify(garage.url, garage.bucket, garage.environment, "--no-deletes");
+  expect(result).toMatchObject({ code: 1, verification: { linearizable: false } });
+  expect(result.kinds.map(({ name }) => name)).toEqual(["get", "put", "put if absent", "put if match"]);
+  const { kinds } = await verify(garage.url, garage.bucket, garage.environment, "--no-conditions");
+  expect(kinds.map(({ name }) => name)).toEqual(["get", "put", "delete"]);
+});

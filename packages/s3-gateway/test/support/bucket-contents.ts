@@ -34,12 +34,16 @@ export async function objectsOf(s3: S3, Bucket: string) {
   return { versions, markers: DeleteMarkers.map(listed) };
 }
 
-/** Uploads three parts of different sizes. */
-export async function putInParts(s3: S3, upload: CreateMultipartUploadCommandInput): Promise<void> {
+/** @param sizes of the parts */
+export async function putInParts(
+  s3: S3,
+  upload: CreateMultipartUploadCommandInput,
+  sizes = [5_250_000, 17],
+): Promise<void> {
   const { Bucket, Key, ChecksumAlgorithm = "CRC32", ChecksumType } = upload;
   const { UploadId } = await s3.createMultipartUpload({ ...upload, ChecksumAlgorithm });
   const Parts = [];
-  for (const [index, size] of [5_300_000, 5_250_000, 17].entries()) {
+  for (const [index, size] of sizes.entries()) {
     const PartNumber = index + 1;
     const part = await s3.uploadPart({ Bucket, Key, UploadId, PartNumber, ChecksumAlgorithm, Body: randomBytes(size) });
     const sum = `Checksum${ChecksumAlgorithm}` as const;

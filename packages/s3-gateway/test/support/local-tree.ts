@@ -11,7 +11,7 @@ const contents: Readonly<Record<string, Uint8Array>> = {
   empty: Buffer.alloc(0),
   "notes.txt": Buffer.from("Bring milk.\n"),
   "deep/er/große Datei & +1%.bin": sample(300_000, 1),
-  "deep/large.bin": sample(16 * mebibyte + 1, 2),
+  "deep/large.bin": sample(8 * mebibyte + 1, 2),
 };
 
 export async function writeTree(directory: string): Promise<void> {
