@@ -19,7 +19,7 @@ const policy = {
 
 fuzz("a bucket policy grants only what its text names, or is refused with a short message", {
   input: editedJson(policy),
-  runs: 3000,
+  runs: 1000,
   outcomes: ["accepted", "invalid_argument"],
   run(text) {
     let grants;

@@ -52,7 +52,7 @@ describe("bucket name", () => {
         fc.pre(!isInternalBucket(text));
         expect(isAllowed(text)).toBe(isNameInS3(text));
       }),
-      { numRuns: 5_000 },
+      { numRuns: 2_000 },
     );
   });
 

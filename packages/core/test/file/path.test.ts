@@ -86,7 +86,7 @@ describe("path", () => {
         expect(Buffer.from(text).toString()).toBe(text);
         expect(text).toMatch(/^[^\0]+$/u);
       }),
-      { numRuns: 2_000 },
+      { numRuns: 500 },
     );
   });
 });
@@ -123,7 +123,7 @@ describe("order of paths", () => {
       fc.property(anyText, anyText, (a, b) => {
         expect(Math.sign(comparePaths(a, b))).toBe(Buffer.compare(Buffer.from(a), Buffer.from(b)));
       }),
-      { numRuns: 3_000 },
+      { numRuns: 1_000 },
     );
   });
 

@@ -12,6 +12,7 @@ test("stays within its limit, never returns a stale value, and keeps the newest 
       const cache = new GenerationCache<number, { n: number }>({ entriesMax });
       const newest = new Map<number, { n: number }>();
       let order: number[] = [];
+      let sizeMax = 0;
       sequence.forEach(({ kind, key }, n) => {
         if (kind === "set") {
           newest.set(key, { n });
@@ -26,8 +27,9 @@ test("stays within its limit, never returns a stale value, and keeps the newest 
           if (found) expect(found).toEqual(newest.get(key));
           if (found) order = [...order.filter((other) => other !== key), key];
         }
-        expect(cache.size).toBeLessThanOrEqual(entriesMax);
+        sizeMax = Math.max(sizeMax, cache.size);
       });
+      expect(sizeMax).toBeLessThanOrEqual(entriesMax);
       for (const key of order.slice(-Math.floor(entriesMax / 2))) expect(cache.get(key)).toEqual(newest.get(key));
     }),
   );

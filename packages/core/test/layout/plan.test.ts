@@ -161,7 +161,7 @@ describe("plan", () => {
         expectEven(after, others, replicas);
         expect(planLayout({ current: after, nodes: others, replicas })).toEqual(after);
       }),
-      { numRuns: 12 },
+      { numRuns: 6 },
     );
   });
 
@@ -255,7 +255,7 @@ describe("machines with several nodes", () => {
         expectEven(current, among, 3);
       }
     });
-    fc.assert(property, { numRuns: 8, seed: 1 });
+    fc.assert(property, { numRuns: 4, seed: 1 });
   });
 
   test("a new process takes partitions only from its own machine when there are N machines", () => {

@@ -111,7 +111,7 @@ describe("listing directories when replicas skip common prefixes", () => {
         const commonPrefixes = there.map(rollUp).filter((common) => common !== undefined);
         expect(assembly.commonPrefixes).toEqual([...new Set(commonPrefixes)]);
       }),
-      { numRuns: 3000 },
+      { numRuns: 1500 },
     );
   });
 

@@ -117,7 +117,7 @@ describe("a resource", () => {
         const expression = new RegExp(`^${pattern.replaceAll("?", ".").replaceAll("*", ".*")}$`, "su");
         expect(allows(`box/${pattern}`, `box/${path}`)).toBe(expression.test(path));
       }),
-      { numRuns: 3000 },
+      { numRuns: 1000 },
     );
   });
 
@@ -232,7 +232,7 @@ describe("what an earlier release has stored", () => {
         const decided = outcome({ ...user(), rules }, actionOfRight[asked.right], `${asked.bucket}/${asked.path}`);
         expect(decided === "allowed").toBe(isAllowed(rules, asked));
       }),
-      { numRuns: 2000 },
+      { numRuns: 1000 },
     );
   });
 

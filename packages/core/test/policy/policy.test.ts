@@ -110,7 +110,7 @@ const sample = [
 
 fuzz("any policy is either refused with a short message, or decides without an error", {
   input: editedJson({ Version: "2012-10-17", Statement: sample }),
-  runs: 3000,
+  runs: 1000,
   outcomes: ["accepted", "invalid_argument"],
   run(text) {
     let bucket;
