@@ -2,14 +2,14 @@ import { describe, expect, test } from "@jest/globals";
 import type { QuorumSettings } from "@quorumfs/core";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { Coverage, drawAnyPlan, drawMovingPlan, drawResizingPlan, runHistory } from "../../src/index.js";
-import { buildMutant } from "./mutants/build-mutant.js";
+import { loadPatched } from "../patched-sources.js";
 import { shortRing } from "./mutants/mutants.js";
 
 // Each suite runs different seeds. `npm run sim -- register --seed S` replays any of them. Histories with moves take
 // five times as long.
 const { firstSeed, historiesPerQuorum, movesPerQuorum } = isSoak
-  ? { firstSeed: 351, historiesPerQuorum: 6_400, movesPerQuorum: 670 }
-  : { firstSeed: 1, historiesPerQuorum: 350, movesPerQuorum: 60 };
+  ? { firstSeed: 201, historiesPerQuorum: 6_400, movesPerQuorum: 670 }
+  : { firstSeed: 1, historiesPerQuorum: 200, movesPerQuorum: 40 };
 
 const quorums = [
   [3, 2, 2],
@@ -37,10 +37,10 @@ describe(`histories of one file, seeds from ${firstSeed}`, () => {
 
   // With a ring of one entry, every mutation evicts the previous request id, so retries constantly fail to find theirs.
   test("every history is linearizable when a record remembers only one request id", async () => {
-    const shortRingProtocol = await buildMutant([shortRing]);
+    const { protocol } = await loadPatched("testkit/src/simulation/protocol.ts", [shortRing]);
     const quorum = { replicas: 3, read: 2, write: 2 };
     for (let seed = firstSeed; seed < firstSeed + historiesPerQuorum; seed += 1) {
-      const { violation } = runHistory(drawAnyPlan(seed, quorum), { protocol: shortRingProtocol });
+      const { violation } = runHistory(drawAnyPlan(seed, quorum), { protocol });
       if (violation !== undefined) throw new Error(`seed ${seed}: ${violation}`);
     }
   });

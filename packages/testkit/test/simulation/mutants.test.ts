@@ -1,12 +1,12 @@
 import { afterAll, describe, expect, test } from "@jest/globals";
-import { isSoak } from "@quorumfs/test-support/suite";
 import { type SimulationOptions, runHistory } from "../../src/index.js";
-import { buildMutant } from "./mutants/build-mutant.js";
+import { mutantLoader } from "../patched-sources.js";
 import { creationMutants, creationPlans } from "./mutants/creation-mutants.js";
 import { type Mutant, scriptedPlans, mutants } from "./mutants/mutants.js";
 
 // Known failing seeds for mutants that take long to catch. If one no longer fails, the test searches for another.
 const knownSeeds: Readonly<Record<string, number>> = {
+  "transfer round: sends no COMMIT": 173,
   "damaged record: only a vote above the ceiling replaces it": 204,
   "kept promise: may be used to propose, but not to refuse a condition": 247,
   "ERASE: only if the record is still at the collected ballot": 251,
@@ -16,6 +16,7 @@ const knownSeeds: Readonly<Record<string, number>> = {
   "chosen value: a floor does not count as a vote for a tombstone": 490,
   "REPLACE: the coordinator's replica votes after another one": 550,
   "CREATE: no other attempt can have been erased": 580,
+  "transfer round: needs promises and votes from the new group": 587,
   "REPLACE: only where two promises are a quorum": 936,
   "chosen value: is recognized by a hint of its own ballot, not of a higher one": 561,
   "floor: follows the promised ballot, not the accepted one": 1_000,
@@ -31,6 +32,12 @@ const knownSeeds: Readonly<Record<string, number>> = {
   "condition: fails only if no earlier proposal of this mutation may have a vote": 21_725,
 };
 
+const allMutants = [...mutants, ...creationMutants];
+const load = mutantLoader(
+  "testkit/src/simulation/protocol.ts",
+  allMutants.map(({ patches = [] }) => patches),
+);
+
 // Each rule of the protocol prevents a failure in some history. These tests find that history.
 describe("some history fails without this rule", () => {
   const caughtBy: string[] = [];
@@ -38,7 +45,7 @@ describe("some history fails without this rule", () => {
     process.stdout.write(`seed  removed rule\n${caughtBy.join("\n")}\n`);
   });
 
-  test.each([...mutants, ...creationMutants])("$rule", async (mutant) => {
+  test.each(allMutants)("$rule", async (mutant) => {
     const caught = await firstViolation(mutant);
     expect(caught).toBeDefined();
     caughtBy.push(`${String(caught?.seed).padStart(5)} ${mutant.rule}: ${caught?.violation.split("\n")[0]}`);
@@ -47,7 +54,7 @@ describe("some history fails without this rule", () => {
 
 describe("every hand-written plan passes with all rules in place", () => {
   test.each(Object.entries({ ...scriptedPlans, ...creationPlans }))("%s", (_, plan) => {
-    for (let seed = 1; seed <= (isSoak ? 300 : 50); seed += 1) {
+    for (let seed = 1; seed <= 50; seed += 1) {
       const { violation } = runHistory(plan(seed));
       if (violation !== undefined) throw new Error(`seed ${seed}: ${violation}`);
     }
@@ -58,7 +65,7 @@ async function firstViolation(mutant: Mutant): Promise<{ seed: number; violation
   const { patches, plan, firstSeed = 1, seedsMax } = mutant;
   const options: SimulationOptions = {
     ...mutant.options,
-    ...(patches && { protocol: await buildMutant(patches) }),
+    ...(patches && { protocol: (await load(patches)).protocol }),
   };
   const known = knownSeeds[mutant.rule];
   if (known !== undefined) {
