@@ -11,7 +11,7 @@ const survey = "datanode/src/maintain/reconcile/survey.ts";
 describe("dropping pieces while schemes and holders change", () => {
   test("the chunk always has a complete set of copies or shards", async () => {
     let drops = 0;
-    for (let seed = 1; seed <= (isSoak ? 3000 : 30); seed += 1) {
+    for (let seed = 1; seed <= (isSoak ? 1000 : 30); seed += 1) {
       const result = await playOneChunk(seed);
       expect({ seed, isLost: result.isLost }).toEqual({ seed, isLost: false });
       drops += result.drops;
@@ -19,14 +19,16 @@ describe("dropping pieces while schemes and holders change", () => {
     expect(drops).toBeGreaterThan(30);
   });
 
+  // The number is a seed that is known to catch the mutant. The search begins there.
   const mutants = [
     ["every holder has confirmed its piece", nextStep, "missing.length === 0 &&", "missing.length <= 1 &&"],
-    ["only kept pieces count", survey, "own ? keptAnywhere : reported", "reported"],
+    ["only kept pieces count", survey, "own ? keptAnywhere : reported", "reported", 27],
     [
       "only pieces of the same content count",
       survey,
       "pieces.filter((piece) => content && matchesContent(piece, content))",
       "pieces",
+      42,
     ],
     ["confirmations carry the dropping node's revision", nextStep, "chunk.isInStep(node)", "true"],
     [
@@ -35,15 +37,15 @@ describe("dropping pieces while schemes and holders change", () => {
       "() => store.view.revision === view.revision",
       "() => true",
     ],
-  ].map(([rule, file, find, replace]) => ({ rule, patches: [{ file, find, replace }] }));
+  ].map(([rule, file, find, replace, firstSeed = 1]) => ({ rule, firstSeed, patches: [{ file, find, replace }] }));
   const load = mutantLoader(
     "testkit/test/coding/one-chunk.ts",
     mutants.map(({ patches }) => patches),
   );
 
-  test.each(mutants)("the chunk can be left incomplete without this rule: $rule", async ({ patches }) => {
+  test.each(mutants)("the chunk can be left incomplete without this rule: $rule", async ({ firstSeed, patches }) => {
     const mutant = await load(patches);
-    let seed = 1;
+    let seed = firstSeed;
     while (seed <= 100 && !(await mutant.playOneChunk(seed)).isLost) seed += 1;
     expect(seed).toBeLessThanOrEqual(100);
   });

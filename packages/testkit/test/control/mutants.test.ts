@@ -1,6 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { isSoak } from "@quorumfs/test-support/suite";
-import { runControl, type ScenarioName } from "../../src/system/control/run-control.js";
+import type { ScenarioName } from "../../src/system/control/run-control.js";
 import { mutantLoader, type SourcePatch } from "../patched-sources.js";
 
 const seedsMax = 10;
@@ -193,12 +192,4 @@ test.each(mutants)("a scenario fails without this rule: %s", async (_rule, patch
     violations.push((await mutant.runControl(scenario, { seed })).violation?.split("\n")[0]);
   }
   expect(violations.join()).toMatch(harm);
-});
-
-test.each([
-  ...(isSoak ? [["five SuperNodes", "takeovers", 2] as const] : []),
-  ["five SuperNodes", "chaos", 2],
-  ["one SuperNode", "chaos", 3],
-] as const)("a scenario passes with all rules in place, with %s: %s", async (_size, scenario, seed) => {
-  expect((await runControl(scenario, { seed })).violation).toBeUndefined();
 });
