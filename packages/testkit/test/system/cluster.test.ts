@@ -1,5 +1,4 @@
 import { describe, expect, test } from "@jest/globals";
-import { isSoak } from "@quorumfs/test-support/suite";
 import { SimulatedCluster } from "../../src/system/cluster/simulated-cluster.js";
 import { drawSystemPlan } from "../../src/system/plan/system-plan.js";
 import { runSystem } from "../../src/system/run-system.js";
@@ -34,10 +33,14 @@ describe("a simulated cluster", () => {
     expect(world.nowMs).toBeGreaterThan(0);
   });
 
-  test.each(isSoak ? [2, 3, 4] : [2])("two runs of seed %i are identical", async (seed) => {
-    const [first, second] = [await smallRun(seed), await smallRun(seed)];
-    expect(second.world.trace.checksum).toBe(first.world.trace.checksum);
-    expect(second.world.trace.events).toBe(first.world.trace.events);
+  test("runs differently with another seed", async () => {
+    const [first, second] = [await smallRun(1), await smallRun(2)];
+    expect(second.world.trace.checksum).not.toBe(first.world.trace.checksum);
+  });
+
+  test("runs exactly the same way with the same seed, also amid faults and while it is traced", async () => {
+    const { checksum, events, virtualMs } = await runSystem(drawSystemPlan(27));
+    expect(await runSystem(drawSystemPlan(27), { traced: true })).toMatchObject({ checksum, events, virtualMs });
   });
 
   // Seeds that once found a bug.

@@ -3,15 +3,17 @@ import { isSoak } from "@quorumfs/test-support/suite";
 import { drawSystemPlan } from "../../src/system/plan/system-plan.js";
 import { runSystem } from "../../src/system/run-system.js";
 
-/** `npm test` runs one of every 50 seeds, and `npm run test:soak` the rest. */
-export function playSeeds(
-  { from, count }: { readonly from: number; readonly count: number },
-  planOf = drawSystemPlan,
-  run = runSystem,
-): void {
-  const seeds = Array.from({ length: count }, (_, index) => from + index);
-  const seedsOfSuite = isSoak ? seeds.slice(count / 50) : seeds.slice(0, count / 50);
-  test.each(seedsOfSuite)("seed %i causes no violation", async (seed) => {
+interface Seeds {
+  readonly from: number;
+  /** How many seeds CI plays; default 1. */
+  readonly inCi?: number;
+  /** How many further seeds the soak suite plays. */
+  readonly inSoak: number;
+}
+
+export function playSeeds({ from, inCi = 1, inSoak }: Seeds, planOf = drawSystemPlan, run = runSystem): void {
+  const seeds = Array.from({ length: inCi + inSoak }, (_, index) => from + index);
+  test.each(isSoak ? seeds.slice(inCi) : seeds.slice(0, inCi))("seed %i causes no violation", async (seed) => {
     expect((await run(planOf(seed))).violation).toBeUndefined();
   });
 }

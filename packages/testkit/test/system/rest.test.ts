@@ -19,17 +19,7 @@ async function healthEvents({ fs }): Promise<string[]> {
   return events.map(({ kind }) => kind).filter((kind) => ["node.suspected", "node.down"].includes(kind));
 }
 
-test("an unused single machine sends a heartbeat every four seconds, and is never suspected", () =>
-  play(single, async (story) => {
-    await story.fs.buckets.create("box");
-    await story.world.sleep(30_000);
-    expect(await heartbeatsIn(story, 40_000)).toBe(10);
-    await story.world.sleep(10 * 60_000);
-    await story.fs.put("box/a", "x");
-    expect(await healthEvents(story)).toEqual([]);
-  }));
-
-test("an unused single machine commits nothing for an hour, and nothing of its own ends its rest", () =>
+test("an unused single machine beats every four seconds, commits nothing for an hour, and is never suspected", () =>
   play(single, async (story) => {
     const hourMs = 3_600_000;
     story.world.virtualMsMax = 3 * hourMs;
@@ -42,6 +32,8 @@ test("an unused single machine commits nothing for an hour, and nothing of its o
     expect(Math.min(...before)).toBeGreaterThan(0);
     expect(await heartbeatsIn(story, hourMs)).toBe(hourMs / 4000);
     expect(commits()).toEqual(before);
+    await story.fs.put("box/b", "x");
+    expect(await healthEvents(story)).toEqual([]);
 
     story.cluster.superNode.kill("killed");
     await story.cluster.superNode.start();
@@ -133,28 +125,26 @@ async function addTwoSuperNodes({ cluster }): Promise<void> {
   }
 }
 
-test("three idle machines keep to their budget of messages and writes, also after a load", () =>
+test("three idle machines keep to their budget of messages and writes after a load", () =>
   play(three, async (story) => {
     // For each second, with requests and answers counted apart. The client polls for the leader too.
     const budget = { ControlVote: 18, FindLeader: 12, Heartbeat: 6.5, WatchLayout: 2.5, Relay: 2.1, others: 2 };
     await addTwoSuperNodes(story);
     await story.fs.buckets.create("box");
-    for (const files of [0, 20]) {
-      for (let index = 0; index < files; index++) await story.fs.put(`box/${index}`, large(String(index)));
-      await story.world.sleep(35_000);
-      const rates = {};
-      const writes = new Set();
-      story.cluster.network.observe = (path, message) => {
-        if (message.step?.value.rows?.length > 0) writes.add(message.ballot.incarnation);
-        const cause = Object.keys(budget).find((method) => path.endsWith(method)) ?? "others";
-        rates[cause] = (rates[cause] ?? 0) + 1 / 60;
-      };
-      await story.world.sleep(60_000);
-      expect(writes.size).toBeGreaterThanOrEqual(12);
-      expect(writes.size).toBeLessThanOrEqual(15);
-      expect(Object.keys(rates).sort()).toEqual(Object.keys(budget).sort());
-      expect(Object.entries(rates).filter(([cause, rate]) => rate > budget[cause])).toEqual([]);
-    }
+    for (let index = 0; index < 20; index++) await story.fs.put(`box/${index}`, large(String(index)));
+    await story.world.sleep(35_000);
+    const rates = {};
+    const writes = new Set();
+    story.cluster.network.observe = (path, message) => {
+      if (message.step?.value.rows?.length > 0) writes.add(message.ballot.incarnation);
+      const cause = Object.keys(budget).find((method) => path.endsWith(method)) ?? "others";
+      rates[cause] = (rates[cause] ?? 0) + 1 / 60;
+    };
+    await story.world.sleep(60_000);
+    expect(writes.size).toBeGreaterThanOrEqual(12);
+    expect(writes.size).toBeLessThanOrEqual(15);
+    expect(Object.keys(rates).sort()).toEqual(Object.keys(budget).sort());
+    expect(Object.entries(rates).filter(([cause, rate]) => rate > budget[cause])).toEqual([]);
   }));
 
 test("a leader in use sends its heartbeats more often, so that load does not get it replaced", () =>

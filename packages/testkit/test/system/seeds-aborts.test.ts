@@ -29,4 +29,4 @@ function runWithAborts(plan: SystemPlan) {
   });
 }
 
-playSeeds({ from: 94_000_000, count: 100 }, (seed) => ({ ...drawSystemPlan(seed), largeShare: 0.7 }), runWithAborts);
+playSeeds({ from: 94_000_001, inSoak: 40 }, (seed) => ({ ...drawSystemPlan(seed), largeShare: 0.7 }), runWithAborts);

@@ -12,7 +12,7 @@ describe("nothing acknowledged is lost or stale when clients pin their writes", 
   });
   afterAll(() => void jest.restoreAllMocks());
 
-  playSeeds({ from: 501, count: 125 });
+  playSeeds({ from: 501, inCi: 2, inSoak: 40 });
 
   test("some pinned writes conflicted with other writers", () => {
     expect(declined).toBeGreaterThan(0);

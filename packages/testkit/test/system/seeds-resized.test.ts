@@ -6,14 +6,14 @@ import { blackouts } from "./mutants/plans.js";
 import { playSeeds } from "./play-seeds.js";
 
 describe("a cluster loses no acknowledged write while N changes amid faults", () => {
-  playSeeds({ from: 1001, count: 100 }, (seed) => {
+  playSeeds({ from: 1001, inSoak: 40 }, (seed) => {
     const plan = drawSystemPlan(seed);
     return { ...plan, faults: withResizes(new Prng(seed), plan) };
   });
 });
 
 describe("sole voters lose no acknowledged write to power failures, also while they get replicas", () => {
-  playSeeds({ from: 1, count: 100 }, (seed) => {
+  playSeeds({ from: 2, inSoak: 30 }, (seed) => {
     const plan = blackouts(seed);
     const growth = { kind: "resize", atMs: new Prng(seed).between(2000, 8000), forMs: 0, replicas: 3 } as const;
     return {

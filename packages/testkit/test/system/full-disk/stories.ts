@@ -9,7 +9,7 @@ const isStorageFull = ({ code, details }) => code === "resource_exhausted" && de
 
 /** Each node has a copy of everything, and room for about 6 MiB. */
 function story(play) {
-  return async (nodes: number) => {
+  return async (nodes = 1) => {
     const world = new World({ seed: 1 });
     const cluster = new SimulatedCluster({
       world,

@@ -88,6 +88,7 @@ const mutants: readonly SystemMutant[] = [
     ],
     plan: uploads,
     seedsMax: 5,
+    knownSeed: 2,
   },
   {
     rule: "an append takes effect only if the file has not changed meanwhile",

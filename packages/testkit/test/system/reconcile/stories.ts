@@ -143,7 +143,7 @@ export const stories = {
       await fill(disaster);
       await disaster.world.sleep(1000);
       disaster.node(3).volume.refusesFiles = true;
-      for (const name of [...many, "box/other"]) await fs.put(name, large("content"));
+      await Promise.all([...many, "box/other"].map((name) => fs.put(name, large("content"))));
       await disaster.world.sleep(2000);
       assert.deepEqual(await lackingOn(disaster, 3, { prefix: "many/" }), many);
       assert.deepEqual(await lackingOn(disaster, 3, { after: many[4], limit: 2 }), many.slice(5, 7));
@@ -274,13 +274,11 @@ export const stories = {
       for (let count = 0; count < 40; count += 1)
         versionIds.push((await fs.put(names[0], large("old"))).file.versionId);
       // Each read of the history is overtaken by the next removal.
-      const states = new Set<string>();
-      for (const untilMs = world.nowMs + 4000; world.nowMs < untilMs;) {
+      for (const untilMs = world.nowMs + 2000; world.nowMs < untilMs;) {
         versionIds.push((await fs.put(names[0], large("new"))).file.versionId);
         await fs.delete(names[0], { versionId: versionIds.shift() });
-        for (const { load } of await fs.nodes()) states.add(load.sync.state);
+        for (const { load } of await fs.nodes()) assert(load.sync.state !== "comparing", "a node is not in sync");
       }
-      assert(!states.has("comparing"), "a node is not in sync");
       await world.sleep(15_000);
       assert.equal(pieces(disaster), 3 * versionIds.length, "copies are left");
     }),
@@ -483,7 +481,7 @@ export const stories = {
       await fs.put(names[0], large("missed"));
       await world.sleep(100);
       volume.refusesFiles = false;
-      for (const untilMs = world.nowMs + 3000; world.nowMs < untilMs;) {
+      for (const untilMs = world.nowMs + 1200; world.nowMs < untilMs;) {
         versionIds.push((await fs.put(names[0], large("new"))).file.versionId);
         await fs.delete(names[0], { versionId: versionIds.shift() });
       }

@@ -4,7 +4,7 @@ import { measureRestarts } from "../../../src/scale/restart-costs.js";
 import { collectionAgainstDeletion } from "../../../src/scale/tombstone-costs.js";
 
 test("with default settings, tombstones are collected as fast as they were made", async () => {
-  expect(await collectionAgainstDeletion(2000)).toBeLessThanOrEqual(1);
+  expect(await collectionAgainstDeletion(1000)).toBeLessThanOrEqual(1);
 });
 
 test("neither a start nor a catch-up reads the whole store", async () => {

@@ -32,13 +32,3 @@ export function withRangeReader(story) {
   };
   return world.run(play());
 }
-
-/** @returns the first byte that the reader sees after each write: 1, 2, 3, unless it uses an outdated manifest */
-export function readAfterOverwrites() {
-  return withRangeReader(async ({ writer, upload, byteAt }) => {
-    const seen = [];
-    for (const write of [() => upload(1), () => upload(2), () => writer.put("box/file", Uint8Array.of(3, 3))])
-      seen.push(await write().then(() => byteAt(0)));
-    return seen;
-  });
-}

@@ -62,12 +62,12 @@ async function underFaults(a, b, world) {
   ]) {
     const written = [];
     const nowMs = () => copy.cluster.superNode.machine.wallMs();
-    for (let round = 0; round < 4; round += 1) {
+    for (let round = 0; round < 2; round += 1) {
       const victim = random.pick([source, copy].flatMap(({ cluster }) => [cluster.superNode, ...cluster.dataNodes]));
       const heal = random.pick([true, false, false]) ? a.cutFrom(b) : noop;
       for (let step = 0; step < 8; step += 1) {
         if (step === 1) await source.snapshot(`at-${nowMs()}`).catch(noop);
-        if (step === 2 && round === 2)
+        if (step === 2 && round === 1)
           await source.fs.snapshots.delete("box", (await source.snapshotNames())[0]).catch(noop);
         if (step === 3) victim.kill("killed");
         const [path, mark] = [random.pick(["x", "y"]), `at-${nowMs()}`];

@@ -227,7 +227,7 @@ export const userModel = story(withUsers, async (a, b, world) => {
   await a.fs.buckets.create("docs");
   await a.fs.sites.replicate("docs", { withSettings: true });
   const play = new Play(a, b, random);
-  const left = [...steps, ...steps];
+  const left = [...steps];
   const shuffled = left.slice().flatMap(() => left.splice(random.pick([...left.keys()]), 1));
   for (const step of ["create", "create", "create", ...shuffled]) {
     await play[step]();

@@ -40,8 +40,8 @@ async function bootBehind(bed: Bed, { hasRun }: { readonly hasRun: boolean }): P
   await bed.writeThrough(node);
 }
 
-/** Each story has a letter for each DataNode, which names its machine. */
-const stories = {
+/** Each plot has a letter for each DataNode, which names its machine. */
+const plots = {
   "a machine that is years behind changes nothing": ["abc", (bed) => wrongFromTheStart(bed, -yearsMs)],
   "a machine with three of five DataNodes that is years ahead changes nothing": [
     "aaabc",
@@ -188,11 +188,9 @@ const stories = {
   ],
 };
 
-export type Story = keyof typeof stories;
-export const storyNames = Object.keys(stories);
-
-export function play(name: Story): Promise<void> {
-  const [machines, story] = stories[name];
+function play([machines, plot]): Promise<void> {
   const bed = new Bed(machines);
-  return bed.world.run(story(bed));
+  return bed.world.run(plot(bed));
 }
+
+export const stories = Object.fromEntries(Object.entries(plots).map(([name, plot]) => [name, () => play(plot)]));

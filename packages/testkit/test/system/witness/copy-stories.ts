@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { play } from "../recovery/disaster.js";
 
 const three = { nodes: 3, replicas: 3 };
-const deadAfterMs = 15 * 60_000;
+const deadAfterMs = 60_000;
 
 /** Adds a machine with a copy of node 1's disk, without starting it. */
 function copyOf(it, flags = {}) {
@@ -133,7 +133,7 @@ export const stories = {
     }),
 
   "a node that was restored at another address joins as a new one once the old one counts as dead": () =>
-    play({ ...three, mayRest: true }, async (it) => {
+    play({ ...three, superNode: { deadAfterMs } }, async (it) => {
       const restored = await oldCopyOf(it);
       it.node(1).kill("power");
       await it.world.sleep(deadAfterMs);

@@ -1,15 +1,12 @@
 /** Mutation tests for PROTOCOL.md, "Setting aside": removing any one rule must fail a scenario. */
-import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { loadPatched, type SourcePatch } from "../../patched-sources.js";
-import type { stories } from "../quarantine/stories.js";
+import type { Mutant } from "./mutant.js";
 
 const table = "datanode/src/store/chunks/quarantine/chunk-quarantine.ts";
 const review = "datanode/src/maintain/recovery/quarantine-review.ts";
 const upkeep = "datanode/src/maintain/recovery/quarantine.ts";
 const report = "datanode/src/maintain/recovery/loss-report.ts";
 
-/** Each patch replaces an expression. `story` is a part of the scenario's name. */
-const mutants: readonly (SourcePatch & { rule: string; story: string; failure: RegExp })[] = [
+export const mutants: readonly Mutant[] = [
   {
     rule: "another store's files are no leftovers",
     story: "after the period",
@@ -195,23 +192,3 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
     failure: /not in quarantine/,
   },
 ];
-
-let mutant: { stories: typeof stories };
-
-// All mutants share one build, in which a global variable selects the rule to remove.
-beforeAll(async () => {
-  const patches = mutants.map(({ file, find, replace }, index) => ({
-    file,
-    find,
-    replace: `(globalThis.removedRule === ${index} ? ${replace} : ${find})`,
-  }));
-  mutant = await loadPatched("testkit/test/system/quarantine/stories.ts", patches);
-});
-
-afterAll(() => void delete globalThis.removedRule);
-
-test.each(mutants)("a scenario fails without this rule: $rule", async (row) => {
-  globalThis.removedRule = mutants.indexOf(row);
-  const [, story] = Object.entries(mutant.stories).find(([name]) => name.includes(row.story));
-  await expect(story()).rejects.toThrow(row.failure);
-});

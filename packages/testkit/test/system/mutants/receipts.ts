@@ -1,7 +1,5 @@
 /** Mutation tests for PROTOCOL.md, "Receipts": removing any one rule must fail a story. */
-import { expect, test } from "@jest/globals";
-import { mutantLoader } from "../../patched-sources.js";
-import type { stories } from "../receipts/stories.js";
+import { fromRows } from "./mutant.js";
 
 const check = "datanode/src/serve/large-files/receipt-check.ts";
 const chunks = "datanode/src/store/chunks";
@@ -12,7 +10,7 @@ const reliedOn = "an abort frees nothing that a coordinator has relied on, now o
 const coordinatorDown = "an abort frees nothing while the coordinator is down, nor after its restart";
 const race = "an abort that races a put leaves the put without effect, or its chunk on W nodes";
 
-const mutants: readonly [rule: string, story: keyof typeof stories, file: string, find: string, replace: string][] = [
+export const mutants = fromRows(/without its chunk|has deleted|was accepted|has a receipt/, [
   ["a receipt is verified", otherChunk, check, "!timingSafeEqual(expected, receipt.bytes)", "false"],
   ["it names its chunk", otherChunk, `${chunks}/retention/receipt.ts`, "text.set(keyBytes, at);", "text.fill(0, at);"],
   ["it names the content", otherChunk, `${chunks}/retention/receipt.ts`, "[size, checksum]", "[0, 0]"],
@@ -113,19 +111,4 @@ const mutants: readonly [rule: string, story: keyof typeof stories, file: string
     " && !change.upload(uploadPartOf(keyBytes))",
     "",
   ],
-];
-
-const cases = mutants.map(([rule, story, file, find, replace]) => ({
-  rule,
-  story,
-  patches: [{ file, find, replace }],
-}));
-const load = mutantLoader(
-  "testkit/test/system/receipts/stories.ts",
-  cases.map(({ patches }) => patches),
-);
-
-test.each(cases)("a story about receipts fails without this rule: $rule", async ({ story, patches }) => {
-  const mutant = await load(patches);
-  await expect(mutant.stories[story]()).rejects.toThrow(/without its chunk|has deleted|was accepted|has a receipt/);
-});
+]);

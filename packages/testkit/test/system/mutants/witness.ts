@@ -1,7 +1,5 @@
 /** Mutation tests for PROTOCOL.md, "A DataNode that went back": removing any one rule must fail a scenario. */
-import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { loadPatched, type SourcePatch } from "../../patched-sources.js";
-import type { stories } from "../witness/stories.js";
+import type { Mutant } from "./mutant.js";
 
 const witness = "datanode/src/cluster/witness";
 const history = "core/src/register/store-history.ts";
@@ -14,8 +12,7 @@ const forgivenStory =
   "a forgiven store is accepted by a SuperNode that has seen more of it, and checked again at its next start";
 const oldStoreCounts = /the old store/;
 
-/** Each patch replaces an expression. */
-const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stories; failure: RegExp })[] = [
+export const mutants: readonly Mutant[] = [
   {
     rule: "the peers that have answered must cover every write quorum",
     story: waitingStory,
@@ -246,22 +243,3 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
     failure: oldStoreCounts,
   },
 ];
-
-let mutant: { stories: typeof stories };
-
-// All mutants share one build, in which a global variable selects the rule to remove.
-beforeAll(async () => {
-  const patches = mutants.map(({ file, find, replace }, index) => ({
-    file,
-    find,
-    replace: `(globalThis.removedRule === ${index} ? ${replace} : ${find})`,
-  }));
-  mutant = await loadPatched("testkit/test/system/witness/stories.ts", patches);
-});
-
-afterAll(() => void delete globalThis.removedRule);
-
-test.each(mutants)("a scenario with a restored DataNode fails without this rule: $rule", async (row) => {
-  globalThis.removedRule = mutants.indexOf(row);
-  await expect(mutant.stories[row.story]()).rejects.toThrow(row.failure);
-});

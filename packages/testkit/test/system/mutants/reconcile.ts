@@ -1,13 +1,10 @@
 /** Mutation tests for PROTOCOL.md, "Keeping chunks in place": removing any one rule must fail a scenario. */
-import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { loadPatched, type SourcePatch } from "../../patched-sources.js";
-import type { stories } from "../reconcile/stories.js";
+import type { Mutant } from "./mutant.js";
 
 const comparison = "datanode/src/maintain/reconcile/chunk-comparison.ts";
 const owedFiles = "datanode/src/store/chunks/debts/owed-files.ts";
 
-/** Each patch replaces an expression. `story` is a part of the scenario's name. */
-const mutants: readonly (SourcePatch & { rule: string; story: string; failure: RegExp })[] = [
+export const mutants: readonly Mutant[] = [
   {
     rule: "of KEEP: it also goes to the holders of the replaced chunks",
     story: "old and new chunks",
@@ -169,23 +166,3 @@ const mutants: readonly (SourcePatch & { rule: string; story: string; failure: R
     failure: /copies are missing/,
   },
 ];
-
-let mutant: { stories: typeof stories };
-
-// All mutants share one build, in which a global variable selects the rule to remove.
-beforeAll(async () => {
-  const patches = mutants.map(({ file, find, replace }, index) => ({
-    file,
-    find,
-    replace: `(globalThis.removedRule === ${index} ? ${replace} : ${find})`,
-  }));
-  mutant = await loadPatched("testkit/test/system/reconcile/stories.ts", patches);
-});
-
-afterAll(() => void delete globalThis.removedRule);
-
-test.each(mutants)("a scenario fails without rule $rule", async (row) => {
-  globalThis.removedRule = mutants.indexOf(row);
-  const [, story] = Object.entries(mutant.stories).find(([name]) => name.includes(row.story));
-  await expect(story()).rejects.toThrow(row.failure);
-});

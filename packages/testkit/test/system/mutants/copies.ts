@@ -1,19 +1,18 @@
 /** Mutation tests for PROTOCOL.md, "Copies of a store": removing any one rule must fail a scenario. */
-import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { loadPatched, type SourcePatch } from "../../patched-sources.js";
-import type { stories } from "../witness/copy-stories.js";
+import type { Mutant } from "./mutant.js";
 
 const copies = "supernode/src/membership/copies.ts";
 const membership = "datanode/src/cluster/membership.ts";
+const failure = /the original has lost its place|the copy serves/;
 
-/** Each patch replaces an expression. */
-const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stories })[] = [
+export const mutants: readonly Mutant[] = [
   {
     rule: "a run that was seen beside the member is a copy",
     story: "a copy that has run beside its original never takes its place",
     file: copies,
     find: "lastBeatAtMs - claimant.firstBeatAtMs >= besideMinMs",
     replace: "false",
+    failure,
   },
   {
     rule: "a store is not judged old while its original may run",
@@ -21,6 +20,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
     file: "supernode/src/cluster/joining.ts",
     find: "view.whyTaken(existing, { hasMoved, isOld })",
     replace: "(isOld ? undefined : view.whyTaken(existing, { hasMoved, isOld }))",
+    failure,
   },
   {
     rule: "a member that is connected keeps its place",
@@ -28,6 +28,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
     file: copies,
     find: "original.isConnected",
     replace: "false",
+    failure,
   },
   {
     rule: "a move waits for silence",
@@ -35,6 +36,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
     file: copies,
     find: "silences.movedMs",
     replace: "0",
+    failure,
   },
   {
     rule: "an old store at another address waits until the member counts as dead",
@@ -42,6 +44,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
     file: copies,
     find: "silences.restoredMs",
     replace: "silences.movedMs",
+    failure,
   },
   {
     rule: "a node at a new address votes only once it is admitted",
@@ -49,6 +52,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
     file: membership,
     find: "(store.view.nodes.get(self.id)?.address ?? address) !== address",
     replace: "false",
+    failure,
   },
   {
     rule: "a run that was told to wait votes only once it is admitted",
@@ -56,6 +60,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
     file: membership,
     find: 'mayBeCopy ||= storeFault === "in_use"',
     replace: '(mayBeCopy = storeFault === "in_use")',
+    failure,
   },
   {
     rule: "a witness ignores a statement from another address",
@@ -63,24 +68,6 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
     file: "datanode/src/cluster/witness/witnesses.ts",
     find: "statement.address !== undefined",
     replace: "false",
+    failure,
   },
 ];
-
-let mutant: { stories: typeof stories };
-
-// All mutants share one build, in which a global variable selects the rule to remove.
-beforeAll(async () => {
-  const patches = mutants.map(({ file, find, replace }, index) => ({
-    file,
-    find,
-    replace: `(globalThis.removedRule === ${index} ? ${replace} : (${find}))`,
-  }));
-  mutant = await loadPatched("testkit/test/system/witness/copy-stories.ts", patches);
-});
-
-afterAll(() => void delete globalThis.removedRule);
-
-test.each(mutants)("a scenario with a copy of a DataNode fails without this rule: $rule", async (row) => {
-  globalThis.removedRule = mutants.indexOf(row);
-  await expect(mutant.stories[row.story]()).rejects.toThrow(/the original has lost its place|the copy serves/);
-});

@@ -1,7 +1,5 @@
 /** A source that has gone back costs its copy nothing, and each rule that ensures this is needed. */
-import { expect, test } from "@jest/globals";
-import { mutantLoader } from "../../patched-sources.js";
-import { stories } from "../replication/stories.js";
+import { byStory } from "./mutant.js";
 
 const stamps = "datanode/src/store/feed/log-stamps.ts";
 const continuity = "datanode/src/serve/feed/continuity.ts";
@@ -10,8 +8,7 @@ const reconcile = "connectors/src/replicate/reconcile.ts";
 const history = "connectors/src/replicate/source-history.ts";
 const replicator = "connectors/src/replicate/replicator.ts";
 
-/** The rules that each story needs: the rule, its file, its text, and what replaces that. */
-const rules = {
+export const mutants = byStory({
   "the restored logs catch up and are trimmed": [
     ["each process has its own run", stamps, "this.#random.bytes(numberBytes)", "Buffer.alloc(numberBytes)"],
     ["a store lacks the stamps above its count", stamps, "count <=", "0 <="],
@@ -49,19 +46,4 @@ const rules = {
   "a recovery sets a file back": [
     ["a recovery expires cursors", continuity, "view.layout?.recovery?.layout ?? 0", "0"],
   ],
-};
-
-const mutants = Object.entries(rules).flatMap(([story, rows]) =>
-  rows.map(([rule, file, find, replace]) => ({ story, rule, patches: [{ file, find, replace }] })),
-);
-const load = mutantLoader(
-  "testkit/test/system/replication/stories.ts",
-  mutants.map(({ patches }) => patches),
-);
-
-test.each(Object.keys(stories))("the copy is right: %s", (story) => stories[story]());
-
-test.each(mutants)("a story fails without this rule: $rule", async ({ story, patches }) => {
-  const mutant = await load(patches);
-  await expect(mutant.stories[story]()).rejects.toMatchObject({ code: "ERR_ASSERTION" });
 });

@@ -1,18 +1,15 @@
 /**
  * Mutation tests for PROTOCOL.md, "Recovery": removing any one rule must fail a scenario. Rule 9 is tested in
- * `replication.test.ts`.
+ * `replication.ts`.
  */
-import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { loadPatched, type SourcePatch } from "../../patched-sources.js";
-import type { stories } from "../recovery/stories.js";
+import type { Mutant } from "./mutant.js";
 
 const versionsStory =
   "older versions outlive their head, and chunks outlive their record until the recovery is finished";
 const singleCopyStory = "a write survives even if only one survivor has it";
 const loneMachineStory = "one of three machines continues alone, and the cluster grows to three again";
 
-/** Each patch replaces an expression. */
-const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stories; failure: RegExp })[] = [
+export const mutants: readonly Mutant[] = [
   {
     rule: "1: every node that is not lost takes part",
     story: "a recovery needs every node that is not lost, and a partition without a quorum",
@@ -102,22 +99,3 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
     failure: /were collected/,
   },
 ];
-
-let mutant: { stories: typeof stories };
-
-// All mutants share one build, in which a global variable selects the rule to remove.
-beforeAll(async () => {
-  const patches = mutants.map(({ file, find, replace }, index) => ({
-    file,
-    find,
-    replace: `(globalThis.removedRule === ${index} ? ${replace} : ${find})`,
-  }));
-  mutant = await loadPatched("testkit/test/system/recovery/stories.ts", patches);
-});
-
-afterAll(() => void delete globalThis.removedRule);
-
-test.each(mutants)("a recovery scenario fails without this rule: $rule", async (row) => {
-  globalThis.removedRule = mutants.indexOf(row);
-  await expect(mutant.stories[row.story]()).rejects.toThrow(row.failure);
-});

@@ -1,7 +1,5 @@
 /** No rotation of a named key loses an object, and each rule that ensures this is needed. */
-import { expect, test } from "@jest/globals";
-import { mutantLoader } from "../../patched-sources.js";
-import { stories } from "../keys/stories.js";
+import { byStory } from "./mutant.js";
 
 const writer = "client/src/keys/accepted-keys.ts";
 const record = "client/src/keys/key-record.ts";
@@ -11,8 +9,7 @@ const fence = "datanode/src/content/files/key-fence.ts";
 const changes = "datanode/src/content/files/versioned-changes.ts";
 const routes = "datanode/src/maintain/key-fence-routes.ts";
 
-/** The rules that each story needs: the rule, its file, its text, and what replaces that. */
-const rules = {
+export const mutants = byStory({
   "a wrong key wraps nothing": [["a writer holds the current version", writer, "if (candidates[0])", "if (false)"]],
   "nor does it in a store without a record": [
     ["the first write waits for the listing", writer, "!keys.isComplete", "false"],
@@ -79,19 +76,4 @@ const rules = {
     ["a mark names its run", rewrap, "one.retiringBy === run", "one.retiringBy"],
   ],
   "two changes of the record at once both count": [["the record changes conditionally", record, ", ...condition", ""]],
-};
-
-const mutants = Object.entries(rules).flatMap(([story, rows]) =>
-  rows.map(([rule, file, find, replace]) => ({ story, rule, patches: [{ file, find, replace }] })),
-);
-const load = mutantLoader(
-  "testkit/test/system/keys/stories.ts",
-  mutants.map(({ patches }) => patches),
-);
-
-test.each(Object.keys(stories))("%s", (story) => stories[story]());
-
-test.each(mutants)("a story fails without this rule: $rule", async ({ story, patches }) => {
-  const mutant = await load(patches);
-  await expect(mutant.stories[story]()).rejects.toMatchObject({ code: "ERR_ASSERTION" });
 });

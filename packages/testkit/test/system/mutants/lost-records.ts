@@ -1,7 +1,6 @@
-/** Mutation tests for PROTOCOL.md, "Lost records": each story holds, and fails without its rule. */
-import { expect, test } from "@jest/globals";
-import { mutantLoader } from "../../patched-sources.js";
-import { stories } from "../lost-records/stories.js";
+/** Mutation tests for PROTOCOL.md, "Lost records": each story fails without its rule. */
+import type { stories } from "../lost-records/stories.js";
+import type { Mutant } from "./mutant.js";
 
 const records = "datanode/src/store/records";
 const replica = "datanode/src/vote/replica";
@@ -10,7 +9,7 @@ const electorate = "core/src/quorum/electorate.ts";
 const classify = "datanode/src/damage/classify.ts";
 const inRange = [classify, "evidence?.lost?.has(key.bytes)", "false"] as const;
 
-const mutants: Record<keyof typeof stories, readonly [file: string, find: string, replace: string]> = {
+const patches: Record<keyof typeof stories, readonly [file: string, find: string, replace: string]> = {
   "one of two replicas gets a damaged record back from the other": [electorate, ", promise: 0", ""],
   "one of two replicas is not trusted where the other may have voted alone": [electorate, " || pair.write !== 2", ""],
   "a file that both of two replicas have lost is not reported as absent": [
@@ -84,17 +83,13 @@ const mutants: Record<keyof typeof stories, readonly [file: string, find: string
   "the only copy goes on after it has lost records": [plan, " && !isOnlyCopy", ""],
 };
 
-const cases = Object.entries(mutants).map(([story, [file, find, replace]]) => ({
-  story,
-  patches: [{ file, find, replace }],
-}));
-const load = mutantLoader(
-  "testkit/test/system/lost-records/stories.ts",
-  cases.map(({ patches }) => patches),
-);
+const failure = /as absent|again|is gone|is refused|unreported/;
 
-test.each(cases)("$story", async ({ story, patches }) => {
-  await stories[story]();
-  const mutant = await load(patches);
-  await expect(mutant.stories[story]()).rejects.toThrow(/as absent|again|is gone|is refused|unreported/);
-});
+export const mutants = Object.entries(patches).map(([story, [file, find, replace]]): Mutant => ({
+  rule: story,
+  story,
+  file,
+  find,
+  replace,
+  failure,
+}));

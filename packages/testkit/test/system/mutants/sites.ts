@@ -1,9 +1,5 @@
 /** A second site loses nothing, and each rule that ensures this is needed. */
-import { expect, test } from "@jest/globals";
-import { isSoak } from "@quorumfs/test-support/suite";
-import { mutantLoader } from "../../patched-sources.js";
-import { applyStory } from "../sites/apply-story.js";
-import { randomStories, stories } from "../sites/stories.js";
+import { byStory } from "./mutant.js";
 
 const core = "core/src/site.ts";
 const calls = "datanode/src/serve/files/admitted-calls.ts";
@@ -17,8 +13,7 @@ const plan = "connectors/src/site/user-plan.ts";
 const former = "supernode/src/sites/former-users.ts";
 const routes = "supernode/src/snapshots/snapshot-routes.ts";
 
-/** The rules that each story needs: the rule, its file, its text, and what replaces that. */
-const rules = {
+export const mutants = byStory({
   "what the copy has taken or locked outlasts the source's deletions, and keeps its name": [
     ["an arriving snapshot takes no protected name", list, "one.own ?? isLocked(one)", "false"],
     ["a copy's own snapshots do not travel", routes, "({ own }) => !own", "() => true"],
@@ -191,28 +186,4 @@ const rules = {
   "a write that outlasts the demotion is not acknowledged": [
     ["the role is checked again", calls, "this.#siteRefusal(subject)", "false"],
   ],
-};
-
-const mutants = Object.entries(rules).flatMap(([story, rows]) =>
-  rows.map(([rule, file, find, replace]) => ({ story, rule, patches: [{ file, find, replace }] })),
-);
-const load = mutantLoader(
-  "testkit/test/system/sites/stories.ts",
-  mutants.map(({ patches }) => patches),
-);
-const seeds = Array.from({ length: isSoak ? 25 : 1 }, (_, index) => index + 1);
-// "versions under faults" plays the same faults.
-const randomNames = Object.keys(randomStories).filter((story) => isSoak || story !== "files under faults");
-
-test.each(Object.keys(stories))("%s", (story) => stories[story]());
-
-test("apply leaves the source's keys confined", () => applyStory());
-
-test.each(seeds.flatMap((seed) => randomNames.map((story) => [story, seed])))("%s, seed %d", (story, seed) =>
-  randomStories[story](seed),
-);
-
-test.each(mutants)("a story fails without this rule: $rule", async ({ story, patches }) => {
-  const mutant = await load(patches);
-  await expect(mutant.stories[story]()).rejects.toMatchObject({ code: "ERR_ASSERTION" });
 });

@@ -1,6 +1,5 @@
 /** Mutation tests for PROTOCOL.md, "When an upload ends": removing any one rule must fail a story. */
-import { expect, test } from "@jest/globals";
-import { mutantLoader } from "../../patched-sources.js";
+import { fromRows } from "./mutant.js";
 
 const retention = "core/src/content/retention.ts";
 const keeper = "datanode/src/store/chunks/retention/chunk-keeper.ts";
@@ -8,9 +7,7 @@ const notices = "datanode/src/content/files/keep-notices.ts";
 const changes = "datanode/src/serve/files/file-changes.ts";
 const ended = "datanode/src/maintain/gc/ended-uploads.ts";
 
-type Mutant = [rule: string, story: string, file: string, find: string, replace: string];
-
-const leaking: readonly Mutant[] = [
+const leaking = fromRows(/space has not come back/, [
   ["a short lease ends", "can be resumed", ended, "silence >= shortLeaseSearches", "false"],
   [
     "merged notices keep the closed uploads",
@@ -45,9 +42,9 @@ const leaking: readonly Mutant[] = [
   ["an abort is carried out later", "the only copy", ended, "aborts.wakeWithin(gatherMs)", "undefined"],
   ["an abort needs no quarantine", "nothing aside", keeper, 'quarantines && end.kind === "closed"', "quarantines"],
   ["leases end with their bucket", "deleted bucket", keeper, "clock) : Infinity", "clock) : 0"],
-];
+]);
 
-const losing: readonly Mutant[] = [
+const losing = fromRows(/needed chunks were retired/, [
   [
     "a notice names only chunks of the chosen value",
     "second completion",
@@ -95,17 +92,6 @@ const losing: readonly Mutant[] = [
     "forVote && isFromNode(call)",
     "false",
   ],
-];
+]);
 
-const casesOf = (mutants: readonly Mutant[], failure: RegExp) =>
-  mutants.map(([rule, story, file, find, replace]) => ({ rule, story, failure, patches: [{ file, find, replace }] }));
-const cases = [...casesOf(leaking, /space has not come back/), ...casesOf(losing, /needed chunks were retired/)];
-const load = mutantLoader(
-  "testkit/test/system/uploads/stories.ts",
-  cases.map(({ patches }) => patches),
-);
-
-test.each(cases)("a story about uploads fails without this rule: $rule", async ({ story, patches, failure }) => {
-  const { stories } = await load(patches);
-  await expect(stories[Object.keys(stories).find((name) => name.includes(story))]()).rejects.toThrow(failure);
-});
+export const mutants = [...leaking, ...losing];

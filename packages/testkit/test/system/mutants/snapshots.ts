@@ -1,7 +1,5 @@
 /** A snapshot is one moment and never changes, and each rule that ensures this is needed. */
-import { expect, test } from "@jest/globals";
-import { mutantLoader } from "../../patched-sources.js";
-import { stories } from "../snapshots/stories.js";
+import { byStory } from "./mutant.js";
 
 const core = "core/src/snapshots/preservation.ts";
 const epochs = "datanode/src/cluster/epochs.ts";
@@ -14,8 +12,18 @@ const leader = "supernode/src/snapshots/snapshots.ts";
 const list = "supernode/src/snapshots/snapshot-list.ts";
 const upkeep = "supernode/src/snapshots/upkeep.ts";
 
-/** The rules that each story needs: the rule with its number, its file, its text, and what replaces that. */
-const rules = {
+/** Catching up decides undecided votes too, and in these small stores it wins the race. */
+export const slowCatchUp = {
+  file: "datanode/src/maintain/resync/catch-up.ts",
+  find: "this.#compareIfDue(signal)",
+  replace: "new Promise(() => {})",
+};
+export const racingStories = [
+  "a node takes part with undecided votes",
+  "a node takes part with undecided votes from before its start",
+];
+
+export const mutants = byStory({
   "a coordinator that has not heard of a snapshot cannot change it": [
     ["1: an earlier epoch is refused", replica, "epoch < localEpoch || ", ""],
     ["1: a change keeps its epoch", "datanode/src/vote/coordinator/file-operation.ts", "ifEpochEnded &&", "false &&"],
@@ -91,35 +99,4 @@ const rules = {
   "a SuperNode that went back gets its snapshots from the DataNodes": [
     ["9: only a confirmed leader deletes", list, "requireConfirmed(state);", ""],
   ],
-};
-
-// Catching up decides such votes too, and in these small stores it wins the race.
-const racing = Object.keys(stories).filter((story) => story.startsWith("a node takes part with"));
-const slowCatchUp = [
-  {
-    file: "datanode/src/maintain/resync/catch-up.ts",
-    find: "this.#compareIfDue(signal)",
-    replace: "new Promise(() => {})",
-  },
-];
-
-const mutants = Object.entries(rules).flatMap(([story, rows]) =>
-  rows.map(([rule, file, find, replace]) => ({
-    story,
-    rule,
-    patches: [{ file, find, replace }, ...(racing.includes(story) ? slowCatchUp : [])],
-  })),
-);
-const load = mutantLoader("testkit/test/system/snapshots/stories.ts", [
-  slowCatchUp,
-  ...mutants.map(({ patches }) => patches),
-]);
-
-test.each(Object.keys(stories))("%s", (story) => stories[story]());
-
-test.each(racing)("%s, while nobody catches up", async (story) => (await load(slowCatchUp)).stories[story]());
-
-test.each(mutants)("a story fails without rule $rule", async ({ story, patches }) => {
-  const mutant = await load(patches);
-  await expect(mutant.stories[story]()).rejects.toMatchObject({ code: "ERR_ASSERTION" });
-});
+}).map((mutant) => (racingStories.includes(mutant.story) ? { ...mutant, secondPatch: slowCatchUp } : mutant));
