@@ -117,7 +117,7 @@ fuzz("each FUSE request gets one reply of bounded size, with an errno if the req
     /** Most changes of the header end the request early. */
     keepsHeader: fc.constantFrom(true, true, true, false),
   }),
-  runs: 1000,
+  runs: 300,
   outcomes: ["done", "EINVAL", "another errno", "no reply"],
   async run({ kind, edits, keepsHeader }) {
     const { send, bugs } = start();

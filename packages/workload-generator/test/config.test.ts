@@ -78,6 +78,8 @@ describe("configuration", () => {
     ["a history too large for memory", { ops: 3_000_000, verify: true }],
     ["a rate of zero", { rate: 0 }],
     ["a negative seed", { seed: -1 }],
+    ["a comparison of no pairs", { compare: "two" }],
+    ["a comparison in one mode", { compare: "all", mode: "read-heavy" }],
     ["an invalid bucket name", { bucket: "UPPER" }],
   ])("rejects %s", (_name, overrides) => {
     expect(() => workloadConfig({ ...defaults, ...overrides }, 0)).toThrow(

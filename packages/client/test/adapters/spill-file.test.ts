@@ -2,6 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmdirSync, writeF
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
+import { testOnLinux } from "@quorumfs/test-support/needs";
 import { DiskSpillFile } from "../../src/adapters/spill-file.js";
 import { pattern } from "../fakes/pattern.js";
 
@@ -27,7 +28,7 @@ test("a spill file has no name, and returns what was appended", async () => {
   expect([target.equals(content), readdirSync(directory)]).toEqual([true, []]);
 });
 
-(process.platform === "linux" ? test : test.skip)("a spill file is encrypted, and damage is noticed", async () => {
+testOnLinux("a spill file is encrypted, and damage is noticed", async () => {
   const path = readdirSync("/proc/self/fd")
     .map((fd) => `/proc/self/fd/${fd}`)
     .find((each) => existsSync(each) && readlinkSync(each).startsWith(directory));

@@ -17,7 +17,6 @@ export class FakeFiles {
   readonly files = new Map<string, FakeFile>();
   /** Puts that were applied. */
   applied = 0;
-  #version = 0;
   /** Overrides the result if it returns one. */
   before: (request: FileRequest) => Result | undefined = () => undefined;
 
@@ -60,12 +59,11 @@ export class FakeFiles {
       const currentVersion = current?.info.version ?? 0;
       return errorResult(ErrorCode.ERROR_CODE_PRECONDITION_FAILED, { currentVersion });
     }
-    this.#version += 1;
     this.applied += 1;
     const isInline = manifest.length === 0;
     const info = {
       path,
-      version: this.#version,
+      version: (current?.info.version ?? 0) + 1,
       size: isInline ? content.length : size,
       etag: isInline ? sha256(content) : etag,
       modifiedAtMs: 0,

@@ -6,14 +6,14 @@ import { grpcNetwork } from "@quorumfs/rpc";
 import { type Cluster, startCluster } from "@quorumfs/test-support";
 
 const { copyChunk, readChunk, writeChunk } = ChunkServiceService;
-const pieces = [Buffer.alloc(5_000_000, "0123456789a"), Buffer.alloc(4_500_000, "abcdefg")] as const;
+const pieces = [Buffer.alloc(4_300_000, "0123456789a"), Buffer.alloc(200_000, "abcdefg")] as const;
 const content = Buffer.concat(pieces);
 
 let cluster: Cluster;
 let fs: QuorumFs;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 5, replicas: 3 });
+  cluster = await startCluster({ nodes: 5, replicas: 3, superNode: { partitions: 16 } });
   fs = await cluster.client();
   await fs.put("files/source", pieces[0], { attributes: { a: "1" } });
   await fs.append("files/source", pieces[1]);

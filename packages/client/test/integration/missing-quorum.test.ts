@@ -9,7 +9,7 @@ let cluster: Cluster;
 let client: QuorumFs;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3 });
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 16 } });
   client = await cluster.client();
   await client.buckets.create("write-all", { readQuorum: 1, writeQuorum: 3 });
   await client.buckets.create("read-all", { readQuorum: 3, writeQuorum: 1 });
@@ -20,17 +20,12 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-test("a write that cannot reach W names the node, and leaves its file readable", async () => {
-  const message = /no write quorum: needed 3 answers, got (at most )?2 \(node 3: /;
-  await Promise.all(
-    names.map((name, index) =>
-      expect(index % 3 ? client.put(name, "new", call) : client.delete(name, call)).rejects.toThrow(message),
-    ),
-  );
+test("a write that cannot reach W, or a read that cannot reach R, names the node; the file stays readable", async () => {
+  const lacks = (kind: string) => new RegExp(`no ${kind} quorum: needed 3 answers, got (at most )?2 \\(node 3: `);
+  const writes = names.map((name, index) => (index % 3 ? client.put(name, "new", call) : client.delete(name, call)));
+  await Promise.all([
+    ...writes.map((write) => expect(write).rejects.toThrow(lacks("write"))),
+    expect(client.get("read-all/a", call)).rejects.toThrow(lacks("read")),
+  ]);
   for (const name of names) expect(Buffer.from((await client.get(name)).content).toString()).toBe("old");
-});
-
-test("a read that cannot reach R names the node, and counts those that are alive", async () => {
-  const message = /no read quorum: needed 3 answers, got (at most )?2 \(node 3: /;
-  await expect(client.get("read-all/a", call)).rejects.toThrow(message);
 });

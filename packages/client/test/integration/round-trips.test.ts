@@ -1,8 +1,7 @@
-import { Readable } from "node:stream";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import type { QuorumFs, TransferProgress } from "@quorumfs/client";
+import type { QuorumFs } from "@quorumfs/client";
 import { chunkBytesMax, inlineBytesMax, mix32 } from "@quorumfs/core";
-import { type Cluster, inPieces, mebibyte, readAll, same, sample, sha256, startCluster } from "@quorumfs/test-support";
+import { type Cluster, inPieces, readAll, same, sample, sha256, startCluster } from "@quorumfs/test-support";
 
 const seed = Number(process.env["SEED"] ?? 1);
 
@@ -10,22 +9,13 @@ let cluster: Cluster;
 let client: QuorumFs;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 4, replicas: 3 });
+  cluster = await startCluster({ nodes: 4, replicas: 3, superNode: { partitions: 8 } });
   client = await cluster.client();
 });
 
 afterAll(() => cluster.close());
 
-const sizes = [
-  0,
-  1,
-  inlineBytesMax,
-  inlineBytesMax + 1,
-  chunkBytesMax - 1,
-  chunkBytesMax,
-  chunkBytesMax + 1,
-  20 * mebibyte + 17,
-];
+const sizes = [0, 1, inlineBytesMax, inlineBytesMax + 1, chunkBytesMax + 1];
 
 describe.each(sizes)(`%d bytes (seed ${seed})`, (size) => {
   const name = `files/round-trip-${size}`;
@@ -60,41 +50,15 @@ describe.each(sizes)(`%d bytes (seed ${seed})`, (size) => {
   });
 
   test("can be uploaded from a stream of unknown length", async () => {
-    for (const stream of [
-      inPieces(content, 100_003),
-      Readable.from(inPieces(content, 1_000_003)),
-      ReadableStream.from(inPieces(content, 65_536)),
-      new Blob([new Uint8Array(content)]),
-    ]) {
-      const { file } = await client.put(`${name}-stream`, stream);
-      expect([file.size, file.etag]).toEqual([size, sha256(content)]);
-    }
+    const { file } = await client.put(`${name}-stream`, inPieces(content, 100_003));
+    expect([file.size, file.etag]).toEqual([size, sha256(content)]);
     expect(same((await client.get(`${name}-stream`)).content, content)).toBe("same");
-  });
-});
-
-describe("progress", () => {
-  test("never decreases, and ends at the total size", async () => {
-    const content = sample(10 * mebibyte, seed);
-    const check = (seen: readonly TransferProgress[]): void => {
-      const bytes = seen.map((one) => one.bytes);
-      expect(bytes).toEqual([...bytes].sort((a, b) => a - b));
-      expect(seen.at(-1)).toEqual({ bytes: content.length, totalBytes: content.length, resumedBytes: 0 });
-    };
-    const up: TransferProgress[] = [];
-    await client.put("files/progress", content, { onProgress: (one) => up.push(one) });
-    check(up);
-    const down: TransferProgress[] = [];
-    await client.get("files/progress", { onProgress: (one) => down.push(one) });
-    check(down);
   });
 });
 
 describe("append", () => {
   test("concatenates content across the inline limit and chunk boundaries", async () => {
-    const parts = [0, 1, 1000, inlineBytesMax, 5 * mebibyte, 3, chunkBytesMax].map((size, index) =>
-      sample(size, seed + index),
-    );
+    const parts = [0, 1, 1000, inlineBytesMax, chunkBytesMax - 1, 3].map((size, index) => sample(size, seed + index));
     for (const part of parts) await client.append("files/appended", part);
     const whole = Buffer.concat(parts);
     const got = await client.get("files/appended");

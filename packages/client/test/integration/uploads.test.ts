@@ -1,24 +1,29 @@
 /** Tests multipart uploads by several clients, while nodes die and other clients write. */
 import { randomBytes } from "node:crypto";
-import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from "@jest/globals";
 import type { QuorumFs, UploadedPart } from "@quorumfs/client";
-import { type Cluster, inPieces, mebibyte, same, sample, sha256, startCluster } from "@quorumfs/test-support";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { chunkBytesMax } from "@quorumfs/core";
+import { type Cluster, inPieces, same, sample, sha256, startCluster } from "@quorumfs/test-support";
 
 let cluster: Cluster;
 let client: QuorumFs;
 let uploadId: string;
+let name: string;
 
-beforeEach(async () => {
-  cluster = await startCluster({ nodes: 4, replicas: 3 });
+beforeAll(async () => {
+  cluster = await startCluster({ nodes: 4, replicas: 3, superNode: { partitions: 8 } });
   client = await cluster.client();
-  uploadId = randomBytes(16).toString("hex");
 });
 
-afterEach(() => cluster.close());
+afterAll(() => cluster.close());
 
-const name = "files/large";
-const contents = [sample(5 * mebibyte, 1), sample(9 * mebibyte, 2), sample(mebibyte + 1, 3)];
+beforeEach(() => {
+  uploadId = randomBytes(16).toString("hex");
+  name = `files/${uploadId}`;
+});
+
+/** None fits into a record, and the second has two chunks. */
+const contents = [sample(400_000, 1), sample(chunkBytesMax + 1, 2), sample(150_001, 3)];
 const whole = Buffer.concat(contents);
 
 function part(number: number, from: QuorumFs = client): Promise<UploadedPart> {
@@ -34,7 +39,7 @@ describe("an upload in parts", () => {
   test("can be sent by two clients, with a duplicate part, and completed twice by two other clients", async () => {
     const [one, two, three, four] = await Promise.all([1, 2, 3, 4].map(() => cluster.client()));
     if (!one || !two || !three || !four) throw new Error("there are four clients");
-    const spoilt = await one.uploads.part(name, { uploadId, number: 2, content: sample(9 * mebibyte, 9) });
+    const spoilt = await one.uploads.part(name, { uploadId, number: 2, content: sample(200_000, 9) });
     const parts = await Promise.all([part(1, one), part(2, two), part(3, one)]);
     expect(spoilt.number).toBe(2);
     await expect(client.stat(name)).rejects.toMatchObject({ code: "not_found" });
@@ -51,13 +56,13 @@ describe("an upload in parts", () => {
 
   test("keeps its parts for another attempt if its condition fails", async () => {
     const { file } = await client.put(name, "old");
-    const parts = [await part(1), await part(2)];
+    const parts = [await part(1), await part(3)];
     const refused = { code: "precondition_failed" };
     const options = { uploadId, parts, mayHaveRun: true };
     await expect(client.uploads.complete(name, { ...options, ifAbsent: true })).rejects.toMatchObject(refused);
     await expect(client.uploads.complete(name, { ...options, ifMatch: "0".repeat(64) })).rejects.toMatchObject(refused);
     await client.uploads.complete(name, { ...options, ifVersion: file.version });
-    expect(same(await contentOf(name), Buffer.concat(contents.slice(0, 2)))).toBe("same");
+    expect(same(await contentOf(name), Buffer.concat([contents[0], contents[2]]))).toBe("same");
   });
 
   test("can replace a file that has had many versions", async () => {
@@ -65,38 +70,7 @@ describe("an upload in parts", () => {
     for (let version = 0; version < 20; version += 1) await client.put(name, `version ${version}`);
     const other = await cluster.client();
     const { file } = await other.uploads.complete(name, { uploadId, parts, mayHaveRun: true });
-    expect(file.size).toBe(6 * mebibyte + 1);
-  });
-
-  test("does not overwrite later writes if it is completed again after the record of its first completion is gone", async () => {
-    const parts = [await part(1), await part(2)];
-    await client.uploads.complete(name, { uploadId, parts });
-    // More versions than a file's history records. DataNodes remember more, but only until they restart.
-    for (let version = 0; version < 12; version += 1) await client.put(name, `version ${version}`);
-    for (const { id } of cluster.nodes) await cluster.restart(id);
-    const other = await cluster.client();
-    let outcome;
-    // An attempt that a node fails to answer, so soon after its restart, leaves the outcome unknown.
-    await cluster.waitUntil("the outcome is known", async () => {
-      outcome = await other.uploads.complete(name, { uploadId, parts }).catch((error: unknown) => error);
-      return outcome.code !== "unknown_outcome";
-    });
-    expect(outcome).toMatchObject({ code: "invalid_argument" });
-    expect(Buffer.from(await contentOf(name)).toString()).toBe("version 11");
-  });
-
-  test.each(isSoak ? [1, 4] : [1])("survives when DataNode %d is killed between two parts", async (victim) => {
-    const first = await part(1);
-    await cluster.kill(victim);
-    const parts = [first, await part(2), await part(3)];
-    await client.uploads.complete(name, { uploadId, parts });
-    expect(same(await contentOf(name), whole)).toBe("same");
-    await cluster.restart(victim);
-    await cluster.waitUntil("the node has caught up", async () =>
-      (await client.nodes()).every(({ load }) => load?.sync?.state === "in_sync"),
-    );
-    await cluster.kill((victim % 4) + 1);
-    expect(same(await contentOf(name), whole)).toBe("same");
+    expect(file.size).toBe(contents[0].length + contents[2].length);
   });
 
   test("yields a normal file that supports append, copy, attributes, overwrite and delete", async () => {
@@ -119,26 +93,6 @@ describe("an upload in parts", () => {
     expect(same(await contentOf("files/copy"), whole)).toBe("same");
   });
 
-  test("has its unreferenced parts deleted when their lease expires", async () => {
-    const dataNode = { uploadLeaseMs: 3_000, retireAfterMs: 0 };
-    await using other = await startCluster({ nodes: 3, dataNode });
-    client = await other.client();
-    const content = sample(200_000, 5);
-    // On a busy machine, the lease may end first. That only leaves more parts to delete.
-    await other.waitUntil("an upload is completed within its lease", async () => {
-      uploadId = randomBytes(16).toString("hex");
-      const [, second] = await Promise.all(
-        [1, 2].map((number) => client.uploads.part(name, { uploadId, number, content })),
-      );
-      return client.uploads.complete(name, { uploadId, parts: [second] });
-    });
-    await client.uploads.part("files/abandoned", { uploadId: "0".repeat(32), number: 1, content: sample(mebibyte, 4) });
-    await other.waitUntil("only the chunks of the file are left", async () =>
-      (await client.nodes()).every(({ load }) => load?.chunks === 1 && load.reclaimableBytes === 0),
-    );
-    expect(same(await contentOf(name), content)).toBe("same");
-  });
-
   test("accepts tiny parts, and refuses a part that was not stored for this upload", async () => {
     const content = ["a", "", "bc"];
     const parts = await Promise.all(
@@ -146,12 +100,64 @@ describe("an upload in parts", () => {
     );
     const { file } = await client.uploads.complete(name, { uploadId, parts });
     expect(file.etag).toBe(sha256(Buffer.from("abc")));
-    const elsewhere = await part(2);
+    const elsewhere = await part(3);
     const otherUpload = randomBytes(16).toString("hex");
     await expect(
       client.uploads.complete("files/other", { uploadId: otherUpload, parts: [elsewhere] }),
-    ).rejects.toMatchObject({ code: "invalid_argument", message: expect.stringContaining("part 2") });
+    ).rejects.toMatchObject({ code: "invalid_argument", message: expect.stringContaining("part 3") });
     await expect(client.stat("files/other")).rejects.toMatchObject({ code: "not_found" });
     await client.uploads.renew(name, { uploadId, parts });
+  });
+
+  test("has its unreferenced parts deleted when their lease expires", async () => {
+    const dataNode = { uploadLeaseMs: 3_000, retireAfterMs: 0 };
+    await using other = await startCluster({ nodes: 1, dataNode, superNode: { partitions: 8 } });
+    const own = await other.client();
+    const content = sample(200_000, 5);
+    // On a busy machine, the lease may end first. That only leaves more parts to delete.
+    await other.waitUntil("an upload is completed within its lease", async () => {
+      uploadId = randomBytes(16).toString("hex");
+      const [, second] = await Promise.all(
+        [1, 2].map((number) => own.uploads.part(name, { uploadId, number, content })),
+      );
+      return own.uploads.complete(name, { uploadId, parts: [second] });
+    });
+    await own.uploads.part("files/abandoned", { uploadId: "0".repeat(32), number: 1, content: sample(200_000, 4) });
+    await other.waitUntil("only the chunks of the file are left", async () =>
+      (await own.nodes()).every(({ load }) => load?.chunks === 1 && load.reclaimableBytes === 0),
+    );
+    expect(same((await own.get(name)).content, content)).toBe("same");
+  });
+
+  // The last two tests stop DataNodes of the shared cluster.
+  test("survives when a DataNode is killed between two parts", async () => {
+    const first = await part(1);
+    await cluster.kill(1);
+    const parts = [first, await part(2), await part(3)];
+    await client.uploads.complete(name, { uploadId, parts });
+    expect(same(await contentOf(name), whole)).toBe("same");
+    await cluster.restart(1);
+    await cluster.waitUntil("the node has caught up", async () =>
+      (await client.nodes()).every(({ load }) => load?.sync?.state === "in_sync"),
+    );
+    await cluster.kill(2);
+    expect(same(await contentOf(name), whole)).toBe("same");
+  });
+
+  test("does not overwrite later writes if it is completed again after the record of its first completion is gone", async () => {
+    const parts = [await part(1), await part(3)];
+    await client.uploads.complete(name, { uploadId, parts });
+    // More versions than a file's history records. DataNodes remember more, but only until they restart.
+    for (let version = 0; version < 12; version += 1) await client.put(name, `version ${version}`);
+    for (const { id } of cluster.nodes) await cluster.restart(id);
+    const other = await cluster.client();
+    let outcome;
+    // An attempt that a node fails to answer, so soon after its restart, leaves the outcome unknown.
+    await cluster.waitUntil("the outcome is known", async () => {
+      outcome = await other.uploads.complete(name, { uploadId, parts }).catch((error: unknown) => error);
+      return outcome.code !== "unknown_outcome";
+    });
+    expect(outcome).toMatchObject({ code: "invalid_argument" });
+    expect(Buffer.from(await contentOf(name)).toString()).toBe("version 11");
   });
 });

@@ -10,7 +10,7 @@ let bucket: string;
 let since: string;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3 });
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 8 } });
   client = await cluster.client();
 });
 

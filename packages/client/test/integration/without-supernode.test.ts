@@ -4,7 +4,7 @@ import { expect, test } from "@jest/globals";
 import { startCluster } from "@quorumfs/test-support";
 
 test("a client with a cache file connects and works without a SuperNode", async () => {
-  await using cluster = await startCluster({ nodes: 3 });
+  await using cluster = await startCluster({ nodes: 3, superNode: { partitions: 8 } });
   const cacheFile = join(cluster.dataDir, "cluster-view");
   const before = await cluster.client({ cacheFile });
   await before.put("files/small", "small");
@@ -17,7 +17,7 @@ test("a client with a cache file connects and works without a SuperNode", async 
   const client = await cluster.client({ cacheFile });
   expect(client.buckets.known().map(({ name }) => name)).toEqual(["files", "more"]);
   expect(Buffer.from((await client.get("files/small")).content).toString()).toBe("small");
-  const large = Buffer.alloc(5_000_000, "large");
+  const large = Buffer.alloc(200_000, "large");
   await client.put("more/large", large);
   expect(Buffer.compare((await client.get("more/large")).content, large)).toBe(0);
   await cluster.kill(3);

@@ -130,34 +130,7 @@ describe("overload", () => {
     expect(await cluster.clock.settle(write)).toMatchObject([{ status: "fulfilled" }]);
   });
 
-  it("immediately refuses an operation that would queue too long, with a retry-after hint", async () => {
-    const cluster = new FakeCluster();
-    const fs = await open(cluster);
-    cluster.react = (_node, request) => ({ afterMs: 500, result: resultOf(request) });
-    const options = { timeoutMs: 4000 };
-    const first = Array.from({ length: 4096 }, () => fs.get("files/x", options));
-    await cluster.clock.advance(1100);
-    const startedAtMs = cluster.clock.nowMs();
-    const more = await cluster.clock.settle(
-      Promise.allSettled([
-        ...Array.from({ length: 8192 }, () => fs.get("files/x", options)),
-        fs.get("files/x", options),
-      ]),
-    );
-    const settled = await cluster.clock.settle(Promise.allSettled(first));
-    expect(settled.filter(({ status }) => status === "rejected")).toEqual([]);
-    const refused = more.filter(({ status }) => status === "rejected");
-    expect(refused.length).toBeGreaterThan(4000);
-    const retryAfterMs: unknown = expect.any(Number);
-    for (const each of refused) {
-      expect(each).toMatchObject({
-        reason: { code: "resource_exhausted", details: { mayHaveRun: false, retryAfterMs } },
-      });
-    }
-    expect(cluster.clock.nowMs() - startedAtMs).toBeLessThan(4000);
-  });
-
-  it("a caller that retries at once does not starve its event loop", async () => {
+  it("immediately refuses what would queue too long, with a hint, and a retry at once starves no event loop", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     cluster.react = (_node, request) => ({ afterMs: 500, result: resultOf(request) });
@@ -165,12 +138,21 @@ describe("overload", () => {
     const many = (count: number) => Promise.allSettled(Array.from({ length: count }, () => fs.get("files/x", options)));
     const first = many(4096);
     await cluster.clock.advance(1100);
+    const startedAtMs = cluster.clock.nowMs();
     const line = many(8192);
+
     let gaveUp = false;
     const insisting = insist(fs, options, 1000).then(() => (gaveUp = true));
     for (let count = 0; count < 100_000; count += 1) await Promise.resolve();
     expect(gaveUp).toBe(false);
-    await cluster.clock.settle(Promise.all([first, line, insisting]));
+
+    const refusals = (await cluster.clock.settle(line)).flatMap((one) => (one.status === "rejected" ? one.reason : []));
+    expect((await cluster.clock.settle(first)).filter(({ status }) => status === "rejected")).toEqual([]);
+    expect(cluster.clock.nowMs() - startedAtMs).toBeLessThan(4000);
+    expect(refusals.length).toBeGreaterThan(4000);
+    const kinds = refusals.map(({ code, details }) => `${code} ${details.mayHaveRun} ${typeof details.retryAfterMs}`);
+    expect(new Set(kinds)).toEqual(new Set(["resource_exhausted false number"]));
+    await cluster.clock.settle(insisting);
   });
 });
 

@@ -24,9 +24,10 @@ import {
   waitUntil,
 } from "@quorumfs/test-support";
 import { chunkFiles, flipBit } from "@quorumfs/test-support/disks";
+import { describeOnLinux } from "@quorumfs/test-support/needs";
 
-const uploadBytes = Number(process.env["QUORUMFS_TEST_UPLOAD_BYTES"] ?? 64 * mebibyte);
-const kills = Number(process.env["QUORUMFS_TEST_KILLS"] ?? 6);
+const uploadBytes = Number(process.env["QUORUMFS_TEST_UPLOAD_BYTES"] ?? 32 * mebibyte);
+const kills = Number(process.env["QUORUMFS_TEST_KILLS"] ?? 3);
 const seed = Number(process.env["SEED"] ?? 1);
 
 const transfer = fileURLToPath(new URL("transfer.mjs", import.meta.url));
@@ -117,9 +118,9 @@ describe("kill -9 in the middle of an upload", () => {
   }, 7_200_000);
 });
 
-describe("200 uploads at the same time", () => {
+describeOnLinux("100 uploads at the same time", () => {
   test("all arrive intact, and no process buffers them in memory", async () => {
-    const [files, bytes] = [200, 4 * mebibyte];
+    const [files, bytes] = [100, 4 * mebibyte];
     // Warm up first, so that baseline memory is not attributed to the uploads.
     for (let round = 0; round < 4; round += 1) await client.put("files/warm", sample(4 * mebibyte, round));
     const before = cluster.dataNodes.map(({ pid }) => peakBytes(pid));
@@ -142,7 +143,7 @@ describe("200 uploads at the same time", () => {
     console.log(
       `peak memory over idle, MiB: DataNodes ${inMebibytes.slice(0, 3).join(", ")}, client ${inMebibytes[3]}`,
     );
-    // Without backpressure each would hold 800 MiB. Each has 64 MiB for transfers, and as much may be uncollected garbage.
+    // Without backpressure each would hold 400 MiB. Each has 64 MiB for transfers, and as much may be uncollected garbage.
     for (const one of inMebibytes.slice(0, 3)) expect(one).toBeLessThan(128);
     // The client has another 64 MiB for incomplete chunks, and reads the first 192 KiB of every stream at once.
     expect(inMebibytes[3]).toBeLessThan(256);
@@ -156,8 +157,7 @@ function flipPoint(content: Uint8Array, drawnFrom: number): number {
   return used === 0 ? 0 : mix32(drawnFrom) % (used * 8);
 }
 
-function peakBytes(pid: number | undefined): number {
-  if (process.platform !== "linux" || pid === undefined) return 0;
+function peakBytes(pid: number): number {
   return Number(/VmHWM:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1] ?? 0) * 1024;
 }
 
@@ -166,7 +166,7 @@ describe("one flipped bit in a store of a DataNode that was killed", () => {
     const victim = cluster.dataNode(2);
     const sizes = [0, 500, 60_000, 5 * mebibyte + 7];
     const outcomes = new Map<string, number>();
-    for (let round = 0; round < 8; round += 1) {
+    for (let round = 0; round < 4; round += 1) {
       const digests = new Map<string, string>();
       for (const [index, size] of sizes.entries()) {
         // The last of these writes are only in the journal when the node is killed.

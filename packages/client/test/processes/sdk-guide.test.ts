@@ -1,5 +1,5 @@
 import { spawn } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
@@ -20,6 +20,7 @@ beforeAll(async () => {
   buildOnce();
   cluster = await startCluster({ superNode: { partitions: 8 } });
   directory = await temporaryDirectory("quorumfs-guide-");
+  writeFileSync(join(directory.path, "large"), Buffer.alloc(5_000_000));
 }, buildTimeoutMs);
 
 afterAll(async () => {
@@ -27,11 +28,8 @@ afterAll(async () => {
   await directory.remove();
 });
 
-/** Runs an example inside the clone, where Node.js resolves `quorumfs` as in a project that has installed it. */
-async function run(code: string): Promise<{ readonly exitCode: number | null; readonly errors: string }> {
-  const program = code
-    .replace("127.0.0.1:7000", cluster.endpoints[0] ?? "")
-    .replace('"node-copy"', JSON.stringify(join(directory.path, "node-copy")));
+/** Runs a program inside the clone, where Node.js resolves `quorumfs` as in a project that has installed it. */
+async function run(program: string): Promise<{ readonly exitCode: number | null; readonly errors: string }> {
   const child = spawn(process.execPath, ["--input-type=module", "--eval", program], { cwd: clone, env: process.env });
   child.stdout.resume();
   const ended = new Promise<number | null>((resolve) => child.once("exit", resolve));
@@ -39,13 +37,21 @@ async function run(code: string): Promise<{ readonly exitCode: number | null; re
   return { exitCode: await ended, errors };
 }
 
-test.each(examples)(
-  "the example runs as printed: $title",
-  async ({ code }) => {
-    expect(await run(`${connecting?.code}\n${code}\nawait client.close();`)).toEqual({ exitCode: 0, errors: "" });
-  },
-  buildTimeoutMs,
-);
+test("each example runs as printed, and leaves nothing that keeps its process alive", async () => {
+  const modules = examples.map(({ title, code }) => ({
+    title,
+    code: `${connecting.code}\n${code}\nawait client.close();`
+      .replace("127.0.0.1:7000", cluster.endpoints[0])
+      .replace("process.execPath", JSON.stringify(join(directory.path, "large")))
+      .replace('"node-copy"', JSON.stringify(join(directory.path, "node-copy"))),
+  }));
+  // They share one process. A module without a file cannot find packages by name.
+  const program = `for (const { title, code } of ${JSON.stringify(modules)}) {
+    const resolved = code.replaceAll(/(?<=from ")quorumfs[^"]*/g, (name) => import.meta.resolve(name));
+    await import("data:text/javascript," + encodeURIComponent(resolved)).catch((error) => console.error(title, error));
+  }`;
+  expect(await run(program)).toEqual({ exitCode: 0, errors: "" });
+});
 
 test("putForSure gives up if the outcome stays unknown", async () => {
   const { code } = examples.find(({ title }) => title === "Unknown outcomes");

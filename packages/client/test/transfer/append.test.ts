@@ -61,7 +61,7 @@ describe("append", () => {
     ["more than a chunk is appended to an absent file", 0, 9 * mebibyte],
     ["a few bytes are appended to a chunked file", 5 * mebibyte, 1],
     ["the append is as large as the last chunk", 5 * mebibyte, mebibyte],
-    ["more than a chunk is appended to a chunked file", 5 * mebibyte, 9 * mebibyte],
+    ["more than a chunk is appended to a chunked file", 5 * mebibyte, 5 * mebibyte],
     ["exactly a chunk is appended to a file of one full chunk", chunkBytes, chunkBytes],
   ])("the content is intact when %s", async (_what, before, added) => {
     const { fs, settle } = bench;

@@ -1,5 +1,5 @@
 import { Readable } from "node:stream";
-import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
+import { afterEach, beforeAll, beforeEach, describe, expect, it } from "@jest/globals";
 import { blockBytes, QuorumError } from "@quorumfs/core";
 import { ErrorCode } from "@quorumfs/proto";
 import { decodeManifest, encodeManifest } from "@quorumfs/rpc";
@@ -15,11 +15,21 @@ const chunkBytes = 4 * mebibyte;
 const content = pattern(2 * chunkBytes + 12_345);
 const nodes = [1, 2, 3];
 
+/** Stores the file once. Each test gets a new cluster with the same record and chunks. */
+let original: Bench;
 let bench: Bench;
+
+beforeAll(async () => {
+  original = await openBench();
+  await original.settle(original.fs.put("files/x", content, { requestId: "ee".repeat(16) }));
+  await original.fs.close();
+});
 
 beforeEach(async () => {
   bench = await openBench();
-  await bench.settle(bench.fs.put("files/x", content));
+  bench.files.files.set("x", original.files.files.get("x"));
+  for (const id of nodes)
+    for (const [key, bytes] of original.chunks(id).stored) bench.chunks(id).stored.set(key, bytes);
 });
 
 afterEach(async () => {
@@ -44,6 +54,8 @@ function askedBytes(): number {
 describe("download", () => {
   it("reads from the DataNode of its own machine, and from the others if that fails", async () => {
     const { fs, settle, cluster, chunks } = bench;
+    // A client finds out which node is local from its connections.
+    await settle(fs.put("files/other", content.subarray(0, 200_000)));
     Object.assign(cluster.network.servers.get("node2:7000") ?? {}, { isLocal: true });
     await settle(fs.get("files/x"));
     expect(nodes.filter((id) => chunks(id).reads.length > 0)).toEqual([2]);
@@ -278,7 +290,7 @@ describe("download", () => {
 
   it("does not wait for a repair if the only copy is damaged", async () => {
     const { fs, settle, cluster, chunks } = await openBench({ nodes: 1 });
-    await settle(fs.put("files/x", content));
+    await settle(fs.put("files/x", content.subarray(0, 200_000)));
     chunks(1).onRead = () => "damage";
     await expect(settle(fs.get("files/x"))).rejects.toMatchObject({ code: "corrupt" });
     expect(cluster.clock.nowMs()).toBeLessThan(3000);
@@ -286,7 +298,7 @@ describe("download", () => {
   });
 
   describe("a file that is overwritten and collected during the read", () => {
-    const newer = pattern(chunkBytes + 99);
+    const newer = pattern(200_000, 2);
 
     /** Overwrites the file and drops its chunks at the first chunk read. */
     function overwriteAtFirstRead(overwrite: () => void): void {
@@ -416,7 +428,7 @@ describe("download", () => {
     await cluster.clock.advance(10 * 60_000);
     expect(chunks(1).stats).toHaveLength(3);
     const forgotten = await settle(fs.read("files/x"));
-    await cluster.clock.advance(7 * 60 * 60_000);
+    for (let minutes = 0; minutes < 7 * 60; minutes += 1) await cluster.clock.sleep(60_000);
     expect(chunks(1).stats.length).toBeLessThan(150);
     await expect(settle(collect(forgotten.body))).rejects.toMatchObject({ code: "cancelled" });
   });

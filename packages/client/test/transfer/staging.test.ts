@@ -9,6 +9,10 @@ import { pattern } from "../fakes/pattern.js";
 const mebibyte = 1024 * 1024;
 const content = pattern(3 * mebibyte);
 const pieceBytes = 250_001;
+/** So many uploads need more than the 64 MiB that they may take together. */
+const crowd = 24;
+/** Buffers that are used again, because fresh memory costs more than all else here. */
+const targets: Buffer[] = [];
 
 /** How long a source needs for its next piece. */
 type PauseMs = number | (() => number);
@@ -20,7 +24,7 @@ function stagingFor(isSizeKnown: boolean, lateMs = 0) {
   const seen = { files: 0, openFiles: 0, peakBytes: 0 };
   const disk = { isFull: false };
   const newSpillFile = (): SpillFile => {
-    const stored: Uint8Array[] = [];
+    const stored: Buffer[] = [];
     seen.files += 1;
     seen.openFiles += 1;
     return {
@@ -29,7 +33,10 @@ function stagingFor(isSizeKnown: boolean, lateMs = 0) {
         if (disk.isFull) throw new Error("the disk is full");
         stored.push(Buffer.concat(pieces));
       },
-      readInto: async (target) => target.set(Buffer.concat(stored)),
+      readInto: async (target) => {
+        let at = 0;
+        for (const piece of stored) at += piece.copy(target, at);
+      },
       close: () => void (seen.openFiles -= 1),
     };
   };
@@ -47,9 +54,11 @@ function stagingFor(isSizeKnown: boolean, lateMs = 0) {
         seen.peakBytes = Math.max(seen.peakBytes, staging.takenBytes);
         await lifetime.race(pause(typeof pauseMs === "number" ? pauseMs : pauseMs()));
       }
-      const target = Buffer.alloc(chunk.size);
+      const memory = targets.pop() ?? Buffer.alloc(content.length);
+      const target = memory.subarray(0, chunk.size).fill(0);
       await chunk.moveTo(target);
       expect(target.equals(bytes)).toBe(true);
+      targets.push(memory);
     } finally {
       chunk.close();
     }
@@ -64,14 +73,14 @@ describe.each([true, false])("with a known size: %s", (isSizeKnown) => {
 
   test("fast sources take turns in bounded memory, and never touch the disk", async () => {
     const { clock, seen, uploads } = setUp();
-    await clock.settle(uploads(40, 1));
+    await clock.settle(uploads(crowd, 1));
     expect(seen.files).toBe(0);
     expect(seen.peakBytes).toBeLessThan(64 * mebibyte);
   });
 
   test("sources that deliver in every turn of a busy event loop are not taken for slow", async () => {
     const { clock, seen, uploads } = setUp(100);
-    await clock.settle(uploads(40, 100));
+    await clock.settle(uploads(crowd, 100));
     expect(seen.files).toBe(0);
     expect(seen.peakBytes).toBeLessThan(64 * mebibyte);
   });
@@ -82,7 +91,7 @@ describe.each([true, false])("with a known size: %s", (isSizeKnown) => {
     let freeAtMs = 0;
     const pauseMs = () => (freeAtMs = Math.max(freeAtMs, clock.nowMs()) + 4) - clock.nowMs();
     await clock.settle(uploads(16, pauseMs));
-    await clock.settle(uploads(40, pauseMs));
+    await clock.settle(uploads(crowd, pauseMs));
     expect(seen.files).toBe(0);
     expect(seen.peakBytes).toBeLessThan(64 * mebibyte);
   });
@@ -99,7 +108,7 @@ describe.each([true, false])("with a known size: %s", (isSizeKnown) => {
 
   test.each([100, 1000])("sources that pause for %i ms are spilled, and get their bytes back", async (pauseMs) => {
     const { clock, staging, seen, uploads } = setUp();
-    await clock.settle(uploads(40, pauseMs));
+    await clock.settle(uploads(crowd, pauseMs));
     await clock.quiet();
     expect(seen.files).toBeGreaterThan(0);
     expect(seen.peakBytes).toBeLessThan(64 * mebibyte);
@@ -109,7 +118,7 @@ describe.each([true, false])("with a known size: %s", (isSizeKnown) => {
   test("a fast source does not wait among slow ones, and cancelled ones leave nothing behind", async () => {
     const { clock, staging, seen, uploads } = setUp();
     const lifetime = new Lifetime();
-    const slow = uploads(40, 1000, lifetime).catch(() => undefined);
+    const slow = uploads(crowd, 1000, lifetime).catch(() => undefined);
     await clock.advance(8900);
     await clock.settle(uploads(1, 0));
     expect(clock.nowMs()).toBe(8900);

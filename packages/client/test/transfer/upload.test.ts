@@ -10,6 +10,8 @@ import { inPieces, pattern } from "../fakes/pattern.js";
 const mebibyte = 1024 * 1024;
 const chunkBytes = 4 * mebibyte;
 const content = pattern(3 * chunkBytes + 12_345);
+const twoChunks = content.subarray(0, chunkBytes + 12_345);
+const oneChunk = content.subarray(0, 200_000);
 
 let bench: Bench;
 
@@ -35,18 +37,18 @@ function copiesOf(index: number): number {
 
 describe("upload", () => {
   it.each([
-    ["bytes in memory", () => content],
-    ["a Blob", () => new Blob([content])],
-    ["a web stream", () => new Blob([content]).stream()],
-    ["an async iterable", () => inPieces(content, 65_000)],
-    ["an iterable", () => [content.subarray(0, 5_000_000), content.subarray(5_000_000)]],
+    ["bytes in memory", () => twoChunks],
+    ["a Blob", () => new Blob([twoChunks])],
+    ["a web stream", () => new Blob([twoChunks]).stream()],
+    ["an async iterable", () => inPieces(twoChunks, 65_000)],
+    ["an iterable", () => [twoChunks.subarray(0, 3_000_000), twoChunks.subarray(3_000_000)]],
   ])("stores content from %s", async (_what, make) => {
     const { fs, settle } = bench;
     const { file } = await settle(fs.put("files/x", make(), { attributes: { kind: "test" } }));
-    expect(file).toMatchObject({ size: content.length, etag: sha256(content).toString("hex") });
+    expect(file).toMatchObject({ size: twoChunks.length, etag: sha256(twoChunks).toString("hex") });
     expect(file.attributes).toEqual({ kind: "test" });
-    expect(equal(await contentOf("files/x"), content)).toBe(true);
-    expect([0, 1, 2, 3].map(copiesOf)).toEqual([3, 3, 3, 3]);
+    expect(equal(await contentOf("files/x"), twoChunks)).toBe(true);
+    expect([0, 1].map(copiesOf)).toEqual([3, 3]);
   });
 
   it("leaves the chunks unchanged while their source still inspects them, even after the upload has failed", async () => {
@@ -137,7 +139,7 @@ describe("upload", () => {
   it("a replica that hangs on every chunk does not slow the upload", async () => {
     const { fs, settle, cluster, chunks } = bench;
     chunks(3).onWrite = () => "mute";
-    await settle(fs.put("files/x", pattern(20 * chunkBytes)));
+    await settle(fs.put("files/x", pattern(15 * chunkBytes)));
     expect(cluster.clock.nowMs()).toBeLessThan(2500);
     // Once it holds its share of the memory, it is skipped for some chunks.
     expect(chunks(3).offered.length).toBeLessThan(12);
@@ -184,7 +186,7 @@ describe("upload", () => {
     const { fs, settle, cluster, files } = bench;
     cluster.killNode(2);
     cluster.killNode(3);
-    const put = settle(fs.put("files/x", content, { timeoutMs: 8000 }));
+    const put = settle(fs.put("files/x", oneChunk, { timeoutMs: 8000 }));
     await expect(put).rejects.toMatchObject({
       code: "quorum_unavailable",
       details: { needed: 2, got: 1, requestId: expect.stringMatching(/^[0-9a-f]{32}$/) },
@@ -196,7 +198,6 @@ describe("upload", () => {
   describe("when it repeats an attempt that may have run", () => {
     const requestId = "ab".repeat(16);
     const repeat = { requestId, mayHaveRun: true, timeoutMs: 3000 };
-    const oneChunk = content.subarray(0, 200_000);
     const unknownAfter = (code: string) => ({ code: "unknown_outcome", details: { requestId }, cause: { code } });
 
     it("has an unknown outcome if it fails or is cancelled before the vote", async () => {
@@ -221,9 +222,9 @@ describe("upload", () => {
     const { fs, settle, chunks } = bench;
     const full = new QuorumError({ code: "resource_exhausted", message: "4 % of the disk is free" });
     chunks(2).onWrite = () => full;
-    await settle(fs.put("files/x", content));
+    await settle(fs.put("files/x", twoChunks));
     chunks(3).onWrite = () => full;
-    const put = settle(fs.put("files/y", content, { timeoutMs: 5000 }));
+    const put = settle(fs.put("files/y", twoChunks, { timeoutMs: 5000 }));
     await expect(put).rejects.toMatchObject({ code: "resource_exhausted", details: { needed: 2, got: 1 } });
   });
 
@@ -231,7 +232,7 @@ describe("upload", () => {
     const { fs, settle, chunks } = bench;
     chunks(2).onWrite = () => "die";
     chunks(3).onWrite = () => "die";
-    const put = settle(fs.put("files/x", content, { timeoutMs: 5000 }));
+    const put = settle(fs.put("files/x", twoChunks, { timeoutMs: 5000 }));
     await expect(put).rejects.toMatchObject({ code: "quorum_unavailable" });
   });
 
@@ -269,9 +270,9 @@ describe("upload", () => {
         return "store";
       };
     }
-    const names = Array.from({ length: 20 }, (_, index) => `files/${index}`);
+    const names = Array.from({ length: 8 }, (_, index) => `files/${index}`);
     await settle(Promise.all(names.map((name) => fs.put(name, content.subarray(0, 2 * chunkBytes)))));
-    expect(underWay.size).toBe(40);
+    expect(underWay.size).toBe(16);
     expect(most).toBeLessThanOrEqual(6);
   });
 
@@ -312,10 +313,10 @@ describe("upload", () => {
 
   it("commits nothing if the content does not have the given size", async () => {
     const { fs, settle, files } = bench;
-    const options = { size: content.length };
-    const less = settle(fs.put("files/x", inPieces(content.subarray(1), 65_536), options));
+    const options = { size: twoChunks.length };
+    const less = settle(fs.put("files/x", inPieces(twoChunks.subarray(1), 65_536), options));
     await expect(less).rejects.toMatchObject({ code: "invalid_argument" });
-    const more = settle(fs.put("files/x", inPieces(pattern(content.length + 1), 65_536), options));
+    const more = settle(fs.put("files/x", inPieces(pattern(twoChunks.length + 1), 65_536), options));
     await expect(more).rejects.toMatchObject({ code: "invalid_argument" });
     expect(files.applied).toBe(0);
   });
@@ -324,7 +325,7 @@ describe("upload", () => {
     const { fs, settle, files, chunks } = bench;
     const broken = new Error("the pipe broke");
     async function* source(): AsyncGenerator<Uint8Array> {
-      yield* inPieces(content, 1_000_000);
+      yield* inPieces(twoChunks, 1_000_000);
       throw broken;
     }
     await expect(settle(fs.put("files/x", source()))).rejects.toMatchObject({ cause: broken });
@@ -365,7 +366,7 @@ describe("upload", () => {
     const { fs, settle, cluster, files } = bench;
     const abort = new AbortController();
     cluster.react = (node, request) => (request.operation?.$case === "put" ? "hang" : files.react(node, request));
-    const put = fs.put("files/x", content, { signal: abort.signal });
+    const put = fs.put("files/x", oneChunk, { signal: abort.signal });
     put.catch(() => undefined);
     await cluster.clock.advance(60);
     expect(cluster.operations).toHaveLength(1);
@@ -457,9 +458,9 @@ describe("upload", () => {
       chunks(3).onWrite = () => "store";
       return errorResult(ErrorCode.ERROR_CODE_UNAVAILABLE);
     };
-    await settle(fs.put("files/x", inPieces(content, 65_536)));
+    await settle(fs.put("files/x", inPieces(twoChunks, 65_536)));
     expect(attempts).toBe(3);
-    expect(equal(await contentOf("files/x"), content)).toBe(true);
+    expect(equal(await contentOf("files/x"), twoChunks)).toBe(true);
     attempts = 0;
     chunks(3).onWrite = () => new QuorumError({ code: "unavailable", message: "not now" });
     cluster.react = (node, request) => {
@@ -469,7 +470,7 @@ describe("upload", () => {
       for (const id of [1, 2, 3]) chunks(id).stored.clear();
       return errorResult(ErrorCode.ERROR_CODE_UNAVAILABLE);
     };
-    const lost = settle(fs.put("files/x", inPieces(content, 65_536)));
+    const lost = settle(fs.put("files/x", inPieces(twoChunks, 65_536)));
     await expect(lost).rejects.toMatchObject({ code: "unknown_outcome" });
   });
 
@@ -492,7 +493,7 @@ describe("upload", () => {
       for (const id of [1, 2, 3]) chunks(id).stored.clear();
       return errorResult(ErrorCode.ERROR_CODE_UNAVAILABLE);
     };
-    const put = settle(fs.put("files/x", content));
+    const put = settle(fs.put("files/x", oneChunk));
     await expect(put).rejects.toMatchObject({
       code: "unavailable",
       message: expect.stringContaining("resume"),

@@ -38,7 +38,7 @@ function etagOf(bytes: Uint8Array): string {
 }
 
 describe("an upload in parts", () => {
-  const first = pattern(5_000_000);
+  const first = pattern(chunkBytesMax + 1000);
   const second = pattern(300_000).reverse();
 
   it("accepts parts stored in any order, even if their UploadedPart objects went through JSON", async () => {
@@ -107,6 +107,9 @@ describe("an upload in parts", () => {
   });
 
   it("stores a part with more chunks than an UploadedPart object can list", async () => {
+    // Each replica would hold another 264 MiB.
+    await bench.fs.close();
+    bench = await openBench({ nodes: 1 });
     const large = pattern(66 * chunkBytesMax + 5);
     const part = await store(10_000, large);
     expect(JSON.stringify(part).length).toBeLessThan(600);

@@ -18,7 +18,7 @@ let folders = 0;
 
 beforeAll(async () => {
   directory = await local.mkdtemp(join(tmpdir(), "quorumfs-mount-"));
-  cluster = await startCluster({ nodes: 1 });
+  cluster = await startCluster({ nodes: 1, superNode: { partitions: 8 } });
   client = await cluster.client();
 });
 
@@ -662,7 +662,7 @@ describe("one mount", () => {
         expect(listed).toEqual((await local.readdir(root)).sort());
       },
     ];
-    const count = isSoak ? 5000 : 250;
+    const count = isSoak ? 3000 : 250;
     for (let step = 0; step < count; step += 1) await pick(steps)();
     for (const [file, model] of open) await agree(a.close(file), model.close());
     for (const path of ["f", "g", "d/f", "d/g"]) {

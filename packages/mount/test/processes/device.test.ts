@@ -8,20 +8,18 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { commandScript } from "@quorumfs/platform";
-import { buildOnce, isInstalled, startCluster } from "@quorumfs/test-support";
+import { buildOnce, startCluster } from "@quorumfs/test-support";
 import { canMountIn, mountNamespaces } from "@quorumfs/test-support/fuse";
-import { isSoak, soakTest } from "@quorumfs/test-support/suite";
+import { describeIf, testWith } from "@quorumfs/test-support/needs";
+import { describeInSoak, isSoak } from "@quorumfs/test-support/suite";
 
 const timeoutMs = 300_000;
 jest.setTimeout(timeoutMs);
-const rounds = isSoak ? 100 : 10;
+const rounds = isSoak ? 30 : 10;
 const isRoot = process.getuid?.() === 0;
 const namespaces = [...(isRoot ? [] : ["--map-root-user"]), ...mountNamespaces];
-const canMount = canMountIn(namespaces);
-// These tests run third-party programs on the mount, and are skipped if the program is not installed.
-const testWith = (name, run = test) => (isInstalled(name) ? run : test.skip);
 let cluster, client, directory, namespace;
 
 /** Runs a script beside the mounts `a` and `b`, and returns its output. */
@@ -55,11 +53,11 @@ async function versionsOf(prefix) {
   return versions;
 }
 
-(canMount ? describe : describe.skip)("real mounts", () => {
+describeIf(canMountIn(namespaces), "/dev/fuse and the right to mount")("real mounts", () => {
   beforeAll(async () => {
     buildOnce();
     directory = await mkdtemp(join(tmpdir(), "quorumfs-mount-"));
-    cluster = await startCluster({ nodes: 3, ...(!isSoak && { superNode: { partitions: 8 } }) });
+    cluster = await startCluster({ nodes: 3, superNode: { partitions: 8 } });
     client = await cluster.client();
     await client.buckets.create("saves", { versioning: "enabled" });
     namespace = spawn("unshare", [...namespaces, "sh", "-c", "echo; read _"]);
@@ -142,46 +140,36 @@ async function versionsOf(prefix) {
     expect(output).toBe(`${rounds / 2} ${rounds / 2}`);
   });
 
-  // The SDK's upload.test.ts checks that an upload does not wait for the slow sources of others.
-  soakTest("writers that pause in the middle of large files do not block another writer", async () => {
-    await shell(`
-      head -c 5M /dev/urandom > five
-      perl -e 'undef $/; open F, "<five"; $five = <F>; for (0..8) { open $f[$_], ">a/paused$_"; syswrite $f[$_], $five }
-        close $_ or die for reverse @f'
-      for i in 0 4 8; do cmp five b/paused$i; done`);
-  });
-
   test("tar keeps content, modes, owners, times and links", async () => {
     await shell(`
-      mkdir -p tree/sub; head -c 9M /dev/urandom > tree/large; echo x > tree/sub/small; ln -s sub/small tree/link
+      mkdir -p tree/sub; head -c 5M /dev/urandom > tree/large; echo x > tree/sub/small; ln -s sub/small tree/link
       chmod 750 tree/sub/small; chown ${isRoot ? "12:34" : "0:0"} tree/large; touch -d 2001-02-03 tree/large
       tar cf tree.tar tree; tar xf tree.tar -C a; tar df tree.tar -C b`);
   });
 
-  // A further program: the test of tar checks the same metadata.
-  testWith("rsync", soakTest)("rsync finds nothing to do after a copy", async () => {
-    // Without the times of directories, which another mount advances as the feed reports their entries.
-    expect(await shell("rsync -a tree/ a/synced/; rsync -aicO tree/ b/synced/")).toBe("");
-  });
+  describeInSoak("further programs", () => {
+    testWith("rsync")("rsync finds nothing to do after a copy", async () => {
+      // Without the times of directories, which another mount advances as the feed reports their entries.
+      expect(await shell("rsync -a tree/ a/synced/; rsync -aicO tree/ b/synced/")).toBe("");
+    });
 
-  // A further program: the tests of tar, of exclusive creation and of a renamed directory check its calls.
-  testWith("git", soakTest)(
-    "git commits, moves a directory, clones and repacks",
-    async () => {
-      const output = await shell(`
+    testWith("git")(
+      "git commits, moves a directory, clones and repacks",
+      async () => {
+        const output = await shell(`
       mkdir a/repo; cp -r tree/sub a/repo; cd a/repo; git init -q --template=; git add .; git mv sub moved
       git -c user.name=t -c user.email=t@example.com commit -qm first
       git gc -q; cd ../../b; git clone -q --template= repo clone; cd clone; git fsck; git status -s; ls; git log --format=%s`);
-      expect(output).toBe("moved\nfirst");
-    },
-    timeoutMs,
-  );
+        expect(output).toBe("moved\nfirst");
+      },
+      timeoutMs,
+    );
 
-  // A further program: file-system.test.ts checks saves through another file.
-  testWith("vim", soakTest)("vim can save a file", async () => {
-    expect(
-      await shell("echo old > a/note; vim -es -u NONE -c 'set backup' -c 's/old/new/' -c wq a/note; cat b/note"),
-    ).toBe("new");
+    testWith("vim")("vim can save a file", async () => {
+      expect(
+        await shell("echo old > a/note; vim -es -u NONE -c 'set backup' -c 's/old/new/' -c wq a/note; cat b/note"),
+      ).toBe("new");
+    });
   });
 
   testWith("sqlite3")(

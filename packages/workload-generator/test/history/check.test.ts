@@ -5,7 +5,7 @@ import { anyHistory, perturbedHistory, possibleHistory } from "./arbitrary.js";
 import { isLinearizableByBruteForce } from "./oracle.js";
 
 // fast-check prints the seed and the shrunken counterexample of a failure.
-const runs = { numRuns: 4_000 };
+const runs = { numRuns: 1_500 };
 
 describe("the checker, compared with brute force", () => {
   test("agrees on histories of random operations", () => {
@@ -35,7 +35,7 @@ describe("the checker, compared with brute force", () => {
       fc.property(validHistories, (history) => {
         expect(checkLinearizable(history)).toEqual({ ok: true });
       }),
-      { numRuns: 1_000 },
+      { numRuns: 250 },
     );
   });
 

@@ -35,6 +35,6 @@ test.each([
   expect((await run(`-o ${output}`)).stdout).toContain(text);
 });
 
-test.each(["2/2,1/1", "two", "all --mode read-heavy"])("--compare %s is refused before any run", async (flags) => {
-  expect(await run(`--compare ${flags}`)).toMatchObject({ code: 2, stderr: expect.not.stringContaining("warm-up") });
+test("quorums that do not overlap are refused before any run", async () => {
+  expect(await run("--compare 2/2,1/1")).toMatchObject({ code: 2, stderr: expect.not.stringContaining("warm-up") });
 });
