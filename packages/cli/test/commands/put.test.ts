@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
 import { CliBench } from "@quorumfs/test-support/cli";
+import { testOnLinux } from "@quorumfs/test-support/needs";
 import { MemoryCluster } from "../fakes/memory-cluster.js";
 
 const large = Buffer.alloc(17 * 1024 * 1024, "large ");
@@ -174,13 +175,10 @@ describe("put", () => {
   });
 
   // Only Linux has /proc, whose files report a size of 0.
-  (process.platform === "linux" ? it : it.skip)(
-    "uploads the whole content of a system file that reports a size of 0",
-    async () => {
-      expect(await bench.run(["put", "/proc/self/status", "files/status"])).toMatchObject({ code: 0 });
-      expect(cluster.contents["files/status"]).toContain("Threads:");
-    },
-  );
+  testOnLinux("uploads the whole content of a system file that reports a size of 0", async () => {
+    expect(await bench.run(["put", "/proc/self/status", "files/status"])).toMatchObject({ code: 0 });
+    expect(cluster.contents["files/status"]).toContain("Threads:");
+  });
 
   it.each([
     ["shrinks", (path: string) => truncate(path, 1024 * 1024), "it shrank"],

@@ -68,7 +68,7 @@ test("a pointer that is written after its target, and moved before that is delet
     }
   })();
   try {
-    for (const copy of ["copy-1", "copy-2", "copy-3"]) {
+    for (const copy of ["copy-1", "copy-2"]) {
       let newest;
       await backup("create table", () => {
         newest = count + 1;

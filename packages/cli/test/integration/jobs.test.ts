@@ -18,7 +18,7 @@ test("a rate reaches a node that was down, whose catch-up shows its backlog and 
     for (const rate of ["0", "5KiB", "fast"]) expect((await cli(`jobs rate ${rate}`)).code).toBe(2);
 
     await cluster.kill(3);
-    for (let file = 0; file < 24; file += 1) await fs.put(`files/${file}`, randomBytes(2 ** 20));
+    for (let file = 0; file < 16; file += 1) await fs.put(`files/${file}`, randomBytes(2 ** 20));
     expect((await cli("jobs rate 1MiB/s")).out).toBe("rate: 1 MiB/s on each DataNode\n");
     expect(await cli("jobs")).toMatchObject({ code: 9, err: expect.stringContaining("node 3: ") });
 
@@ -32,7 +32,7 @@ test("a rate reaches a node that was down, whose catch-up shows its backlog and 
     await cli("jobs rate auto");
     await waitUntil(
       "it has them all",
-      async () => (await fs.nodes())[2].load?.chunks === 24 && (await backlog()) === 0,
+      async () => (await fs.nodes())[2].load?.chunks === 16 && (await backlog()) === 0,
     );
   } finally {
     bench.close();

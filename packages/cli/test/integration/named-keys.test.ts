@@ -50,7 +50,10 @@ async function addVersion(): Promise<string> {
 
 async function gatewayWith(lines: string[], more = {}): Promise<S3> {
   const config = s3GatewayConfig({ kms: { kind: "local", keys: { file: keyFile(...lines) } }, ...more });
-  const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
+  // A rewrap waits for the gateway's next report, so it reports more often. key-record.test.ts keeps the default.
+  const clock = systemClock();
+  const pace = { after: (delayMs, action) => clock.after(delayMs / 6, action), use: () => undefined };
+  const ports = { clock: { ...clock, alignsTimers: false, pace }, random: systemRandom(), log: silentLog };
   const gateway = await startS3Gateway({ config, fs, credentials, ...ports });
   const own = { credentials: { accessKeyId: pair.accessKey, secretAccessKey: pair.secretKey }, maxAttempts: 1 };
   const client = new S3({ endpoint: `http://${gateway.address}`, region: "us-east-1", forcePathStyle: true, ...own });

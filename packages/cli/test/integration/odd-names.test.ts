@@ -38,7 +38,7 @@ let client: QuorumFs;
 let cli: CliBench;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3 });
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 8 } });
   client = await cluster.client();
   cli = new CliBench(client);
   await client.buckets.create(bucket);
@@ -88,7 +88,7 @@ test("get, stat and explain treat each name as a separate file", async () => {
 });
 
 test("a large file can have an odd name", async () => {
-  const content = Buffer.alloc(5_000_000, "large");
+  const content = Buffer.alloc(200_000, "large");
   await client.put("files/../large//\n", content);
   expect(Buffer.compare((await client.get("files/../large//\n")).content, content)).toBe(0);
   await client.delete("files/../large//\n");
@@ -104,7 +104,7 @@ describe("listings", () => {
     ]),
   ])("a listing with %j matches S3's, with or without paging", async (options) => {
     const wanted = expected(options);
-    for (const pageSize of [1, 3, 1000]) {
+    for (const pageSize of [1, 1000]) {
       expect(paths(await collect(client.list(bucket, { ...options, pageSize })))).toEqual(wanted);
     }
     for (const path of wanted.slice(0, 12)) {

@@ -26,7 +26,7 @@ async function follow({ url, method }, body = undefined) {
 }
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 1 });
+  cluster = await startCluster({ nodes: 1, superNode: { partitions: 8 } });
   fs = await cluster.client();
   gateway = await startGateway();
   await fs.put("files/a", "first");

@@ -32,8 +32,8 @@ async function run(line: string) {
 /** Each version as `path=content`, by path and newest first; a delete marker has no content. */
 async function historyOf(bucket: string) {
   const lines = [];
-  for (const { name, path, versionId, isDeleteMarker } of JSON.parse(await run(`ls -r ${bucket} --versions -o json`))) {
-    lines.push(`${path}=${isDeleteMarker ? "" : await run(`cat ${name} --version-id ${versionId}`)}`);
+  for await (const { name, path, versionId, isDeleteMarker } of fs.versions(bucket)) {
+    lines.push(`${path}=${isDeleteMarker ? "" : String(Buffer.from((await fs.get(name, { versionId })).content))}`);
   }
   return lines;
 }
@@ -59,6 +59,8 @@ test("a version can be read, restored and purged, and a deleted file can be reco
   await run(`rm docs/a --version-id ${versionId} --dry-run`);
   await run(`rm docs/a --version-id ${versionId}`);
   expect(await historyOf("docs")).toEqual(["a=one", "a=two", "a=", "a=two"]);
+  const listed = JSON.parse(await run("ls -r docs --versions -o json"));
+  expect(listed.map(({ isDeleteMarker }) => Boolean(isDeleteMarker))).toEqual([false, false, true, false]);
 });
 
 test("a directory can be read and restored as of a past time, and a second restore changes nothing", async () => {

@@ -1,12 +1,12 @@
 /** The commands for policies, groups, roles and sessions, against real processes with TLS and a real provider. */
 import { X509Certificate } from "node:crypto";
-import { readFile, writeFile } from "node:fs/promises";
+import { readFile, stat, writeFile } from "node:fs/promises";
 import { relative } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { connect, formatLogin, parseLogin } from "@quorumfs/client";
 import { binary, type Cluster, Program, startCluster, waitUntil } from "@quorumfs/test-support";
 import { client, startProvider } from "@quorumfs/test-support/identity-provider";
-import { CliBench } from "@quorumfs/test-support/cli";
+import { CliBench, runAsUser } from "@quorumfs/test-support/cli";
 
 let cluster: Cluster<"secure">;
 let provider: Awaited<ReturnType<typeof startProvider>>;
@@ -32,19 +32,15 @@ async function output(line: string, input = ""): Promise<string> {
 }
 
 /** Starts a command as a process, for a user with a home directory of this name. */
-function start(user: string, line: string, environment: Record<string, string> = {}): Program {
+function start(user: string, line: string): Program {
   const home = bench.path(user);
-  return new Program(binary("client"), line.split(" "), {
-    XDG_CONFIG_HOME: home,
-    XDG_CACHE_HOME: home,
-    ...environment,
-  });
+  return new Program(binary("client"), line.split(" "), { XDG_CONFIG_HOME: home, XDG_CACHE_HOME: home });
 }
 
-async function as(...args: Parameters<typeof start>) {
-  const program = start(...args);
-  const { code } = await program.ended;
-  return { code, out: program.stdout, err: program.stderr };
+/** Runs a command in this process, for such a user. */
+async function as(user: string, line: string, environment: Record<string, string> = {}) {
+  const { code, stdout, stderr } = await runAsUser(bench.path(user), line.split(" "), environment);
+  return { code, out: stdout, err: stderr };
 }
 
 const loginIn = async (path: string) => parseLogin(await readFile(path, "utf8"), path);
@@ -72,7 +68,9 @@ afterAll(async () => {
 
 test("doctor names a policy that 0.3.0 may have stored for mc, if it is more open than in MinIO", async () => {
   await output("policy set old -", policyOf({ Effect: "Allow", Action: "s3:*", NotResource: "arn:aws:s3:::docs/*" }));
-  expect((await admin("doctor --no-disk")).out).toContain("than they would in MinIO: policy old");
+  const { out } = await admin("doctor --no-disk");
+  expect(out).toContain("than they would in MinIO: policy old");
+  expect(out).toMatch(/ok +tls +required/);
   await cluster.admin.access.deletePolicy("old");
 });
 
@@ -117,6 +115,38 @@ test("key set replaces what it names, none clears it, and deleting a user names 
   expect(await output("--get-yargs-completions quorumfs key set bob --policy re")).toBe("read\n");
   expect(await output("key delete bob")).toBe("access key bob deleted, with its service accounts bob-laptop\n");
   expect(await admin("key create anonymous --allow none")).toMatchObject({ code: 2 });
+});
+
+test("a user logs in with a key, is limited to its permissions, and logs out", async () => {
+  const { accessKey, secretKey } = await cluster.keyFor("dev", "all:files");
+  const key = { QUORUMFS_ACCESS_KEY: accessKey, QUORUMFS_SECRET_KEY: secretKey };
+  const dev = (line: string, variables = {}) => as("dev", `${line} -e ${cluster.endpoint}`, variables);
+  expect(await dev("ls files")).toMatchObject({ code: 8, err: expect.stringContaining("quorumfs login") });
+  expect((await dev("login", { ...key, QUORUMFS_SECRET_KEY: "another secret" })).err).toContain("secret is wrong");
+  expect((await dev("login")).err).toContain("QUORUMFS_SECRET_KEY");
+  const login = await dev("login -o json", key);
+  expect(login).toMatchObject({ code: 0 });
+  expect(await Promise.all(JSON.parse(login.out).files.map(async (file) => (await stat(file)).mode & 0o777))).toEqual([
+    0o600,
+  ]);
+  expect(login.out + login.err).not.toContain(secretKey);
+  await bench.write({ source: "hello" });
+  expect(await dev(`put ${bench.path("source")} files/hello`)).toMatchObject({ code: 0 });
+  expect(await dev("cat files/hello")).toMatchObject({ code: 0, out: "hello" });
+  expect((await dev("key list")).err).toContain("access key dev is not allowed to operate the cluster");
+  expect(await dev("logout")).toMatchObject({ code: 0 });
+  expect(await dev("ls files")).toMatchObject({ code: 8 });
+});
+
+test("an administrator issues a certificate that works until its key is revoked", async () => {
+  await output("key create robot --allow read,list:files");
+  await writeFile(bench.path("robot.json"), await output("cert client robot"), { mode: 0o600 });
+  const robot = (line: string) =>
+    as("robot", line, { QUORUMFS_LOGIN: bench.path("robot.json"), QUORUMFS_ENDPOINT: cluster.endpoint });
+  expect(await robot("ls files")).toMatchObject({ code: 0 });
+  expect((await robot("bucket create mine")).err).toContain("not allowed to create, configure or delete bucket mine");
+  await output("key revoke robot");
+  expect((await robot("ls files")).err).toContain("was revoked");
 });
 
 test("a person logs in with the line that role create prints, and S3 tools get a renewed session", async () => {

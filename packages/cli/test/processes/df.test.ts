@@ -30,13 +30,13 @@ async function eventually(check: () => Promise<void>): Promise<void> {
   await waitUntil("the figures are right", holds).catch(check);
 }
 
-/** @param expected the MiB of each bucket's parts, without the empty ones */
-function expectBuckets(fs: QuorumFs, expected: Record<string, Partial<BucketParts>>): Promise<void> {
+/** @param expected the size of each bucket's parts, without the empty ones, in units of so many MiB */
+function expectBuckets(fs: QuorumFs, expected: Record<string, Partial<BucketParts>>, unit = 1): Promise<void> {
   return eventually(async () => {
     const { buckets } = await fs.checkup.space();
     const found = buckets.map(({ name, parts }) => {
       const sizes = Object.entries(parts).flatMap(([part, bytes]) =>
-        bytes ? [[part, Math.round(bytes / mebibyte)]] : [],
+        bytes ? [[part, Math.round(bytes / (unit * mebibyte))]] : [],
       );
       return [name, Object.fromEntries(sizes)];
     });
@@ -60,19 +60,19 @@ function takeSnapshot(fs: QuorumFs, bucket: string, name: string): Promise<void>
   return waitUntil("the snapshot is taken", () => fs.snapshots.create(bucket, { name }));
 }
 
-/** Leaves 2 MiB current, 4 in an older version, 6 only in a snapshot, and 8 in an open upload. */
-async function writeHistory(fs: QuorumFs, bucket: string): Promise<void> {
+/** Leaves 2 units of so many MiB current, 4 in an older version, 6 only in a snapshot, and 8 in an open upload. */
+async function writeHistory(fs: QuorumFs, bucket: string, unit = 1): Promise<void> {
   const name = `${bucket}/a`;
-  const { file } = await fs.put(name, contentOf(6));
+  const { file } = await fs.put(name, contentOf(6 * unit));
   await takeSnapshot(fs, bucket, "first");
-  await fs.put(name, contentOf(4));
+  await fs.put(name, contentOf(4 * unit));
   await takeSnapshot(fs, bucket, "second");
-  await fs.put(name, contentOf(2));
+  await fs.put(name, contentOf(2 * unit));
   await fs.delete(name, { versionId: file.versionId });
   await fs.uploads.part(`${bucket}/open`, {
     uploadId: randomBytes(16).toString("hex"),
     number: 1,
-    content: contentOf(8),
+    content: contentOf(8 * unit),
   });
 }
 
@@ -145,11 +145,10 @@ test("in an encrypted cluster, copies and shards add up, and a silent node is na
   const fs = await cluster.client();
   await fs.buckets.create("copies", { versioning: "enabled" });
   await fs.buckets.create("coded", { versioning: "enabled", store: { scheme: "2+1", afterMs: 0 } });
-  for (const bucket of ["copies", "coded"]) await writeHistory(fs, bucket);
-  await expectBuckets(fs, {
-    copies: { current: 6, versions: 12, snapshots: 18, uploads: 24 },
-    coded: { current: 3, versions: 6, snapshots: 9, uploads: 24 },
-  });
+  const unit = 1 / 4;
+  for (const bucket of ["copies", "coded"]) await writeHistory(fs, bucket, unit);
+  const copies = { current: 6, versions: 12, snapshots: 18, uploads: 24 };
+  await expectBuckets(fs, { copies, coded: { current: 3, versions: 6, snapshots: 9, uploads: 24 } }, unit);
   await expectSameAsDu(fs, dataDir, ssd);
 
   await cluster.dataNode(4).kill();

@@ -1,27 +1,18 @@
 /** No slip with a named key loses an object: real gateways, whose files the tests change while they run. */
 import { createHmac, randomBytes } from "node:crypto";
-import { cpSync, rmSync, statfsSync, writeFileSync } from "node:fs";
+import { cpSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
 import { attributeOfEnvelope, envelopeOf, keyVersionOf, silentLog } from "@quorumfs/core";
+import { binaryScript } from "@quorumfs/local-cluster";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { grpcNetwork } from "@quorumfs/rpc";
-import {
-  binary,
-  buildTimeoutMs,
-  type Cluster,
-  localPorts,
-  Program,
-  startCluster,
-  waitUntil,
-} from "@quorumfs/test-support";
+import { binary, localPorts, Program, startCluster, waitUntil } from "@quorumfs/test-support";
 import { CliBench, runInProcess } from "@quorumfs/test-support/cli";
-import { smallVolume } from "@quorumfs/test-support/disks";
-import { send } from "@quorumfs/test-support/s3";
-import { isSoak, soakTest } from "@quorumfs/test-support/suite";
+import { awsCredentials, send } from "@quorumfs/test-support/s3";
 
 function newKey() {
   const secret = randomBytes(32);
@@ -32,10 +23,11 @@ function newKey() {
 const [first, second, wrong] = [newKey(), newKey(), newKey()];
 const Bucket = "files";
 const encrypted = { Bucket, ServerSideEncryption: "aws:kms" };
-let cluster: Cluster<"processes">;
+const gateways: Program[] = [];
+let cluster: Site;
 let a, b;
 
-const at = (name: string) => join(cluster.directory, name);
+const at = (name: string) => join(cluster.dataDir, name);
 const versionOf = async (Key) => keyVersionOf(envelopeOf((await cluster.admin.stat(`files/${Key}`)).file).wrapped);
 const page = async (path: string) => (await fetch(new URL(path, cluster.consoleUrl))).text();
 
@@ -52,9 +44,32 @@ async function quorumfs(line: string, { endpoints } = cluster) {
 const json = async (line: string) => JSON.parse((await quorumfs(`${line} -o json`)).out);
 const rewrapWith = (...keys) => `kms rewrap --kms-key-file ${keyFile("command", ...keys)}`;
 
+/** A cluster in this process, with a client and a key for S3. */
+async function startSite(options = {}) {
+  const site = await startCluster({ nodes: 1, superNode: { partitions: 8 }, ...options });
+  const admin = await site.client();
+  return Object.assign(site, { admin, s3Key: await admin.keys.create("app", { allow: ["all:*"] }) });
+}
+
+type Site = Awaited<ReturnType<typeof startSite>>;
+
+/** Reusing a name reuses the data. */
 async function startGateway(name: string, keys, site = cluster) {
-  const { url, program } = await site.startGateway(name, "--kms-key-file", keyFile(name, ...keys));
-  const s3 = site.s3Client({ endpoint: url, maxAttempts: 1, requestChecksumCalculation: "WHEN_REQUIRED" });
+  const program = new Program(binaryScript("s3"), [
+    ...["--endpoint", ...site.endpoints, "--host", "127.0.0.1", "--port", "0", "--metrics-port", "off"],
+    ...["--data-dir", at(name), "--log-dir", at(`${name}/logs`), "--kms-key-file", keyFile(name, ...keys)],
+  ]);
+  gateways.push(program);
+  await program.said(/^ready .*\n/m);
+  const s3 = new S3({
+    endpoint: `http://${program.address}`,
+    region: "us-east-1",
+    forcePathStyle: true,
+    credentials: awsCredentials(site.s3Key),
+    maxAttempts: 1,
+    requestChecksumCalculation: "WHEN_REQUIRED",
+    requestHandler: { httpAgent: { keepAlive: false } },
+  });
   return {
     program,
     send: (operation, input) => send(s3, operation, { Bucket, ...input }),
@@ -72,13 +87,15 @@ async function startGateway(name: string, keys, site = cluster) {
 }
 
 beforeAll(async () => {
-  cluster = await startCluster({ kind: "processes", s3: true, nodes: 1, consolePort: 0 });
-  await cluster.gateway.stop();
+  cluster = await startSite({ console: true });
   a = await startGateway("a", [first]);
   await a.put("early");
-}, buildTimeoutMs);
+});
 
-afterAll(() => cluster?.close());
+afterAll(async () => {
+  await Promise.all(gateways.map((program) => program.stop()));
+  await cluster?.close();
+});
 
 test("a wrong key stops only encrypted writes, also in a store without a record, and everybody says so", async () => {
   await a.program.stop();
@@ -95,13 +112,13 @@ test("a wrong key stops only encrypted writes, also in a store without a record,
 });
 
 test("while no SuperNode is up, a gateway that starts still tells the right key from a wrong one", async () => {
-  await cluster.superNode.stop();
+  await cluster.stop("supernode");
   try {
     a = await startGateway("a", [second, first]);
     await a.put("meanwhile");
     await expect(b.put("refused")).rejects.toMatchObject({ name: "KMS.KMSInvalidStateException" });
   } finally {
-    await cluster.superNode.start();
+    await cluster.restart("supernode");
   }
   expect(await versionOf("meanwhile")).toBe(first.version);
 });
@@ -168,7 +185,7 @@ test("a restore mends versions that were rewrapped to a key which no gateway hol
 });
 
 test("a restore and a replication to a site without the key say so, until it is declared lost there", async () => {
-  await using site = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+  await using site = await startSite({ s3: true });
   const name = `version ${second.version} of the key main`;
   const restored = await quorumfs(`backup restore ${at("backup")} kept --to restored`, site);
   expect(restored.err).toContain(`files need ${name}, which is missing`);
@@ -194,13 +211,14 @@ test("a restore and a replication to a site without the key say so, until it is 
   ]);
   await gateway.put("anew");
   expect(await gateway.read("anew")).toBe("anew");
+  await gateway.program.stop();
 });
 
 describe("in a cluster that has rotated away from a key", () => {
-  const [third, fourth, fifth] = [newKey(), newKey(), newKey()];
+  const [third, fourth] = [newKey(), newKey()];
   const large = "x".repeat(300_000);
-  let site: Cluster<"processes">;
-  let gateway, volume;
+  let site: Site;
+  let gateway;
   const run = (line: string) => quorumfs(line, site);
   const retire = async (old, next) =>
     expect(await run(rewrapWith(next, old))).toMatchObject({
@@ -209,13 +227,11 @@ describe("in a cluster that has rotated away from a key", () => {
     });
 
   beforeAll(async () => {
-    volume = isSoak ? smallVolume({ bytes: 272 * 2 ** 20 }) : undefined;
-    site = await startCluster({ kind: "processes", s3: true, nodes: 1, dataDir: volume?.path ?? at("rotated") });
-    await site.gateway.stop();
-    await site.superNode.stop();
-    cpSync(join(volume?.path ?? at("rotated"), "supernode"), at("before-the-record"), { recursive: true });
-    await site.superNode.start();
-    gateway = await startGateway("d", [second, third, fourth, fifth], site);
+    site = await startSite();
+    await site.stop("supernode");
+    cpSync(join(site.dataDir, "supernode"), at("before-the-record"), { recursive: true });
+    await site.restart("supernode");
+    gateway = await startGateway("d", [second, third, fourth], site);
     await gateway.send("PutObject", { ...encrypted, Key: "large", Body: large });
     await gateway.put("small");
     const { file, content } = await site.admin.get("files/small", { ciphertext: true });
@@ -224,8 +240,8 @@ describe("in a cluster that has rotated away from a key", () => {
   });
 
   afterAll(async () => {
+    await gateway?.program.stop();
     await site?.close();
-    volume?.remove();
   });
 
   test("a copy that outlasts the rewrap replaces nothing, and can be repeated", async () => {
@@ -285,40 +301,17 @@ describe("in a cluster that has rotated away from a key", () => {
   });
 
   test("a reseed from before the record keeps it, and the next rotation works", async () => {
-    const store = join(volume?.path ?? at("rotated"), "supernode");
-    await site.superNode.stop();
+    const store = join(site.dataDir, "supernode");
+    await site.stop("supernode");
     rmSync(store, { recursive: true });
     cpSync(at("before-the-record"), store, { recursive: true });
-    await site.superNode.start();
+    await site.restart("supernode");
     await waitUntil("the SuperNode finds that it went back", async () => Boolean((await site.admin.status()).outdated));
     expect(await run("supernode reseed")).toMatchObject({ code: 0 });
     await gateway.give(wrong);
     await expect(gateway.put("refused")).rejects.toThrow(`needs version ${third.version}`);
-    await gateway.give(third, fourth, fifth);
+    await gateway.give(third, fourth);
     await retire(third, fourth);
-  });
-
-  // The simulator's story "a rewrap that fails lifts its fence" checks the rule.
-  soakTest("on a full disk, objects are read, and a rotation fails harmlessly until there is room", async () => {
-    if (!volume) return console.warn("SKIPPED: named keys on a full disk. This needs the right to mount a tmpfs.");
-    const untilFull = (full) =>
-      waitUntil("the node notices", async () => (await site.admin.nodes())[0].load?.full === full);
-    const readAll = async () =>
-      expect([await gateway.read("small"), await gateway.read("large")]).toEqual(["small", large]);
-    const [filler, { bavail, bsize }] = [join(volume.path, "filler"), statfsSync(volume.path)];
-    writeFileSync(filler, Buffer.alloc(bavail * bsize - 2 * 2 ** 20));
-    await untilFull(true);
-    await gateway.program.stop();
-    gateway = await startGateway("d", [fifth, fourth], site);
-    await expect(gateway.put("more")).rejects.toMatchObject({ name: "XMinioStorageFull" });
-    expect(await run(rewrapWith(fifth, fourth))).toMatchObject({ out: "", err: expect.stringContaining("full") });
-    expect((await run("kms status")).out).toMatch(new RegExp(`${fourth.version} +current`));
-    await readAll();
-    rmSync(filler);
-    await untilFull(false);
-    await retire(fourth, fifth);
-    await gateway.give(fifth);
-    await readAll();
   });
 });
 

@@ -5,25 +5,15 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, statS
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { connect, type QuorumFs } from "@quorumfs/client";
-import {
-  binary,
-  buildOnce,
-  buildTimeoutMs,
-  hashesIn,
-  hashOf,
-  localPorts,
-  salvaged,
-  startCluster,
-  stateOf,
-  waitUntil,
-} from "@quorumfs/test-support";
+import { connect } from "@quorumfs/client";
+import { binary, hashesIn, hashOf, salvaged, startCluster, stateOf, waitUntil } from "@quorumfs/test-support";
 import { runInProcess } from "@quorumfs/test-support/cli";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { testIf } from "@quorumfs/test-support/needs";
 
 const root = mkdtempSync(join(tmpdir(), "quorumfs-salvage-"));
 const [source, ssd] = [join(root, "source"), join(root, "source", "ssd")];
 const [big, coded] = [randomBytes(5_000_000), randomBytes(4_700_001)];
+const chunked = randomBytes(200_000);
 const plain = { "files/big": big, "files/dir/small": "small", "files/empty": "", "coded/big": coded, "history/a": "3" };
 const oddNames = ["../../escaped", "a", "a//b", "./c", `long/${"x".repeat(300)}`, "folder/"].map(
   (path) => `files/${path}`,
@@ -41,14 +31,6 @@ const newOutput = () => join(root, `out-${(outputs += 1)}`);
 const named = (written: Record<string, string>) =>
   Object.fromEntries(Object.entries(written).filter(([file]) => !file.startsWith("_")));
 
-async function withCluster(port: number, action: (client: QuorumFs) => Promise<void>): Promise<void> {
-  const options = { nodes: 3, port, dataDir: join(source, "cluster") };
-  await using cluster = await startCluster({ kind: "processes", ...options, dataNodeArgs: ["--metadata-dir", ssd] });
-  await using client = await connect({ endpoints: cluster.endpoints });
-  nodes = cluster.dataNodes.map(({ directory }) => directory);
-  await action(client);
-}
-
 function chunkFilesOf(node: string, bytes: (size: number) => boolean): readonly string[] {
   const files = Object.keys(hashesIn(join(node, "chunks"))).map((file) => join(node, "chunks", file));
   return files.filter((file) => bytes(statSync(file).size));
@@ -62,31 +44,38 @@ async function whileDamaged<T>(damage: readonly (readonly [string, number])[], a
 }
 
 beforeAll(async () => {
-  buildOnce();
   mkdirSync(ssd, { recursive: true });
-  const port = await localPorts(4);
-  await withCluster(port, async (client) => {
-    await client.buckets.create("history", { versioning: "enabled" });
-    await client.buckets.create("coded", { store: { scheme: "2+1", afterMs: 0 } });
-    firstVersion = (await client.put("history/a", "1")).file.version;
-    await client.delete("history/a", { versionId: String((await client.put("history/a", "purged")).file.version) });
-    for (const name of ["files/dir/small", "files/deleted"]) await client.put(name, "old");
+  const options = { nodes: 3, dataDir: join(source, "cluster"), dataNodeArgs: ["--metadata-dir", ssd] };
+  await using cluster = await startCluster({ kind: "processes", ...options });
+  const client = cluster.admin;
+  nodes = cluster.dataNodes.map(({ directory }) => directory);
+  await client.buckets.create("history", { versioning: "enabled" });
+  await client.buckets.create("coded", { store: { scheme: "2+1", afterMs: 0 } });
+  firstVersion = (await client.put("history/a", "1")).file.version;
+  await client.delete("history/a", { versionId: String((await client.put("history/a", "purged")).file.version) });
+  for (const name of ["files/dir/small", "files/deleted"]) await client.put(name, "old");
+
+  await waitUntil("all nodes have the last file", async () => {
+    for await (const { holders } of client.state({ bucket: "files", prefix: "deleted" })) return holders.length === 3;
   });
-  cpSync(source, join(root, "earlier"), { recursive: true });
-  await withCluster(port, async (client) => {
-    for (const [name, content] of Object.entries(plain)) await client.put(name, content);
-    for (const name of oddNames) await client.put(name, name);
-    await client.put("files/a/b", "below a", { attributes: { mtime: "1000000000.5" } });
-    await client.delete("files/deleted");
-    modifiedAtMs = Number((await client.stat("files/big")).file.modifiedAt);
-    // Each node ends with the two chunks of the plain file, and a shard of each of the other two.
-    const isCoded = () => nodes.every((node) => chunkFilesOf(node, (size) => size > 4_000_000).length === 1);
-    const isDone = async () =>
-      isCoded() && nodes.every((node) => chunkFilesOf(node, (size) => size > 1000).length === 4);
-    const condition = () => isDone().catch(() => false);
-    await waitUntil("the shards have replaced the copies", condition, 120_000);
-  });
-}, 2 * buildTimeoutMs);
+  await cluster.dataNode(1).stop();
+  const [storeId] = /[0-9a-f]{32}/.exec(readFileSync(join(nodes[0], "records"), "utf8"));
+  for (const path of [nodes[0], join(ssd, storeId)])
+    cpSync(path, path.replace(source, join(root, "earlier")), { recursive: true });
+  await cluster.start(cluster.dataNode(1));
+  await cluster.ready();
+
+  for (const [name, content] of Object.entries(plain)) await client.put(name, content);
+  for (const name of oddNames) await client.put(name, name);
+  await client.put("files/a/b", "below a", { attributes: { mtime: "1000000000.5" } });
+  await client.delete("files/deleted");
+  modifiedAtMs = Number((await client.stat("files/big")).file.modifiedAt);
+  // Each node ends with the two chunks of the plain file, and a shard of each of the other two.
+  const isCoded = () => nodes.every((node) => chunkFilesOf(node, (size) => size > 4_000_000).length === 1);
+  const isDone = async () => isCoded() && nodes.every((node) => chunkFilesOf(node, (size) => size > 1000).length === 4);
+  const condition = () => isDone().catch(() => false);
+  await waitUntil("the shards have replaced the copies", condition, 120_000);
+});
 
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
@@ -108,27 +97,27 @@ test("all files arrive with their times, odd names stay inside the output, and t
 test("a file that only a snapshot has counts as an older version", async () => {
   const dataDir = join(root, "snapshot");
   {
-    await using cluster = await startCluster({ nodes: 1, dataDir });
+    await using cluster = await startCluster({ nodes: 1, dataDir, superNode: { partitions: 8 } });
     await using client = await connect({ endpoints: cluster.endpoints });
-    await client.put("files/gone", big);
+    await client.put("files/gone", chunked);
     await client.snapshots.create("files");
     await client.delete("files/gone");
   }
   const { written } = await salvaged([dataDir], newOutput(), "--versions");
-  expect(written["_versions/files/gone@snapshot-2"]).toBe(hashOf(big));
+  expect(written["_versions/files/gone@snapshot-2"]).toBe(hashOf(chunked));
 });
 
 test("an encrypted object is kept apart with its envelope, and put --salvaged brings it back", async () => {
   const [dataDir, output] = [join(root, "encrypted"), newOutput()];
   const attributes = { "s3:envelope": '{"kind":"customer","wrapped":"a"}', "s3:sealed": "{}", note: "two\nlines" };
-  await using cluster = await startCluster({ nodes: 1, dataDir });
-  await (await cluster.client()).put("files/dir/secret", big, { attributes, ciphertext: true });
+  await using cluster = await startCluster({ nodes: 1, dataDir, superNode: { partitions: 8 } });
+  await (await cluster.client()).put("files/dir/secret", chunked, { attributes, ciphertext: true });
   await cluster.close();
   const { code, findings, written } = await salvaged([dataDir], output);
   expect([code, Object.keys(written)]).toEqual([0, ["_encrypted/files/dir/secret"]]);
   expect(findings).toMatchObject([{ kind: "note", reason: expect.stringContaining("--salvaged") }]);
 
-  await using fresh = await startCluster({ nodes: 1 });
+  await using fresh = await startCluster({ nodes: 1, superNode: { partitions: 8 } });
   const run = (...args: string[]) => runInProcess([...args, "--endpoint", fresh.endpoints.join()]);
   expect(await run("put", "-r", "--salvaged", join(output, "_encrypted/files/dir"), "files/back")).toMatchObject({
     code: 0,
@@ -136,11 +125,10 @@ test("an encrypted object is kept apart with its envelope, and put --salvaged br
   expect(await run("mv", "files/back/secret", "files/moved")).toMatchObject({ code: 0 });
   expect(await run("cat", "files/moved")).toMatchObject({ stdout: "", stderr: expect.stringContaining("SSE-C") });
   const { file } = await (await fresh.client()).stat("files/moved");
-  expect(file).toMatchObject({ etag: hashOf(big), attributes });
+  expect(file).toMatchObject({ etag: hashOf(chunked), attributes });
 });
 
-// It needs the right to mount, in a namespace of its own.
-(mayMount ? test : test.skip)("it works on a read-only mount", () => {
+testIf(mayMount, "the right to mount in a namespace of its own")("it works on a read-only mount", () => {
   const output = newOutput();
   const script = 'mount --bind -o ro "$1" "$1" && ! touch "$1/probe" 2>/dev/null && exec "$2" "$3" salvage "$1" "$4"';
   const args = ["-m", "sh", "-c", script, "sh", source, process.execPath, binary("client"), output];
@@ -152,7 +140,7 @@ test("any two nodes are enough to decode the shards, also after the metadata dir
   renameSync(ssd, `${ssd}-moved`);
   try {
     // At least one of two nodes has a data shard, whose absence needs decoding.
-    for (const absent of isSoak ? nodes : nodes.slice(0, 2)) {
+    for (const absent of nodes.slice(0, 2)) {
       const present = nodes.filter((node) => node !== absent);
       const { code, written } = await salvaged(present, newOutput(), "--metadata-dir", `${ssd}-moved`);
       expect([code, named(written)]).toEqual([0, expected]);

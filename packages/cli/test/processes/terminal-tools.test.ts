@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { binary, buildOnce, buildTimeoutMs, type Cluster, Program, startCluster } from "@quorumfs/test-support";
-import { soakTest } from "@quorumfs/test-support/suite";
+import { runInProcess } from "@quorumfs/test-support/cli";
 
 let cluster: Cluster;
 
@@ -15,11 +15,7 @@ function start(...args: string[]): Program {
   return new Program(binary("client"), args, { QUORUMFS_ENDPOINT: cluster.endpoints.join(",") });
 }
 
-async function quorumfs(...args: string[]) {
-  const program = start(...args);
-  const { code } = await program.ended;
-  return { code, stdout: program.stdout, stderr: program.stderr };
-}
+const quorumfs = (...args: string[]) => runInProcess(args, { QUORUMFS_ENDPOINT: cluster.endpoints.join(",") });
 
 /** Terminal control characters, except newlines. */
 const controlCharacters = /[\u0000-\u0009\u000b-\u001f\u007f-\u009f]/u;
@@ -35,7 +31,7 @@ const linesOf = (program: Program): readonly TopLine[] =>
     .slice(0, -1)
     .map((line) => JSON.parse(line) as TopLine);
 
-describe("the terminal tools, run as processes", () => {
+describe("the terminal tools", () => {
   test("doctor finds no errors in a new cluster, measures every disk and reaches every node", async () => {
     const { code, stdout, stderr } = await quorumfs("doctor", "-o", "json");
     const { findings } = JSON.parse(stdout) as { findings: { check: string; level: string; message: string }[] };
@@ -100,14 +96,5 @@ describe("the terminal tools, run as processes", () => {
       .split("\n")
       .map((line) => (JSON.parse(line) as { id: number }).id);
     expect(ids).toEqual([...new Set(ids)].toSorted((a, b) => a - b));
-  });
-
-  // terminal.test.ts completes commands and flags in a real shell.
-  soakTest.each([
-    [["quorumfs", "to"], "top"],
-    [["quorumfs", "top", "--int"], "--interval"],
-  ])("completion of %j offers %s", async (words, offered) => {
-    const { stdout } = await quorumfs("--get-yargs-completions", ...words);
-    expect(stdout.split("\n")).toContain(offered);
   });
 });

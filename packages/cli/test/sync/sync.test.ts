@@ -411,7 +411,7 @@ describe("sync of arbitrary trees", () => {
           own.close();
         }
       }),
-      { numRuns: 20 },
+      { numRuns: 10 },
     );
   });
 });

@@ -10,7 +10,7 @@ let cluster: Cluster;
 let client: QuorumFs;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3 });
+  cluster = await startCluster({ nodes: 1, superNode: { partitions: 8 } });
   client = await cluster.client();
 });
 

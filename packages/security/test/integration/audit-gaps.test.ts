@@ -2,7 +2,7 @@ import { expect, test } from "@jest/globals";
 import { startCluster } from "@quorumfs/test-support";
 
 test("a lost node's audit log is reported as missing until an operator accepts the gap", async () => {
-  await using cluster = await startCluster({ nodes: 5, superNode: { partitions: 64 } });
+  await using cluster = await startCluster({ nodes: 5, superNode: { partitions: 8 } });
   const client = await cluster.client();
   await client.buckets.create("builds", { audit: "writes" });
   await cluster.waitUntil("every node has started its log", async () =>

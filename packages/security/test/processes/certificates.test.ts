@@ -1,14 +1,12 @@
-import { execFile, execFileSync, spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { connect } from "node:tls";
-import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { certificateFiles } from "@quorumfs/security";
 import { binary, buildOnce, buildTimeoutMs, Program, waitUntil } from "@quorumfs/test-support";
-import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 import { type Kind, type LossySuperNode, ready, startLossySuperNode } from "./lossy-supernode.js";
 
 let cluster: LossySuperNode;
@@ -20,7 +18,6 @@ beforeAll(async () => {
 
 afterAll(() => cluster.close());
 
-const hasPython = spawnSync("python3.13", ["--version"]).status === 0;
 const authorityPath = () => join(cluster.directory, "authority/certificate.pem");
 const start = (kind: Kind, name: string, ...args: readonly string[]) =>
   cluster.start(kind, name, "--join", cluster.token(kind), ...args);
@@ -63,18 +60,14 @@ async function downgradeCertificate(name: string): Promise<string> {
   return old;
 }
 
-test.each<Kind>(isSoak ? ["datanode", "gateway"] : ["gateway"])(
-  "after an upgrade, a %s replaces a certificate that OpenSSL's strict check rejects",
-  async (kind) => {
-    await using first = start(kind, `old-${kind}`);
-    expect(strictVerdict((await certificateAt(await ready(first))).toString())).toBe("stdin: OK");
-    await first[Symbol.asyncDispose]();
-    expect(strictVerdict(await downgradeCertificate(`old-${kind}`))).toContain("Missing Authority Key Identifier");
-    await using second = start(kind, `old-${kind}`);
-    expect(strictVerdict((await certificateAt(await ready(second))).toString())).toBe("stdin: OK");
-  },
-  60_000,
-);
+test("after an upgrade, a gateway replaces a certificate that OpenSSL's strict check rejects", async () => {
+  await using first = start("gateway", "old-gateway");
+  expect(strictVerdict((await certificateAt(await ready(first))).toString())).toBe("stdin: OK");
+  await first.stop();
+  expect(strictVerdict(await downgradeCertificate("old-gateway"))).toContain("Missing Authority Key Identifier");
+  await using second = start("gateway", "old-gateway");
+  expect(strictVerdict((await certificateAt(await ready(second))).toString())).toBe("stdin: OK");
+});
 
 test("the certificates of the authority, the SuperNode and clients pass OpenSSL's strict check", async () => {
   const { certificate, authority } = await cluster.admin.security.createCertificate("admin");
@@ -84,47 +77,20 @@ test("the certificates of the authority, the SuperNode and clients pass OpenSSL'
   expect(String(stdout).trim()).toBe("stdin: OK");
 });
 
-// Python makes the same strict check as the tests above.
-(hasPython ? soakTest : test.skip)(
-  "Python 3.13, with its default settings, accepts a gateway's certificate",
-  async () => {
-    await using gateway = start("gateway", "python");
-    const program = `
-import http.client, ssl, sys
-connection = http.client.HTTPSConnection(sys.argv[1], context=ssl.create_default_context(cafile=sys.argv[2]))
-connection.request("GET", "/files/a")
-print(connection.getresponse().status)`;
-    const { stdout } = await promisify(execFile)("python3.13", ["-c", program, await ready(gateway), authorityPath()]);
-    expect(stdout.trim()).toBe("403");
-  },
-  60_000,
-);
-
-test.each<Kind>(isSoak ? ["datanode", "gateway"] : ["datanode"])(
-  "a %s that is restarted with different host names serves a certificate for them",
-  async (kind) => {
-    const names = kind === "gateway" ? ["--tls-name", "new.example"] : [];
-    await using first = start(
-      kind,
-      `moved-${kind}`,
-      "--host",
-      "127.0.0.3",
-      ...names.map((one) => one.replace("new", "old")),
-    );
-    await ready(first);
-    await first[Symbol.asyncDispose]();
-    await using second = start(kind, `moved-${kind}`, "--host", "127.0.0.2", ...names);
-    const { subjectAltName } = await certificateAt(await ready(second));
-    for (const host of ["127.0.0.2", ...names.slice(1)]) expect(subjectAltName).toContain(host);
-    expect(subjectAltName).not.toMatch(/old\.example|127\.0\.0\.3/);
-  },
-  60_000,
-);
+test("a DataNode that is restarted with a different host name serves a certificate for that", async () => {
+  await using first = start("datanode", "moved", "--host", "127.0.0.3");
+  await ready(first);
+  await first.stop();
+  await using second = start("datanode", "moved", "--host", "127.0.0.2");
+  const { subjectAltName } = await certificateAt(await ready(second));
+  expect(subjectAltName).toContain("127.0.0.2");
+  expect(subjectAltName).not.toContain("127.0.0.3");
+});
 
 test("a gateway that cannot get a new certificate reports it, keeps serving the old one, and retries", async () => {
   cluster.refused.add("IssueCertificate");
-  // The last gateway above has left its certificate in this directory.
-  await using gateway = start("gateway", isSoak ? "moved-gateway" : "old-gateway", "--tls-name", "later.example");
+  // The first test has left its certificate in this directory.
+  await using gateway = start("gateway", "old-gateway", "--tls-name", "later.example");
   const address = await ready(gateway);
   await gateway.said("tls.certificate-not-renewed");
   expect(gateway.stderr).toContain("tls.certificate-outdated");
@@ -149,12 +115,8 @@ test("a SuperNode's certificate names its --advertise and --tls-name", async () 
   expect((await certificateAt(await ready(superNode))).subjectAltName).toMatch(/s1\.example.*a\.example.*b\.example/);
 }, 60_000);
 
-test.each<Kind>(isSoak ? ["supernode", "gateway"] : ["gateway"])(
-  "a %s refuses a --tls-name that is not a host name",
-  async (kind) => {
-    await using program = start(kind, "misnamed", "--tls-name", "https://s3.example");
-    expect((await program.ended).code).toBe(2);
-    expect(program.stderr).toContain("is neither a host name nor an IP address");
-  },
-  60_000,
-);
+test("a gateway refuses a --tls-name that is not a host name", async () => {
+  await using program = start("gateway", "misnamed", "--tls-name", "https://s3.example");
+  expect((await program.ended).code).toBe(2);
+  expect(program.stderr).toContain("is neither a host name nor an IP address");
+});

@@ -1,14 +1,11 @@
 import { execFileSync } from "node:child_process";
 import { cp, mkdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { beforeAll, describe, expect, test } from "@jest/globals";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect, formatLogin, logIn } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { privateFile } from "@quorumfs/platform";
-import { buildOnce, buildTimeoutMs, startCluster, VerifiedWorkload, waitUntil } from "@quorumfs/test-support";
-import { isSoak, soakTest } from "@quorumfs/test-support/suite";
-
-beforeAll(buildOnce, buildTimeoutMs);
+import { type Cluster, startCluster, VerifiedWorkload, waitUntil } from "@quorumfs/test-support";
 
 async function codeOf(work: Promise<unknown>): Promise<string> {
   return work.then(
@@ -63,51 +60,58 @@ test("a reseed disables the keys that were withdrawn after the snapshot, but not
   expect(enabled.map(({ name }) => name)).toEqual(["admin", "kept", "same", "widened"]);
 }, 240_000);
 
-test("a running cluster moves to TLS, node by node, and no operation fails", async () => {
-  await using cluster = await startCluster({ kind: "manual" });
-  await cluster.startSuperNode();
-  for (const node of [1, 2, 3]) await cluster.startNode(node);
-  await cluster.ready(false);
-  const load = ["--concurrency", "8", "--rate", isSoak ? "100" : "10", "--files", isSoak ? "50" : "20"];
-  await using plaintext = new VerifiedWorkload(cluster.endpoint, load, { XDG_CONFIG_HOME: cluster.directory });
-  await plaintext.performed(isSoak ? 50 : 20);
+// Each test goes on with the cluster that the one before has left.
+describe("a running cluster of three nodes", () => {
+  let cluster: Cluster<"manual">;
 
-  await cluster.stop("supernode");
-  await cluster.startSuperNode("--tls", "optional");
-  const { joinToken } = cluster;
-  for (const node of [1, 2, 3]) {
-    await cluster.stop(node);
-    await cluster.startNode(node, "--join", joinToken);
+  beforeAll(async () => {
+    cluster = await startCluster({ kind: "manual" });
+    await cluster.startSuperNode();
+    for (const node of [1, 2, 3]) await cluster.startNode(node);
     await cluster.ready(false);
-    // Otherwise one operation could wait through all three restarts, and time out.
-    await plaintext.performed(isSoak ? 20 : 10);
-  }
-  const login = await cluster.login();
-  const admin = await cluster.client(login);
-  const callers = await admin.security.plaintextCallers();
-  expect(callers.some(({ node }) => node === 0)).toBe(true);
-  await plaintext.expectNoFailure();
+  });
 
-  const loginFile = join(cluster.directory, "login.json");
-  await privateFile(loginFile).write(formatLogin(login));
-  await using secured = new VerifiedWorkload(cluster.endpoint, load, { QUORUMFS_LOGIN: loginFile });
-  await secured.performed(isSoak ? 50 : 20);
-  await cluster.stop("supernode");
-  await cluster.startSuperNode("--tls", "required");
-  await cluster.ready();
-  await secured.performed(isSoak ? 200 : 20);
-  await secured.expectNoFailure();
-  expect(await codeOf(connect({ endpoints: [cluster.endpoint], login: false }))).toBe("permission_denied");
-  // Nodes keep their settings and certificates across a restart without the flags.
-  await cluster.stop(1);
-  await cluster.startNode(1);
-  await cluster.ready();
-  await admin.put("files/afterwards", "x");
-}, 300_000);
+  afterAll(() => cluster.close());
 
-describe("a revoked key", () => {
-  test("is refused everywhere, also while no SuperNode is up", async () => {
-    await using cluster = await startCluster({ kind: "secure" });
+  test("moves to TLS, node by node, and no operation fails", async () => {
+    const load = ["--concurrency", "8", "--rate", "10", "--files", "20"];
+    await using plaintext = new VerifiedWorkload(cluster.endpoint, load, { XDG_CONFIG_HOME: cluster.directory });
+    await plaintext.performed(20);
+
+    await cluster.stop("supernode");
+    await cluster.startSuperNode("--tls", "optional");
+    const { joinToken } = cluster;
+    for (const node of [1, 2, 3]) {
+      await cluster.stop(node);
+      await cluster.startNode(node, "--join", joinToken);
+      await cluster.ready(false);
+      // Otherwise one operation could wait through all three restarts, and time out.
+      await plaintext.performed(10);
+    }
+    const login = await cluster.login();
+    const admin = await cluster.client(login);
+    const callers = await admin.security.plaintextCallers();
+    expect(callers.some(({ node }) => node === 0)).toBe(true);
+    await plaintext.expectNoFailure();
+
+    const loginFile = join(cluster.directory, "login.json");
+    await privateFile(loginFile).write(formatLogin(login));
+    await using secured = new VerifiedWorkload(cluster.endpoint, load, { QUORUMFS_LOGIN: loginFile });
+    await secured.performed(20);
+    await cluster.stop("supernode");
+    await cluster.startSuperNode("--tls", "required");
+    await cluster.ready();
+    await secured.performed(20);
+    await secured.expectNoFailure();
+    expect(await codeOf(connect({ endpoints: [cluster.endpoint], login: false }))).toBe("permission_denied");
+    // Nodes keep their settings and certificates across a restart without the flags.
+    await cluster.stop(1);
+    await cluster.startNode(1);
+    await cluster.ready();
+    await admin.put("files/afterwards", "x");
+  });
+
+  test("refuses a revoked key everywhere, also while no SuperNode is up", async () => {
     const login = await cluster.login();
     const admin = await cluster.client(login);
     const key = await admin.keys.create("leaked", { allow: ["all:files"] });
@@ -133,38 +137,48 @@ describe("a revoked key", () => {
     const owner = await cluster.client(await logIn(cluster.endpoint, { accessKey, secretKey }));
     await owner.put("files/a", "mine again");
     expect(await codeOf(thief.get("files/a"))).toBe("permission_denied");
-  }, 120_000);
+  });
 
-  soakTest(
-    "reaches the SuperNode later in a cluster without TLS too",
-    async () => {
-      await using cluster = await startCluster({ kind: "manual", nodes: 1 });
-      await cluster.startSuperNode("--replicas", "1");
-      await cluster.startNode(1);
-      await cluster.ready(false);
-      const { keys } = await cluster.client(false);
-      await keys.create("leaked", { allow: ["all:files"] });
-      await cluster.stop("supernode", "SIGKILL");
-      await keys.revoke("leaked");
-      expect([...(await keys.revocations()).keys()]).toEqual(["leaked"]);
-      await cluster.startSuperNode();
-      await waitUntil("the key has no pair left", async () => (await keys.list())[0]?.pairs.length === 0);
-    },
-    120_000,
-  );
+  test("lets a node whose old disk only its peers recognize join as a new one, without a token", async () => {
+    const admin = await cluster.client();
+    const directory = join(cluster.directory, "node-2");
+    await cluster.ready();
+    await cluster.stop("supernode");
+    await cluster.stop(2);
+    await cp(directory, `${directory}-copy`, { recursive: true });
+    await cluster.startNode(2);
+    await waitUntil("node 2 votes", async () => (await admin.put("files/a", "new")).acknowledged.includes(2));
+    await cluster.stop(2);
+    await rm(directory, { recursive: true });
+    await rename(`${directory}-copy`, directory);
+    await cluster.startSuperNode();
+    await cluster.startNode(2);
+    await waitUntil("it has joined as node 4", async () => (await admin.status()).nodes.some(({ id }) => id === 4));
+  });
+});
+
+test("without TLS too, a key that is revoked while no SuperNode is up reaches it later", async () => {
+  await using cluster = await startCluster({ nodes: 1, superNode: { partitions: 8 } });
+  const { keys } = await cluster.client();
+  await keys.create("leaked", { allow: ["all:files"] });
+  await cluster.kill("supernode");
+  await keys.revoke("leaked");
+  expect([...(await keys.revocations()).keys()]).toEqual(["leaked"]);
+  await cluster.restart("supernode");
+  await waitUntil("the key has no pair left", async () => (await keys.list())[0]?.pairs.length === 0);
 });
 
 describe("the certificate authority", () => {
-  test("can be an intermediate signed by a company's CA", async () => {
+  test("can be an intermediate of a company's CA, can be replaced, and TLS can be turned off again", async () => {
     await using cluster = await startCluster({ kind: "manual", nodes: 1 });
     const directory = join(cluster.directory, "supernode/authority");
     await mkdir(directory, { recursive: true });
     const openssl = (...args: readonly string[]) => execFileSync("openssl", args, { cwd: directory, stdio: "ignore" });
-    const key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"];
+    const newKey = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"];
     openssl(
       "req",
       "-x509",
-      ...key,
+      ...newKey,
       "-keyout",
       "root-key.pem",
       "-out",
@@ -174,7 +188,7 @@ describe("the certificate authority", () => {
       "-days",
       "9",
     );
-    openssl("req", "-new", ...key, "-keyout", "private-key.pem", "-out", "request.pem", "-subj", "/CN=Files");
+    openssl("req", "-new", ...newKey, "-keyout", "private-key.pem", "-out", "request.pem", "-subj", "/CN=Files");
     const signing = ["-CA", "root.pem", "-CAkey", "root-key.pem", "-CAcreateserial", "-days", "5"];
     openssl("x509", "-req", "-in", "request.pem", ...signing, "-copy_extensions", "none", "-out", "leaf.pem");
     // Make a CA certificate, which may sign others.
@@ -184,17 +198,11 @@ describe("the certificate authority", () => {
     await cluster.startSuperNode("--tls", "required", "--replicas", "1");
     await cluster.startNode(1, "--join", cluster.joinToken);
     await cluster.ready();
-    const client = await cluster.client(await cluster.login());
-    await client.put("files/a", "x");
-  }, 120_000);
-
-  test("can be replaced, and TLS can be turned off again", async () => {
-    await using cluster = await startCluster({ kind: "secure", nodes: 1 });
     const { key = { accessKey: "", secretKey: "" }, ...rest } = await cluster.login();
     const before = await cluster.client({ ...rest, key });
     await before.put("files/kept", "for ever");
+
     await cluster.stop("supernode");
-    const directory = join(cluster.directory, "supernode/authority");
     await rename(directory, `${directory}-stolen`);
     await cluster.startSuperNode("--tls", "required");
     // The key is still valid, and authenticates the cluster's new authority.

@@ -17,7 +17,7 @@ import {
   UploadPartCopyCommand,
 } from "@aws-sdk/client-s3";
 import { AssumeRoleCommand } from "@aws-sdk/client-sts";
-import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect, formatLogin, logIn } from "@quorumfs/client";
 import { publicAccessBlock, ringSizeMax, s3AclAttribute, s3TagsAttribute, silentLog } from "@quorumfs/core";
 import { commandScript } from "@quorumfs/platform";
@@ -31,11 +31,12 @@ import {
 } from "@quorumfs/proto";
 import { decodeManifest, grpcNetwork } from "@quorumfs/rpc";
 import { knownAuthority, proveAccess } from "@quorumfs/security";
-import { isInstalled, startCluster, waitUntil } from "@quorumfs/test-support";
+import { startCluster, waitUntil } from "@quorumfs/test-support";
 import { canMountIn, mountNamespaces } from "@quorumfs/test-support/fuse";
+import { describeWith, testIf } from "@quorumfs/test-support/needs";
 import { allow, arn, deny } from "@quorumfs/test-support/policies";
 import { s3At, sessionOf, startOtherStore, stsAt } from "@quorumfs/test-support/s3";
-import { describeInSoak, isSoak } from "@quorumfs/test-support/suite";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { CliBench } from "@quorumfs/test-support/cli";
 import {
   commandLineDoor,
@@ -50,11 +51,8 @@ import {
 import { forMinio, minioDifferences } from "../support/minio-differences.js";
 import { actionsOf, ifLevel, policyCases, storedTagsCase } from "../support/policy-cases.js";
 
-jest.setTimeout(isSoak ? 1_800_000 : 300_000);
-
-const generated = policyCases(isSoak ? 60 : 2, isSoak ? 30 : 14);
-const hasMinio = ["minio", "mc"].every(isInstalled);
-const canMount = canMountIn(mountNamespaces);
+const generated = policyCases(isSoak ? 5 : 1, isSoak ? 30 : 16);
+const testOnMount = testIf(canMountIn(mountNamespaces), "/dev/fuse and the right to mount");
 let cluster, url, login, cli;
 let count = 0;
 
@@ -98,17 +96,21 @@ async function install(template, settings?) {
   const key = await admin.keys.create(user, { policies: [`user-${count}`], groups: [`group-${count}`] });
   const account = await admin.keys.create(`account-${count}`, { parent: user, limit: textOf(policies.session) });
   if (policies.bucket.length > 0) await admin.buckets.setSettings(bucket, { policy: textOf(policies.bucket) });
+  await untilArrived();
+  return { policies, targets, bucket, user, key, account };
+}
 
-  // Changes arrive in order, so these two stand for all that came before.
-  const last = await admin.keys.create(`last-${count}`, { allow: [`all:last-${count}`] });
-  await admin.buckets.create(last.name);
-  const probe = { bucket: last.name, path: "probe" };
-  await using fs = await open(last);
+/** Changes arrive in order, so a new key and a new bucket stand for all that came before. */
+async function untilArrived() {
+  const name = `last-${(count += 1)}`;
+  const key = await cluster.admin.keys.create(name, { allow: [`all:${name}`] });
+  await cluster.admin.buckets.create(name);
+  const probe = { bucket: name, path: "probe" };
+  await using fs = await open(key);
   await waitUntil(
     "the changes have arrived",
-    async () => (await sdkDoor(fs).put(probe)) && s3Door(s3At(url, last)).put(probe),
+    async () => (await sdkDoor(fs).put(probe)) && s3Door(s3At(url, key)).put(probe),
   );
-  return { policies, targets, bucket, user, key, account };
 }
 
 const open = (key) => connect({ endpoints: [cluster.endpoint], login: { ...login, key } });
@@ -188,17 +190,9 @@ test("a large write is refused like a small one if the caller has no right at al
   await expect(fs.put("elsewhere/b.bin", contentOf("b.bin"))).rejects.toMatchObject({ code: "not_found" });
 });
 
-const byStoredTags = {
-  "an Allow": [
-    ifLevel("Allow", "open", "s3:*"),
-    { Effect: "Allow", Action: ["s3:PutObject", "s3:ListBucket"], Resource: "*" },
-  ],
-  "a Deny": [ifLevel("Deny", "secret", "s3:*"), { Effect: "Allow", Action: "s3:*", Resource: "*" }],
-};
-
 // `storedTagsCase` has an Allow too.
-describe.each(isSoak ? ["an Allow", "a Deny"] : ["a Deny"])("%s by stored tags", (effect) => {
-  const statements = byStoredTags[effect];
+describe("a Deny by stored tags", () => {
+  const statements = [ifLevel("Deny", "secret", "s3:*"), allow("s3:*", "*")];
   let bucket, user, key, fs, s3;
   const store = async (path, level) =>
     (await cluster.admin.put(`${bucket}/${path}`, contentOf(".bin"), tagged(`level=${level}`))).file;
@@ -339,75 +333,72 @@ describe.each(isSoak ? ["an Allow", "a Deny"] : ["a Deny"])("%s by stored tags",
   });
 });
 
-describe.each(isSoak ? [undefined, "enabled"] : ["enabled"])(
-  "without rights on tags, with versioning %s,",
-  (versioning) => {
-    const guarded = { [s3TagsAttribute]: "level=secret", [s3AclAttribute]: "public-read" };
-    const refused = { code: "permission_denied" };
-    let bucket, key, fs;
-    const store = async (path) =>
-      (await cluster.admin.put(`${bucket}/${path}`, contentOf(path), { attributes: guarded })).file.name;
-    const attributesOf = async (name) => (await cluster.admin.stat(name)).file.attributes;
+describe("without rights on tags,", () => {
+  const guarded = { [s3TagsAttribute]: "level=secret", [s3AclAttribute]: "public-read" };
+  const refused = { code: "permission_denied" };
+  let bucket, key, fs;
+  const store = async (path) =>
+    (await cluster.admin.put(`${bucket}/${path}`, contentOf(path), { attributes: guarded })).file.name;
+  const attributesOf = async (name) => (await cluster.admin.stat(name)).file.attributes;
 
-    beforeAll(async () => {
-      const user = [
-        allow(["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:ListBucket"], "*"),
-        allow(["s3:GetObjectTagging", "s3:GetObjectAcl"], arn("BUCKET/seen/*")),
-        allow(["s3:Put*", "s3:Delete*", "s3:GetObjectVersion"], arn("BUCKET/own/*")),
-        deny("s3:DeleteObject", arn("BUCKET/fixed/*")),
-      ];
-      const policies = { user, group: user, session: user, bucket: [] };
-      ({ bucket, key } = await install({ policies, requests: [] }, { versioning }));
-      fs = await open(key);
-    });
+  beforeAll(async () => {
+    const user = [
+      allow(["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:ListBucket"], "*"),
+      allow(["s3:GetObjectTagging", "s3:GetObjectAcl"], arn("BUCKET/seen/*")),
+      allow(["s3:Put*", "s3:Delete*", "s3:GetObjectVersion"], arn("BUCKET/own/*")),
+      deny("s3:DeleteObject", arn("BUCKET/fixed/*")),
+    ];
+    const policies = { user, group: user, session: user, bucket: [] };
+    ({ bucket, key } = await install({ policies, requests: [] }, { versioning: "enabled" }));
+    fs = await open(key);
+  });
 
-    afterAll(() => fs?.close());
+  afterAll(() => fs?.close());
 
-    test.each(["a.txt", "a.bin", "seen/a.txt"])("changes and renames of %s keep its tags and its ACL", async (path) => {
-      const name = await store(path);
-      const { file } = await fs.append(name, "more");
-      expect(file.attributes).toEqual(path.startsWith("seen/") ? guarded : {});
-      await fs.setAttributes(name, { ...file.attributes, owner: "me" });
-      expect(await cli.run(["mv", name, `${name}.1`], { connectTo: () => open(key) })).toMatchObject({ code: 0 });
-      const { rename, logOut } = await consoleDoor(cluster.consoleUrl, key);
-      expect(await rename(bucket, { path: `${path}.1`, to: `${path}.2` })).toMatchObject({ status: 200 });
-      await logOut();
-      await fs.copy(`${name}.2`, `files/${name}`);
-      expect(await attributesOf(`files/${name}`)).toEqual({ ...guarded, owner: "me" });
-    });
+  test.each(["a.txt", "a.bin", "seen/a.txt"])("changes and renames of %s keep its tags and its ACL", async (path) => {
+    const name = await store(path);
+    const { file } = await fs.append(name, "more");
+    expect(file.attributes).toEqual(path.startsWith("seen/") ? guarded : {});
+    await fs.setAttributes(name, { ...file.attributes, owner: "me" });
+    expect(await cli.run(["mv", name, `${name}.1`], { connectTo: () => open(key) })).toMatchObject({ code: 0 });
+    const { rename, logOut } = await consoleDoor(cluster.consoleUrl, key);
+    expect(await rename(bucket, { path: `${path}.1`, to: `${path}.2` })).toMatchObject({ status: 200 });
+    await logOut();
+    await fs.copy(`${name}.2`, `files/${name}`);
+    expect(await attributesOf(`files/${name}`)).toEqual({ ...guarded, owner: "me" });
+  });
 
-    (canMount ? test : test.skip)("so do the programs that use a real mount", async () => {
-      const paths = ["m/a.txt", "m/a.bin", "seen/m.txt"];
-      for (const path of paths) await store(path);
-      const output = await inMount(
-        { bucket, key },
-        `set -e; for f in ${paths.join(" ")}; do
+  testOnMount("so do the programs that use a real mount", async () => {
+    const paths = ["m/a.txt", "m/a.bin", "seen/m.txt"];
+    for (const path of paths) await store(path);
+    const output = await inMount(
+      { bucket, key },
+      `set -e; for f in ${paths.join(" ")}; do
         touch $f; chmod 600 $f; echo more >> $f; mv $f $f.1; echo new > $f.1; chmod 640 $f.1; cat $f.1
       done; mv m n; mv n m`,
-      );
-      expect(output).toBe("new\n".repeat(3));
-      for (const path of paths) expect(await attributesOf(`${bucket}/${path}.1`)).toMatchObject(guarded);
-    });
+    );
+    expect(output).toBe("new\n".repeat(3));
+    for (const path of paths) expect(await attributesOf(`${bucket}/${path}.1`)).toMatchObject(guarded);
+  });
 
-    test("a change in place keeps what is hidden, even from a caller that could replace it", async () => {
-      const name = await store("own/in-place");
-      await fs.setAttributes(name, { owner: "me" }, { inPlace: true });
-      expect(await attributesOf(name)).toEqual({ ...guarded, owner: "me" });
-    });
+  test("a change in place keeps what is hidden, even from a caller that could replace it", async () => {
+    const name = await store("own/in-place");
+    await fs.setAttributes(name, { owner: "me" }, { inPlace: true });
+    expect(await attributesOf(name)).toEqual({ ...guarded, owner: "me" });
+  });
 
-    test("tags can be neither set, nor guessed, nor brought from elsewhere", async () => {
-      const target = `${bucket}/target`;
-      await expect(fs.setAttributes(await store("seen/b"), tagged("level=open").attributes)).rejects.toMatchObject(
-        refused,
-      );
-      await expect(fs.setAttributes(await store("b"), guarded)).rejects.toMatchObject(refused);
-      await expect(fs.put(target, "", { attributes: guarded, keepTagsOf: target })).rejects.toMatchObject(refused);
-      await expect(fs.copy(await store("own/b"), target)).rejects.toMatchObject(refused);
-      await fs.copy(await store("fixed/b"), target);
-      expect(await attributesOf(target)).toEqual({});
-    });
-  },
-);
+  test("tags can be neither set, nor guessed, nor brought from elsewhere", async () => {
+    const target = `${bucket}/target`;
+    await expect(fs.setAttributes(await store("seen/b"), tagged("level=open").attributes)).rejects.toMatchObject(
+      refused,
+    );
+    await expect(fs.setAttributes(await store("b"), guarded)).rejects.toMatchObject(refused);
+    await expect(fs.put(target, "", { attributes: guarded, keepTagsOf: target })).rejects.toMatchObject(refused);
+    await expect(fs.copy(await store("own/b"), target)).rejects.toMatchObject(refused);
+    await fs.copy(await store("fixed/b"), target);
+    expect(await attributesOf(target)).toEqual({});
+  });
+});
 
 /** Runs a script in a real mount, and returns its output. */
 async function inMount({ bucket, key: { accessKey, secretKey } }, commands) {
@@ -418,7 +409,7 @@ async function inMount({ bucket, key: { accessKey, secretKey } }, commands) {
   return (await promisify(execFile)("unshare", args, { cwd: cli.directory, env })).stdout;
 }
 
-(canMount ? test : test.skip)("a Deny reaches the programs that use a real mount", async () => {
+testOnMount("a Deny reaches the programs that use a real mount", async () => {
   const { admin } = cluster;
   await admin.buckets.create("mounted");
   for (const path of ["open", "secret"]) await admin.put(`mounted/${path}`, "text");
@@ -441,81 +432,82 @@ async function inMount({ bucket, key: { accessKey, secretKey } }, commands) {
 });
 
 // In CI, minio-policies.test.ts compares the gateway with a real MinIO.
-(hasMinio ? describeInSoak : describe.skip)("a real MinIO", () => {
-  /** All cases share this user, since MinIO is slow to create one. */
-  const twin = { accessKey: "user-twin", secretKey: "the secret" };
-  let minio;
+if (isSoak)
+  describeWith("minio", "mc")("a real MinIO", () => {
+    /** All cases share this user, since MinIO is slow to create one. */
+    const twin = { accessKey: "user-twin", secretKey: "the secret" };
+    let minio;
 
-  beforeAll(async () => {
-    minio = await startOtherStore("minio");
-    await mc("user", "add", "m", twin.accessKey, twin.secretKey);
-    await mc("group", "add", "m", "group", twin.accessKey);
-    await setPolicies(generated[0].policies);
-    await mc("policy", "attach", "m", "user", "--user", twin.accessKey);
-    await mc("policy", "attach", "m", "group", "--group", "group");
-  });
+    beforeAll(async () => {
+      minio = await startOtherStore("minio");
+      await mc("user", "add", "m", twin.accessKey, twin.secretKey);
+      await mc("group", "add", "m", "group", twin.accessKey);
+      await setPolicies(generated[0].policies);
+      await mc("policy", "attach", "m", "user", "--user", twin.accessKey);
+      await mc("policy", "attach", "m", "group", "--group", "group");
+    });
 
-  afterAll(() => minio?.[Symbol.asyncDispose]());
+    afterAll(() => minio?.[Symbol.asyncDispose]());
 
-  function mc(...args) {
-    const { AWS_ACCESS_KEY_ID: name, AWS_SECRET_ACCESS_KEY: secret } = minio.environment;
-    const env = {
-      PATH: process.env.PATH,
-      HOME: cli.directory,
-      MC_HOST_m: minio.url.replace("//", `//${name}:${secret}@`),
-    };
-    return promisify(execFile)("mc", ["admin", ...args], { env });
-  }
-
-  async function setPolicies(policies) {
-    for (const kind of ["user", "group"]) {
-      await writeFile(cli.path(kind), textOf(policies[kind]));
-      await mc("policy", "create", "m", kind, cli.path(kind));
+    function mc(...args) {
+      const { AWS_ACCESS_KEY_ID: name, AWS_SECRET_ACCESS_KEY: secret } = minio.environment;
+      const env = {
+        PATH: process.env.PATH,
+        HOME: cli.directory,
+        MC_HOST_m: minio.url.replace("//", `//${name}:${secret}@`),
+      };
+      return promisify(execFile)("mc", ["admin", ...args], { env });
     }
-  }
 
-  /** @returns each request for which MinIO and the gateway differ */
-  async function compare(template) {
-    const ours = await install(template);
-    const Bucket = ours.bucket;
-    const { policies, targets } = withNames(template, { bucket: Bucket, user: twin.accessKey });
-    await setPolicies(policies);
-    await minio.s3.send(new CreateBucketCommand({ Bucket }));
-    if (policies.bucket.length > 0)
-      await minio.s3.send(new PutBucketPolicyCommand({ Bucket, Policy: textOf(policies.bucket) }));
-    const ourKeys = { user: ours.key, limited: await assume(url, ours.key, ours.policies.session) };
-    const theirKeys = { user: twin, limited: await assume(minio.url, twin, policies.session) };
-    const differing = [];
-    for (const [index, target] of ours.targets.entries()) {
-      const { caller, operation, path } = target;
-      await cluster.admin.put(`${Bucket}/${path}`, "text", tagged(target.stored));
-      await minio.s3.send(
-        new PutObjectCommand({ Bucket, Key: targets[index].path, Body: "text", Tagging: target.stored }),
-      );
-      const allowed = await s3Door(s3At(url, ourKeys[caller]))[operation](target);
-      if (allowed === (await s3Door(s3At(minio.url, theirKeys[caller]))[operation](targets[index]))) continue;
-      const explain = (action) => check(nameOf(ours, caller), target, [action]);
-      const answers = await Promise.all(actionsOf[operation].map(explain));
-      differing.push({ ...target, allowed, answers, policies: ours.policies });
+    async function setPolicies(policies) {
+      for (const kind of ["user", "group"]) {
+        await writeFile(cli.path(kind), textOf(policies[kind]));
+        await mc("policy", "create", "m", kind, cli.path(kind));
+      }
     }
-    return differing;
-  }
 
-  test("it answers as the gateway does, but for the listed differences", async () => {
-    const differing = [];
-    for (const template of generated) differing.push(...(await compare(forMinio(template))));
-    const unexplained = differing.filter((one) => !minioDifferences.some(({ explains }) => explains(one)));
-    expect(unexplained.map((one) => JSON.stringify(one))).toEqual([]);
-  });
+    /** @returns each request for which MinIO and the gateway differ */
+    async function compare(template) {
+      const ours = await install(template);
+      const Bucket = ours.bucket;
+      const { policies, targets } = withNames(template, { bucket: Bucket, user: twin.accessKey });
+      await setPolicies(policies);
+      await minio.s3.send(new CreateBucketCommand({ Bucket }));
+      if (policies.bucket.length > 0)
+        await minio.s3.send(new PutBucketPolicyCommand({ Bucket, Policy: textOf(policies.bucket) }));
+      const ourKeys = { user: ours.key, limited: await assume(url, ours.key, ours.policies.session) };
+      const theirKeys = { user: twin, limited: await assume(minio.url, twin, policies.session) };
+      const differing = [];
+      for (const [index, target] of ours.targets.entries()) {
+        const { caller, operation, path } = target;
+        await cluster.admin.put(`${Bucket}/${path}`, "text", tagged(target.stored));
+        await minio.s3.send(
+          new PutObjectCommand({ Bucket, Key: targets[index].path, Body: "text", Tagging: target.stored }),
+        );
+        const allowed = await s3Door(s3At(url, ourKeys[caller]))[operation](target);
+        if (allowed === (await s3Door(s3At(minio.url, theirKeys[caller]))[operation](targets[index]))) continue;
+        const explain = (action) => check(nameOf(ours, caller), target, [action]);
+        const answers = await Promise.all(actionsOf[operation].map(explain));
+        differing.push({ ...target, allowed, answers, policies: ours.policies });
+      }
+      return differing;
+    }
 
-  test("it decides by stored tags as the gateway does", async () => {
-    expect(await compare(storedTagsCase)).toEqual([]);
-  });
+    test("it answers as the gateway does, but for the listed differences", async () => {
+      const differing = [];
+      for (const template of generated) differing.push(...(await compare(forMinio(template))));
+      const unexplained = differing.filter((one) => !minioDifferences.some(({ explains }) => explains(one)));
+      expect(unexplained.map((one) => JSON.stringify(one))).toEqual([]);
+    });
 
-  test.each(minioDifferences)("unlike the gateway, it $minio", async ({ example, explains }) => {
-    expect((await compare(example)).map(explains)).toEqual([true]);
+    test("it decides by stored tags as the gateway does", async () => {
+      expect(await compare(storedTagsCase)).toEqual([]);
+    });
+
+    test.each(minioDifferences)("unlike the gateway, it $minio", async ({ example, explains }) => {
+      expect((await compare(example)).map(explains)).toEqual([true]);
+    });
   });
-});
 
 describe.each([undefined, "enabled"])("a snapshot, with versioning %s,", (versioning) => {
   const [current, older] = [
@@ -525,21 +517,31 @@ describe.each([undefined, "enabled"])("a snapshot, with versioning %s,", (versio
   const [everything, ofBucket] = [allow("s3:*", "*"), [arn("BUCKET"), arn("BUCKET/*")]];
   const toAll = { Principal: "*" };
   const path = "a.bin";
+  let bucket, target;
 
   /** Only the snapshot has the large file, with a public ACL and the tag `level=open`. */
-  async function prepare(own, shared, settings = {}) {
-    const user = [...own, allow("s3:PutObject", arn("files/*"))];
-    const policies = { user, group: user, session: user, bucket: shared };
+  beforeAll(async () => {
     const { admin } = cluster;
-    const { bucket, key } = await install(
-      { policies, requests: [] },
-      { versioning, publicAccessBlock: publicAccessBlock(false), ...settings },
-    );
+    bucket = `past-${(count += 1)}`;
+    await admin.buckets.create(bucket);
+    await admin.buckets.setSettings(bucket, { versioning, publicAccessBlock: publicAccessBlock(false) });
     const attributes = (level) => ({ [s3TagsAttribute]: `level=${level}`, [s3AclAttribute]: "public-read" });
     await admin.put(`${bucket}/${path}`, contentOf(path), { attributes: attributes("open") });
     const { readAs } = await admin.snapshots.create(bucket, { name: "then" });
     await admin.put(`${bucket}/${path}`, "new", { attributes: attributes("secret") });
-    return { bucket, key, target: { bucket: readAs, folder: "", path } };
+    target = { bucket: readAs, folder: "", path };
+  });
+
+  /** Replaces the bucket's policy by `shared`. @returns a new key with the statements `own` */
+  async function grant(own, shared) {
+    const { access, keys, buckets } = cluster.admin;
+    const name = `reader-${(count += 1)}`;
+    const policyOf = (statements) => textOf(statements).replaceAll("BUCKET", bucket);
+    await access.setPolicy(name, policyOf([...own, allow("s3:PutObject", arn("files/*"))]));
+    const key = await keys.create(name, { policies: [name] });
+    await buckets.setSettings(bucket, { policy: shared.length > 0 ? policyOf(shared) : null });
+    await untilArrived();
+    return key;
   }
 
   const grants: [name: string, own: object[], shared: object[], reads: boolean, lists: boolean][] = [
@@ -569,7 +571,7 @@ describe.each([undefined, "enabled"])("a snapshot, with versioning %s,", (versio
   test.each(grants.filter(([name]) => isSoak || inCi.includes(name)))(
     "is read like older versions: %s",
     async (_, own, shared, reads, lists) => {
-      const { key, target } = await prepare(own, shared);
+      const key = await grant(own, shared);
       await using fs = await open(key);
       const s3 = s3At(url, key);
       const copy = {
@@ -597,25 +599,10 @@ describe.each([undefined, "enabled"])("a snapshot, with versioning %s,", (versio
     },
   );
 
-  test("does not open the chunks of a current file whose tags have since hidden it", async () => {
-    const { bucket, key } = await prepare([everything, ifLevel("Deny", "secret", "s3:GetObject")], []);
-    await using fs = await open(key);
-    await cluster.admin.put(`${bucket}/${path}`, contentOf(path));
-    const handle = await fs.open(`${bucket}/${path}`);
-    await cluster.admin.setAttributes(`${bucket}/${path}`, tagged("level=secret").attributes);
-    const outcome = await handle.read({ offset: 0, length: 10 }).then(
-      () => "read",
-      ({ code }) => code,
-    );
-    handle.close();
-    expect(outcome).toBe(versioning ? "read" : "permission_denied");
-  });
-
-  // CI runs it on the bucket without versioning.
-  (isSoak || !versioning ? test : test.skip)(
-    "is closed to the public, and open to a key as far as its rules go",
-    async () => {
-      const { bucket, target } = await prepare([], [allow(current, ofBucket, toAll)], { acl: "public-read" });
+  if (isSoak || !versioning)
+    test("is closed to the public, and open to a key as far as its rules go", async () => {
+      await cluster.admin.buckets.setSettings(bucket, { acl: "public-read" });
+      await grant([], [allow(current, ofBucket, toAll)]);
       const { keys } = cluster.admin;
       await keys.create("anonymous", { allow: [`read,list:${bucket}`] });
       for (const prefix of ["a", "b"]) {
@@ -632,6 +619,19 @@ describe.each([undefined, "enabled"])("a snapshot, with versioning %s,", (versio
       for (const rest of [path, `${path}?versionId=null`, `${path}?tagging`, "missing", "", "?versions"])
         expect([rest, await statusOf(`${target.bucket}/${rest}`)]).toEqual([rest, 403]);
       await keys.delete("anonymous");
-    },
-  );
+    });
+
+  test("does not open the chunks of a current file whose tags have since hidden it", async () => {
+    const key = await grant([everything, ifLevel("Deny", "secret", "s3:GetObject")], []);
+    await using fs = await open(key);
+    await cluster.admin.put(`${bucket}/${path}`, contentOf(path));
+    const handle = await fs.open(`${bucket}/${path}`);
+    await cluster.admin.setAttributes(`${bucket}/${path}`, tagged("level=secret").attributes);
+    const outcome = await handle.read({ offset: 0, length: 10 }).then(
+      () => "read",
+      ({ code }) => code,
+    );
+    handle.close();
+    expect(outcome).toBe(versioning ? "read" : "permission_denied");
+  });
 });

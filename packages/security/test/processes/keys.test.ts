@@ -7,18 +7,11 @@ import { join } from "node:path";
 import { finished } from "node:stream/promises";
 import { S3Client } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { logIn, type NewAccessKey, type QuorumFs } from "@quorumfs/client";
-import {
-  buildOnce,
-  buildTimeoutMs,
-  clone,
-  type Cluster,
-  Program,
-  startCluster,
-  waitUntil,
-} from "@quorumfs/test-support";
+import { type AuditEntry, logIn, type NewAccessKey, type QuorumFs } from "@quorumfs/client";
+import { QuorumError } from "@quorumfs/core";
+import { type Cluster, type Program, startCluster, waitUntil } from "@quorumfs/test-support";
+import { runAsUser } from "@quorumfs/test-support/cli";
 import { send } from "@quorumfs/test-support/s3";
-import { ready } from "./lossy-supernode.js";
 
 let cluster: Cluster<"secure">;
 let admin: QuorumFs;
@@ -27,32 +20,23 @@ let url: string;
 let joinToken: string;
 
 beforeAll(async () => {
-  buildOnce();
   cluster = await startCluster({ kind: "secure", nodes: 1 });
-  admin = await cluster.client(await cluster.login());
-  joinToken = cluster.joinToken;
+  ({ admin, joinToken } = cluster);
   await startGateway();
   await quorumfs("login", "--file", join(cluster.directory, "supernode/admin-login.json"));
-}, buildTimeoutMs);
-
-afterAll(async () => {
-  await gateway[Symbol.asyncDispose]();
-  await cluster[Symbol.asyncDispose]();
 });
 
+afterAll(() => cluster.close());
+
 async function startGateway(): Promise<void> {
-  const directory = join(cluster.directory, "s3");
-  const places = ["--port", "0", "--metrics-port", "off", "--data-dir", directory, "--log-dir", directory];
-  gateway = new Program(`${clone}packages/s3-gateway/bin/quorumfs-s3.js`, ["--join", joinToken, ...places]);
-  url = `http://${await ready(gateway)}`;
+  ({ url, program: gateway } = await cluster.startGateway(joinToken));
 }
 
 /** Runs the command as the administrator. @returns its output */
 async function quorumfs(...args: readonly string[]): Promise<string> {
-  const home = { XDG_CONFIG_HOME: join(cluster.directory, "config"), XDG_CACHE_HOME: join(cluster.directory, "cache") };
-  const program = new Program(`${clone}packages/cli/bin/quorumfs.js`, ["-e", cluster.endpoint, ...args], home);
-  if ((await program.ended).code !== 0) throw new Error(program.stderr);
-  return program.stdout;
+  const { code, stdout, stderr } = await runAsUser(join(cluster.directory, "home"), ["-e", cluster.endpoint, ...args]);
+  if (code !== 0) throw new Error(stderr);
+  return stdout;
 }
 
 /** @returns `ok`, or the S3 error code */
@@ -94,6 +78,13 @@ const mebibyte = 1024 * 1024;
 async function clientOf(name: string, ...allow: readonly string[]): Promise<QuorumFs> {
   return cluster.client(await logIn(cluster.endpoint, await admin.keys.create(name, { allow })));
 }
+
+/** Runs an operation and returns its outcome instead of throwing. */
+const codeOf = (work: Promise<unknown>): Promise<string> =>
+  work.then(
+    () => "ok",
+    (thrown: unknown) => QuorumError.from(thrown).code,
+  );
 
 describe("a key that may only write", () => {
   let writer: QuorumFs;
@@ -244,6 +235,44 @@ test("the last operator cannot be locked out, even if another one remains for a 
 });
 
 describe("the audit log", () => {
+  test("records who wrote, who deleted and who was refused", async () => {
+    await admin.buckets.create("builds", { audit: "writes" });
+    const ci = await clientOf("ci", "all:builds");
+    const intern = await clientOf("intern", "read:builds/public/");
+    const did = [
+      await codeOf(ci.put("builds/release", "1.0")),
+      await codeOf(ci.get("builds/release")),
+      await codeOf(intern.get("builds/release")),
+      await codeOf(intern.delete("builds/release")),
+      await codeOf(ci.delete("builds/release")),
+    ];
+    expect(did).toEqual(["ok", "ok", "permission_denied", "permission_denied", "ok"]);
+
+    const entries: AuditEntry[] = [];
+    for await (const entry of admin.audit.entries({ bucket: "builds" })) entries.push(entry);
+    const told = entries.flatMap(({ key, operation, path, outcome }) =>
+      // On a busy machine, a client gives up an attempt and makes another.
+      operation === "note" || outcome === "cancelled" ? [] : [`${key} ${operation} ${path}: ${outcome}`],
+    );
+    // A read whose answer is late is also sent to a second DataNode, which logs it too.
+    expect([...new Set(told)]).toEqual([
+      "ci put release: ok",
+      "intern get release: permission_denied",
+      "intern delete release: permission_denied",
+      "ci delete release: ok",
+    ]);
+  });
+
+  test("can be neither turned off nor read by a bucket's administrator", async () => {
+    const owner = await clientOf("builder", "all:builds");
+    expect(await codeOf(owner.buckets.setAudit("builds", "off"))).toBe("permission_denied");
+    const read = async (): Promise<void> => {
+      for await (const _entry of owner.audit.entries());
+    };
+    expect(await codeOf(read())).toBe("permission_denied");
+    expect(await codeOf(owner.audit.verify())).toBe("permission_denied");
+  });
+
   test("names locks, and refused purges and changes of settings", async () => {
     const bucket = "vault";
     await admin.buckets.create(bucket, { audit: "writes", objectLock: {} });
@@ -274,6 +303,43 @@ describe("the audit log", () => {
     await buckets.delete("again");
     expect(await admin.buckets.create("again", { audit: "off" })).toMatchObject({ audit: "off" });
   });
+});
+
+test("the event for each change names the key that made it", async () => {
+  const ada = await clientOf("ada", "all,operate:*");
+  await ada.keys.create("temporary", { allow: ["read:files"] });
+  await ada.keys.disable("temporary");
+  await ada.keys.enable("temporary");
+  await ada.keys.rotate("temporary");
+  await ada.security.createCertificate("temporary");
+  await ada.keys.revoke("temporary");
+  await ada.keys.delete("temporary");
+  await ada.keys.export();
+  await ada.security.createJoinToken();
+  await ada.buckets.create("temporary");
+  await ada.buckets.delete("temporary");
+  const observer = await clientOf("observer", "observe:*");
+  expect([await codeOf(observer.jobs.list()), await codeOf(observer.jobs.setRate(2 ** 30))]).toEqual([
+    "ok",
+    "permission_denied",
+  ]);
+  await ada.jobs.setRate(2 ** 30);
+  await ada.scrub.start({ nodes: [1], restart: true });
+  const kinds = async () =>
+    (await admin.events({ limit: 100 })).events
+      .filter(({ message, fields }) => fields["by"] === "access key ada" && message.includes("by access key ada"))
+      .map(({ kind }) => kind);
+  const condition = async () => (await kinds()).includes("scrub.started");
+  await waitUntil("the last event is stored", condition);
+  expect(new Set(await kinds())).toEqual(
+    new Set([
+      ...["created", "disabled", "enabled", "rotated", "certified", "revoked", "deleted", "exported"].map(
+        (what) => `key.${what}`,
+      ),
+      ...["token.created", "bucket.created", "bucket.deleted", "jobs.rate-changed", "scrub.started"],
+    ]),
+  );
+  await admin.keys.delete("ada");
 });
 
 test("a caller that saves a policy which shuts it out is told so, even if a DataNode is slow to confirm", async () => {

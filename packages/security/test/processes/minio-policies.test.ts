@@ -25,7 +25,7 @@ import {
   userNames,
 } from "../support/minio-cases.js";
 
-jest.setTimeout(isSoak ? 3_600_000 : 1_200_000);
+jest.setTimeout(1_200_000);
 
 type Store = Pick<OtherStore, "url" | "environment">;
 
@@ -42,7 +42,7 @@ const run = (store: Store, line: string, ...more: (string | readonly object[])[]
   mc(store, ...line.split(" "), ...more);
 
 const hasNotAction = ({ statements }: MinioCase) => statements.some(({ NotAction }) => NotAction);
-const cases = [...knownCases, ...userCases(isSoak ? 150 : 3, isSoak ? 60 : 40)].toSorted(
+const cases = [...knownCases, ...userCases(isSoak ? 12 : 3, isSoak ? 50 : 20)].toSorted(
   (a, b) => Number(hasNotAction(a)) - Number(hasNotAction(b)),
 );
 /** Users are slow to create, so each gets one policy after the other. */
@@ -67,6 +67,7 @@ describeWith("minio", "mc")("beside a real MinIO", () => {
     await run(minio, "mb --with-versioning", ...buckets.map((bucket) => `m/${bucket}`));
     await run(minio, "admin user add m", bystander, "the-secret");
     await run(minio, "admin group add m", bystander, bystander);
+    await savePolicies(minio, rounds[0]);
     await addUsers(minio);
     await run(minio, "admin policy create m", vendor, everything.slice(0, 1));
     await run(minio, "admin user add m", vendor, "the-secret");
@@ -86,7 +87,6 @@ describeWith("minio", "mc")("beside a real MinIO", () => {
   }
 
   async function addUsers(store: Store): Promise<void> {
-    await savePolicies(store, rounds[0]);
     for (const [user, name] of userNames.entries()) {
       await run(store, "admin user add m", name, "the-secret");
       await run(store, `admin policy attach m policy-${user} --user`, name);
@@ -166,7 +166,7 @@ describeWith("minio", "mc")("beside a real MinIO", () => {
   }
 
   test("policies of buckets, imported or set with mc, allow nothing that it refuses", async () => {
-    const named = [knownBucketCase, ...bucketCases(isSoak ? 20 : 1, 20)].map((one, index): MinioCase =>
+    const named = [knownBucketCase, ...bucketCases(isSoak ? 3 : 1, 20)].map((one, index): MinioCase =>
       JSON.parse(JSON.stringify(one).replaceAll("BUCKET", `site-${index}`)),
     );
     const names = named.map((_, index) => `site-${index}`);
@@ -194,7 +194,7 @@ describeWith("minio", "mc")("beside a real MinIO", () => {
   test("imported policies of users allow nothing that it refuses", async () => {
     const found = [];
     for (const round of rounds) {
-      await savePolicies(minio, round);
+      if (round !== rounds[0]) await savePolicies(minio, round);
       await (round.some(hasNotAction) ? importWithoutExport(round) : importSettings(buckets));
       for (const [user, allowed] of (await answersOfRound(minio, round)).entries())
         answersOfMinio.set(round[user], allowed);

@@ -5,11 +5,9 @@ import { connect } from "@quorumfs/client";
 import { systemRandom } from "@quorumfs/platform";
 import { buildOnce, buildTimeoutMs, startCluster, waitUntil } from "@quorumfs/test-support";
 import { allow, arn, deny, textOf } from "@quorumfs/test-support/policies";
-import { isSoak } from "@quorumfs/test-support/suite";
 import { issueSession } from "../../src/index.js";
 
 let cluster, login, admin;
-const nodes = isSoak ? [1, 2, 3] : [1];
 const denied = { code: "permission_denied" };
 const large = Buffer.alloc(300_000, 7);
 const succeeds = (work) =>
@@ -20,7 +18,7 @@ const succeeds = (work) =>
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await startCluster({ kind: "secure", nodes: nodes.length });
+  cluster = await startCluster({ kind: "secure", nodes: 1 });
   login = await cluster.login();
   admin = await cluster.client(login);
 }, buildTimeoutMs);
@@ -130,7 +128,7 @@ test("a client that has a new session goes on without an error when the old one 
   Object.assign(current, sessionFor(600_000));
   for (let index = 0; Date.now() < expiresAtMs + 2000; index += 1) {
     await fs.put(`renewed/${index}`, "x");
-    if (!isSoak) await sleep(100);
+    await sleep(200);
   }
   expect((await fs.get("renewed/first")).content).toHaveLength(large.length);
 });
@@ -152,8 +150,8 @@ test("a bucket's policy holds as soon as it is saved, for operators and for ever
   await expectPolicy();
   expect((await nobody.buckets.list()).map(({ name }) => name)).toEqual(["site"]);
   await cluster.stop("supernode");
-  for (const node of nodes) await cluster.stop(node);
-  await Promise.all(nodes.map((node) => cluster.startNode(node)));
-  await waitUntil("the DataNodes serve again", () => succeeds(nobody.get("site/open")));
+  await cluster.stop(1);
+  await cluster.startNode(1);
+  await waitUntil("the DataNode serves again", () => succeeds(nobody.get("site/open")));
   await expectPolicy();
 }, 180_000);

@@ -117,15 +117,12 @@ async function answerOf(channel: Channel, method: AnyMethod): Promise<string> {
   }
 }
 
-/** Calls every route of every server and returns the answers. Unimplemented routes are omitted. */
-async function callAllRoutes(
-  who: Login,
-  identity?: Readonly<Record<string, string>>,
-): Promise<ReadonlyMap<string, string>> {
+/** Calls the matching routes of every server, and returns the answers. Unimplemented routes are omitted. */
+async function callAllRoutes(who: Login, { identity = {}, matching = /./ } = {}): Promise<ReadonlyMap<string, string>> {
   const answers = new Map<string, string>();
   for (const where of places()) {
     const channel = open(where, who, identity);
-    for (const method of methods) {
+    for (const method of methods.filter(({ path }) => matching.test(path))) {
       const answer = await answerOf(channel, method);
       if (answer !== "not offered")
         answers.set(`${where.server?.role} ${method.path.replace("/quorumfs.v1.", "")}`, answer);
@@ -145,13 +142,9 @@ const admittedRoutes = (answers: ReadonlyMap<string, string>): readonly string[]
 const publicRoutes = ["supernode TrustService/IssueCertificate", "supernode TrustService/ProveAuthority"];
 
 describe("every route of every service", () => {
-  test("is covered by this test", async () => {
-    const answers = await callAllRoutes(login);
-    expect(answers.size).toBeGreaterThan(50);
-  });
-
   test("reveals nothing but the SuperNodes' addresses and the roles for logins to a caller without a key", async () => {
     const answers = await callAllRoutes({ ...login, key: undefined });
+    expect(answers.size).toBeGreaterThan(50);
     expect(admittedRoutes(answers)).toEqual([
       "supernode ControlService/FindLeader",
       "supernode IdentityService/ListLoginRoles",
@@ -216,13 +209,10 @@ describe("every route of every service", () => {
     "refuses a fake DataNode: %s",
     async (_what, whoOf) => {
       const identity = { "quorumfs-cluster": login.clusterId, "quorumfs-node": "2", "quorumfs-incarnation": "1" };
-      const answers = await callAllRoutes(await whoOf(), identity);
-      const forNodes = [...answers].filter(([route]) =>
-        /(ReplicaService|SyncService|KeepChunks|ExchangeCalls|Heartbeat|GetMemory|WatchAccessKeys|ControlVote|Relay|JoinGroup)/.test(
-          route,
-        ),
-      );
-      expect(forNodes.length).toBeGreaterThan(10);
+      const matching =
+        /ReplicaService|SyncService|KeepChunks|ExchangeCalls|Heartbeat|GetMemory|WatchAccessKeys|ControlVote|Relay|JoinGroup/;
+      const forNodes = await callAllRoutes(await whoOf(), { identity, matching });
+      expect(forNodes.size).toBeGreaterThan(10);
       for (const [route, answer] of forNodes) {
         expect(`${route} ${answer}`).toMatch(
           /permission_denied|unavailable: the calling DataNode is not known here yet/,

@@ -7,8 +7,9 @@ import { silentLog } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
 import { startCluster, waitUntil } from "@quorumfs/test-support";
 import { client, startProvider } from "@quorumfs/test-support/identity-provider";
+import { startProxiedProvider } from "../support/proxied-provider.js";
 
-let cluster, provider, sso;
+let cluster, provider, proxied, sso;
 const denied = { code: "permission_denied" };
 const fails = (promise) =>
   promise.then(
@@ -23,7 +24,8 @@ const late = {
 };
 
 beforeAll(async () => {
-  [cluster, provider] = await Promise.all([startCluster({ kind: "secure", nodes: 1, console: true }), startProvider()]);
+  [provider, proxied] = await Promise.all([startProvider(), startProxiedProvider()]);
+  cluster = await startCluster({ kind: "secure", nodes: 1, console: true, environment: proxied.environment });
   const { admin, endpoint, authority } = cluster;
   sso = signOn({ endpoints: [endpoint], authority });
   await admin.buckets.create("home", { audit: "all" });
@@ -37,6 +39,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await provider?.[Symbol.asyncDispose]();
   await cluster?.[Symbol.asyncDispose]();
+  await proxied?.close();
 });
 
 async function logIn(subject, groups = ["/employees"]) {
@@ -117,6 +120,14 @@ test("a provider with Google's habits gets the secret in the body, and is asked 
   await logInAt(other, "google");
   const { url } = await sso.begin("google", "http://127.0.0.1/callback");
   expect(new URL(url).searchParams.get("access_type")).toBe("offline");
+});
+
+test("a provider's configuration, keys and endpoints are reached through HTTPS_PROXY", async () => {
+  const trust = { issuer: proxied.issuer, ...client, login: true };
+  await cluster.admin.keys.create("proxied", { trust, allow: ["read:files"] });
+  expect(await sso.finish(await sso.begin("proxied"))).toBe("pending");
+  expect((await sso.exchange("proxied", await proxied.token({ sub: "u1" }))).session.person).toBe("u1");
+  expect([...proxied.tunnels]).toEqual([`${new URL(proxied.issuer).host}:443`]);
 });
 
 test("a callback counts only for the login that it belongs to, and a changed ticket for nothing", async () => {

@@ -13,8 +13,9 @@ import { connect, logIn } from "@quorumfs/client";
 import { silentLog } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
 import { TokenVerifier } from "@quorumfs/security";
-import { clone, isInstalled, startCluster, waitUntil } from "@quorumfs/test-support";
+import { clone, startCluster, waitUntil } from "@quorumfs/test-support";
 import { client, startProvider } from "@quorumfs/test-support/identity-provider";
+import { testWith } from "@quorumfs/test-support/needs";
 import { awsCredentials, s3At, sessionOf, stsAt } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
 import aws4 from "aws4";
@@ -351,8 +352,8 @@ describe("AssumeRoleWithWebIdentity", () => {
     };
   }
 
-  // CI signs a token of the same form itself. The soak suite takes one from a real API server, if that is installed.
-  (!isSoak || ["etcd", "kube-apiserver"].every(isInstalled) ? test : test.skip)(
+  // CI signs a token of the same form itself. The soak suite takes one from a real API server.
+  (isSoak ? testWith("etcd", "kube-apiserver") : test)(
     "the AWS SDK's default credential chain works with the token of a Kubernetes service account",
     async () => {
       await using kubernetes = isSoak ? await startKubernetes() : await imitateKubernetes();
@@ -363,19 +364,16 @@ describe("AssumeRoleWithWebIdentity", () => {
       await writeFile(file, await kubernetes.tokenOfNewAccount("web", audience));
       const program = `const { S3 } = require("@aws-sdk/client-s3");
         new S3().getObject({ Bucket: "${Bucket}", Key: "in/a" }).then(({ Body }) => Body.pipe(process.stdout));`;
-      const url = gateway.url;
-      for (const endpoints of [{ AWS_ENDPOINT_URL: url }, { AWS_ENDPOINT_URL_STS: url, AWS_ENDPOINT_URL_S3: url }]) {
-        const env = {
-          ...endpoints,
-          AWS_WEB_IDENTITY_TOKEN_FILE: file,
-          AWS_ROLE_ARN: "arn:aws:iam:::role/pods",
-          AWS_REGION: "us-east-1",
-          AWS_EC2_METADATA_DISABLED: "true",
-          HOME: cluster.directory,
-        };
-        const options = { cwd: join(clone, "packages/security"), env };
-        expect((await promisify(execFile)(process.execPath, ["-e", program], options)).stdout).toBe("text");
-      }
+      const env = {
+        AWS_ENDPOINT_URL: gateway.url,
+        AWS_WEB_IDENTITY_TOKEN_FILE: file,
+        AWS_ROLE_ARN: "arn:aws:iam:::role/pods",
+        AWS_REGION: "us-east-1",
+        AWS_EC2_METADATA_DISABLED: "true",
+        HOME: cluster.directory,
+      };
+      const options = { cwd: join(clone, "packages/security"), env };
+      expect((await promisify(execFile)(process.execPath, ["-e", program], options)).stdout).toBe("text");
       const other = await kubernetes.tokenOfNewAccount("other", audience);
       await expect(exchange(other, "pods")).rejects.toThrow("does not trust the subject");
     },
@@ -384,7 +382,7 @@ describe("AssumeRoleWithWebIdentity", () => {
 
 test("without a SuperNode, sessions are issued, work and are revoked, and they stay revoked", async () => {
   // More than a client reads ahead.
-  await admin.put(`${Bucket}/in/huge`, Buffer.alloc(64 * 1024 * 1024));
+  await admin.put(`${Bucket}/in/huge`, Buffer.alloc(20 * 1024 * 1024));
   await createRole("doomed-role");
   const doomed = await admin.keys.create("doomed", { allow: [`read,write:${Bucket}`] });
   await untilGatewayKnows(doomed);

@@ -14,6 +14,7 @@ import {
   startCluster,
   waitUntil,
 } from "@quorumfs/test-support";
+import { runAsUser } from "@quorumfs/test-support/cli";
 
 let cluster: Cluster<"manual">;
 
@@ -38,9 +39,9 @@ async function addressOf(program: Program): Promise<string> {
 
 async function command(endpoint: string, ...args: readonly string[]): Promise<string> {
   const login = { QUORUMFS_LOGIN: join(cluster.directory, "supernode/admin-login.json") };
-  const program = new Program(binary("client"), ["supernode", ...args, "--endpoint", endpoint], login);
-  expect({ ...(await program.ended), stderr: program.stderr }).toMatchObject({ code: 0 });
-  return program.stdout.trim();
+  const ended = await runAsUser(join(cluster.directory, "home"), ["supernode", ...args, "-e", endpoint], login);
+  expect(ended).toMatchObject({ code: 0 });
+  return ended.stdout.trim();
 }
 
 /** Has a follower relay an empty request. @returns "done", or the code and the message of the error */

@@ -1,23 +1,20 @@
-/** A provider that only a proxy can reach, from real processes with HTTPS_PROXY. */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { type AddressInfo, connect } from "node:net";
 import { join } from "node:path";
-import { createServer as createTlsServer } from "node:tls";
 import { pipeline } from "node:stream";
-import { expect, test } from "@jest/globals";
-import { signOn } from "@quorumfs/client";
+import { createServer as createTlsServer } from "node:tls";
 import { noop } from "@quorumfs/core";
 import { temporaryDirectory } from "@quorumfs/local-cluster";
-import { startCluster } from "@quorumfs/test-support";
-import { client, startProvider } from "@quorumfs/test-support/identity-provider";
+import { startProvider } from "@quorumfs/test-support/identity-provider";
 
 const host = "id.quorumfs.test";
 const portOf = (server) => (server.address() as AddressInfo).port;
 
-test("the provider's configuration, keys and endpoints are reached through HTTPS_PROXY", async () => {
+/** An identity provider with HTTPS that only a proxy can reach, and that proxy. Both listen on loopback. */
+export async function startProxiedProvider() {
   const directory = await temporaryDirectory("quorumfs-proxy-");
   const [key, cert] = ["key.pem", "cert.pem"].map((name) => join(directory.path, name));
   const subject = ["-subj", `/CN=${host}`, "-addext", `subjectAltName=DNS:${host}`];
@@ -30,7 +27,7 @@ test("the provider's configuration, keys and endpoints are reached through HTTPS
     if (!context.body?.issuer) return;
     context.body = { ...JSON.parse(JSON.stringify(context.body).replaceAll(`http://${host}`, issuer)), issuer };
   };
-  await using provider = await startProvider([], { middleware });
+  const provider = await startProvider([], { middleware });
   const forward = (socket, port: number) => pipeline(socket, connect(port, "127.0.0.1"), socket, noop);
   const front = createTlsServer({ key: readFileSync(key), cert: readFileSync(cert) }, (socket) =>
     forward(socket, Number(new URL(provider.issuer).port)),
@@ -42,22 +39,23 @@ test("the provider's configuration, keys and endpoints are reached through HTTPS
     forward(socket, portOf(front));
   });
   await Promise.all([front, proxy].map((server) => once(server.listen(0, "127.0.0.1"), "listening")));
-  try {
-    const variables = {
+  return {
+    issuer,
+    token: (claims) => provider.token({ iss: issuer, ...claims }),
+    /** The addresses for which the proxy has been asked. */
+    tunnels,
+    /** For a process that is to use the proxy. */
+    environment: {
       HTTPS_PROXY: `127.0.0.1:${portOf(proxy)}`,
       https_proxy: "",
       no_proxy: "",
       NO_PROXY: "",
       NODE_EXTRA_CA_CERTS: cert,
-    };
-    await using cluster = await startCluster({ kind: "secure", nodes: 1, console: true, environment: variables });
-    await cluster.admin.keys.create("sso", { trust: { issuer, ...client, login: true }, allow: ["read:files"] });
-    const sso = signOn({ endpoints: [cluster.endpoint], authority: cluster.authority });
-    expect(await sso.finish(await sso.begin("sso"))).toBe("pending");
-    expect((await sso.exchange("sso", await provider.token({ iss: issuer, sub: "u1" }))).session.person).toBe("u1");
-    expect([...tunnels]).toEqual([`${host}:443`]);
-  } finally {
-    for (const server of [front, proxy]) server.close();
-    await directory.remove();
-  }
-}, 180_000);
+    },
+    async close() {
+      for (const server of [front, proxy]) server.close();
+      await provider[Symbol.asyncDispose]();
+      await directory.remove();
+    },
+  };
+}
