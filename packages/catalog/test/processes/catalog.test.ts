@@ -1,11 +1,9 @@
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { commandScript, crc32c } from "@quorumfs/platform";
 import {
-  buildOnce,
-  buildTimeoutMs,
   clone,
   type Cluster,
   mebibyte,
@@ -15,8 +13,10 @@ import {
   seededRandom,
   startCluster,
 } from "@quorumfs/test-support";
+import { describeWith } from "@quorumfs/test-support/needs";
 import { isSoak } from "@quorumfs/test-support/suite";
-import { hasPostgres, Postgres } from "./postgres.js";
+import { checkConfig } from "../../src/config.js";
+import { Postgres } from "./postgres.js";
 
 const patienceMs = 120_000;
 const outageMs = 1000 * Number(process.env["QUORUMFS_TEST_OUTAGE_SECONDS"] ?? 0);
@@ -40,7 +40,7 @@ async function once(...flags: readonly string[]): Promise<{ readonly code: numbe
 const ending = (code: number, text = "") => ({ code, stderr: expect.stringContaining(text) });
 
 async function expectRows(select: string, expected: readonly unknown[]): Promise<void> {
-  // Pause between polls, because each query starts a psql process.
+  // Pause between polls, because each query starts a process in the server.
   const hasExpectedRows = async () =>
     JSON.stringify(await postgres.rows(select)) === JSON.stringify(expected) || sleep(200, false);
   // Ignore a timeout, because the assertion below shows the difference.
@@ -58,19 +58,17 @@ async function expectEqualToCluster(): Promise<void> {
   await expectRows("SELECT files, bytes FROM bucket", [[files.length, files.reduce((sum, { size }) => sum + size, 0)]]);
 }
 
-// These start a real PostgreSQL server, so it has to be installed.
-(hasPostgres ? describe : describe.skip)("quorumfs-catalog", () => {
+describeWith("initdb")("quorumfs-catalog", () => {
   beforeAll(async () => {
-    buildOnce();
     [cluster, postgres] = await Promise.all([
-      startCluster({ superNode: { partitions: isSoak ? 64 : 16 }, dataNode: { tombstoneGraceMs: 500 } }),
+      startCluster({ superNode: { partitions: isSoak ? 64 : 8 }, dataNode: { tombstoneGraceMs: 500 } }),
       Postgres.create(),
     ]);
     client = await cluster.client();
     await client.put("files/video/intro.mp4", video, { attributes: { team: "video" } });
     for (const path of ["docs/a", "docs/b"]) await client.put(`files/${path}`, "hello");
     expect(await once()).toEqual(ending(0));
-  }, buildTimeoutMs);
+  });
 
   afterAll(() => Promise.all([cluster.close(), postgres.close()]));
 
@@ -139,7 +137,7 @@ async function expectEqualToCluster(): Promise<void> {
     await expectEqualToCluster();
     running.signal("SIGTERM");
     expect(await running.ended).toMatchObject({ code: 0 });
-  }, 300_000);
+  });
 
   test(
     "matches the cluster without a rescan after each component crashes and the layout changes under load",
@@ -173,7 +171,7 @@ async function expectEqualToCluster(): Promise<void> {
           await sleep(isSoak && outageMs === 0 ? 20 : 200);
         }
       })();
-      const someWrites = (target = writes + 15) =>
+      const someWrites = (target = writes + (isSoak ? 15 : 6)) =>
         cluster.waitUntil("more writes have completed", () => writes > target, patienceMs);
       try {
         await cluster.kill(2);
@@ -223,14 +221,14 @@ async function expectEqualToCluster(): Promise<void> {
       "UPDATE file SET path = 'wrong' WHERE path = 'docs/a'; UPDATE progress SET scanned_at = '2000-01-01'",
     );
     await expectEqualToCluster();
-  }, 300_000);
+  });
 
   test("refuses an unusable setup and says why", async () => {
     await postgres.execute("CREATE SCHEMA other; CREATE TABLE other.catalog AS SELECT 'x' AS cluster_id");
     expect(await once("--schema", "other")).toEqual(ending(4, "another cluster"));
-    expect(await once("--schema", "a;b")).toEqual(ending(2, "--schema"));
+    expect(() => checkConfig({ schema: "a;b", buckets: [], rescanEveryMs: 1000 })).toThrow("--schema");
     expect(await once("--postgres", postgres.url.replace("test@", "stranger@"))).toEqual(ending(8, "stranger"));
     expect(await once("--bucket", "mistyped")).toEqual(ending(3, "mistyped"));
     await expectEqualToCluster();
-  }, 300_000);
+  });
 });

@@ -6,14 +6,13 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { commandScript } from "@quorumfs/platform";
-import { buildOnce, buildTimeoutMs, type Cluster, localPorts, Program, startCluster } from "@quorumfs/test-support";
+import { type Cluster, localPorts, Program, startCluster } from "@quorumfs/test-support";
+import { describeWith } from "@quorumfs/test-support/needs";
 import { connectPostgres } from "../../src/adapters/postgres.js";
-import { hasPostgres, Postgres } from "./postgres.js";
-
-jest.setTimeout(buildTimeoutMs);
+import { Postgres } from "./postgres.js";
 
 const host = "127.0.0.1";
 const freePort = () => localPorts(1);
@@ -35,7 +34,7 @@ function urlOf(...ports: number[]): string {
 }
 
 function untilListed(path: string, server = postgres): Promise<void> {
-  // Pause between polls, because each query starts a psql process.
+  // Pause between polls, because each query starts a process in the server.
   const isListed = async () => {
     await sleep(200);
     return (await server.rows(`SELECT 1 FROM file WHERE path = '${path}'`)).length === 1;
@@ -83,12 +82,11 @@ async function startLink(serverPort: number) {
   };
 }
 
-(hasPostgres ? describe : describe.skip)("quorumfs-catalog", () => {
+describeWith("initdb")("quorumfs-catalog", () => {
   beforeAll(async () => {
-    buildOnce();
     port = await freePort();
     [cluster, postgres] = await Promise.all([
-      startCluster({ nodes: 1, superNode: { partitions: 8 } }),
+      startCluster({ nodes: 1, superNode: { partitions: 4 } }),
       Postgres.create(port),
     ]);
     servers.push(postgres);

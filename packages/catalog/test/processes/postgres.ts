@@ -1,22 +1,18 @@
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { chownSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { delimiter, join } from "node:path";
+import { dirname, join } from "node:path";
 import { promisify } from "node:util";
+import { pathOf } from "@quorumfs/test-support";
+import pg from "pg";
 
 const run = promisify(execFile);
-const debian = "/usr/lib/postgresql";
-const programs = [
-  ...(existsSync(debian) ? readdirSync(debian).map((version) => join(debian, version, "bin")) : []),
-  ...(process.env["PATH"] ?? "").split(delimiter),
-].find((directory) => existsSync(join(directory, "initdb")));
-
-export const hasPostgres = programs !== undefined;
 
 // PostgreSQL refuses to run as root. The user "nobody" may not be able to enter root's temporary directory.
 const nobody = process.getuid?.() === 0 ? { uid: 65534, gid: 65534 } : undefined;
-const program = (name: string): string => join(programs ?? "", name);
+/** The others lie beside `initdb`, which may be on the PATH as a link. */
+const program = (name: string): string => join(dirname(realpathSync(pathOf("initdb") ?? "")), name);
 
 /**
  * A private PostgreSQL server for one test. It listens on a socket in a temporary directory, and on loopback if it is
@@ -25,12 +21,14 @@ const program = (name: string): string => join(programs ?? "", name);
 export class Postgres {
   readonly #directory = mkdtempSync(join(nobody ? "/tmp" : tmpdir(), "quorumfs-pg-"));
   readonly url: string;
+  readonly #port: number;
   readonly #listenArgs: readonly string[];
   #server: ChildProcess | undefined;
 
   private constructor(port: number | undefined) {
-    this.url = `postgres://test@/postgres?host=${this.#directory}&port=${port ?? 5432}`;
-    this.#listenArgs = ["-p", String(port ?? 5432), "-h", port === undefined ? "" : "127.0.0.1"];
+    this.#port = port ?? 5432;
+    this.url = `postgres://test@/postgres?host=${this.#directory}&port=${this.#port}`;
+    this.#listenArgs = ["-p", String(this.#port), "-h", port === undefined ? "" : "127.0.0.1"];
     if (nobody) chownSync(this.#directory, nobody.uid, nobody.gid);
   }
 
@@ -96,8 +94,15 @@ export class Postgres {
 
   /** The values of each row, in the order of the columns. */
   async rows(select: string): Promise<unknown[][]> {
-    const json = await this.execute(`SELECT coalesce(json_agg(found), '[]') FROM (${select}) AS found`);
-    return (JSON.parse(json) as Record<string, unknown>[]).map((row) => Object.values(row));
+    // Tests poll this, and psql would cost a process each time.
+    const client = new pg.Client({ host: this.#directory, port: this.#port, user: "test", database: "postgres" });
+    await client.connect();
+    try {
+      const { rows } = await client.query(`SELECT row_to_json(found) AS json FROM (${select}) AS found`);
+      return rows.map(({ json }) => Object.values(json));
+    } finally {
+      await client.end();
+    }
   }
 
   async close(): Promise<void> {

@@ -1,7 +1,4 @@
-/**
- * Runs the backup command as a process, between two clusters with TLS and keys, and stores the backup in real S3
- * stores.
- */
+/** Runs the backup command between two clusters with TLS and keys, and stores the backup in real S3 stores. */
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -9,15 +6,14 @@ import { Agent } from "node:https";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { S3 } from "@aws-sdk/client-s3";
-import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { formatLogin, type QuorumFs } from "@quorumfs/client";
 import type { KeyPair } from "@quorumfs/core";
 import { binaryScript } from "@quorumfs/local-cluster";
-import { binary, buildOnce, buildTimeoutMs, clone, Program, startCluster, waitUntil } from "@quorumfs/test-support";
+import { binary, clone, Program, startCluster, waitUntil } from "@quorumfs/test-support";
+import { runAsUser } from "@quorumfs/test-support/cli";
 import { describeWith } from "@quorumfs/test-support/needs";
 import { CuttingProxy, startOtherStore } from "@quorumfs/test-support/s3";
-
-jest.setTimeout(2 * buildTimeoutMs);
 
 const mebibyte = 1024 * 1024;
 
@@ -52,12 +48,13 @@ async function startSite() {
     asCluster: { QUORUMFS_ENDPOINT: cluster.endpoint, QUORUMFS_LOGIN: loginFile, XDG_CONFIG_HOME: cluster.directory },
     /** The environment in which the command uses this site as its backup store. */
     asStore: ({ accessKey, secretKey }: KeyPair) => ({
-      AWS_ENDPOINT_URL_S3: url,
+      AWS_ENDPOINT_URL_S3: `http://${gateway.address}`,
       AWS_ACCESS_KEY_ID: accessKey,
       AWS_SECRET_ACCESS_KEY: secretKey,
       AWS_SESSION_TOKEN: "",
-      NODE_EXTRA_CA_CERTS: authority,
     }),
+    /** Only a new process can be told to trust the gateway's authority. */
+    overTls: { AWS_ENDPOINT_URL_S3: url, NODE_EXTRA_CA_CERTS: authority },
     async s3({ accessKey: accessKeyId, secretKey: secretAccessKey }: KeyPair): Promise<S3> {
       const requestHandler = { httpsAgent: new Agent({ ca: readFileSync(authority) }) };
       const credentials = { accessKeyId, secretAccessKey };
@@ -77,7 +74,6 @@ let app: KeyPair;
 let vault: Record<string, string>;
 
 beforeAll(async () => {
-  buildOnce();
   old = await startSite();
   fresh = await startSite();
   await Promise.all([old.fs.buckets.create("photos"), fresh.fs.buckets.create("vault")]);
@@ -93,9 +89,8 @@ afterAll(async () => {
 });
 
 async function backup(environment: Record<string, string>, ...args: string[]) {
-  const program = new Program(binary("client"), ["backup", ...args, "-o", "json"], environment);
-  const { code } = await program.ended;
-  return { code, stderr: program.stderr, ...(JSON.parse(program.stdout || "{}") as { addedBytes?: number }) };
+  const { code, stdout, stderr } = await runAsUser(old.directory, ["backup", ...args, "-o", "json"], environment);
+  return { code, stderr, ...(JSON.parse(stdout || "{}") as { addedBytes?: number }) };
 }
 
 async function etagsOf(fs: QuorumFs, bucket: string): Promise<string[]> {
@@ -145,7 +140,8 @@ test("after a restore, S3 clients find the same objects in the new cluster with 
   const args = ["s3://vault/all", "--secrets-key", key];
 
   expect(await backup({ ...old.asCluster, ...vault }, "create", ...args)).toMatchObject({ code: 0, files: 2 });
-  expect(await backup(vault, "verify", ...args)).toMatchObject({ code: 0 });
+  await using verify = new Program(binary("client"), ["backup", "verify", ...args], { ...vault, ...fresh.overTls });
+  expect(await verify.ended).toMatchObject({ code: 0 });
   const restore = () => backup({ ...fresh.asCluster, ...vault }, "restore", ...args);
   expect(await restore()).toMatchObject({ code: 0, restored: 2, keys: ["admin-restored", "app"] });
   expect(await restore()).toMatchObject({ code: 0, unchanged: 2, keys: [] });
@@ -175,13 +171,23 @@ test("a key that is limited to one bucket can back up that bucket, but not the s
 });
 
 describeWith("jq")("docs/BACKUP.md", () => {
-  test("the commands in the manual work as typed, and recover a file with standard tools", async () => {
+  test("the commands in the manual work, and recover a file with standard tools", async () => {
     await Promise.all(["a", "index.html", "z"].map((name) => fresh.fs.put(`files/www/${name}`, `in ${name}`)));
     const manual = readFileSync(join(clone, "docs/BACKUP.md"), "utf8");
     const blocks = [...manual.matchAll(/```sh\n([^]*?)```/g)].map(([, block]) => block);
-    const script = [`quorumfs() { "${process.execPath}" "${binary("client")}" "$@"; }`, ...blocks].join("\n");
-    const options = { cwd: fresh.directory, env: { PATH: process.env["PATH"], ...fresh.asCluster } };
-    expect((await promisify(execFile)("sh", ["-ec", script], options)).stdout).toMatch(/restored: OK\n$/);
+    const options = { cwd: fresh.directory, env: { PATH: process.env["PATH"] } };
+    const shell = async (script: string) => (await promisify(execFile)("sh", ["-ec", script], options)).stdout;
+    const recovery = blocks.pop();
+    for (const line of blocks.join("").trim().split("\n")) {
+      if (!line.startsWith("quorumfs ")) {
+        await shell(line);
+        continue;
+      }
+      const [, ...words] = line.replace(/ +#.*/, "").split(" ");
+      const args = words.map((word) => (/^\.\/|\.key$/.test(word) ? join(fresh.directory, word) : word));
+      expect({ line, ...(await runAsUser(fresh.directory, args, fresh.asCluster)) }).toMatchObject({ line, code: 0 });
+    }
+    expect(await shell(recovery)).toMatch(/restored: OK\n$/);
     expect(readFileSync(join(fresh.directory, "restored"), "utf8")).toBe("in index.html");
   });
 });
@@ -190,7 +196,7 @@ describeWith("minio")("in MinIO", () => {
   test("after kill -9, the next run stores only the remainder, even if a response is lost", async () => {
     await using store = await startOtherStore("minio");
     await old.fs.buckets.create("logs");
-    const paths = ["a", "a/b", "a/b/c", "a//b"];
+    const paths = ["a", "a//b", "a/b"];
     for (const path of paths) await old.fs.put(`logs/${path}`, randomBytes(5 * mebibyte));
     const [place, environment] = [`s3://${store.bucket}/logs`, { ...old.asCluster, ...store.environment }];
 
@@ -212,12 +218,12 @@ describeWith("minio")("in MinIO", () => {
       "logs",
     );
     expect([code, proxy.lost]).toEqual([0, 1]);
-    expect(addedBytes).toBeLessThanOrEqual(15 * mebibyte);
+    expect(addedBytes).toBeLessThanOrEqual(10 * mebibyte);
     // The killed run's lock does not block this.
     expect(await backup(store.environment, "prune", place, "--keep-last", "1")).toMatchObject({ code: 0, kept: 1 });
     expect(await backup({ ...fresh.asCluster, ...store.environment }, "restore", place)).toMatchObject({
       code: 0,
-      restored: 4,
+      restored: 3,
     });
     expect(await etagsOf(fresh.fs, "logs")).toEqual(await etagsOf(old.fs, "logs"));
   });

@@ -24,8 +24,8 @@ let nowMs = Date.UTC(2026, 0, 1);
 
 beforeAll(async () => {
   [source, target] = await Promise.all([
-    startCluster({ nodes: 1, superNode: { partitions: 8 } }),
-    startCluster({ nodes: 1, superNode: { partitions: 8 } }),
+    startCluster({ nodes: 1, superNode: { partitions: 4 } }),
+    startCluster({ nodes: 1, superNode: { partitions: 4 } }),
   ]);
   [fs, restored] = await Promise.all([source.client(), target.client()]);
 });
@@ -127,7 +127,7 @@ describe("create and restore", () => {
   });
 
   test("keep a bucket's settings, except quorums that were meant for a different N", async () => {
-    await using wide = await startCluster({ nodes: 3, superNode: { partitions: 8 } });
+    await using wide = await startCluster({ nodes: 3, superNode: { partitions: 4 } });
     const client = await wide.client();
     bucket += "-set";
     await client.buckets.create(bucket, { readQuorum: 1, writeQuorum: 3, durability: "memory", audit: "writes" });

@@ -1,10 +1,8 @@
 /** Imports bucket settings and accounts into a cluster with TLS: from a real MinIO, and from a gateway as any S3 store. */
-import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { AccessKeys, type KeyPair, publicAccessBlock, silentLog } from "@quorumfs/core";
-import { systemClock, systemRandom } from "@quorumfs/platform";
-import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
-import { buildOnce, buildTimeoutMs, startCluster, waitUntil } from "@quorumfs/test-support";
+import { type KeyPair, publicAccessBlock } from "@quorumfs/core";
+import { startCluster, waitUntil } from "@quorumfs/test-support";
 import { describeWith } from "@quorumfs/test-support/needs";
 import {
   allowedRequests,
@@ -12,20 +10,20 @@ import {
   mc,
   minioKeys,
   type OtherStore,
+  s3At,
+  send,
   settingsBuckets,
+  startInProcessGateway,
   startOtherStore,
   statement,
 } from "@quorumfs/test-support/s3";
 import { type Remark, SettingsImport } from "../../src/import/settings.js";
-
-jest.setTimeout(2 * buildTimeoutMs);
 
 const started: AsyncDisposable[] = [];
 let fs: QuorumFs;
 let gatewayUrl: string;
 
 beforeAll(async () => {
-  buildOnce();
   const cluster = await startCluster({ kind: "manual" });
   started.push(cluster);
   await cluster.startSuperNode("--tls", "required", "--replicas", "1");
@@ -56,7 +54,7 @@ const policyOf = (...Statement: object[]) => JSON.stringify({ Version: "2012-10-
 const isAllowed = async (who: string, action: string, resource: string, context = {}) =>
   (await fs.access.check({ who, action, resource, context })).allowed;
 
-describeWith("minio")("from MinIO", () => {
+describeWith("minio", "mc")("from MinIO", () => {
   let store: OtherStore;
   let root: KeyPair;
   const fromMinio = (cluster = fs) => importFrom(store.url, root, cluster);
@@ -117,7 +115,7 @@ describeWith("minio")("from MinIO", () => {
       anonymous: ["readGuarded"],
       inDisabledGroup: [],
     });
-    await waitUntil("the gateway has the last key", async () => (await allowedRequests(gatewayUrl)).ofRoot.length > 0);
+    await waitUntil("the gateway has the last key", () => send(s3At(gatewayUrl, minioKeys.ofRoot), "ListBuckets", {}));
     expect(await allowedRequests(gatewayUrl)).toEqual(expected);
     expect(await isAllowed("anonymous", "GetObject", "site/public/a")).toBe(true);
     const reader = (await fs.keys.list()).find(({ name }) => name === minioKeys.reader.accessKey);
@@ -198,19 +196,13 @@ describe("from another S3 store", () => {
   const everybody = { Principal: "*" };
 
   beforeAll(async () => {
-    const cluster = await startCluster({ nodes: 1, superNode: { partitions: 8 } });
+    const cluster = await startCluster({ nodes: 1, superNode: { partitions: 4 } });
     started.push(cluster);
     source = await cluster.client();
     const pair = await source.keys.create("owner", { allow: ["all:*"] });
-    const credentials = new AccessKeys();
-    for await (const keys of source.keys.watch()) {
-      credentials.install(keys);
-      break;
-    }
-    const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
-    const gateway = await startS3Gateway({ config: s3GatewayConfig({}), fs: source, credentials, ...ports });
+    const gateway = await startInProcessGateway(source);
     started.push({ [Symbol.asyncDispose]: () => gateway.close() });
-    fromStore = () => importFrom(`http://${gateway.address}`, pair);
+    fromStore = () => importFrom(gateway.url, pair);
   });
 
   test("every setting arrives, and a bucket with a Deny is closed until the end", async () => {

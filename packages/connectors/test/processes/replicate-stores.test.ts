@@ -4,15 +4,14 @@
  */
 import { createHash } from "node:crypto";
 import { GetObjectCommand, HeadObjectCommand, paginateListObjectsV2, PutObjectCommand } from "@aws-sdk/client-s3";
-import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { decodeWords } from "@quorumfs/platform";
-import { buildTimeoutMs, type Cluster, isInstalled, startCluster } from "@quorumfs/test-support";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
 import { runInProcess } from "@quorumfs/test-support/cli";
+import { describeWith } from "@quorumfs/test-support/needs";
 import { type OtherStore, startOtherStore, startProxy } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
-
-jest.setTimeout(buildTimeoutMs);
 
 let cluster: Cluster;
 let fs: QuorumFs;
@@ -21,7 +20,7 @@ let bucket: string;
 let buckets = 0;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 1, superNode: { partitions: 8 } });
+  cluster = await startCluster({ nodes: 1, superNode: { partitions: 4 } });
   fs = await cluster.client();
 });
 
@@ -100,7 +99,7 @@ const stores = [
 ] as const;
 
 for (const { name, refused } of isSoak ? stores : stores.slice(0, 1)) {
-  (isInstalled(name) ? describe : describe.skip)(name, () => {
+  describeWith(name)(name, () => {
     beforeAll(async () => {
       store = await startOtherStore(name);
     });

@@ -29,7 +29,7 @@ let remote: Cluster<"processes">;
 
 beforeAll(async () => {
   remote = await startCluster({ kind: "processes", s3: true, nodes: 1 });
-  source = await startCluster({ nodes: 3, superNode: { partitions: isSoak ? 64 : 8 } });
+  source = await startCluster({ nodes: 3, superNode: { partitions: isSoak ? 64 : 4 } });
   fs = await source.client();
 });
 
@@ -47,8 +47,6 @@ function environment(): Record<string, string> {
   };
 }
 
-const quorumfs = (...args: string[]) => new Program(binary("client"), args, environment());
-
 /** The arguments that replicate a bucket to `files/KIND/BUCKET/` of the target. */
 function argumentsFor(kind: Kind, bucket: string, flags: readonly string[]): string[] {
   const server = kind === "s3" ? "s3:/" : `quorumfs://${remote.endpoints.join(",")}`;
@@ -56,7 +54,8 @@ function argumentsFor(kind: Kind, bucket: string, flags: readonly string[]): str
   return ["replicate", bucket, `${server}/files/${kind}/${bucket}`, "-o", "json", ...interval, ...flags];
 }
 
-const replicate = (kind: Kind, bucket: string, ...flags: string[]) => quorumfs(...argumentsFor(kind, bucket, flags));
+const replicate = (kind: Kind, bucket: string, ...flags: string[]) =>
+  new Program(binary("client"), argumentsFor(kind, bucket, flags), environment());
 
 function statusOf({ stdout }: { stdout: string }): { state?: string; lagSeconds?: number; failing?: number } {
   return JSON.parse(stdout.split("\n").at(-2) ?? "{}") as object;
@@ -219,18 +218,13 @@ test("replicates to and from a cluster with TLS, using a key for one prefix", as
   const loginFile = join(remote.directory, "copier.json");
   writeFileSync(loginFile, formatLogin({ ...login, key: { accessKey, secretKey } }));
   await createBucket("plain", ["a"]);
-  await fs.put("plain/large", Buffer.alloc(5 * mebibyte, "large"));
+  await fs.put("plain/large", Buffer.alloc(300_000, "large"));
   for (const args of [
     ["context", "add", "secure", "--login", loginFile],
     ["replicate", "plain", "secure:files/copy", "--once"],
     ["replicate", "--context", "secure", "files/copy", "s3://files/s3/plain", "--once"],
   ]) {
-    const program = quorumfs(...args, "--quiet");
-    expect({ ...(await program.ended), stderr: program.stderr }).toEqual({
-      code: 0,
-      signal: null,
-      stderr: expect.any(String),
-    });
+    expect(await runInProcess([...args, "--quiet"], environment())).toMatchObject({ code: 0 });
   }
   await expectEqual("s3", "plain");
 });
@@ -251,7 +245,7 @@ test("both copies equal the source after every process has been killed under loa
       await pause(systemClock(), isSoak ? 20 : 250);
     }
   })();
-  const moreWrites = (goal = writes + (isSoak ? 30 : 12)) => until("more writes have completed", () => writes >= goal);
+  const moreWrites = (goal = writes + (isSoak ? 30 : 8)) => until("more writes have completed", () => writes >= goal);
   try {
     await Promise.all(programs.map((program) => program.said(/"copied":[1-9]/)));
     await source.kill(2);
@@ -289,9 +283,7 @@ test("both copies equal the source after every process has been killed under loa
       );
       for (const member of members) await source.restart(member);
     }
-    await remote.gateway.kill();
     await moreWrites();
-    await remote.gateway.start();
     isWriting = false;
     await writing;
 

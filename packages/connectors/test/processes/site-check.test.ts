@@ -1,9 +1,8 @@
-import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
-import { promisify } from "node:util";
 import { expect, test } from "@jest/globals";
-import { binary, patienceMs, startCluster } from "@quorumfs/test-support";
+import { patienceMs, startCluster } from "@quorumfs/test-support";
+import { runInProcess } from "@quorumfs/test-support/cli";
 
 test("site replicate names the DataNode that the other site cannot reach, and registers nothing", async () => {
   await using firewall = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
@@ -20,13 +19,13 @@ test("site replicate names the DataNode that the other site cannot reach, and re
   await backup.waitUntil("the node has joined", async () =>
     (await b.nodes()).some(({ address, state }) => address === blocked && state === "up"),
   );
-  const env = { HOME: machine.directory, QUORUMFS_TIMEOUT: `${patienceMs}ms` };
-  const quorumfs = (line) => promisify(execFile)(process.execPath, [binary("client"), ...line.split(" ")], { env });
+  const environment = { XDG_CONFIG_HOME: machine.directory, QUORUMFS_TIMEOUT: `${patienceMs}ms` };
+  const quorumfs = (line) => runInProcess(line.split(" "), environment);
   for (const [name, { endpoints }] of Object.entries({ main, backup }))
     await quorumfs(`context add ${name} ${endpoints[0]}`);
 
   // Only the way back is blocked: the copy could read its source.
-  const { stderr } = await quorumfs("site replicate files backup --context main").catch((failure) => failure);
+  const { stderr } = await quorumfs("site replicate files backup --context main");
   expect(stderr).toMatch(new RegExp(`site main cannot reach DataNodes of site backup .*${blocked}.*open these ports`));
   for (const client of [a, b]) expect(await client.sites.status()).toMatchObject({ sites: [], buckets: [] });
-}, 600_000);
+});

@@ -5,9 +5,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "@jest/globals";
 import { formatLogin } from "@quorumfs/client";
 import { noop } from "@quorumfs/core";
-import { buildOnce, patienceMs, startCluster, waitUpTo } from "@quorumfs/test-support";
+import { patienceMs, startCluster, waitUpTo } from "@quorumfs/test-support";
 import { runInProcess } from "@quorumfs/test-support/cli";
-import { isSoak } from "@quorumfs/test-support/suite";
 
 // Some of these waits span dozens of writes at both sites.
 const waitUntil = waitUpTo(3 * patienceMs);
@@ -19,7 +18,6 @@ test("a site is destroyed under load, the other takes over, and hands back to th
   );
   // The drill in containers runs those for an attack.
   expect(others).toHaveLength(2);
-  buildOnce();
   await using main = await startCluster({ kind: "machine" });
   await using backup = await startCluster({ kind: "machine" });
   const environment = { XDG_CONFIG_HOME: backup.directory, QUORUMFS_TIMEOUT: `${patienceMs}ms` };
@@ -72,7 +70,7 @@ test("a site is destroyed under load, the other takes over, and hands back to th
     while (isMainUp) {
       await write(writer).catch(noop);
       // Once there is enough to check, a few writes keep the load going.
-      await sleep(isSoak || written.length <= 40 ? 100 : 1000);
+      await sleep(written.length <= 40 ? 100 : 1000);
     }
   })();
   await waitUntil("some writes have arrived", async () => {
