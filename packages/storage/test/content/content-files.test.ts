@@ -4,7 +4,7 @@ import { afterEach, describe, expect, test } from "@jest/globals";
 import type { ContentFiles } from "@quorumfs/core";
 import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
 import { contentContract, contentOf, placesOf, publish } from "@quorumfs/test-support/content-contract";
-import { smallVolume } from "@quorumfs/test-support/disks";
+import { smallVolume, testOnVolume } from "@quorumfs/test-support/disks";
 import { turnUntil } from "@quorumfs/test-support/fakes";
 import { testKeys } from "@quorumfs/test-support/test-keys";
 import { type ContentFilesOptions, openContentFiles } from "../../src/adapters/content-files.js";
@@ -383,12 +383,8 @@ describe("content files in a directory", () => {
     expect(await readdir(join(directory, "000000"))).toEqual([]);
   });
 
-  test("a full 4 MiB volume rejects a write, drops the draft and still accepts files that fit", async () => {
+  testOnVolume("a full 4 MiB volume rejects a write, drops the draft and still accepts files that fit", async () => {
     const volume = smallVolume({ bytes: 4 * 2 ** 20 });
-    if (!volume) {
-      console.warn("SKIPPED: a full disk. This needs the right to mount a tmpfs.");
-      return;
-    }
     const files = openContentFiles({ directory: join(volume.path, "chunks") });
     try {
       const mebibyte = Buffer.alloc(2 ** 20, 5);

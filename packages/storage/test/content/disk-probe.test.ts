@@ -5,6 +5,7 @@ import type { Clock } from "@quorumfs/core";
 import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
 import { systemClock } from "@quorumfs/platform";
 import { processFacts } from "@quorumfs/service/process";
+import { testOnLinux } from "@quorumfs/test-support/needs";
 import { nodeFileSystem } from "../../src/adapters/node-file-system.js";
 import { diskProbe } from "../../src/content/disk-probe.js";
 import { FaultyFileSystem } from "./faulty-file-system.js";
@@ -68,10 +69,12 @@ describe("disk probe", () => {
 });
 
 describe("process facts", () => {
-  it("include the Node.js version and, on Linux, the file descriptors", () => {
+  it("include the Node.js version", () => {
+    expect(processFacts().runtimeVersion).toBe(process.version);
+  });
+
+  testOnLinux("include the file descriptors", () => {
     const facts = processFacts();
-    expect(facts.runtimeVersion).toBe(process.version);
-    if (process.platform !== "linux") return;
     expect(facts.filesOpen).toBeGreaterThan(2);
     expect(facts.filesMax).toBeGreaterThanOrEqual(facts.filesOpen);
   });

@@ -21,6 +21,7 @@ import {
   sweep,
   writeStore,
 } from "@quorumfs/test-support/disks";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { testKeys } from "@quorumfs/test-support/test-keys";
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
 import { checkedAtStartBytesMax } from "../../src/adapters/lmdb-page-file.js";
@@ -59,7 +60,7 @@ function stepTo(bytes: Buffer, { table = "records", at = key, level = 1 } = {}):
 
 test("no flipped bit on the path to a key hides that key from a get or a scan", () => {
   expect(pathTo(inMemory(original), "records", key)).toHaveLength(3);
-  const { silent, reported } = sweep(original, 19);
+  const { silent, reported } = sweep(original, isSoak ? 1 : 19);
   expect(silent).toEqual([]);
   expect(reported).toBeGreaterThan(40);
 });

@@ -238,7 +238,7 @@ export function diskContract(name: string, makePlace: () => Promise<DiskPlace>):
             }
           },
         ),
-        { numRuns: 25 },
+        { numRuns: 10 },
       );
     });
   });

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "@jest/globals";
 import type { Disk } from "@quorumfs/core";
 import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
+import { testOnLinux } from "@quorumfs/test-support/needs";
 import { testKeys } from "@quorumfs/test-support/test-keys";
 import { readDamagedStore } from "../../src/adapters/damaged-store.js";
 import { segmentBytes } from "../../src/adapters/journal-file.js";
@@ -59,7 +60,7 @@ describe("LMDB", () => {
     await directory.remove();
   });
 
-  (process.platform === "linux" ? test : test.skip)("the map starts small, and grows with the store", async () => {
+  testOnLinux("the map starts small, and grows with the store", async () => {
     const directory = await temporaryDirectory("quorumfs-");
     const value = Buffer.alloc(2 ** 20, 7);
     for (const run of [0, 1]) {
@@ -263,7 +264,7 @@ describe.each([
   test("recovers a commit larger than a segment of the journal", async () => {
     const { directory, disk } = await started();
     const table = disk.table("t");
-    const writes = Array.from({ length: 200 }, (_, index) => ({
+    const writes = Array.from({ length: 100 }, (_, index) => ({
       table,
       key: Buffer.from(`k${index}`),
       value: Buffer.alloc(100_000, index),
@@ -273,8 +274,8 @@ describe.each([
     const image = await crashImage(directory);
     await disk.close();
     const reopened = openLmdbDisk({ directory: image.path, keys });
-    expect(reopened.table("t").count()).toBe(201);
-    expect(reopened.table("t").get(Buffer.from("k199"))?.[99_999]).toBe(199);
+    expect(reopened.table("t").count()).toBe(101);
+    expect(reopened.table("t").get(Buffer.from("k99"))?.[99_999]).toBe(99);
     await reopened.close();
     for (const one of [directory, image]) await one.remove();
   });

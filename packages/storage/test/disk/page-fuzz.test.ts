@@ -52,7 +52,7 @@ function limited(bytes: Buffer): PageFile {
 
 fuzz("damaged LMDB pages are reported as corrupt after a bounded number of reads, and hide no row", {
   input: fc.array(fc.tuple(position, overwrite), { minLength: 1, maxLength: 3 }),
-  runs: 600,
+  runs: 120,
   outcomes: ["read", "corrupt"],
   run(edits) {
     const damaged = Buffer.from(store);

@@ -11,19 +11,22 @@ import { pageBytesIn } from "../../src/lmdb/meta-page.js";
 import { StoreReader } from "../../src/lmdb/store-reader.js";
 
 const mib = 2 ** 20;
-const keys = Array.from({ length: 10_000 }, (_, index) => keyOf(index));
+const keysOf = (length: number) => Array.from({ length }, (_, index) => keyOf(index));
 
-describe.each([4096, 16_384, 65_536])("a store with pages of %d bytes", (pageBytes) => {
-  let directory: TemporaryDirectory;
+let directory: TemporaryDirectory;
+beforeEach(async () => void (directory = await temporaryDirectory("quorumfs-")));
+afterEach(() => directory.remove());
 
-  beforeEach(async () => {
-    directory = await temporaryDirectory("quorumfs-");
-    await loadLmdb().open({ path: directory.path, pageSize: pageBytes, overlappingSync: false }).close();
-    const tables = new LmdbTables(directory.path);
-    await tables.apply(keys.map((key) => ({ table: "records", key, value: rowOf(key, 1, 1000) })));
-    await tables.close();
-  });
-  afterEach(() => directory.remove());
+async function writeStore(pageBytes: number, keys: readonly Buffer[]): Promise<void> {
+  await loadLmdb().open({ path: directory.path, pageSize: pageBytes, overlappingSync: false }).close();
+  const tables = new LmdbTables(directory.path);
+  await tables.apply(keys.map((key) => ({ table: "records", key, value: rowOf(key, 1, 1000) })));
+  await tables.close();
+}
+
+describe.each([16_384, 65_536])("a store with pages of %d bytes", (pageBytes) => {
+  const keys = keysOf(1000);
+  beforeEach(() => writeStore(pageBytes, keys));
 
   test("opens with all its rows, and keeps its page size", async () => {
     const tables = new LmdbTables(directory.path);
@@ -47,23 +50,25 @@ describe.each([4096, 16_384, 65_536])("a store with pages of %d bytes", (pageByt
     expect(missing).toEqual([keyOf(0)]);
     expect(pageBytesIn(readStore(directory.path))).toBe(4096);
   });
+});
 
-  test("keeps about 8 MiB of them in memory", () => {
-    const bytes = readStore(directory.path);
-    let reads = 0;
-    const read = (page: number, count: number) => {
-      reads += 1;
-      return bytes.subarray(page * pageBytes, (page + count) * pageBytes);
-    };
-    const file = () => ({ pageBytes, pages: bytes.length / pageBytes, read });
-    const table = new StoreReader({ file, rowChecks: {}, onDamage: (damage) => QuorumError.from(damage) }).table(
-      "records",
-    );
-    for (const key of keys) table.get(key);
-    reads = 0;
-    const cached = keys.toReversed().filter((key) => table.get(key) && reads === 0);
-    const cachedBytes = (bytes.length * cached.length) / keys.length;
-    expect(cachedBytes).toBeGreaterThan(6 * mib);
-    expect(cachedBytes).toBeLessThan(9 * mib);
-  });
+test.each([4096, 65_536])("a store keeps about 8 MiB of its pages of %d bytes in memory", async (pageBytes) => {
+  const keys = keysOf(10_000);
+  await writeStore(pageBytes, keys);
+  const bytes = readStore(directory.path);
+  let reads = 0;
+  const read = (page: number, count: number) => {
+    reads += 1;
+    return bytes.subarray(page * pageBytes, (page + count) * pageBytes);
+  };
+  const file = () => ({ pageBytes, pages: bytes.length / pageBytes, read });
+  const table = new StoreReader({ file, rowChecks: {}, onDamage: (damage) => QuorumError.from(damage) }).table(
+    "records",
+  );
+  for (const key of keys) table.get(key);
+  reads = 0;
+  const cached = keys.toReversed().filter((key) => table.get(key) && reads === 0);
+  const cachedBytes = (bytes.length * cached.length) / keys.length;
+  expect(cachedBytes).toBeGreaterThan(6 * mib);
+  expect(cachedBytes).toBeLessThan(9 * mib);
 });

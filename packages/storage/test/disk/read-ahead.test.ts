@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { noop } from "@quorumfs/core";
 import { temporaryDirectory } from "@quorumfs/local-cluster";
+import { testIf } from "@quorumfs/test-support/needs";
 import { pageFile } from "../../src/adapters/lmdb-page-file.js";
 import { openTables } from "../../src/adapters/open-tables.js";
 import { ReadAhead } from "../../src/adapters/read-ahead.js";
@@ -13,7 +14,7 @@ import { findTreeDamage, newestCommit } from "../../src/lmdb/tree-check.js";
 import { salvageCommit } from "../../src/salvage/commit-salvage.js";
 import { withCheckProgress } from "../../src/salvage/progress.js";
 
-const rows = 3000;
+const rows = 1500;
 let directory;
 let descriptor;
 
@@ -87,7 +88,7 @@ describe.each([
 
 const bytesRead = () => Number(/rchar: (\d+)/.exec(readFileSync("/proc/self/io", "utf8"))[1]);
 
-(existsSync("/proc/self/io") ? test : test.skip)(
+testIf(existsSync("/proc/self/io"), "/proc/self/io")(
   "pages are read while the caller blocks, also beside numbers that damage has garbled",
   () => {
     const [path, size] = [join(directory.path, "file"), 128 * 2 ** 20];

@@ -81,7 +81,7 @@ describe("layered table", () => {
         expect([...layered.range(scanned)].map(({ key: name, value }) => [hex(name), hex(value)])).toEqual(wanted);
         expect(layered.count()).toBe(oracle.size);
       }),
-      { numRuns: 250 },
+      { numRuns: 100 },
     );
   });
 

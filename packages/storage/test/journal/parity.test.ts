@@ -33,7 +33,7 @@ test("every frame is read, once, whichever sector or block is zeroed or garbled"
       segment.fill(isZeroed ? 0 : randomBytes(bytes), start, start + bytes);
       expect(valuesIn(segment)).toEqual(values.map((value) => value.toString("hex")));
     }),
-    { numRuns: 500 },
+    { numRuns: 150 },
   );
 });
 

@@ -2,10 +2,11 @@
 import { spawnSync } from "node:child_process";
 import { cpSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { beforeAll, expect, test } from "@jest/globals";
+import { beforeAll, expect } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
 import { temporaryDirectory } from "@quorumfs/local-cluster";
-import { buildOnce, buildTimeoutMs, isInstalled } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs } from "@quorumfs/test-support";
+import { testWith } from "@quorumfs/test-support/needs";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { readDamagedStore } from "../../src/adapters/damaged-store.js";
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
@@ -16,7 +17,6 @@ import { mendNotesIn } from "../../src/mend/mend-notes.js";
 import { isInRange } from "../../src/salvage/salvaged-table.js";
 import { rowKeyOf } from "../../src/tree/tree-root.js";
 
-if (!isInstalled("strace")) console.warn("SKIPPED: a kill during a mend. This needs strace.");
 beforeAll(buildOnce, buildTimeoutMs);
 
 const script = `
@@ -29,7 +29,7 @@ const script = `
 const names = Array.from({ length: 300 }, (_, index) => Buffer.from(String(1000 + index)));
 
 // Only strace can kill a process at an exact system call.
-(isInstalled("strace") ? test : test.skip).each(isSoak ? [false, true] : [false])(
+testWith("strace").each(isSoak ? [false, true] : [false])(
   "no kill makes a lost row look absent, or loses another (encrypted: %s)",
   async (isEncrypted) => {
     const root = await temporaryDirectory("quorumfs-");

@@ -2,9 +2,10 @@
 import { spawnSync } from "node:child_process";
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { afterAll, beforeAll, expect } from "@jest/globals";
 import { buildOnce, buildTimeoutMs, isInstalled } from "@quorumfs/test-support";
 import { smallVolume } from "@quorumfs/test-support/disks";
+import { testIf } from "@quorumfs/test-support/needs";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { readDamagedStore } from "../../src/adapters/damaged-store.js";
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
@@ -12,7 +13,6 @@ import { DataKeys } from "../../src/encryption/data-keys.js";
 import { commitIn } from "../../src/lmdb/tree-check.js";
 
 const volume = isInstalled("strace") ? smallVolume({ bytes: 4 * 2 ** 20 }) : undefined;
-if (!volume) console.warn("SKIPPED: a kill during a rebuild. This needs strace, and the right to mount a tmpfs.");
 beforeAll(buildOnce, buildTimeoutMs);
 afterAll(() => volume?.remove());
 
@@ -41,8 +41,8 @@ const cases = [
   ...(isSoak ? ["set aside", "replayed"].map((fate) => ({ fate, isEncrypted: false })) : []),
 ];
 
-// A rebuild is in place only on a volume without room, which needs the right to mount.
-(volume ? test : test.skip).each(cases)(
+// A rebuild is in place only on a volume without room.
+testIf(volume !== undefined, "strace, and the right to mount a tmpfs").each(cases)(
   "no kill loses the writes in a journal that is to be $fate (encrypted: $isEncrypted)",
   async ({ fate, isEncrypted }) => {
     const [sound, crashed, home] = ["sound", "crashed", "home"].map((name) => join(volume.path, name));

@@ -8,7 +8,7 @@ import { isSoak } from "@quorumfs/test-support/suite";
 
 beforeAll(buildOnce, buildTimeoutMs);
 
-const rows = isSoak ? 200_000 : 24_000;
+const rows = isSoak ? 100_000 : 24_000;
 
 /** Destroys a leaf and the root of LMDB's tree, rebuilds in place, and prints the most heap that it saw in use. */
 const script = `

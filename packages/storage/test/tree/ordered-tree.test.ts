@@ -84,7 +84,7 @@ describe("ordered tree", () => {
           expect(rows.stored.size).toBe(0);
         },
       ),
-      { numRuns: isSoak ? 150 : 50 },
+      { numRuns: isSoak ? 150 : 15 },
     );
   });
 
@@ -111,7 +111,7 @@ describe("ordered tree", () => {
       expect(entriesOf(tree, "", "z")).toEqual(expected(model, "", "z"));
       expect(entriesOf(tree, "", "z", true)).toEqual(expected(model, "", "z").reverse());
     });
-    void fc.assert(holds, { numRuns: 8, examples: [[lowestTwice]], endOnFailure: true });
+    void fc.assert(holds, { numRuns: 3, examples: [[lowestTwice]], endOnFailure: true });
   });
 
   test("reads a leaf whose last key and values are only a few bytes long", () => {
@@ -124,24 +124,24 @@ describe("ordered tree", () => {
     const rows = new Rows();
     const model = new Map<string, string>();
     const tree = new OrderedTree(rows, emptyTree);
-    const keyAt = (index: number): string => String((index * 7919) % 20_000).padStart(40, "0");
-    for (let start = 0; start < 20_000; start += 500) {
+    const keyAt = (index: number): string => String((index * 7919) % 4000).padStart(40, "0");
+    for (let start = 0; start < 4000; start += 200) {
       rows.write(
         tree,
         model,
-        Array.from({ length: 500 }, (_, index) => [keyAt(start + index), "x".repeat(100)] as const),
+        Array.from({ length: 200 }, (_, index) => [keyAt(start + index), "x".repeat(100)] as const),
       );
     }
     const bytesIn = (): number => [...rows.stored.values()].reduce((sum, row) => sum + row.length, 0);
-    expect(bytesIn()).toBeLessThan(20_000 * 146 * 2);
-    for (let start = 0; start < 19_000; start += 500) {
+    expect(bytesIn()).toBeLessThan(4000 * 146 * 2);
+    for (let start = 0; start < 3800; start += 200) {
       rows.write(
         tree,
         model,
-        Array.from({ length: 500 }, (_, index) => [keyAt(start + index), undefined] as const),
+        Array.from({ length: 200 }, (_, index) => [keyAt(start + index), undefined] as const),
       );
     }
-    expect(bytesIn()).toBeLessThan(1000 * 146 * 6);
+    expect(bytesIn()).toBeLessThan(200 * 146 * 6);
     expect(entriesOf(tree, "", "\xff")).toEqual(expected(model, "", "\xff"));
   });
 

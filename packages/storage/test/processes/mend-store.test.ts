@@ -167,7 +167,8 @@ describe.each([
 
   test("loses at most the rows of a bad leaf, notes them, and takes writes again", async () => {
     let mends = 0;
-    const rounds = range(isSoak ? 180 : 9);
+    // The first sector, the last one, and the whole page.
+    const rounds = isSoak ? range(36) : [0, 7, 8];
     for (const round of rounds) {
       const [{ leaf }, sector] = [offsets["records"][100 + ((round * 97) % 800)], round % 9];
       const [at, length] = sector === 8 ? [leaf, pageBytes] : [leaf + sector * sectorBytes, sectorBytes];

@@ -3,7 +3,7 @@ import { cpSync, existsSync, readFileSync, rmSync, truncateSync, writeFileSync }
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
-import { smallVolume } from "@quorumfs/test-support/disks";
+import { smallVolume, testOnVolume } from "@quorumfs/test-support/disks";
 import { testKeys } from "@quorumfs/test-support/test-keys";
 import { type DamagedStore, readDamagedStore } from "../../src/adapters/damaged-store.js";
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
@@ -28,10 +28,8 @@ const keepAll = (store: DamagedStore) => ({
   areCommitsLost: store.areCommitsLost,
 });
 
+// A rebuild is in place only on a volume without room.
 const volume = smallVolume({ bytes: 12 * 2 ** 20 });
-if (!volume) console.warn("SKIPPED: a rebuild on a full volume. This needs the right to mount a tmpfs.");
-// A rebuild is in place only on a volume without room, which needs the right to mount.
-const testOnVolume = volume ? test : test.skip;
 afterAll(() => volume?.remove());
 
 describe.each([
@@ -90,7 +88,7 @@ describe.each([
   const roots = (bytes: Buffer) => [...lists(bytes), ...commitsIn(bytes).map(({ free }) => free.root)];
   const all = (bytes: Buffer) => Array.from({ length: bytes.length / pageBytes }, (_, page) => page);
 
-  test.each([
+  testOnVolume.each([
     ["both lists of tables", lists],
     ["all four roots", roots],
   ])("keeps the files that only its journal has, without %s", async (_, pages) => {
@@ -98,7 +96,7 @@ describe.each([
     await rebuildStore(optionsOf(directory), keepAll);
     using store = readDamagedStore(optionsOf(directory));
     expect(filesIn(store.table("records"))).toEqual(journaled);
-    if (volume) expect(existsSync(join(directory, "../set-aside-1"))).toBe(false);
+    expect(existsSync(join(directory, "../set-aside-1"))).toBe(false);
   });
 
   test("keeps them if a bad sector has also hit the journal's first frame", async () => {

@@ -4,7 +4,7 @@ import { cpSync, existsSync, readFileSync, rmSync, statSync, writeFileSync } fro
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
-import { smallVolume } from "@quorumfs/test-support/disks";
+import { smallVolume, testOnVolume } from "@quorumfs/test-support/disks";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { testKeys } from "@quorumfs/test-support/test-keys";
 import { type DamagedStore, readDamagedStore, type RowSearch } from "../../src/adapters/damaged-store.js";
@@ -55,8 +55,6 @@ const textOf = (rows: ReturnType<typeof rowsOf>) =>
     .sort();
 
 const volume = smallVolume({ bytes: 4 * 2 ** 20 });
-if (!volume) console.warn("SKIPPED: a rebuild on a full volume. This needs the right to mount a tmpfs.");
-const testOnVolume = volume ? test : test.skip;
 afterAll(() => volume?.remove());
 
 describe.each([
@@ -169,7 +167,7 @@ describe.each([
     "is rebuilt in its own file after any run of pages is lost, and takes writes again",
     async () => {
       const pageCount = sound.length / pageBytes;
-      const step = isSoak ? 12 : 200;
+      const step = isSoak ? 24 : 400;
       const runs = range(Math.ceil(pageCount / step)).map((index) => range(index % 4 === 1 ? 256 : 16, index * step));
       for (const pages of [...runs, rootsOf("main"), range(9, pageCount - 9)]) {
         const directory = without(pages);

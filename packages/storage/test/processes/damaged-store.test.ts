@@ -94,8 +94,8 @@ describe.each([
     const original = readFileSync(path);
     const missing: number[] = [];
     for (let sector = 0; sector < original.length / 512; sector += 1) {
-      // The head of each page, and one more of its sectors.
-      if (!isSoak && sector % 8 !== 0 && sector % 8 !== 1 + ((sector >> 3) % 7)) continue;
+      // This stride meets every place within a page.
+      if (!isSoak && sector % 13 !== 0) continue;
       const kinds = [Buffer.alloc(512), noise(`sector ${sector}`, 512)];
       for (const bytes of kinds.filter((_, kind) => isSoak || kind === (sector >> 3) % 2)) {
         overwrite(path, sector * 512, bytes);

@@ -2,15 +2,14 @@
 import { execFileSync } from "node:child_process";
 import { appendFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, expect, test } from "@jest/globals";
+import { afterAll, expect } from "@jest/globals";
 import { lockDirectory, volumeSpace } from "@quorumfs/platform";
 import { waitUpTo } from "@quorumfs/test-support";
 import { smallVolume } from "@quorumfs/test-support/disks";
+import { testIf } from "@quorumfs/test-support/needs";
 import { LmdbTables } from "../../src/adapters/lmdb-tables.js";
 
 const volume = smallVolume({ bytes: 128 * 2 ** 20, type: "btrfs" });
-if (!volume) console.warn("SKIPPED: a full btrfs. This needs mkfs.btrfs, and the right to mount a loop device.");
-const testOnVolume = volume ? test : test.skip;
 const root = volume?.path ?? "";
 afterAll(() => volume?.remove());
 
@@ -26,7 +25,7 @@ function fillVolume(): void {
   }
 }
 
-testOnVolume(
+testIf(volume !== undefined, "mkfs.btrfs, and the right to mount a loop device")(
   "on a full btrfs, a store opens and reads, and refuses writes until there is room",
   async () => {
     const directory = join(root, "store");

@@ -1,10 +1,11 @@
-/** Tests the full check of a store at startup. CI runs a sample of the bit flips, and the soak test runs them all. */
+/** Tests the full check of a store at startup. The soak suite flips more bits. */
 import { cp, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type Disk, type Log, type LogFields, QuorumError } from "@quorumfs/core";
 import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
 import { inMemory, pathTo, readStore } from "@quorumfs/test-support/disks";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
 import { LmdbTables } from "../../src/adapters/lmdb-tables.js";
 import { findTreeDamage } from "../../src/lmdb/tree-check.js";
@@ -15,6 +16,8 @@ const names = ["records", "contents", "promises"];
 const rowsPerTable = 120;
 // Selects the bits to flip.
 const seed = 4711;
+const randomFlips = isSoak ? 50 : 2;
+const bitsOfEachByte = isSoak ? [0, 1, 2, 3, 4, 5, 6, 7] : [1];
 
 const keyOf = (index: number): Buffer => Buffer.from(`path/of/file-${index}`);
 
@@ -88,16 +91,7 @@ class WarningLog implements Log {
   }
 }
 
-interface Sample {
-  readonly randomFlips: number;
-  readonly bitsOfEachByte: readonly number[];
-}
-
-export function describeDamagedTrees(sample: Sample): void {
-  describe("a store with a flipped bit", () => flippedBitTests(sample));
-}
-
-function flippedBitTests({ randomFlips, bitsOfEachByte }: Sample): void {
+describe("a store with a flipped bit", () => {
   let original: TemporaryDirectory;
   let file: Buffer;
   let parents: ReadonlyMap<number, number>;
@@ -254,7 +248,7 @@ function flippedBitTests({ randomFlips, bitsOfEachByte }: Sample): void {
     if (node === undefined) throw new Error(`page ${page} has no branch above it`);
     return { node };
   }
-}
+});
 
 /** The offsets of the child pointers in live branches, except each branch's first. */
 function childrenIn(file: Buffer): ReadonlyMap<number, number> {

@@ -1,3 +1,0 @@
-import { describeDamagedTrees } from "./damaged-trees.js";
-
-describeDamagedTrees({ randomFlips: 3, bitsOfEachByte: [1] });
