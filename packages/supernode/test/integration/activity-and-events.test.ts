@@ -8,7 +8,7 @@ let cluster: Cluster;
 let client: QuorumFs;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3, dataNode: { compareEveryMs: 1000 } });
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 16 }, dataNode: { compareEveryMs: 1000 } });
   client = await cluster.client();
 }, patienceMs);
 

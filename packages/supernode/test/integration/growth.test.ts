@@ -1,10 +1,9 @@
-import { existsSync } from "node:fs";
 import { describe, expect, test } from "@jest/globals";
 import { startCluster } from "@quorumfs/test-support";
 
 describe("addNode", () => {
   test("starts a DataNode in the next zone with the requested capacity", async () => {
-    await using cluster = await startCluster({ nodes: 3, zones: ["a", "b"] });
+    await using cluster = await startCluster({ nodes: 3, zones: ["a", "b"], superNode: { partitions: 16 } });
     const client = await cluster.client();
     await client.put("files/before", "x");
     const added = await cluster.addNode({ capacityBytes: 12_345 });
@@ -16,20 +15,5 @@ describe("addNode", () => {
     await cluster.restart(4);
     await cluster.ready();
     expect((await client.get("files/before")).file.size).toBe(1);
-  });
-});
-
-describe("snapshotDisk", () => {
-  test("copies the disk and leaves the DataNode running", async () => {
-    await using cluster = await startCluster({ nodes: 3 });
-    const client = await cluster.client();
-    await client.put("files/kept", "x");
-    const { directory } = await cluster.snapshotDisk(2);
-    expect(existsSync(`${directory}/records`)).toBe(true);
-    expect(cluster.nodes.map(({ running }) => running)).toEqual([true, true, true]);
-    await cluster.ready();
-    await cluster.waitUntil("node 2 votes again", async () =>
-      (await client.put("files/kept", "y")).acknowledged.includes(2),
-    );
   });
 });

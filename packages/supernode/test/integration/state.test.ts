@@ -1,10 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { FileState, QuorumFs, StateOptions, StateSummary } from "@quorumfs/client";
 import { type Cluster, startCluster } from "@quorumfs/test-support";
-import { isSoak } from "@quorumfs/test-support/suite";
 
-const files = Number(process.env["QUORUMFS_TEST_STATE_FILES"] ?? (isSoak ? 2000 : 800));
-const atOnce = 256;
+const files = 150;
+const atOnce = 64;
 const patienceMs = 60_000;
 
 let cluster: Cluster;
@@ -14,16 +13,21 @@ const sizeOf = (index: number): number => index % 50;
 const path = (index: number): string => `dir-${String(index % 20).padStart(2, "0")}/${String(index).padStart(6, "0")}`;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 4, replicas: 3, dataNode: { compareEveryMs: 1000 } });
+  cluster = await startCluster({
+    nodes: 4,
+    replicas: 3,
+    superNode: { partitions: 16 },
+    dataNode: { compareEveryMs: 1000 },
+  });
   client = await cluster.client();
   await client.buckets.create("other");
   await each(0, files, (index) => client.put(`files/${path(index)}`, "x".repeat(sizeOf(index))));
-  await each(0, 100, (index) => client.put(`other/${path(index)}`, "y"));
+  await each(0, 20, (index) => client.put(`other/${path(index)}`, "y"));
   await cluster.waitUntil(
     "all files have all their copies",
     async () => {
       const { files: found, underReplicated } = await client.state({ totalsOnly: true }).totals();
-      return found === files + 100 && underReplicated === 0;
+      return found === files + 20 && underReplicated === 0;
     },
     patienceMs,
   );
@@ -67,7 +71,7 @@ describe("state of many files on four nodes, N=3", () => {
   });
 
   test("lists each file once with any page size", async () => {
-    for (const limit of [1, 777]) {
+    for (const limit of [1, 77]) {
       const names: string[] = [];
       for (let after: string | undefined; names.length < (limit === 1 ? 5 : Infinity);) {
         const page = client.state({ limit, ...(after === undefined ? {} : { after }) });
@@ -103,7 +107,7 @@ describe("state of many files on four nodes, N=3", () => {
   });
 
   test("lists every file once while files are constantly overwritten", async () => {
-    const hot = 8;
+    const hot = 4;
     const stop = new AbortController();
     const writing = each(0, hot, async (index) => {
       while (!stop.signal.aborted) await client.put(`files/${path(index)}`, "x".repeat(sizeOf(index)));

@@ -17,7 +17,7 @@ let logged: string[];
 
 beforeEach(async () => {
   logged = [];
-  fixture = new Fixture();
+  fixture = new Fixture({ partitions: 24 });
   await fixture.start(listening());
 });
 

@@ -12,7 +12,7 @@ const log = Buffer.alloc(16, 1);
 let fixture: Fixture;
 
 beforeEach(async () => {
-  fixture = new Fixture();
+  fixture = new Fixture({ partitions: 24 });
   await fixture.start();
   await fixture.startNodes(3);
 });

@@ -6,7 +6,7 @@ import { Fixture } from "./fixture.js";
 let fixture: Fixture;
 
 beforeEach(async () => {
-  fixture = new Fixture();
+  fixture = new Fixture({ partitions: 24 });
   await fixture.start();
   await fixture.startNodes(3);
 });

@@ -15,7 +15,7 @@ let fixture: Fixture;
 afterEach(() => fixture.stop());
 
 async function begin(nodes: number, config: ConstructorParameters<typeof Fixture>[0] = {}): Promise<void> {
-  fixture = new Fixture(config);
+  fixture = new Fixture({ partitions: 24, ...config });
   await fixture.start();
   await fixture.startNodes(nodes);
 }
@@ -28,6 +28,8 @@ async function plan(): Promise<LayoutPlan> {
 
 /** A single replica speeds up the tests that are not about quorums. */
 const single = { replicas: 1 };
+/** Enough partitions for several batches of moves. */
+const batched = { partitions: 1024 };
 
 test("when a single node has grown to three, the status and the plan advise three copies", async () => {
   await begin(3, single);
@@ -36,7 +38,7 @@ test("when a single node has grown to three, the status and the plan advise thre
 });
 
 describe("a node joins", () => {
-  beforeEach(() => begin(4));
+  beforeEach(() => begin(4, batched));
 
   test("it gets no partitions until a layout is applied, and the status says how to do that", async () => {
     expect(await fixture.condition()).toBe(
@@ -119,7 +121,7 @@ describe("a node joins", () => {
 });
 
 describe("stop", () => {
-  beforeEach(() => begin(2, { ...single, initialNodes: 1 }));
+  beforeEach(() => begin(2, { ...single, ...batched, initialNodes: 1 }));
 
   test("finishes the moves in progress and starts no others; apply resumes the change", async () => {
     fixture.node(2).takesOver = false;
@@ -152,7 +154,7 @@ describe("superseding a change", () => {
     fixture.node(2).takesOver = true;
     await fixture.clock.advance(10_000);
     expect((await fixture.changes()).map(({ state }) => state)).toEqual([done, superseded]);
-    expect(await fixture.shares()).toBe("1:342 2:341 3:341");
+    expect(await fixture.shares()).toBe("1:8 2:8 3:8");
   });
 
   test("the partitions of a joining node that dies are redirected to other nodes, or back to their old ones", async () => {
@@ -163,12 +165,12 @@ describe("superseding a change", () => {
     await fixture.node(2).kill();
     await fixture.clock.advance(4000);
     expect((await fixture.change()).obstacles).toEqual([
-      "waiting for DataNode 2, which is down but should get a replica (256 partitions)",
+      "waiting for DataNode 2, which is down but should get a replica (12 partitions)",
     ]);
     await fixture.apply({ 2: "lost", 3: "active" });
     await fixture.clock.advance(10_000);
     expect(await fixture.change()).toMatchObject({ state: done });
-    expect(await fixture.shares()).toBe("1:512 3:512");
+    expect(await fixture.shares()).toBe("1:12 3:12");
     const { layout, formerNodes } = await fixture.cluster();
     expect(formerNodes).toEqual([2]);
     expect(layout?.partitions.every(({ joining }) => joining.length === 0)).toBe(true);
@@ -196,12 +198,12 @@ describe("a node is removed", () => {
       state: done,
       reason: "DataNode 4 gets its share, DataNode 1 is drained",
     });
-    expect(await fixture.shares()).toBe("1:0 2:1024 3:1024 4:1024");
+    expect(await fixture.shares()).toBe("1:0 2:24 3:24 4:24");
     expect(await fixture.condition()).toBe("ready; DataNode 1 is drained and can be stopped");
     expect((await fixture.cluster()).nodes[0]).toMatchObject({ id: 1, role: 2 });
     await fixture.apply({ 1: "active" });
     await fixture.clock.advance(20_000);
-    expect(await fixture.shares()).toBe("1:768 2:768 3:768 4:768");
+    expect(await fixture.shares()).toBe("1:18 2:18 3:18 4:18");
   });
 
   test("a removed node leaves once others need none of its data, and cannot rejoin", async () => {
@@ -212,7 +214,7 @@ describe("a node is removed", () => {
     await fixture.clock.advance(10_000);
     expect(await fixture.change()).toMatchObject({
       state: moving,
-      movesDone: 512,
+      movesDone: 12,
       obstacles: ["DataNode 1 still has data of 3 partitions that other nodes must fetch"],
     });
     gone.leavingPartitions = 0;
@@ -248,13 +250,11 @@ describe("a node is removed", () => {
     await fixture.apply({ 2: "leaving" });
     await fixture.clock.advance(5000);
     expect(await fixture.change()).toMatchObject({ movesDone: 0, moving: 0 });
-    expect((await fixture.change()).obstacles[0]).toMatch(
-      /^waiting for DataNode 2, which is down.*\(1024 partitions\)$/,
-    );
+    expect((await fixture.change()).obstacles[0]).toMatch(/^waiting for DataNode 2, which is down.*\(24 partitions\)$/);
     await fixture.apply({ 2: "lost" });
     await fixture.clock.advance(20_000);
     expect(await fixture.change()).toMatchObject({ state: done });
-    expect(await fixture.shares()).toBe("1:1024 3:1024 4:1024");
+    expect(await fixture.shares()).toBe("1:24 3:24 4:24");
   });
 
   test("a replacement takes over exactly the old node's partitions", async () => {
@@ -317,7 +317,7 @@ describe("the SuperNode crashes", () => {
   test.each([1, 2, 3, 4, 5, 6, 7, 8])(
     "after commit %i of a change, it resumes the change and reaches the target",
     async (commits) => {
-      await begin(1, { ...single, initialNodes: 1 });
+      await begin(1, { ...single, ...batched, initialNodes: 1 });
       await fixture.startNodes(1);
       await fixture.clock.advance(600);
       fixture.disk.commitsLeft = commits;

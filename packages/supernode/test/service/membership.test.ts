@@ -15,7 +15,7 @@ import { Fixture } from "./fixture.js";
 let fixture: Fixture;
 
 beforeEach(async () => {
-  fixture = new Fixture();
+  fixture = new Fixture({ partitions: 24 });
   await fixture.start();
 });
 
@@ -42,7 +42,7 @@ describe("forming", () => {
     expect(await fixture.condition()).toBe("ready");
     const { layout, buckets, replicas } = await fixture.cluster();
     expect(layout).toMatchObject({ number: 1, replicas: 3 });
-    expect(layout?.partitions).toHaveLength(1024);
+    expect(layout?.partitions).toHaveLength(24);
     expect(layout?.partitions.every(({ nodes }) => [...nodes].sort().join() === "1,2,3")).toBe(true);
     expect(buckets).toMatchObject([{ id: 1, name: "files", readQuorum: 2, writeQuorum: 2, durability: 1 }]);
     expect(replicas).toBe(3);
@@ -143,7 +143,7 @@ describe("health", () => {
     await fixture.node(3).kill();
     await fixture.clock.advance(3000);
     expect(await fixture.condition()).toBe(
-      "1024 of 1024 partitions of bucket files have no quorum: DataNodes 2, 3 are down",
+      "24 of 24 partitions of bucket files have no quorum: DataNodes 2, 3 are down",
     );
   });
 

@@ -17,7 +17,7 @@ let fixture: Fixture;
 const joinAs = (node, fileRules) => node.join({ fileRules, incarnation: (node.incarnation += 1) });
 
 beforeEach(async () => {
-  fixture = new Fixture();
+  fixture = new Fixture({ partitions: 24 });
   await fixture.start();
   await fixture.startNodes(3);
   for (const node of fixture.nodes) await joinAs(node, 6);

@@ -6,12 +6,14 @@ const { LAYOUT_CHANGE_STATE_DONE: done, LAYOUT_CHANGE_STATE_STOPPED: stopped } =
 
 /** Short, because simulating virtual time takes real time too. */
 const deadAfterMs = 8000;
+/** Enough partitions for several batches of moves. */
+const batched = { partitions: 1024 };
 let fixture: Fixture;
 
 afterEach(() => fixture.stop());
 
 async function begin(nodes: number, config: ConstructorParameters<typeof Fixture>[0] = {}): Promise<void> {
-  fixture = new Fixture({ initialNodes: nodes, deadAfterMs, ...config });
+  fixture = new Fixture({ initialNodes: nodes, deadAfterMs, partitions: 24, ...config });
   await fixture.start();
   await fixture.startNodes(nodes);
 }
@@ -24,7 +26,7 @@ describe("a DataNode is dead", () => {
     expect(await fixture.changes()).toEqual([]);
     await fixture.clock.advance(18_000);
     expect(await fixture.change()).toMatchObject({ state: done, reason: "DataNode 2 has been down for 8 s" });
-    expect(await fixture.shares()).toBe("1:1024 2:0 3:1024 4:1024");
+    expect(await fixture.shares()).toBe("1:24 2:0 3:24 4:24");
     expect(await fixture.cluster()).toMatchObject({ formerNodes: [], nodes: [{}, { id: 2, role: 1 }, {}, {}] });
   });
 
@@ -39,11 +41,11 @@ describe("a DataNode is dead", () => {
     );
     await fixture.apply();
     await fixture.clock.advance(20_000);
-    expect(await fixture.shares()).toBe("1:768 2:768 3:768 4:768");
+    expect(await fixture.shares()).toBe("1:18 2:18 3:18 4:18");
   });
 
   test("if it returns during the change, it keeps the partitions that have not moved", async () => {
-    await begin(4);
+    await begin(4, batched);
     for (const node of fixture.nodes) node.takesOver = false;
     await fixture.node(2).kill();
     await fixture.clock.advance(deadAfterMs + 5000);
@@ -61,7 +63,7 @@ describe("a DataNode is dead", () => {
   });
 
   test("if an operator stops the change, the node is not replaced until it has been up, even after a restart", async () => {
-    await begin(4);
+    await begin(4, batched);
     for (const node of fixture.nodes) node.takesOver = false;
     await fixture.node(2).kill();
     await fixture.clock.advance(deadAfterMs + 5000);
@@ -94,7 +96,7 @@ describe("a DataNode is dead", () => {
     await fixture.startNodes(1);
     await fixture.node(2).kill();
     await fixture.clock.advance(deadAfterMs + 15_000);
-    expect(await fixture.shares()).toBe("1:1024 2:0 3:1024 4:1024");
+    expect(await fixture.shares()).toBe("1:24 2:0 3:24 4:24");
   });
 
   test("a spare node gets no partitions if enough others are left", async () => {
@@ -102,7 +104,7 @@ describe("a DataNode is dead", () => {
     await fixture.startNodes(1);
     await fixture.node(2).kill();
     await fixture.clock.advance(deadAfterMs + 15_000);
-    expect(await fixture.shares()).toBe("1:1024 2:0 3:1024 4:1024 5:0");
+    expect(await fixture.shares()).toBe("1:24 2:0 3:24 4:24 5:0");
   });
 
   test("it is never replaced automatically if --dead-after is 0", async () => {
@@ -128,7 +130,7 @@ describe("a DataNode is dead", () => {
   });
 
   test("a running change continues without it", async () => {
-    await begin(4);
+    await begin(4, batched);
     await fixture.startNodes(1);
     fixture.node(5).takesOver = false;
     await fixture.apply();
@@ -143,7 +145,7 @@ describe("a DataNode is dead", () => {
   });
 
   test("partitions that it was taking over are redirected to other nodes", async () => {
-    await begin(4);
+    await begin(4, batched);
     await fixture.startNodes(1);
     fixture.node(5).takesOver = false;
     await fixture.apply();
@@ -183,13 +185,13 @@ describe("a DataNode joins with an empty store at the address of one that is dow
     const fresh = Object.assign(fixture.newNode(), { port: old.port, takesOver: false });
     await fresh.start();
     await fixture.clock.advance(2000);
-    expect(await fixture.change()).toMatchObject({ moving: 256 });
+    expect(await fixture.change()).toMatchObject({ moving: 24 });
     await fresh.kill();
     await fixture.clock.advance(4000);
     await old.start();
     await fixture.clock.advance(10_000);
     expect(await fixture.change()).toMatchObject({ state: done });
-    expect(await fixture.shares()).toBe("1:1024 2:1024 3:1024 4:0");
+    expect(await fixture.shares()).toBe("1:24 2:24 3:24 4:0");
   });
 
   test("it does not replace the old node if too few other nodes are up", async () => {

@@ -8,7 +8,7 @@ import { Fixture } from "./fixture.js";
 let fixture: Fixture;
 
 beforeEach(async () => {
-  fixture = new Fixture({ initialNodes: 4 });
+  fixture = new Fixture({ initialNodes: 4, partitions: 24 });
   await fixture.start();
   await fixture.startNodes(4);
   await fixture.createBucket("more", { read: 1, write: 3 });

@@ -18,7 +18,7 @@ import { Fixture } from "./fixture.js";
 let fixture: Fixture;
 
 beforeEach(async () => {
-  fixture = new Fixture();
+  fixture = new Fixture({ partitions: 24 });
   await fixture.start();
   await fixture.startNodes(3);
   for (const node of fixture.nodes) await node.join({ fileRules: 2, incarnation: (node.incarnation += 1) });

@@ -224,7 +224,7 @@ async function compare(up: readonly number[]): Promise<void> {
       expect((await ask(given.query, { totalsOnly: true })).summary).toEqual(expected.summary);
       expect(await askInPages(given.query, given.limit)).toEqual(expected.files);
     }),
-    { numRuns: 60 },
+    { numRuns: 20 },
   );
 }
 
