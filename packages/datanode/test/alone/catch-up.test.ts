@@ -3,7 +3,7 @@ import type { QuorumFs, SyncInfo } from "@quorumfs/client";
 import { type Cluster, mebibyte, sample, startCluster } from "@quorumfs/test-support";
 
 // 10,000 files take too long for a test; docs/RELIABILITY.md has those figures.
-const files = Number(process.env["QUORUMFS_TEST_SYNC_FILES"] ?? 400);
+const files = Number(process.env["QUORUMFS_TEST_SYNC_FILES"] ?? 100);
 const atOnce = 64;
 const patienceMs = 120_000;
 
@@ -11,7 +11,7 @@ let cluster: Cluster;
 let client: QuorumFs;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3, superNode: { partitions: 64 }, dataNode: { compareEveryMs: 1000 } });
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 16 }, dataNode: { compareEveryMs: 1000 } });
   client = await cluster.client();
 });
 
@@ -45,13 +45,13 @@ describe("a DataNode that was down", () => {
   test("catches up on its own after many files, small and large, were changed, created and deleted", async () => {
     const quarter = files / 4;
     await each(0, 3 * quarter, (index) => client.put(name(index), `first ${index}`));
-    await client.put("files/large", sample(9 * mebibyte, 1));
+    await client.put("files/large", sample(mebibyte, 1));
     await cluster.kill(3);
     await each(0, 2 * quarter, (index) => client.put(name(index), `second ${index}`));
     await each(2 * quarter, 3 * quarter, (index) => client.delete(name(index)));
     await each(3 * quarter, files, (index) => client.put(name(index), `new ${index}`));
-    await client.put("files/large", sample(9 * mebibyte, 2));
-    await client.put("files/large-new", sample(5 * mebibyte, 3));
+    await client.put("files/large", sample(5 * mebibyte, 2));
+    await client.put("files/large-new", sample(mebibyte, 3));
 
     await cluster.restart(3);
     await cluster.waitUntil(

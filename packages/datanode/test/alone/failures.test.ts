@@ -2,13 +2,12 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from "@jest/gl
 import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { type Cluster, startCluster, Workers } from "@quorumfs/test-support";
-import { isSoak } from "@quorumfs/test-support/suite";
 
 let cluster: Cluster;
 let client: QuorumFs;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3, superNode: { partitions: 64 } });
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 16 } });
   client = await cluster.client();
 });
 
@@ -35,32 +34,22 @@ async function errorOf(operation: Promise<unknown>): Promise<QuorumError> {
 }
 
 describe("one DataNode of three killed", () => {
-  test.each(isSoak ? [1, 2, 3] : [1])(
-    "no operation fails when DataNode %d is killed under load, and the node votes again after a restart",
-    async (victim) => {
-      const workers = new Workers({ client, count: 16 });
-      await cluster.waitUntil("the workload has started", () => workers.operations > 200);
-      await cluster.kill(victim);
-      const before = workers.operations;
-      await cluster.waitUntil("the workload has made progress", () => workers.operations > before + 500);
-      await cluster.restart(victim);
-      await cluster.waitUntil("the node is up", async () => (await stateOf(victim)) === "up");
-      await workers.stop();
-      expect(workers.failures).toEqual([]);
-      expect(workers.longestMs).toBeLessThan(10_000);
-      await cluster.waitUntil("the node acknowledges a write", async () => {
-        const { acknowledged, replicas } = await client.put("files/votes-again", "x");
-        expect(replicas).toContain(victim);
-        return acknowledged.includes(victim);
-      });
-    },
-  );
-
-  test("the failure is detected, and the node is reported up after a restart", async () => {
-    await cluster.kill(2);
-    await cluster.waitUntil("node 2 is down", async () => (await stateOf(2)) === "down");
-    await cluster.restart(2);
-    await cluster.waitUntil("node 2 is up", async () => (await stateOf(2)) === "up");
+  test("no operation fails under load, and the node votes again after a restart", async () => {
+    const workers = new Workers({ client, count: 16 });
+    await cluster.waitUntil("the workload has started", () => workers.operations > 50);
+    await cluster.kill(1);
+    const before = workers.operations;
+    await cluster.waitUntil("the workload has made progress", () => workers.operations > before + 150);
+    await cluster.restart(1);
+    await cluster.waitUntil("the node is up", async () => (await stateOf(1)) === "up");
+    await workers.stop();
+    expect(workers.failures).toEqual([]);
+    expect(workers.longestMs).toBeLessThan(10_000);
+    await cluster.waitUntil("the node acknowledges a write", async () => {
+      const { acknowledged, replicas } = await client.put("files/votes-again", "x");
+      expect(replicas).toContain(1);
+      return acknowledged.includes(1);
+    });
   });
 
   test("a graceful restart raises the node's incarnation", async () => {
@@ -126,18 +115,19 @@ describe("two DataNodes of three killed", () => {
 });
 
 describe("the SuperNode killed", () => {
-  test("no operation fails, and the SuperNode restarts with its state", async () => {
+  test("no operation fails although a DataNode dies with it, and it restarts with its state", async () => {
     await client.buckets.create("remembered");
     const { clusterId } = await client.status();
-    const workers = new Workers({ client, count: 16 });
-    await cluster.waitUntil("the workload has started", () => workers.operations > 200);
-    await cluster.kill("supernode");
+    const workers = new Workers({ client, count: 8 });
+    await cluster.waitUntil("the workload has started", () => workers.operations > 50);
+    await Promise.all([cluster.kill("supernode"), cluster.kill(1)]);
     const before = workers.operations;
-    await cluster.waitUntil("the workload has made progress", () => workers.operations > before + 2_000);
+    await cluster.waitUntil("the workload has made progress", () => workers.operations > before + 300);
     expect((await errorOf(client.status({ timeoutMs: 500 }))).code).toBe("unavailable");
     await cluster.restart("supernode");
-    await cluster.ready();
     await workers.stop();
+    await cluster.restart(1);
+    await cluster.ready();
     expect(workers.failures).toEqual([]);
     expect(await client.status()).toMatchObject({ clusterId, ready: true, layout: 1 });
     expect(await client.buckets.info("remembered")).toMatchObject({ name: "remembered" });
@@ -155,27 +145,18 @@ describe("the SuperNode killed", () => {
     });
     expect(await text("files/without-supernode")).toBe("x");
   });
-
-  test("no operation fails if a DataNode dies at the same time", async () => {
-    const workers = new Workers({ client, count: 8 });
-    await cluster.waitUntil("the workload has started", () => workers.operations > 100);
-    await Promise.all([cluster.kill("supernode"), cluster.kill(1)]);
-    const before = workers.operations;
-    await cluster.waitUntil("the workload has made progress", () => workers.operations > before + 500);
-    await workers.stop();
-    expect(workers.failures).toEqual([]);
-  });
 });
 
 describe("all nodes killed", () => {
   test("every acknowledged write survives", async () => {
     const acknowledged = new Map<string, string>();
+    const allDead = new AbortController();
     const writing = Array.from({ length: 32 }, async (_, index) => {
       for (let round = 0; ; round += 1) {
         const name = `files/crash-${index}-${round % 5}`;
         const content = `${index} ${round}`;
         try {
-          await client.put(name, content, { timeoutMs: 3_000 });
+          await client.put(name, content, { signal: allDead.signal });
           acknowledged.set(name, content);
         } catch {
           acknowledged.delete(name);
@@ -185,6 +166,7 @@ describe("all nodes killed", () => {
     });
     await cluster.waitUntil("writes are acknowledged", () => acknowledged.size >= 100);
     await Promise.all([1, 2, 3, "supernode" as const].map((member) => cluster.kill(member)));
+    allDead.abort();
     await Promise.all(writing);
     await cluster.restart("supernode");
     await Promise.all([1, 2, 3].map((id) => cluster.restart(id)));

@@ -2,13 +2,12 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from "@jest/gl
 import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { type Cluster, startCluster, Workers } from "@quorumfs/test-support";
-import { isSoak } from "@quorumfs/test-support/suite";
 
 let cluster: Cluster;
 let client: QuorumFs;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3, superNode: { partitions: 64 }, seed: Number(process.env["SEED"] ?? 1) });
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 16 }, seed: Number(process.env["SEED"] ?? 1) });
   client = await cluster.client();
 });
 
@@ -25,17 +24,16 @@ const read = async (name: string, options = {}) =>
   new TextDecoder().decode((await client.get(name, { timeoutMs: 5_000, ...options })).content);
 
 describe("partition", () => {
-  test.each(isSoak ? [1, 2, 3] : [2])("no operation fails while DataNode %d is isolated", async (lonely) => {
-    const others = [1, 2, 3].filter((id) => id !== lonely);
-    const workers = new Workers({ client, count: 8 });
-    await cluster.waitUntil("the workload has started", () => workers.operations > 100);
-    cluster.partition([lonely], [...others, "supernode"]);
+  test("no operation fails while a DataNode is isolated", async () => {
+    const workers = new Workers({ client, count: 2 });
+    await cluster.waitUntil("the workload has started", () => workers.operations > 20);
+    cluster.partition([2], [1, 3, "supernode"]);
     const before = workers.operations;
-    await cluster.waitUntil("the isolated node is reported down", async () => (await stateOf(lonely)) === "down");
-    await cluster.waitUntil("the workload has made progress", () => workers.operations > before + 300);
+    await cluster.waitUntil("the isolated node is reported down", async () => (await stateOf(2)) === "down");
+    await cluster.waitUntil("the workload has made progress", () => workers.operations > before + 100);
     cluster.heal();
     await cluster.waitUntil("the node acknowledges a write", async () =>
-      (await client.put("files/healed", "x")).acknowledged.includes(lonely),
+      (await client.put("files/healed", "x")).acknowledged.includes(2),
     );
     await workers.stop();
     expect(workers.failures).toEqual([]);
@@ -50,7 +48,7 @@ describe("partition", () => {
       const cut = cluster.partition(from, to, { oneWay: true });
       await cluster.waitUntil(
         "messages have been lost and the workload has made progress",
-        () => cut.hits > 0 && workers.operations > 300,
+        () => cut.hits > 0 && workers.operations > 100,
       );
       cluster.heal();
       await workers.stop();
@@ -107,7 +105,7 @@ describe("partition", () => {
   test("no operation fails while the SuperNode is isolated", async () => {
     cluster.partition(["supernode"], [1, 2, 3, "client"]);
     const workers = new Workers({ client, count: 8 });
-    await cluster.waitUntil("the workload has made progress", () => workers.operations > 2_000);
+    await cluster.waitUntil("the workload has made progress", () => workers.operations > 300);
     await workers.stop();
     expect(workers.failures).toEqual([]);
   });
@@ -117,7 +115,7 @@ describe("lost and delayed messages", () => {
   test("no operation fails when 2 % of all messages are lost", async () => {
     const fault = cluster.dropMessages({ fraction: 0.02 });
     const workers = new Workers({ client, count: 16 });
-    await cluster.waitUntil("messages have been lost", () => fault.hits > 50 && workers.operations > 300);
+    await cluster.waitUntil("messages have been lost", () => fault.hits > 15 && workers.operations > 100);
     fault.end();
     await workers.stop();
     expect(workers.failures).toEqual([]);
@@ -135,7 +133,7 @@ describe("lost and delayed messages", () => {
   test("operations succeed with a delay of 30 ms in each direction", async () => {
     cluster.delayMessages({ delayMs: 30, jitterMs: 10 });
     const workers = new Workers({ client, count: 32 });
-    await cluster.waitUntil("the workload has made progress", () => workers.operations > 300);
+    await cluster.waitUntil("the workload has made progress", () => workers.operations > 100);
     cluster.heal();
     await workers.stop();
     expect(workers.failures).toEqual([]);

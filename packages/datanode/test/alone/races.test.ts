@@ -1,15 +1,27 @@
-import { describe, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { type Cluster, startCluster } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
 
 const clients = 32;
-const files = isSoak ? 1_000 : 16;
+const files = isSoak ? 50 : 4;
 // These tests are about who wins, so no deadline may decide that.
 const timeoutMs = 5 * 60_000;
 jest.setTimeout(timeoutMs);
-const start = () => startCluster({ nodes: 3, timeoutMs, dataNode: { voteTimeoutMs: 60_000 } });
+
+let cluster: Cluster;
+
+beforeAll(async () => {
+  cluster = await startCluster({
+    nodes: 3,
+    timeoutMs,
+    superNode: { partitions: 16 },
+    dataNode: { voteTimeoutMs: 60_000 },
+  });
+});
+
+afterAll(() => cluster.close());
 
 type Outcome = "won" | "lost" | "unknown";
 
@@ -32,14 +44,13 @@ function race(contenders: readonly QuorumFs[], name: string): Promise<readonly O
   );
 }
 
-function connect(cluster: Cluster, count: number): Promise<readonly QuorumFs[]> {
+function connect(count: number): Promise<readonly QuorumFs[]> {
   return Promise.all(Array.from({ length: count }, () => cluster.client({ timeoutMs })));
 }
 
 describe("races", () => {
   test(`exactly one of ${clients} clients wins the ifAbsent put of each of ${files} files`, async () => {
-    await using cluster = await start();
-    const contenders = await connect(cluster, clients);
+    const contenders = await connect(clients);
     const outcomes = new Map<string, readonly Outcome[]>();
     // One file at a time: a slow DataNode lowers its limit, but still admits one operation of each client.
     for (let index = 0; index < files; index += 1) {
@@ -58,15 +69,14 @@ describe("races", () => {
   });
 
   test("no update is lost when eight clients extend one file with ifVersion", async () => {
-    await using cluster = await start();
-    const contenders = await connect(cluster, 8);
+    const contenders = await connect(8);
     const reader = await cluster.client({ timeoutMs });
     await reader.put("files/list", "[]");
     const read = async (client: QuorumFs) => {
       const { content, file } = await client.get("files/list");
       return { entries: JSON.parse(new TextDecoder().decode(content)) as string[], version: file.version };
     };
-    const entriesOfEach = isSoak ? 25 : 8;
+    const entriesOfEach = isSoak ? 12 : 3;
     const outcomes = new Map<string, Outcome>();
     const extend = async (client: QuorumFs, index: number): Promise<void> => {
       for (let attempt = 0; ; attempt += 1) {

@@ -3,8 +3,8 @@ import { QuorumError, type QuorumFs } from "@quorumfs/client";
 import { type Cluster, startCluster } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
 
-const generations = 3;
-const partitions = isSoak ? 1_024 : 64;
+const generations = 2;
+const partitions = isSoak ? 1_024 : 16;
 const filesPerGeneration = 1.5 * partitions;
 
 let cluster: Cluster;

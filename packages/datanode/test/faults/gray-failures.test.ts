@@ -5,7 +5,6 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { type Cluster, startCluster } from "@quorumfs/test-support";
-import { isSoak } from "@quorumfs/test-support/suite";
 import { countOver, timedLoad } from "./timed-load.js";
 
 const files = 60;
@@ -17,7 +16,7 @@ let cluster: Cluster;
 let client: QuorumFs;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3 });
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 64 } });
   await useNewClient();
 });
 
@@ -32,7 +31,7 @@ beforeEach(async () => {
   await cluster.waitUntil(
     "all nodes vote without delay",
     async () => {
-      const { readsMs, writesMs } = await timedLoad({ client, operations: 180, files, inFlight, writeEvery: 2 });
+      const { readsMs, writesMs } = await timedLoad({ client, operations: files, files, inFlight, writeEvery: 2 });
       const voted = new Set<number>();
       for (let round = 0; round < 12; round += 1) {
         for (const node of (await client.put(`files/settled-${round}`, "x")).acknowledged) voted.add(node);
@@ -56,23 +55,34 @@ function delay(slow: number, others: readonly (number | "client")[]): void {
 
 const stateOf = async (id: number) => (await client.nodes()).find((node) => node.id === id)?.state;
 
-describe.each(isSoak ? [1, 3] : [1])("DataNode %d takes seconds to answer", (slow) => {
-  const others = [1, 2, 3].filter((id) => id !== slow);
-
-  test("reads and writes continue without it when all its messages are delayed", async () => {
-    delay(slow, [...others, "client"]);
-    const { readsMs, writesMs } = await timedLoad({ client, operations: 600, files, inFlight, writeEvery: 3 });
-    expect(await stateOf(slow)).toBe("up");
+describe("a DataNode that takes seconds to answer", () => {
+  test("reads and writes continue without it, and it coordinates again once it has recovered", async () => {
+    delay(1, [2, 3, "client"]);
+    const { readsMs, writesMs } = await timedLoad({ client, operations: 240, files, inFlight, writeEvery: 3 });
+    expect(await stateOf(1)).toBe("up");
     expect(countOver(readsMs, delayMs)).toBe(0);
     // At most the writes in flight when the delay began, plus one probe for recovery.
     expect(countOver(writesMs, delayMs)).toBeLessThanOrEqual(2);
+
+    cluster.heal();
+    const again = cluster.delayMessages({ from: "client", to: 1, delayMs: 0 });
+    await cluster.waitUntil(
+      "writes go to node 1 again",
+      async () => {
+        const before = again.hits;
+        // Too large to be pinned: a pin would send all writes to one node, however healthy the others are.
+        for (let index = 0; index < files; index += 1) await client.put(`files/load-${index}`, "x".repeat(8192));
+        return again.hits - before >= 5;
+      },
+      20_000,
+    );
   });
 });
 
 describe("only some of a DataNode's messages are delayed", () => {
   test("operations on other nodes do not wait for the slow node's votes", async () => {
     delay(1, [2, 3]);
-    const { readsMs, writesMs } = await timedLoad({ client, operations: 600, files, inFlight, writeEvery: 3 });
+    const { readsMs, writesMs } = await timedLoad({ client, operations: 240, files, inFlight, writeEvery: 3 });
     expect(countOver(readsMs, delayMs)).toBe(0);
     expect(countOver(writesMs, delayMs)).toBeLessThanOrEqual(2);
   });
@@ -87,29 +97,8 @@ describe("only some of a DataNode's messages are delayed", () => {
 
   test("the client asks other nodes when one node's responses are delayed", async () => {
     cluster.delayMessages({ from: 2, to: "client", delayMs });
-    const { readsMs, writesMs } = await timedLoad({ client, operations: 600, files, inFlight, writeEvery: 3 });
+    const { readsMs, writesMs } = await timedLoad({ client, operations: 240, files, inFlight, writeEvery: 3 });
     expect(countOver(readsMs, delayMs)).toBe(0);
     expect(countOver(writesMs, delayMs)).toBeLessThanOrEqual(2);
-  });
-});
-
-describe("a DataNode that was slow", () => {
-  test("coordinates again once it has recovered", async () => {
-    const asked = cluster.delayMessages({ from: "client", to: 3, delayMs: 0 });
-    delay(3, [1, 2, "client"]);
-    await timedLoad({ client, operations: 300, files, inFlight, writeEvery: 3 });
-    cluster.heal();
-    asked.end();
-    const again = cluster.delayMessages({ from: "client", to: 3, delayMs: 0 });
-    await cluster.waitUntil(
-      "writes go to node 3 again",
-      async () => {
-        const before = again.hits;
-        // Too large to be pinned: a pin would send all writes to one node, however healthy the others are.
-        for (let index = 0; index < files; index += 1) await client.put(`files/load-${index}`, "x".repeat(8192));
-        return again.hits - before >= 5;
-      },
-      20_000,
-    );
   });
 });

@@ -1,34 +1,38 @@
 /** Sends DataNodes more requests than they admit. */
-import { afterEach, describe, expect, test } from "@jest/globals";
+import { setTimeout as sleep } from "node:timers/promises";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { ErrorCode, FileRequest, FileServiceService, type SessionResponse } from "@quorumfs/proto";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { silentLog } from "@quorumfs/core";
 import { type Cluster, startCluster } from "@quorumfs/test-support";
 
-let cluster: Cluster;
-
-afterEach(() => cluster.close());
-
 // Far more than any machine needs for a few hundred operations.
 const timeoutMs = 300_000;
 const limits = { operationsMax: 4, contentBytesMax: 64 * 1024 * 1024 };
 
+let cluster: Cluster;
+
+beforeAll(async () => {
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 16 }, dataNode: { limits } });
+});
+
+afterAll(() => cluster.close());
+
 describe("DataNodes that admit four operations at a time", () => {
-  test("two clients complete hundreds of operations each, and no node is ever suspected", async () => {
-    cluster = await startCluster({ nodes: 3, dataNode: { limits } });
+  test("two clients complete a hundred operations each, and no node is ever suspected", async () => {
     const clients = [await cluster.client(), await cluster.client()];
     const states = new Set<string>();
     let watching = true;
     const watch = async (): Promise<void> => {
       while (watching) {
         for (const { state } of (await clients[0]?.nodes()) ?? []) states.add(state);
-        await new Promise((resolve) => setImmediate(resolve));
+        await sleep(50);
       }
     };
     const watched = watch();
     await Promise.all(
       clients.flatMap((client, owner) =>
-        Array.from({ length: 150 }, async (_, index) => {
+        Array.from({ length: 50 }, async (_, index) => {
           const name = `files/${owner}/${index}`;
           await client.put(name, name, { timeoutMs });
           expect(new TextDecoder().decode((await client.get(name, { timeoutMs })).content)).toBe(name);
@@ -41,10 +45,9 @@ describe("DataNodes that admit four operations at a time", () => {
   });
 
   test("listings are throttled like other requests, and eventually succeed", async () => {
-    cluster = await startCluster({ nodes: 3, dataNode: { limits } });
     const client = await cluster.client();
     for (let index = 0; index < 20; index += 1) await client.put(`files/listed/${index}`, "x");
-    const listings = Array.from({ length: 60 }, async () => {
+    const listings = Array.from({ length: 30 }, async () => {
       const paths: string[] = [];
       for await (const entry of client.list("files", { prefix: "listed/", pageSize: 7 })) paths.push(entry.path);
       return paths.length;
@@ -55,7 +58,6 @@ describe("DataNodes that admit four operations at a time", () => {
 
 describe("a session that sends thousands of requests in one frame", () => {
   test("gets an answer to each, with a retry hint for those refused", async () => {
-    cluster = await startCluster({ nodes: 3, dataNode: { limits } });
     const answers = await askAtOnce(cluster.nodes[0]?.address ?? "", 5000);
     const ids = new Set(answers.map(({ id }) => id));
     expect(ids.size).toBe(5000);

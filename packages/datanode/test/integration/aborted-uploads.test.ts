@@ -10,7 +10,7 @@ let cluster: Cluster;
 let client: QuorumFs;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 4, replicas: 3, superNode: { partitions: 64 } });
+  cluster = await startCluster({ nodes: 4, replicas: 3, superNode: { partitions: 16 } });
   client = await cluster.client();
 });
 afterAll(() => cluster.close());

@@ -7,7 +7,7 @@ import { countBit, flipInFile, inMemory, pathTo, readStore } from "@quorumfs/tes
 import { recordKey } from "../../src/store/records/record-key.js";
 
 test("a node whose large store lost keys to a flipped bit does not report those files as absent, and recovers", async () => {
-  await using cluster = await startCluster({ nodes: 3 });
+  await using cluster = await startCluster({ nodes: 3, superNode: { partitions: 16 } });
   const client = await cluster.client();
   const names = Array.from({ length: 9 }, (_, index) => `files/${index}`);
   const bucket = bucketId((await client.buckets.info("files")).id);

@@ -19,7 +19,7 @@ let scratch: string;
 
 beforeAll(async () => {
   scratch = await mkdtemp(join(tmpdir(), "quorumfs-disks-"));
-  cluster = await startCluster({ nodes: 3 });
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 16 } });
   client = await cluster.client();
 });
 
@@ -80,7 +80,7 @@ describe("a disk that does not belong to the node", () => {
   });
 
   test("is refused with advice, and left untouched, if it comes from another cluster", async () => {
-    const other = await startCluster({ nodes: 1 });
+    const other = await startCluster({ nodes: 1, superNode: { partitions: 16 } });
     const { directory } = await other.snapshotDisk(1);
     await cp(directory, join(scratch, "foreign"), { recursive: true });
     await other.close();

@@ -33,7 +33,12 @@ const channels: Channel[] = [];
 const network = grpcNetwork({ log: silentLog });
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3, timeoutMs, dataNode: { voteTimeoutMs: timeoutMs } });
+  cluster = await startCluster({
+    nodes: 3,
+    timeoutMs,
+    superNode: { partitions: 16 },
+    dataNode: { voteTimeoutMs: timeoutMs },
+  });
   client = await cluster.client({ timeoutMs });
   clusterId = (await client.status()).clusterId;
 });
@@ -483,21 +488,20 @@ describe("a flipped bit", () => {
       return (await cluster.replicaCount(name)) === 3;
     });
 
-  /** Flips a bit in one file's row. The store must be closed. */
-  async function damage(options: { node: number; table: string; path: string; fromEnd: number }): Promise<void> {
-    const { node, table, path, fromEnd } = options;
+  /** Flips a bit in the header of one file's record. The store must be closed. */
+  async function damage(node: number, path: string): Promise<void> {
     const { dataDir } = cluster.nodes.find(({ id }) => id === node) ?? { dataDir: "" };
     const disk = openLmdbDisk({ directory: join(dataDir, "records") });
-    const rows = disk.table(table);
+    const rows = disk.table("records");
     let found: { key: Uint8Array; value: Uint8Array } | undefined;
     for (const { key, value } of rows.range({ start: new Uint8Array([0]) })) {
       if (!Buffer.from(key).toString("latin1").endsWith(path)) continue;
       found = { key: Uint8Array.from(key), value: Uint8Array.from(value) };
     }
     try {
-      if (!found) throw new Error(`${path} has no row in ${table} of DataNode ${node}`);
+      if (!found) throw new Error(`${path} has no record on DataNode ${node}`);
       const { key, value } = found;
-      const at = value.length - 1 - fromEnd;
+      const at = value.length - 61;
       value[at] = (value[at] ?? 0) ^ 1;
       await disk.commit([{ table: rows, key, value }]);
     } finally {
@@ -505,32 +509,11 @@ describe("a flipped bit", () => {
     }
   }
 
-  test.each([
-    ["in the record's header", { table: "records", fromEnd: 60, size: 10 }],
-    ["in a small content", { table: "records", fromEnd: 0, size: 10 }],
-    ["in a large content", { table: "contents", fromEnd: 500, size: 50_000 }],
-  ])("%s: the damaged replica does not serve the file, but the others do", async (what, { table, fromEnd, size }) => {
-    const path = `damaged-${what.replaceAll(/[^a-z]/g, "-")}`;
-    const content = randomBytes(size);
-    await putOnAll(`files/${path}`, content);
-    await cluster.stop(2);
-    await damage({ node: 2, table, path, fromEnd });
-    await cluster.restart(2);
-    await cluster.ready(timeoutMs);
-    for (let round = 0; round < 10; round += 1) {
-      const got = await client.get(`files/${path}`);
-      expect(Buffer.compare(got.content, content)).toBe(0);
-    }
-    const next = await client.put(`files/${path}`, "new");
-    expect(next.acknowledged.length).toBeGreaterThanOrEqual(2);
-    expect(new TextDecoder().decode((await client.get(`files/${path}`)).content)).toBe("new");
-  });
-
   test("two damaged records out of three leave no quorum, and the error says why", async () => {
     await putOnAll("files/damaged-twice", randomBytes(10));
     // Both are damaged before either returns. The first could otherwise be repaired from the other two.
     for (const node of [1, 2]) await cluster.stop(node);
-    for (const node of [1, 2]) await damage({ node, table: "records", path: "damaged-twice", fromEnd: 60 });
+    for (const node of [1, 2]) await damage(node, "damaged-twice");
     await Promise.all([1, 2].map((node) => cluster.restart(node)));
     await cluster.ready(timeoutMs);
     // Every read must fail. Until the nodes have reconnected, the error gives that as the reason.

@@ -18,13 +18,14 @@ let cluster: Cluster;
 let client: QuorumFs;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3 });
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 16 } });
   client = await cluster.client();
 });
 
 afterAll(() => cluster.close());
 
 test("files with large attributes can be written and read concurrently, and listed", async () => {
+  await cluster.kill(3);
   await Promise.all(names.map((name, index) => client.put(name, "x", { attributes: attributesOf(index), timeoutMs })));
   const found = await Promise.all(names.map((name) => client.stat(name)));
   for (const [index, { file }] of found.entries()) expect(file.attributes).toEqual(attributesOf(index));
@@ -36,11 +37,7 @@ test("files with large attributes can be written and read concurrently, and list
   expect(listed).toBe(names.length);
 });
 
-test("a node that was down catches up on files with large attributes", async () => {
-  await cluster.kill(3);
-  await Promise.all(
-    names.map((name, index) => client.put(name, "y", { attributes: attributesOf(index + 1), timeoutMs })),
-  );
+test("the node that was down meanwhile catches up on them", async () => {
   await cluster.restart(3);
   const isComplete = async () => (await client.state({ totalsOnly: true }).totals()).underReplicated === 0;
   await cluster.waitUntil("every file is on three nodes", isComplete, timeoutMs);

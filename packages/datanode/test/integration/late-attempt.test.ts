@@ -1,13 +1,20 @@
 import { randomBytes } from "node:crypto";
-import { describe, expect, test } from "@jest/globals";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { QuorumError, silentLog } from "@quorumfs/core";
 import { FileServiceService, PutRequest } from "@quorumfs/proto";
 import { grpcNetwork } from "@quorumfs/rpc";
-import { startCluster } from "@quorumfs/test-support";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
+
+let cluster: Cluster;
+
+beforeAll(async () => {
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 16 } });
+});
+
+afterAll(() => cluster.close());
 
 describe("a delayed first attempt", () => {
   test("is not applied again after its retry and many other writes", async () => {
-    await using cluster = await startCluster({ nodes: 3 });
     const client = await cluster.client();
     const network = grpcNetwork({ log: silentLog });
     const channels = cluster.nodes.map(({ address }) =>
@@ -48,7 +55,6 @@ describe("a delayed first attempt", () => {
   });
 
   test("a new client can write a file that has a long history", async () => {
-    await using cluster = await startCluster({ nodes: 3 });
     const client = await cluster.client();
     for (let index = 0; index < 12; index += 1) await client.put("files/old", String(index));
     const stranger = await cluster.client();

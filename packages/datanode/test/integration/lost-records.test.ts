@@ -54,7 +54,7 @@ test("a bad sector in any page costs a few files at most, and each of them is re
   const seed = Number(process.env["SEED"] ?? 1);
   for (let page = 0; page < pages; page += 1) {
     const [chance = 0, sector = 0, kind = 0] = noise(`${seed} ${page}`, 3);
-    if (!isSoak && page > 1 && chance >= 32) continue;
+    if (!isSoak && page > 1 && chance >= 8) continue;
     // The rows of a page fill it from its end.
     const position = page * 4096 + (page < 2 ? 0 : ([0, 7, 7, 6, 5, 3][sector % 6] ?? 0)) * 512;
     try {

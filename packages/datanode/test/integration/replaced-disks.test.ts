@@ -4,14 +4,14 @@ import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { type Cluster, startCluster, Workers } from "@quorumfs/test-support";
 
-const files = 50;
+const files = 20;
 const moveTimeoutMs = 60_000;
 
 let cluster: Cluster;
 let client: QuorumFs;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3, superNode: { partitions: 64 } });
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 16 } });
   client = await cluster.client();
 });
 
@@ -45,7 +45,7 @@ async function replaceNode(old: number, replacement: number): Promise<void> {
 describe("while clients write to three DataNodes", () => {
   test("a node whose disk is lost is replaced by a new node", async () => {
     await fill("first");
-    const workers = new Workers({ client, count: 4 });
+    const workers = new Workers({ client, count: 1 });
     await cluster.replaceDisk(2, "empty");
     expect(nodeIdOf(2)).toBe(4);
     expect(setAside(2)).toEqual([]);
@@ -63,7 +63,7 @@ describe("while clients write to three DataNodes", () => {
     const snapshot = await cluster.snapshotDisk(3);
     await cluster.ready();
     await fill("second");
-    const workers = new Workers({ client, count: 4 });
+    const workers = new Workers({ client, count: 1 });
     await cluster.replaceDisk(3, { snapshot });
     expect(nodeIdOf(3)).toBe(5);
     expect(setAside(3)).toEqual(["set-aside-1"]);

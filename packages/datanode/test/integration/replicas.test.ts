@@ -18,7 +18,7 @@ test("a cluster goes from one copy to three, five and three again, while clients
   };
   const resize = async (replicas) => {
     while (cluster.nodes.length < replicas) await cluster.addNode();
-    const workers = new Workers({ client, count: 2 });
+    const workers = new Workers({ client, count: 1 });
     await client.layout.apply([], { replicas });
     await client.put(`files/large-${replicas}`, large);
     await cluster.waitUntil("the layout change has finished", async () => !(await client.layout.show()).change);

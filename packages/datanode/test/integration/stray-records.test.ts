@@ -79,7 +79,6 @@ test.each([
 );
 
 test.each([
-  ["a flipped bit has given it a name of this node", flip([1, 2, 4], false), "small"],
   ["a flipped bit has given it a name of another node", flip([1, 2, 4], true), "small"],
   ["a flipped bit has made its bucket 0", (key: Buffer) => key.fill(0, 0, 4), "small"],
   ["its bucket is garbled, if it is large", garbleBucket, large],

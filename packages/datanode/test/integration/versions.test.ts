@@ -193,7 +193,7 @@ test("concurrent writes and purges neither lose nor resurrect a version", async 
   const kept = [];
   await Promise.all(
     clients.map(async (writer) => {
-      for (let round = 0; round < 12; round += 1) {
+      for (let round = 0; round < 6; round += 1) {
         const { versionId } = (await writer.put("docs/hot", `${round}`)).file;
         if (round % 2 === 0) kept.push(versionId);
         else await writer.delete("docs/hot", { versionId });

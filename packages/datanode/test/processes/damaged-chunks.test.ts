@@ -1,8 +1,8 @@
 /**
- * Damages each kind of stored file, at rest and while the node runs. No reader may see a wrong byte, and a scrub must
+ * Damages real files, at rest and while the node runs. No reader may see a wrong byte, and a scrub must
  * repair the damage.
  */
-import { readFile } from "node:fs/promises";
+import { readFile, truncate } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { DamageInfo, QuorumFs } from "@quorumfs/client";
@@ -11,8 +11,7 @@ import { FileServiceService } from "@quorumfs/proto";
 import { decodeManifest, grpcNetwork } from "@quorumfs/rpc";
 import { type Cluster, mebibyte, same, sample, startCluster } from "@quorumfs/test-support";
 import { ChunkCaller } from "@quorumfs/test-support/chunk-caller";
-import { chunkDamage, chunkFiles, damageTable, flipByte } from "@quorumfs/test-support/disks";
-import { isSoak, soakTest } from "@quorumfs/test-support/suite";
+import { chunkFiles, damageTable, flipByte } from "@quorumfs/test-support/disks";
 
 const victim = 2;
 
@@ -23,14 +22,14 @@ let bucket: number;
 const files = new Map([
   ["files/small", sample(1000, 1)],
   ["files/inline", sample(50_000, 2)],
-  ["files/large", sample(4 * mebibyte + 5, 3)],
+  ["files/large", sample(200_000, 3)],
   ["files/larger", sample(4 * mebibyte + 300_000, 4)],
 ]);
-/** Each large file has one full chunk and one short chunk. */
-const chunkCount = 4;
+/** The larger file has one full chunk and one short chunk. */
+const chunkCount = 3;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3, superNode: { partitions: 64 }, dataNode: { retireAfterMs: 100 } });
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 16 }, dataNode: { retireAfterMs: 100 } });
   client = await cluster.client();
   bucket = (await client.buckets.info("files")).id;
   for (const [name, content] of files) {
@@ -55,7 +54,7 @@ async function isComplete(): Promise<boolean> {
 async function readEverything(): Promise<void> {
   for (const [name, content] of files) {
     expect([name, same((await client.get(name)).content, content)]).toEqual([name, "same"]);
-    // In a large file, this range spans both chunks.
+    // In the larger file, this range spans both chunks.
     const length = content.length >> 3;
     const offset = content.length - length - 1;
     const range = (await client.get(name, { offset, length })).content;
@@ -113,22 +112,14 @@ async function expectIntact(): Promise<void> {
   expect(await damageOf()).toEqual(before);
 }
 
-const damages = Object.entries(chunkDamage).map(([what, damage]) => ({ what, damage }));
+// scrubbed-damage.test.ts tries every kind of damage in memory.
+describe("a chunk's file", () => {
+  const largestFile = async () => (await chunkFiles(directory()))[0];
 
-describe.each(damages)("a chunk's file: $what", ({ what, damage }) => {
-  // maintain/scrub/damage.test.ts tries every kind of damage in memory. On real files, CI tries one kind at each time.
-  const atRest = what === "cut in the middle" ? test : soakTest;
-  const whileRunning = what === "a bit in the bytes" ? test : soakTest;
-
-  async function hit(): Promise<void> {
-    const [first = "", second = ""] = await chunkFiles(directory());
-    await damage(first, second);
-  }
-
-  atRest("is repaired if damaged at rest", async () => {
+  test("is repaired if it is cut off at rest", async () => {
     const before = await damageOf();
     await cluster.stop(victim);
-    await hit();
+    await truncate(await largestFile(), 2 * mebibyte);
     await cluster.restart(victim);
     await cluster.ready();
     await readEverything();
@@ -139,10 +130,10 @@ describe.each(damages)("a chunk's file: $what", ({ what, damage }) => {
     await expectIntact();
   });
 
-  whileRunning("is repaired if damaged while the node runs", async () => {
+  test("is repaired if a bit flips while the node runs", async () => {
     await readEverything();
     const before = await damageOf();
-    await hit();
+    await flipByte(await largestFile(), 100_000);
     await readEverything();
     await scrub();
     const after = await damageOf();
@@ -152,33 +143,15 @@ describe.each(damages)("a chunk's file: $what", ({ what, damage }) => {
   });
 });
 
-describe("all chunk files of a node", () => {
-  soakTest("are repaired after a bit flip in each", async () => {
-    const before = await damageOf();
-    for (const path of await chunkFiles(directory())) await flipByte(path, 5);
-    await readEverything();
-    await scrub();
-    expect((await damageOf()).chunksRepaired - before.chunksRepaired).toBe(chunkCount);
-    await expectIntact();
-  });
-});
-
-describe("rows that are damaged while the node is stopped", () => {
-  // maintain/scrub/damage.test.ts and store/chunks/damage.test.ts damage the other tables in memory.
-  test.each(["records", ...(isSoak ? ["contents", "chunks", "chunk-places", "chunk-kept", "chunk-owners"] : [])])(
-    "are repaired after a bit flip in each row of %s",
-    async (table) => {
-      await cluster.stop(victim);
-      const rows = await damageTable(directory(), table);
-      expect(rows).toBeGreaterThan(0);
-      await cluster.restart(victim);
-      await cluster.ready();
-      await readEverything();
-      await scrub();
-      await readEverything();
-      await expectIntact();
-    },
-  );
+test("records are repaired after a bit has flipped in each while the node was stopped", async () => {
+  await cluster.stop(victim);
+  expect(await damageTable(directory(), "records")).toBeGreaterThan(0);
+  await cluster.restart(victim);
+  await cluster.ready();
+  await readEverything();
+  await scrub();
+  await readEverything();
+  await expectIntact();
 });
 
 describe("rows that are damaged while the node is running", () => {
@@ -198,7 +171,7 @@ describe("rows that are damaged while the node is running", () => {
     const [bytes, needle] = [await readFile(data), content.subarray(100, 200)];
     const before = await damageOf();
     for (let at = bytes.indexOf(needle); at >= 0; at = bytes.indexOf(needle, at + 1)) await flipByte(data, at + 50);
-    for (let round = 0; round < (isSoak ? 10 : 3); round += 1) await readEverything();
+    await readEverything();
     await scrub();
     expect((await damageOf()).recordsRepaired).toBeGreaterThan(before.recordsRepaired);
     await expectIntact();

@@ -1,94 +1,59 @@
-/** Fills up real volumes of a few MiB. */
-import { mkdirSync } from "node:fs";
-import { join } from "node:path";
-import { afterEach, describe, expect, test } from "@jest/globals";
-import { temporaryDirectory } from "@quorumfs/local-cluster";
+/** Fills up a real volume of a few MiB. */
+import { afterEach, describe, expect } from "@jest/globals";
 import { inPieces, mebibyte, same, sample, startCluster } from "@quorumfs/test-support";
-import { smallVolume } from "@quorumfs/test-support/disks";
-import { soakTest } from "@quorumfs/test-support/suite";
+import { smallVolume, testOnVolume } from "@quorumfs/test-support/disks";
 
 const cleanUp: (() => Promise<void> | void)[] = [];
 afterEach(async () => {
   for (const step of cleanUp.splice(0).reverse()) await step();
 });
 
-/** Creates a data directory with volumes of this size at these paths. Undefined if the system cannot provide them. */
-async function directoryWith(volumes: readonly string[], bytes: number): Promise<string | undefined> {
-  const directory = await temporaryDirectory("quorumfs-full-");
-  cleanUp.push(() => directory.remove());
-  for (const name of volumes) {
-    const path = join(directory.path, name);
-    mkdirSync(path, { recursive: true });
-    const volume = smallVolume({ bytes, path });
-    if (!volume) {
-      console.warn("SKIPPED: full disks. This needs the right to mount a tmpfs.");
-      return undefined;
-    }
-    cleanUp.push(() => volume.remove());
-  }
-  return directory.path;
-}
-
 describe("a full disk", () => {
   // serve/large-files/space.test.ts checks one full node among three in memory.
-  soakTest(
-    "on one DataNode is reported, while uploads succeed intact on the others",
+  testOnVolume(
+    "on all nodes fails the upload and keeps the old version; deletes free space without a restart",
     async () => {
-      const dataDir = await directoryWith(["datanode-1"], 64 * mebibyte);
-      if (dataDir === undefined) return;
-      const cluster = await startCluster({ nodes: 3, dataDir });
+      const { path: dataDir, remove } = smallVolume({ bytes: 192 * mebibyte });
+      cleanUp.push(remove);
+      // The three nodes share a volume and cannot see each other's reservations, so together they may write far into
+      // the reserve of 58 MiB. Deleting files/b frees 84 MiB, which makes room for files/c however far they went.
+      const cluster = await startCluster({
+        nodes: 3,
+        dataDir,
+        superNode: { partitions: 16 },
+        dataNode: { retireAfterMs: 1000, fullBelow: 0.3 },
+      });
       cleanUp.push(() => cluster.close());
       const client = await cluster.client();
-      const contents = Array.from({ length: 10 }, (_, index) => sample(9 * mebibyte + index, index));
-      for (const [index, content] of contents.entries()) await client.put(`files/${index}`, content);
-      for (const [index, content] of contents.entries()) {
-        expect([index, same((await client.get(`files/${index}`)).content, content)]).toEqual([index, "same"]);
-      }
-      // A chunk that it refused while others were arriving may still fit, and is fetched later.
-      await cluster.waitUntil("node 1 reports that it is full", async () =>
-        (await client.nodes()).some(({ id, load }) => id === 1 && load?.full === true),
+      const old = sample(5 * mebibyte, 1);
+      await client.put("files/a", old);
+      await client.put("files/b", sample(28 * mebibyte, 5));
+      const huge = sample(96 * mebibyte, 2);
+      const refused = { code: "resource_exhausted" };
+      const unfinished = async () => (await client.uploads.list("files")).uploads;
+      const areFull = (full: boolean) => async () => (await client.nodes()).every(({ load }) => load?.full === full);
+
+      await expect(client.put("files/a", inPieces(huge, mebibyte), { timeoutMs: 5_000 })).rejects.toMatchObject(
+        refused,
       );
-      expect(cluster.nodes.every(({ running }) => running)).toBe(true);
-      const small = await client.put("files/small", "x");
-      expect(small.acknowledged.length).toBeGreaterThanOrEqual(2);
+      expect(same((await client.get("files/a")).content, old)).toBe("same");
+      expect(await unfinished()).toEqual([]);
+      await cluster.waitUntil("the failed upload has made room again", areFull(false));
+
+      const resumable = { requestId: "00112233445566778899aabbccddeeff", resume: true, timeoutMs: 5_000 };
+      await expect(client.put("files/a", inPieces(huge, mebibyte), resumable)).rejects.toMatchObject(refused);
+      expect(await unfinished()).toMatchObject([{ name: "files/a", uploadId: resumable.requestId }]);
+      await cluster.waitUntil("the nodes that refuse chunks say that they are full", areFull(true));
+      await expect(client.put("files/small", "x", { timeoutMs: 2_000 })).rejects.toMatchObject(refused);
+      await expect(client.stat("files/small")).rejects.toMatchObject({ code: "not_found" });
+
+      await client.delete("files/b");
+      await expect(client.get("files/b")).rejects.toMatchObject({ code: "not_found" });
+      expect(same((await client.get("files/a")).content, old)).toBe("same");
+      const content = sample(6 * mebibyte, 4);
+      await client.put("files/c", content, { timeoutMs: 120_000 });
+      expect(same((await client.get("files/c")).content, content)).toBe("same");
+      expect(cluster.nodes.every(({ running, failure }) => running && !failure)).toBe(true);
     },
-    120_000,
   );
-
-  test("on all nodes fails the upload and keeps the old version; deletes free space without a restart", async () => {
-    const dataDir = await directoryWith(["."], 192 * mebibyte);
-    if (dataDir === undefined) return;
-    // The three nodes share a volume and cannot see each other's reservations, so together they may write far into
-    // the reserve of 58 MiB. Deleting files/b frees 84 MiB, which makes room for files/c however far they went.
-    const cluster = await startCluster({ nodes: 3, dataDir, dataNode: { retireAfterMs: 1000, fullBelow: 0.3 } });
-    cleanUp.push(() => cluster.close());
-    const client = await cluster.client();
-    const old = sample(5 * mebibyte, 1);
-    await client.put("files/a", old);
-    await client.put("files/b", sample(28 * mebibyte, 5));
-    const huge = sample(96 * mebibyte, 2);
-    const refused = { code: "resource_exhausted" };
-    const unfinished = async () => (await client.uploads.list("files")).uploads;
-    const areFull = (full: boolean) => async () => (await client.nodes()).every(({ load }) => load?.full === full);
-
-    await expect(client.put("files/a", inPieces(huge, mebibyte), { timeoutMs: 5_000 })).rejects.toMatchObject(refused);
-    expect(same((await client.get("files/a")).content, old)).toBe("same");
-    expect(await unfinished()).toEqual([]);
-    await cluster.waitUntil("the failed upload has made room again", areFull(false));
-
-    const resumable = { requestId: "00112233445566778899aabbccddeeff", resume: true, timeoutMs: 5_000 };
-    await expect(client.put("files/a", inPieces(huge, mebibyte), resumable)).rejects.toMatchObject(refused);
-    expect(await unfinished()).toMatchObject([{ name: "files/a", uploadId: resumable.requestId }]);
-    await cluster.waitUntil("the nodes that refuse chunks say that they are full", areFull(true));
-    await expect(client.put("files/small", "x", { timeoutMs: 2_000 })).rejects.toMatchObject(refused);
-    await expect(client.stat("files/small")).rejects.toMatchObject({ code: "not_found" });
-
-    await client.delete("files/b");
-    await expect(client.get("files/b")).rejects.toMatchObject({ code: "not_found" });
-    expect(same((await client.get("files/a")).content, old)).toBe("same");
-    const content = sample(6 * mebibyte, 4);
-    await client.put("files/c", content, { timeoutMs: 120_000 });
-    expect(same((await client.get("files/c")).content, content)).toBe("same");
-    expect(cluster.nodes.every(({ running, failure }) => running && !failure)).toBe(true);
-  }, 180_000);
 });

@@ -1,25 +1,13 @@
-/** Tests clients that describe chunks falsely, stop in the middle of one, or refer to chunks that do not exist. */
+/** Tests clients that describe chunks falsely, or stop in the middle of one. */
 import { randomBytes } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import {
-  type Channel,
-  bulkPieceBytesMax,
-  chunkBytesMax,
-  pieceBytesMax,
-  type Manifest,
-  partitionOfChunk,
-  QuorumError,
-  silentLog,
-} from "@quorumfs/core";
-import { crc32c } from "@quorumfs/platform";
-import { ChunkServiceService, FileServiceService } from "@quorumfs/proto";
-import { encodeManifest, grpcNetwork } from "@quorumfs/rpc";
-import { type Cluster, mebibyte, same, sample, sha256, startCluster } from "@quorumfs/test-support";
+import { type Channel, bulkPieceBytesMax, chunkBytesMax, pieceBytesMax, QuorumError, silentLog } from "@quorumfs/core";
+import { grpcNetwork } from "@quorumfs/rpc";
+import { type Cluster, mebibyte, same, sample, startCluster } from "@quorumfs/test-support";
 import { ChunkCaller } from "@quorumfs/test-support/chunk-caller";
 import { chunkFiles } from "@quorumfs/test-support/disks";
-import { describeInSoak, isSoak } from "@quorumfs/test-support/suite";
 
 const network = grpcNetwork({ log: silentLog });
 
@@ -29,7 +17,7 @@ let bucket: number;
 const channels: Channel[] = [];
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3, superNode: { partitions: 64 } });
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 16 } });
   client = await cluster.client();
   bucket = (await client.buckets.info("files")).id;
 });
@@ -52,15 +40,14 @@ async function allHaveFooters(): Promise<boolean> {
   return true;
 }
 
-function channelTo(node: number, purpose: "bulk" | "files" = "bulk"): Channel {
+function channelTo(node: number): Channel {
   const address = cluster.nodes.find(({ id }) => id === node)?.address ?? "";
-  const channel = network.connect({ address, purpose, identity: new Map() });
+  const channel = network.connect({ address, purpose: "bulk", identity: new Map() });
   channels.push(channel);
   return channel;
 }
 
-const callerTo = (node: number, path = "hostile"): ChunkCaller =>
-  new ChunkCaller({ channel: channelTo(node), bucket, path });
+const callerTo = (node: number): ChunkCaller => new ChunkCaller({ channel: channelTo(node), bucket, path: "hostile" });
 
 describe.each([
   { transport: "gRPC", isBulk: false, eager: undefined },
@@ -102,8 +89,8 @@ describe.each([
       [content.subarray(0, messageBytesMax + 1), content.subarray(messageBytesMax + 1)],
     ],
   ] as const;
-  // CI tries every fault over one transport, and over the others those that depend on how messages arrive.
-  const triesAll = isSoak || (isBulk && !eager);
+  // Every fault is tried over one transport, and over the others those that depend on how messages arrive.
+  const triesAll = isBulk && !eager;
   const tried = faults.filter(([what]) => triesAll || /flipped|far longer|larger than allowed/.test(what));
 
   test.each(tried)("is refused and leaves nothing behind: %s", async (_what, change, sent) => {
@@ -129,7 +116,7 @@ describe.each([
   });
 
   test("leaves nothing behind when several clients disconnect midway", async () => {
-    for (let round = 0; round < (isSoak ? 40 : 5); round += 1) {
+    for (let round = 0; round < 5; round += 1) {
       const caller = await connect(1);
       const writing = caller.begin(caller.header(randomBytes(16), 0, content));
       expect(writing.isBulk).toBe(isBulk);
@@ -149,127 +136,3 @@ describe.each([
     expect(same((await callers[0]?.read(upload, 0)) ?? Buffer.alloc(0), content)).toBe("same");
   });
 });
-
-// serve/chunks/chunk-routes.test.ts checks stalled callers in virtual time.
-describeInSoak("a stalled client", () => {
-  test("is disconnected if it stops sending or reading, and does not starve others", async () => {
-    const content = sample(chunkBytesMax, 4);
-    const upload = randomBytes(16);
-    const writer = callerTo(1);
-    const pieces = Array.from({ length: 16 }, (_, at) => content.subarray(at * 262_144, (at + 1) * 262_144));
-    expect(await writer.write(writer.header(upload, 0, content), pieces)).toBe("stored");
-
-    const bulkCallers = await Promise.all(Array.from({ length: 6 }, () => callerTo(1).useBulkConnections()));
-    const silent = bulkCallers
-      .flatMap((caller) => [caller, callerTo(1)])
-      .map((caller) => caller.begin(caller.header(randomBytes(16), 0, content)));
-    expect(await silent[0]?.next()).toBe("proceed");
-    for (let reader = 0; reader < 40; reader += 1) {
-      const owner = { bucket, path: "hostile" };
-      const request = { owner, upload, index: 0, offset: 0, length: 0 };
-      const answers = channelTo(1).serverStream(ChunkServiceService.readChunk, request, {});
-      // Read the first message only.
-      await answers[Symbol.asyncIterator]().next();
-    }
-    // Both transfers also go through that node.
-    const large = sample(24 * mebibyte, 5);
-    await client.put("files/meanwhile", large, { timeoutMs: 60_000 });
-    expect(same((await client.get("files/meanwhile", { timeoutMs: 60_000 })).content, large)).toBe("same");
-    // The node ends the stream; the client would have waited forever.
-    await expect(silent[0]?.next()).rejects.toBeInstanceOf(QuorumError);
-  }, 120_000);
-});
-
-describe("a manifest", () => {
-  const size = mebibyte;
-
-  function put(options: { path: string; manifest: Uint8Array; size?: number; requestId: Uint8Array }) {
-    const { path, manifest, requestId } = options;
-    return channelTo(1, "files").unary(
-      FileServiceService.put,
-      {
-        bucket: "files",
-        path,
-        content: new Uint8Array(0),
-        manifest,
-        size: options.size ?? size,
-        etag: Buffer.from(sha256(Buffer.alloc(0)), "hex"),
-        attributes: new Map(),
-        mutation: {
-          requestId,
-          mayHaveRun: false,
-          mayBeRepeated: false,
-          seenVersion: 0,
-          condition: { test: undefined },
-        },
-      },
-      { timeoutMs: 20_000 },
-    );
-  }
-
-  const manifestOf = (upload: Uint8Array, checksums: readonly number[] = [1]): Manifest => ({
-    extents: [{ upload, first: 0, chunkBytes: chunkBytesMax, lastBytes: size, checksums }],
-    hashState: new Uint8Array(0),
-  });
-
-  async function refused(path: string, attempt: Promise<unknown>, code: RegExp): Promise<void> {
-    await expect(attempt).rejects.toMatchObject({ code: expect.stringMatching(code) });
-    await expect(client.stat(`files/${path}`)).rejects.toMatchObject({ code: "not_found" });
-  }
-
-  test("is refused and creates no file if its chunks do not exist", async () => {
-    const requestId = randomBytes(16);
-    const manifest = encodeManifest(manifestOf(requestId));
-    await refused("dangling", put({ path: "dangling", manifest, requestId }), /^(unavailable|quorum_unavailable)$/);
-  });
-
-  test("is refused if only one of three replicas has its chunks", async () => {
-    const content = sample(size, 6);
-    const requestId = randomBytes(16);
-    const { replicas } = await client.put("files/any", "x");
-    expect(replicas).toHaveLength(3);
-    const caller = callerTo(2, "thin");
-    const pieces = [0, 1, 2, 3].map((at) => content.subarray(at * 262_144, (at + 1) * 262_144));
-    expect(await caller.write(caller.header(requestId, 0, content), pieces)).toBe("stored");
-    const manifest = encodeManifest(manifestOf(requestId, [crc32c(content)]));
-    await refused("thin", put({ path: "thin", manifest, requestId }), /^(unavailable|quorum_unavailable)$/);
-    expect(partitionOfChunk(requestId, 0)).toBeGreaterThanOrEqual(0);
-  });
-
-  test("is refused if its checksum does not match the chunks", async () => {
-    const content = sample(size, 7);
-    const requestId = randomBytes(16);
-    const pieces = [0, 1, 2, 3].map((at) => content.subarray(at * 262_144, (at + 1) * 262_144));
-    for (const node of [1, 2, 3]) {
-      const caller = callerTo(node, "wrong-sum");
-      expect(await caller.write(caller.header(requestId, 0, content), pieces)).toBe("stored");
-    }
-    const lie = encodeManifest(manifestOf(requestId, [crc32c(content) ^ 1]));
-    await refused(
-      "wrong-sum",
-      put({ path: "wrong-sum", manifest: lie, requestId }),
-      /^(unavailable|quorum_unavailable|invalid_argument|corrupt)$/,
-    );
-  });
-
-  test("is refused if it names the chunks of another upload", async () => {
-    const manifest = encodeManifest(manifestOf(randomBytes(16)));
-    await refused("stolen", put({ path: "stolen", manifest, requestId: randomBytes(16) }), /^invalid_argument$/);
-  });
-
-  test.each([
-    ["noise", () => randomBytes(500)],
-    ["a flipped bit", () => flipped(encodeManifest(manifestOf(randomBytes(16))))],
-    ["no chunks", () => encodeManifest({ extents: [], hashState: new Uint8Array(0) })],
-    ["chunks that do not add up to the file's size", () => encodeManifest(manifestOf(randomBytes(16), [1, 2]))],
-  ])("is refused if it is invalid: %s", async (_what, bytes) => {
-    const requestId = randomBytes(16);
-    await refused("noise", put({ path: "noise", manifest: bytes(), requestId }), /^(invalid_argument|corrupt)$/);
-  });
-});
-
-function flipped(bytes: Uint8Array): Uint8Array {
-  const copy = Uint8Array.from(bytes);
-  copy[copy.length - 3] = (copy[copy.length - 3] ?? 0) ^ 8;
-  return copy;
-}

@@ -104,9 +104,8 @@ describe("a DataNode's metrics page", () => {
 describe("an S3 gateway's metrics page", () => {
   test("counts client requests by the worker that served them", async () => {
     const random = systemRandom();
-    const dataDir = join(directory.path, "data");
-    await using cluster = await startCluster({ kind: "processes", nodes: 1, dataDir });
-    await using client = await connect({ endpoints: cluster.endpoints });
+    await using cluster = await startCluster({ nodes: 1, superNode: { partitions: 16 } });
+    const client = await cluster.client();
     await client.keys.create("anonymous", { allow: ["read,list:files"] });
     await client.put("files/small", "content");
     await client.put("files/large", randomBytes(30_000_000));

@@ -96,10 +96,3 @@ export async function moved(client: QuorumFs): Promise<LayoutChange | undefined>
   for await (const change of client.layout.watch({ timeoutMs: moveTimeoutMs })) last = change;
   return last;
 }
-
-/** Resolves when the current layout change has moved this many partitions, or has finished. */
-export async function movedSome(client: QuorumFs, partitions: number): Promise<void> {
-  for await (const { movesDone } of client.layout.watch({ timeoutMs: moveTimeoutMs })) {
-    if (movesDone >= partitions) return;
-  }
-}

@@ -1,5 +1,5 @@
 /** Ways to damage a DataNode's files. */
-import { open, readdir, readFile, stat, truncate, unlink, writeFile } from "node:fs/promises";
+import { open, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { openLmdbDisk } from "@quorumfs/storage";
 
@@ -35,17 +35,6 @@ export async function chunkFiles(nodeDirectory: string): Promise<string[]> {
   }
   return found.sort((a, b) => b.size - a.size || (a.path < b.path ? -1 : 1)).map(({ path }) => path);
 }
-
-export const chunkDamage = {
-  "a bit in the bytes": async (path: string) => flipByte(path, 100_000),
-  "a bit in the footer's checksums": async (path: string) => flipByte(path, (await stat(path)).size - 60),
-  "a bit in the footer's end": async (path: string) => flipByte(path, (await stat(path)).size - 1),
-  "cut in the middle": async (path: string) => truncate(path, Math.floor((await stat(path)).size / 2)),
-  "cut to nothing": async (path: string) => truncate(path, 0),
-  "longer than it was": async (path: string) => truncate(path, (await stat(path)).size + 1),
-  deleted: async (path: string) => unlink(path),
-  "replaced by another's": async (path: string, other: string) => writeFile(path, await readFile(other)),
-} as const;
 
 /** Flips a bit in each value of one table, and returns the number of rows. The store must be closed. */
 export async function damageTable(nodeDirectory: string, name: string, rowsMax = Infinity): Promise<number> {

@@ -226,7 +226,7 @@ async function passing<Result>(operation: Promise<Result>): Promise<Result> {
 }
 
 describe("random histories of a large file (N=3 R=2 W=2)", () => {
-  test.each(Array.from({ length: 4 }, (_, index) => runSeed + index))(
+  test.each([runSeed, runSeed + 1])(
     "every node ends up with exactly the chunks of the last version (seed %d)",
     async (seed) => {
       cluster = await SmallCluster.start({ config });

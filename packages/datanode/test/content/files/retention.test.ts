@@ -2,7 +2,7 @@ import { afterEach, describe, expect, test } from "@jest/globals";
 import { inlineBytesMax } from "@quorumfs/core";
 import { NodeState } from "@quorumfs/proto";
 import { settle } from "@quorumfs/test-support/fakes";
-import { SmallCluster, type SmallClusterOptions } from "../../support/small-cluster.js";
+import { SmallCluster } from "../../support/small-cluster.js";
 import { noise, upload } from "../../serve/large-files/fixture.js";
 import { LargeClient } from "../../serve/large-files/large-client.js";
 
@@ -10,15 +10,15 @@ let cluster: SmallCluster;
 let client: LargeClient;
 afterEach(() => cluster.close());
 
-const leaseMs = 60_000;
+const leaseMs = 10_000;
 const retireAfterMs = 2000;
 // The reaper runs every second.
 const goneMs = retireAfterMs + 3000;
-// Covers the lease, the next sweep (once a minute), and the files that the sweep visits first.
-const sweptMs = leaseMs + 60_000 + 10_000 + goneMs;
+// Covers the lease, the next sweep (once in each lease), and the files that the sweep visits first.
+const sweptMs = 2 * leaseMs + 10_000 + goneMs;
 
-async function start(options: SmallClusterOptions = {}): Promise<void> {
-  cluster = await SmallCluster.start({ config: { uploadLeaseMs: leaseMs, retireAfterMs }, ...options });
+async function start(): Promise<void> {
+  cluster = await SmallCluster.start({ config: { uploadLeaseMs: leaseMs, retireAfterMs } });
   client = new LargeClient(cluster);
 }
 
@@ -152,7 +152,7 @@ describe("abandoned uploads (N=3 R=2 W=2)", () => {
   });
 
   test("cannot become a version once half of their lease has passed, since the coordinator may have been paused", async () => {
-    await start({ config: { uploadLeaseMs: 10_000 } });
+    await start();
     const extent = await client.upload("a", 1, bytes);
     cluster.network.gate = ({ path, from }) => from === "" || !path.endsWith("/StatChunks");
     const putting = client.put("a", 1, { extents: [extent] }, { bytes });

@@ -93,7 +93,7 @@ describe("a tombstone (N=3 R=2 W=2)", () => {
     publishState(2, NodeState.NODE_STATE_DOWN);
     await settle();
     await cluster.files(0).delete("a");
-    await cluster.clock.advance(10 * graceMs);
+    await cluster.clock.advance(collectedMs);
     for (const index of [0, 1]) expect(Object.keys(await recordsOf(cluster, index))).toEqual(["a"]);
     const disk = cluster.disks[2];
     if (disk) await cluster.startNode(2, disk);

@@ -143,23 +143,17 @@ describe("votes that were lost (N=3 R=2 W=2)", () => {
     cluster.network.gate = () => true;
   }
 
-  test("are repaired within a minute or two", async () => {
-    await start();
-    await loseVotesTo(1);
-    expect(await recordsOf(cluster, 1)).toEqual({});
-    await cluster.clock.advance(120_000);
-    expect(await recordsOf(cluster, 1)).toEqual(await recordsOf(cluster, 0));
-    expect(statusOf(1)).toMatchObject({ state: SyncState.SYNC_STATE_IN_SYNC });
-  });
-
-  test("are repaired without a scan of the records on any node", async () => {
+  test("are repaired within a minute or two, without a scan of the records on any node", async () => {
     await start();
     await cluster.clock.advance(20_000);
     const tables = cluster.disks.map((disk) => disk.table("records"));
     for (const table of tables) table.scannedRows = 0;
     await loseVotesTo(1);
+    expect(tables[1].count()).toBe(0);
     await cluster.clock.advance(120_000);
     expect(tables.map((table) => [table.count(), table.scannedRows])).toEqual(Array(3).fill([10, 0]));
+    expect(await recordsOf(cluster, 1)).toEqual(await recordsOf(cluster, 0));
+    expect(statusOf(1)).toMatchObject({ state: SyncState.SYNC_STATE_IN_SYNC });
   });
 
   test("are found by a scan if the others remember only later changes", async () => {

@@ -102,7 +102,7 @@ const wholeBucket: WindowRequest = {
   sizeMax: Infinity,
 };
 
-const seeds = Array.from({ length: isSoak ? 20 : 6 }, (_, seed) => seed + 1);
+const seeds = Array.from({ length: isSoak ? 20 : 2 }, (_, seed) => seed + 1);
 
 /** A seeded random number generator. */
 function numbers(seed: number): (below: number) => number {

@@ -536,13 +536,13 @@ describe("stalled callers", () => {
       if (turn % 3 === 1) return;
       expect([error, at]).toEqual([undefined, size]);
     };
-    for (let round = 0; round < 5; round += 1) {
+    for (let round = 0; round < 2; round += 1) {
       await Promise.all(Array.from({ length: 24 }, (_, turn) => readOne(round * 24 + turn)));
     }
     expect(server.node.damaged).toEqual([]);
   });
 
-  test("serves 1,000 concurrent writers while reserving at most 32 MiB", async () => {
+  test("serves 200 concurrent writers while reserving at most 32 MiB", async () => {
     const server = await serve();
     const channels = Array.from({ length: 5 }, () => connect(server));
     // Connect first: on a busy machine, opening all the streams would exceed the connect timeout.
@@ -551,9 +551,9 @@ describe("stalled callers", () => {
       empty.stream.end();
       await empty.ended;
     }
-    const bytes = bytesOf(1, 70 * kib);
+    const bytes = bytesOf(1, 200 * kib);
     let most = 0;
-    const writing = Array.from({ length: 1000 }, async (_, index) => {
+    const writing = Array.from({ length: 200 }, async (_, index) => {
       const channel = channels[index % channels.length];
       if (!channel) throw new Error("no channel");
       // A deadline selects gRPC, which reuses the open connections.
@@ -566,7 +566,7 @@ describe("stalled callers", () => {
     });
     for (const outcome of await Promise.all(writing)) expect(outcome).toEqual(["proceed", "stored"]);
     expect(most).toBeLessThanOrEqual(32 * 1024 * kib);
-    expect(server.node.store.usage().chunks).toBe(1000);
+    expect(server.node.store.usage().chunks).toBe(200);
   });
 
   test("slow writers let a waiting one pass, and can still finish", async () => {

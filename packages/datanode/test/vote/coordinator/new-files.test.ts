@@ -4,7 +4,7 @@ import { SmallCluster } from "../../support/small-cluster.js";
 
 let cluster: SmallCluster;
 beforeEach(async () => {
-  cluster = await SmallCluster.start();
+  cluster = await SmallCluster.start({ config: { tombstoneGraceMs: 10_000 } });
   // Wait until the nodes have compared their records.
   await cluster.clock.advance(10_000);
 });
@@ -38,8 +38,7 @@ describe("a new file (N=3 R=2 W=2)", () => {
   test("takes one frame per peer even after tombstones were collected, and gets a version above theirs", async () => {
     await cluster.files(0).put("a", "1");
     await cluster.files(0).delete("a");
-    for (let minute = 0; minute < 20 && rows("records").includes(1); minute += 1) await cluster.clock.advance(60_000);
-    expect(rows("records")).toEqual([0, 0, 0]);
+    await cluster.clock.waitUntil("the tombstone is gone", () => !rows("records").includes(1), 60_000);
     const frames = countFrames();
     const { file } = await cluster.files(0).put("a", "2");
     expect(frames.sent).toBe(2);

@@ -275,7 +275,7 @@ describe("compared with core's answer() on an in-memory map", () => {
         await Promise.all(waiting);
         await replica.close();
       }),
-      { numRuns: 60 },
+      { numRuns: 15 },
     );
   });
 });

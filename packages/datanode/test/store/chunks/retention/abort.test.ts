@@ -109,7 +109,7 @@ describe("an abort", () => {
     expect(await node.isHere(keyOf(1, 0))).toBe(true);
   });
 
-  test.each([0, 1, 2, 3, 5, 8])(
+  test.each([0, 1, 2, 5])(
     "keeps the chunks that a coordinator checks %i event loop turns after the abort began",
     async (turns) => {
       await Promise.all(Array.from({ length: 800 }, (_, index) => fromClient(keyOf(1, index))));

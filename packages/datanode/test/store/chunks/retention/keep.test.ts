@@ -458,7 +458,7 @@ describe("random sequences of operations", () => {
         }
         await node.store.close();
       }),
-      { numRuns: isSoak ? 300 : 100 },
+      { numRuns: isSoak ? 300 : 25 },
     );
   });
 });

@@ -1,24 +1,23 @@
 /** Fills a real volume of a few MiB with files that are stored inline. */
-import { afterEach, expect, test } from "@jest/globals";
+import { afterEach, expect } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
 import { mebibyte, same, sample, startCluster } from "@quorumfs/test-support";
-import { smallVolume } from "@quorumfs/test-support/disks";
+import { smallVolume, testOnVolume } from "@quorumfs/test-support/disks";
 
 const cleanUp: (() => Promise<void> | void)[] = [];
 afterEach(async () => {
   for (const step of cleanUp.splice(0).reverse()) await step();
 });
 
-test("a disk that small files have filled takes large ones once a quarter of them is deleted", async () => {
-  const volume = smallVolume({ bytes: 192 * mebibyte });
-  if (!volume) return console.warn("SKIPPED: a disk full of small files. This needs the right to mount a tmpfs.");
+testOnVolume("a disk that small files have filled takes large ones once a quarter of them is deleted", async () => {
+  const volume = smallVolume({ bytes: 96 * mebibyte });
   cleanUp.push(() => volume.remove());
   // The reserve has room for the journal, and for the writes that it holds when the node finds that it is full.
-  const cluster = await startCluster({ nodes: 1, replicas: 1, dataDir: volume.path, dataNode: { fullBelow: 0.17 } });
+  const cluster = await startCluster({ nodes: 1, replicas: 1, dataDir: volume.path, dataNode: { fullBelow: 0.3 } });
   cleanUp.push(() => cluster.close());
   const client = await cluster.client();
   const load = async () => (await client.nodes())[0]?.load;
-  const [small, large] = [sample(100_000, 1), sample(8 * mebibyte, 2)];
+  const [small, large] = [sample(100_000, 1), sample(2 * mebibyte, 2)];
   const names: string[] = [];
   const put = (name: string) => client.put(name, small, { timeoutMs: 3000 }).then(() => names.push(name));
   for (let round = 0; (await load())?.full !== true; round += 1) {

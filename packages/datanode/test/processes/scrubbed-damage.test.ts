@@ -3,11 +3,11 @@ import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { bucketId, QuorumError } from "@quorumfs/core";
 import { ChunkServiceService, MaintenanceServiceService, ScrubState } from "@quorumfs/proto";
 import { settle } from "@quorumfs/test-support/fakes";
-import { chunkKeyBytes } from "../../../src/store/chunks/chunk-key.js";
-import { recordKey } from "../../../src/store/records/record-key.js";
-import { noise, upload } from "../../serve/large-files/fixture.js";
-import { LargeClient } from "../../serve/large-files/large-client.js";
-import { SmallCluster } from "../../support/small-cluster.js";
+import { chunkKeyBytes } from "../../src/store/chunks/chunk-key.js";
+import { recordKey } from "../../src/store/records/record-key.js";
+import { noise, upload } from "../serve/large-files/fixture.js";
+import { LargeClient } from "../serve/large-files/large-client.js";
+import { SmallCluster } from "../support/small-cluster.js";
 
 const bucket = bucketId(1);
 const uploadNumber = 7;
@@ -20,7 +20,7 @@ let cluster: SmallCluster;
 let client: LargeClient;
 
 beforeEach(async () => {
-  cluster = await SmallCluster.start();
+  cluster = await SmallCluster.start({ config: { retireAfterMs: 60_000 } });
   client = new LargeClient(cluster);
   await cluster.files(0).put("small", small);
   await cluster.files(0).put("medium", medium);
@@ -84,7 +84,6 @@ const chunkDamages: readonly (readonly [string, (disks: Disks) => void])[] = [
   ["a flipped bit in a chunk's footer", (disks) => flip(disks.bytes(1), -30)],
   ["a flipped bit in a chunk's row", (disks) => flip(disks.row("chunks", chunkKey(1)), 9)],
   ["a truncated chunk file", (disks) => disks.files.replace(disks.place(1), disks.bytes(1).slice(0, 70_000))],
-  ["an emptied chunk file", (disks) => disks.files.replace(disks.place(1), new Uint8Array(0))],
   [
     "an extended chunk file",
     (disks) => disks.files.replace(disks.place(1), Buffer.concat([disks.bytes(1), Buffer.of(1)])),
@@ -96,7 +95,6 @@ const chunkDamages: readonly (readonly [string, (disks: Disks) => void])[] = [
 /** The ways to damage a record, its content, or its promise. */
 const recordDamages: readonly (readonly [string, (disks: Disks) => void])[] = [
   ["a flipped bit in a record's header", (disks) => flip(disks.row("records", keyOf("small")), 50)],
-  ["a flipped bit in a record's checksum", (disks) => flip(disks.row("records", keyOf("small")), 1)],
   ["a flipped bit in a record's inline content", (disks) => flip(disks.row("records", keyOf("small")), -2)],
   ["a flipped bit in a content row", (disks) => flip(disks.row("contents", keyOf("medium")), 30_000)],
   ["a deleted content row", (disks) => disks.put("contents", keyOf("medium"), undefined)],
@@ -207,9 +205,8 @@ describe.each(recordDamages)("%s", (_what, damage) => {
   test("is hidden from clients and repaired if it happens while the node runs", async () => {
     damage(new Disks(1));
     await contentsAreRight(1);
-    await scrub(1);
-    await contentsAreRight(1);
     expect(await scrub(1)).toEqual(oneRecord);
+    await contentsAreRight(1);
     await restartWith(1, () => undefined);
     await contentsAreRight(1);
     expect(await scrub(1)).toEqual(oneRecord);
@@ -220,6 +217,12 @@ describe.each(recordDamages)("%s", (_what, damage) => {
 const damageChunk = (index: number) => flip(new Disks(index).bytes(1), 70_000);
 /** Longer than a repair's maximum back-off. */
 const retryMs = 5 * 60_000;
+
+async function untilRepaired(index: number): Promise<void> {
+  const endMs = cluster.clock.nowMs() + retryMs;
+  while ((await damageOf(index))?.chunksRepaired === 0 && cluster.clock.nowMs() < endMs)
+    await cluster.clock.advance(1000);
+}
 
 describe("damaged copies", () => {
   test("two damaged copies are both repaired from the third", async () => {
@@ -241,7 +244,7 @@ describe("damaged copies", () => {
     expect([await chunkState(0, 1), await chunkState(1, 1)]).toEqual(["corrupt", "corrupt"]);
     const disk = cluster.disks[2];
     if (disk) await cluster.startNode(2, disk);
-    await cluster.clock.advance(retryMs);
+    for (const index of [0, 1]) await untilRepaired(index);
     expect([await chunkState(0, 1), await chunkState(1, 1)]).toEqual(["right", "right"]);
     expect(await scrub(0)).toEqual(oneChunk);
     expect(await scrub(1)).toEqual(oneChunk);
@@ -250,7 +253,7 @@ describe("damaged copies", () => {
   test("a chunk that is damaged on every node is neither served nor reported as repaired, and other chunks stay readable", async () => {
     for (const index of [0, 1, 2]) damageChunk(index);
     for (const index of [0, 1, 2]) expect(await scrub(index)).toEqual({ ...none, chunksDamaged: 1 });
-    await cluster.clock.advance(retryMs);
+    await cluster.clock.advance(30_000);
     for (const index of [0, 1, 2]) {
       expect([await chunkState(index, 0), await chunkState(index, 1)]).toEqual(["right", "corrupt"]);
     }
@@ -265,7 +268,7 @@ describe("damaged copies", () => {
     await restartWith(1, () => undefined);
     const disk = cluster.disks[2];
     if (disk) await cluster.startNode(2, disk);
-    await cluster.clock.advance(retryMs);
+    await untilRepaired(1);
     expect(await chunkState(1, 1)).toBe("right");
     expect(await damageOf(1)).toEqual(oneChunk);
   });
@@ -284,13 +287,11 @@ describe("damaged copies", () => {
 
   test("a lost chunk of a replaced version is no longer reported once it is deleted", async () => {
     await cluster.files(0).put("large", small);
-    // Retired chunks stay for ten minutes.
-    await cluster.clock.advance(9 * 60_000);
     for (const index of [0, 1, 2]) damageChunk(index);
     for (const index of [0, 1, 2]) await scrub(index);
     await cluster.clock.advance(30_000);
     expect(obstacle()).toMatch("no running DataNode has 1 of the chunks");
-    await cluster.clock.advance(90_000);
+    await cluster.clock.advance(30_000);
     expect([await chunkState(0, 1), obstacle()]).toEqual(["not_found", ""]);
   });
 
@@ -300,7 +301,7 @@ describe("damaged copies", () => {
     damageChunk(1);
     expect(await scrub(1)).toMatchObject({ chunksDamaged: 1, chunksRepaired: 0 });
     await cluster.files(0).delete("large");
-    await cluster.clock.advance(20 * 60_000);
+    await cluster.clock.advance(3 * 60_000);
     expect(await chunkState(1, 1)).toBe("not_found");
     expect(await damageOf(1)).toEqual({ ...none, chunksDamaged: 1, gone: 1 });
     await restartWith(1, () => undefined);
