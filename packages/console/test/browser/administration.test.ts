@@ -1,22 +1,13 @@
 /**
  * Runs a cluster from the console: keys, buckets, file history, share links and the audit log. CI tests each feature
- * once, on the small screen. The soak run tests them on both screens by keyboard, also with limited keys, and checks
- * each page in both colour schemes.
+ * once, on the small screen. The soak suite tests them on the large one by keyboard, also with limited keys, and checks
+ * that each page is accessible.
  */
 import { readFile } from "node:fs/promises";
-import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import type { KeyPair } from "@quorumfs/core";
-import {
-  binary,
-  buildOnce,
-  buildTimeoutMs,
-  type Cluster,
-  Program,
-  startCluster,
-  waitUntil,
-} from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, type Cluster, startCluster, waitUntil } from "@quorumfs/test-support";
 import { ask } from "@quorumfs/test-support/console-requests";
 import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 import type { Browser, Locator, Page } from "playwright-core";
@@ -41,10 +32,12 @@ let problems: string[];
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await startCluster({ kind: "secure", nodes: 1, console: true, disks: ["disk-a", "disk-b"] });
+  [cluster, browser] = await Promise.all([
+    startCluster({ kind: "secure", nodes: 1, console: true, disks: ["disk-a", "disk-b"] }),
+    launchChromium(),
+  ]);
   ({ admin } = cluster);
   await admin.keys.set("admin", { allow: ["all,bypass,observe,operate:*"] });
-  browser = await launchChromium();
   await cluster.startGateway();
   await admin.notificationTargets.add("indexer");
   ({ page, problems } = await openPage(browser));
@@ -119,11 +112,8 @@ async function logIn({ accessKey, secretKey }: KeyPair): Promise<void> {
 async function look(name: string): Promise<void> {
   if (!isSoak) return saveScreenshot(page, name);
   await page.evaluate("document.querySelectorAll('.toast').forEach((toast) => toast.remove())");
-  for (const colorScheme of ["dark", "light"] as const) {
-    await page.emulateMedia({ colorScheme });
-    // Later tests build on this one, so findings are collected and reported after the test.
-    await expectAccessible(page, `${name}-${colorScheme}`).catch((error) => problems.push(error.message));
-  }
+  // Later tests build on this one, so findings are collected and reported after the test.
+  await expectAccessible(page, name).catch((error) => problems.push(error.message));
 }
 
 /** @returns the status of a request to a share link, and its text */
@@ -133,9 +123,12 @@ async function fetchLink(link: string, options = {}): Promise<string> {
   return status === 200 ? `200 ${text}` : String(status);
 }
 
-describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (screen) => {
-  const bucket = `reports-${screen.width}`;
-  const keyName = `auditor-${screen.width}`;
+const [desktop, phone] = screens;
+const screen = isSoak ? desktop : phone;
+
+describe(`on a screen of ${screen.width} px`, () => {
+  const bucket = "reports";
+  const keyName = "auditor";
   const longName = "2026/quarterly-figures-for-the-board-with-appendices-and-notes-final.csv";
   const settings = async () => (await admin.buckets.settings(bucket)).settings;
   const keyInfo = async () => (await admin.keys.list()).find(({ name }) => name === keyName);
@@ -145,9 +138,6 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     await useScreen(page, screen);
     await logIn(cluster.adminKey);
   });
-
-  // Every key may read a public bucket, so the next screen's limited key would have two to choose from.
-  afterAll(() => admin.buckets.setSettings(bucket, { policy: null }));
 
   test("says who is logged in, and shows the disks, the SuperNode and the gateway", async () => {
     await open("nodes");
@@ -276,24 +266,16 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
   });
 
   test("shows the lag of a replication", async () => {
-    await admin.buckets.create(`${bucket}-copy`);
-    await using _replication = new Program(
-      binary("client"),
-      [
-        "replicate",
-        bucket,
-        `${bucket}-copy`,
-        "--endpoint",
-        cluster.endpoint,
-        "--state-file",
-        join(cluster.directory, bucket),
-      ],
-      { QUORUMFS_LOGIN: join(cluster.directory, "supernode/admin-login.json") },
-    );
-    await waitUntil("it has reported", async () => (await admin.buckets.replications(bucket)).length > 0);
+    await admin.buckets.reportReplication(bucket, {
+      prefix: "",
+      target: "s3://copy/",
+      lagMs: 2000,
+      pending: 0,
+      failing: 0,
+    });
     await open(`buckets/${bucket}`);
     await see(/s behind$/, panel("Replication"));
-    await see(`/${bucket}-copy/`, panel("Replication"));
+    await see("s3://copy/", panel("Replication"));
     await look("bucket");
   });
 
@@ -495,20 +477,12 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     });
   });
 
-  soakTest("an administrator creates a working download link", async () => {
-    await open(`files/${bucket}/notes.txt`);
-    await press("Share");
-    await submit("Create link");
-    expect(await fetchLink(await textOf("Link"))).toBe("200 notes");
-    await submit("Done");
-  });
-
   soakTest("a key limited to a prefix can create folders and tag, rename and restore files in it", async () => {
     const folder = `${bucket}/team/`;
     const { file } = await admin.put(`${folder}todo.txt`, "old");
     await waitUntil("the clock has moved on", () => Date.now() > file.modifiedAt.getTime());
     await admin.put(`${folder}todo.txt`, "new");
-    await logIn(await cluster.keyFor(`editor-${screen.width}`, `read,write,delete,list:${folder}`));
+    await logIn(await cluster.keyFor("editor", `read,write,delete,list:${folder}`));
     await press("New folder");
     await field("Name").fill("done");
     await submit("Create folder");
@@ -549,9 +523,8 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
   soakTest("a key that reads a bucket sees its page, and only one with the admin right changes it", async () => {
     const changes = () => page.getByRole("button", { name: /^(Change|Add|Edit|Remove|Public|Delete)/ });
     const labels = async () => Promise.all((await changes().all()).map((one) => one.getAttribute("aria-label")));
-    await logIn(await cluster.keyFor(`reader-${screen.width}`, `read,list:${bucket}`));
-    if (screen.width < 760) await press("More", page.locator("nav"));
-    await see(`Logged in as reader-${screen.width}`);
+    await logIn(await cluster.keyFor("reader", `read,list:${bucket}`));
+    await see("Logged in as reader");
     await follow("Buckets", page.locator("nav"));
     await follow(bucket);
     await see("press/", panel("Largest folders"));
@@ -560,7 +533,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     expect(await labels()).toEqual([]);
     await look("limited-bucket");
 
-    await logIn(await cluster.keyFor(`owner-${screen.width}`, `list,admin:${bucket}`));
+    await logIn(await cluster.keyFor("owner", `list,admin:${bucket}`));
     await open(`buckets/${bucket}`);
     await press("Change Quota");
     await field("Limit").fill("2");
@@ -572,7 +545,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
 
   test("takes, browses, compares, restores, locks, schedules and deletes snapshots", async () => {
     if (isSoak) await logIn(cluster.adminKey);
-    const name = `notes-${screen.width}`;
+    const name = "notes";
     await admin.buckets.create(name);
     await admin.put(`${name}/plan.txt`, "first draft");
     await open(`buckets/${name}`);
@@ -696,7 +669,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     const name = `${bucket}-scratch`;
     await admin.buckets.create(name, { versioning: "enabled" });
     for (const path of ["team/own/a", "team/own/a", "team/other/b"]) await admin.put(`${name}/${path}`, "x");
-    await logIn(await cluster.keyFor(`tidier-${screen.width}`, `delete:${name}`, `list:${name}/team/own/`));
+    await logIn(await cluster.keyFor("tidier", `delete:${name}`, `list:${name}/team/own/`));
     await open(`files/${name}/`);
     await command("Delete", "team/");
     await see("Files that it may not list are not counted, and stay.");

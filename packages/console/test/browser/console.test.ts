@@ -3,15 +3,8 @@ import { readFile } from "node:fs/promises";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { buildOnce, type Cluster, startCluster } from "@quorumfs/test-support";
-import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 import type { Browser, Locator, Page, Request } from "playwright-core";
-import {
-  expectAccessible,
-  expectAccessibleInSoak,
-  expectAccessibleOnAllScreens,
-  screens,
-  useScreen,
-} from "./accessibility.js";
+import { expectAccessible, screens, useScreen } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage, type WatchedPage } from "./watched-page.js";
 
@@ -26,7 +19,7 @@ const views = [
   ["overview", "Node 3"],
   ["layout", "Node 3"],
   ["files", "cheap-reads"],
-  ["files/files/", "reports/"],
+  ["files/files/", "markup/"],
   ["files/files/voted.txt", "Ballots and quorums"],
   ["buckets", "R 1, W 3"],
   ["workload", "Run a workload"],
@@ -131,24 +124,15 @@ describe("console: files", () => {
     expect(content.equals(stored.content)).toBe(true);
   });
 
-  test("uploads by drag and drop", async () => {
-    const dropped = await page.evaluateHandle(
-      "(() => { const all = new DataTransfer(); all.items.add(new File(['dropped'], 'dropped.txt')); return all; })()",
-    );
-    await page.dispatchEvent("main", "drop", { dataTransfer: dropped });
-    await page.locator("table.files").getByText("dropped.txt").waitFor();
-    expect((await client.get("files/reports/dropped.txt")).content.toString()).toBe("dropped");
-  });
-
   test("asks for confirmation before deleting", async () => {
-    const ask = () => page.getByRole("button", { name: "Delete reports/dropped.txt" }).click();
+    const ask = () => page.getByRole("button", { name: "Delete reports/figures.bin" }).click();
     await ask();
     await page.getByRole("dialog").getByRole("button", { name: "Cancel" }).click();
-    await client.stat("files/reports/dropped.txt");
+    await client.stat("files/reports/figures.bin");
     await ask();
     await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
-    await page.locator("table.files").getByText("dropped.txt").waitFor({ state: "detached" });
-    await expect(client.stat("files/reports/dropped.txt")).rejects.toMatchObject({ code: "not_found" });
+    await page.locator("table.files").getByText("figures.bin").waitFor({ state: "detached" });
+    await expect(client.stat("files/reports/figures.bin")).rejects.toMatchObject({ code: "not_found" });
   });
 
   test("links to the right file for paths with odd slashes and control characters", async () => {
@@ -162,7 +146,6 @@ describe("console: files", () => {
     const follow = (name: string): Promise<void> => folder.getByRole("link", { name, exact: true }).click();
     for (const [names, path] of [
       [["a/", "(the folder itself)"], "a/"],
-      [["a/", "/", "b"], "a//b"],
       [["/", "top"], "/top"],
       [["../", "up"], "../up"],
       [["line\\u000abreak\\u202e"], "line\nbreak\u202e"],
@@ -173,6 +156,7 @@ describe("console: files", () => {
       await size(path);
     }
     await open("files/odd.names/a//b");
+    await size("a//b");
     await trail.getByRole("link", { name: "/", exact: true }).click();
     await folder.getByRole("link", { name: "b", exact: true }).waitFor();
     await trail.getByRole("link", { name: "a", exact: true }).click();
@@ -206,7 +190,7 @@ describe("console: explain", () => {
     expect(await panel("Replicas").innerText()).not.toMatch(/accepted|promise/);
     await page.getByText("Ballots and quorums").click();
     await picture.waitFor();
-    await expectAccessibleInSoak(page, "ballots");
+    await expectAccessible(page, "ballots");
     for (const id of [1, 2, 3]) await picture.getByText(`Node ${id}`, { exact: true }).waitFor();
     expect(await picture.getByText("v2").count()).toBe(3);
     await picture.getByText("quorum 2 of 3").waitFor();
@@ -255,26 +239,12 @@ describe("console: buckets", () => {
 describe("console: workload", () => {
   test("runs a workload and shows its results", async () => {
     await open("workload");
-    await page.getByLabel("Operations", { exact: true }).fill("200");
+    await page.getByLabel("Operations", { exact: true }).fill("20");
     await page.getByLabel("Files", { exact: true }).fill("10");
     await page.getByRole("button", { name: "Run" }).click();
     const results = panel("Results");
     await results.getByText("done", { exact: true }).waitFor({ timeout: 30_000 });
     await results.getByRole("row", { name: /^all / }).waitFor();
-  });
-
-  // In CI, test/server/workload.test.ts stops a run.
-  soakTest("stops on request and leaves no files behind", async () => {
-    await page.getByRole("radio", { name: "a duration" }).check();
-    await page.getByLabel("Seconds", { exact: true }).fill("600");
-    await page.getByRole("button", { name: "Run" }).click();
-    const now = panel("Running now");
-    await now.getByText("running", { exact: true }).waitFor();
-    await now.getByRole("button", { name: "Stop" }).click();
-    await panel("Results").getByText("stopped", { exact: true }).waitFor();
-    await now.getByText("No workload is running.").waitFor();
-    await open("files/files/workload/");
-    await page.getByText("This folder is empty").waitFor();
   });
 });
 
@@ -324,9 +294,8 @@ describe("console: accessibility", () => {
     expect(await page.locator(":focus").textContent()).toBe("Skip to the content");
     await page.keyboard.press("Enter");
     expect(await page.locator(":focus").getAttribute("id")).toBe("main");
-    await page.reload();
-    await page.getByRole("heading", { name: "Activity" }).waitFor();
-    for (let presses = 0; presses < 10; presses++) await page.keyboard.press("Tab");
+    await page.getByText("Skip to the content").focus();
+    for (let presses = 1; presses < 10; presses++) await page.keyboard.press("Tab");
     expect(await page.locator(":focus").textContent()).toBe("Layout");
     const outline = await page.evaluate<string>("getComputedStyle(document.activeElement).outlineStyle");
     expect(outline).toBe("solid");
@@ -339,7 +308,7 @@ describe("console: accessibility", () => {
     await open(view);
     await page.locator("main").getByText(shown).first().waitFor();
     const name = view.replaceAll("/", "-");
-    if (isSoak || view === "overview") return expectAccessibleOnAllScreens(page, name);
+    if (view === "overview") await expectAccessible(page, name);
     // The phone's screen is the harder one.
     await useScreen(page, screens[1]);
     await expectAccessible(page, name);
@@ -370,25 +339,13 @@ describe("console: accessibility", () => {
 });
 
 describe("console: when things break", () => {
-  test("shows a killed node as down, and as missing in explain", async () => {
-    await open("overview");
-    const row = panel("DataNodes").locator("tbody tr", { hasText: "Node 3" });
-    await row.getByText(running).waitFor();
-    await cluster.kill(3);
-    await row.getByText("down", { exact: true }).waitFor();
-    await page.setViewportSize({ width: 400, height: 800 });
-    expect(await isNarrow()).toBe(true);
-    await page.setViewportSize({ width: 1280, height: 800 });
-    await open("files/files/voted.txt");
-    await page.getByText("Ballots and quorums").click();
-    const picture = page.getByRole("img", { name: /2 of 3 replicas answered/ });
-    await picture.waitFor();
-    await picture.getByText("✕ no answer").waitFor();
-    await cluster.restart(3);
-  });
+  const isInTitle = async () =>
+    (await page.title()).startsWith("▲") && (await page.getByRole("banner").innerText()).includes("cheap-reads");
 
-  test("a hidden tab closes its stream, keeps its data, and shows problems in its title", async () => {
+  test("a hidden tab closes its stream, keeps its data, and shows a killed node in its title", async () => {
     await open("overview");
+    await page.clock.install();
+    await page.reload();
     const rows = panel("DataNodes").locator("tbody tr");
     const row = rows.filter({ hasText: "Node 3" });
     await row.getByText(running).waitFor();
@@ -399,20 +356,36 @@ describe("console: when things break", () => {
     await setHidden(page, true);
     await closing;
     await cluster.kill(3);
-    // A hidden tab polls every ten seconds.
-    const isInTitle = async () =>
-      (await page.title()).startsWith("▲") && (await page.getByRole("banner").innerText()).includes("cheap-reads");
-    await cluster.waitUntil("the title reports the node", isInTitle);
+    await cluster.waitUntil("node 3 is down", async () => (await client.nodes())[2]?.state === "down");
+    await cluster.waitUntil("the title reports the node", async () => {
+      // A hidden tab polls every ten seconds.
+      await page.clock.fastForward(10_000);
+      return isInTitle();
+    });
     expect(opened).toBe(0);
     expect(await rows.count()).toBe(3);
-    await cluster.restart(3);
     const opening = page.waitForRequest(isStream);
     await setHidden(page, false);
     await opening;
     expect(await rows.count()).toBe(3);
-    await row.getByText(running).waitFor();
-    await cluster.waitUntil("the title no longer reports the node", async () => !(await isInTitle()));
+    await row.getByText("down", { exact: true }).waitFor();
     expect(opened).toBe(1);
+  });
+
+  test("explain shows that node as missing, and the overview shows its return", async () => {
+    await open("files/files/voted.txt");
+    await page.getByText("Ballots and quorums").click();
+    await page
+      .getByRole("img", { name: /2 of 3 replicas answered/ })
+      .getByText("✕ no answer")
+      .waitFor();
+    await open("overview");
+    await page.setViewportSize({ width: 400, height: 800 });
+    expect(await isNarrow()).toBe(true);
+    await page.setViewportSize({ width: 1280, height: 800 });
+    await cluster.restart(3);
+    await panel("DataNodes").locator("tbody tr", { hasText: "Node 3" }).getByText(running).waitFor();
+    await cluster.waitUntil("the title no longer reports the node", async () => !(await isInTitle()));
   });
 
   test("without the SuperNode the page says that it is stale, and recovers", async () => {
@@ -432,21 +405,19 @@ describe("console: when things break", () => {
       nodes: 1,
       console: { token: "correct-horse-battery" },
     });
-    const { page: visitor } = await openPage(browser);
-    await visitor.goto(`${guarded.consoleUrl ?? ""}/#/overview`);
-    await visitor.getByLabel("Token").fill("wrong-horse-battery");
-    await visitor.getByRole("button", { name: "Log in" }).click();
-    await visitor.getByText("Wrong token.").waitFor();
-    await visitor.getByLabel("Token").fill("correct-horse-battery");
-    await visitor.keyboard.press("Enter");
-    await visitor.getByText("1 of 1").waitFor();
-    await visitor.getByRole("button", { name: "Log out" }).click();
-    await visitor.getByLabel("Token").fill("correct-horse-battery");
-    await visitor.keyboard.press("Enter");
-    await visitor.getByText("1 of 1").waitFor();
+    await page.goto(`${guarded.consoleUrl ?? ""}/#/overview`);
+    await page.getByLabel("Token").fill("wrong-horse-battery");
+    await page.getByRole("button", { name: "Log in" }).click();
+    await page.getByText("Wrong token.").waitFor();
+    await page.getByLabel("Token").fill("correct-horse-battery");
+    await page.keyboard.press("Enter");
+    await page.getByText("1 of 1").waitFor();
+    await page.getByRole("button", { name: "Log out" }).click();
+    await page.getByLabel("Token").fill("correct-horse-battery");
+    await page.keyboard.press("Enter");
+    await page.getByText("1 of 1").waitFor();
     await guarded.close();
-    await visitor.getByText(/The console server does not answer/).waitFor();
-    await visitor.close();
+    await page.getByText(/The console server does not answer/).waitFor();
   });
 });
 

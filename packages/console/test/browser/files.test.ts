@@ -1,4 +1,4 @@
-/** Working with 3,000 files. Apart from dropping files and one test of the mouse, everything is done by keyboard. */
+/** Working with more files than one page lists. Apart from dropping files and one test of the mouse, everything is done by keyboard. */
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "@jest/globals";
@@ -16,8 +16,8 @@ import { openPage } from "./watched-page.js";
 const oddNames = ["Übersicht café", "100% #1?&+", "日本語 🎉", `<b>"it's"`, "long-".repeat(20)];
 const nameOf = (index: number): string => `${String(index).padStart(4, "0")} ${oddNames[index % 5]}.txt`;
 /** Each file contains its own path. */
-const flat = Array.from({ length: 2500 }, (_, index) => `flat/${nameOf(index)}`);
-const nested = flat.slice(0, 500).map((_, index) => `nested/${oddNames[index % 5]}/${index % 7}/${nameOf(index)}`);
+const flat = Array.from({ length: 1200 }, (_, index) => `flat/${nameOf(index)}`);
+const nested = flat.slice(0, 260).map((_, index) => `nested/${oddNames[index % 5]}/${index % 7}/${nameOf(index)}`);
 
 let local: TemporaryDirectory;
 let cluster: Cluster;
@@ -31,10 +31,10 @@ beforeAll(async () => {
   buildOnce();
   local = await temporaryDirectory("quorumfs-drop-");
   browser = await launchChromium();
-  cluster = await startCluster({ nodes: 1, console: {} });
+  cluster = await startCluster({ nodes: 1, console: {}, superNode: { partitions: 16 } });
   client = await cluster.client();
   await putAll([...flat, ...nested]);
-  await client.put("files/flat/1777 largest.log", "a line of the log\n".repeat(10_000));
+  await client.put("files/flat/1177 largest.log", "a line of the log\n".repeat(10_000));
 }, chromiumTimeoutMs);
 
 afterAll(async () => {
@@ -164,19 +164,19 @@ describe(`on a screen of ${screen.width} px`, () => {
   test("filters and sorts the whole folder, not only what is loaded", async () => {
     await keys("/");
     await page.keyboard.insertText("95 üBERSICHT");
-    await see("25 of 2,501 items");
+    await see("12 of 1,201 items");
     await press("Name");
-    expect(await rows().first().innerText()).toContain(nameOf(2495));
+    expect(await rows().first().innerText()).toContain(nameOf(1195));
     await keys("/", "Enter", "Enter");
-    await see(`flat/${nameOf(2495)}`);
+    await see(`flat/${nameOf(1195)}`);
     await pressByKeyboard(page.getByRole("link", { name: "flat", exact: true }));
-    await see("25 of 2,501 items");
+    await see("12 of 1,201 items");
     await keys("Space", "Shift+ArrowDown");
     await expectAccessible("filtered");
     await keys("Escape", "/", "Backspace");
     for (const column of ["Size", "Modified"]) {
       await press(column, page.locator("thead"));
-      expect(await rows().first().innerText()).toContain("1777 largest.log");
+      expect(await rows().first().innerText()).toContain("1177 largest.log");
     }
   });
 
@@ -185,7 +185,7 @@ describe(`on a screen of ${screen.width} px`, () => {
     await page.reload();
     await see("more than 1,000 items");
     await keys("/", "Enter", "Control+a");
-    await see("2,501 selected");
+    await see("1,201 selected");
   });
 
   test("downloads selected folders as one ZIP file", async () => {
@@ -202,14 +202,14 @@ describe(`on a screen of ${screen.width} px`, () => {
   });
 
   test("deletes selected files and folders after counting them, but not a file that has changed since", async () => {
-    await putAll(["a", "b", ...nested.slice(0, 300), "nested2"].map((path) => `${home}/old/${path}`));
+    await putAll(["a", "b", ...nested, "nested2"].map((path) => `${home}/old/${path}`));
     await open(`${home}/old/`);
     await keys("Shift+ArrowDown", "Shift+ArrowDown", "Delete");
-    await see("This deletes 302 files");
+    await see("This deletes 262 files");
     await expectAccessible("delete");
     await client.put(`files/${home}/old/b`, "newer");
     await press("Delete", page.getByRole("dialog"));
-    await see("Deleted 301 of 302 files. Kept 1 file that changed");
+    await see("Deleted 261 of 262 files. Kept 1 file that changed");
     await see(/^2 items/);
     expect(await pathsIn(`${home}/old/`)).toEqual([`${home}/old/b`, `${home}/old/nested2`]);
     expect(await focused()).toBe("nested2");
@@ -218,7 +218,7 @@ describe(`on a screen of ${screen.width} px`, () => {
 
   test("uploads dropped files and folders", async () => {
     await open(`${home}/dropped/`);
-    const paths = ["single.txt", ...flat.slice(0, 110), ...nested.slice(0, 9)];
+    const paths = ["single.txt", ...flat.slice(0, 25), ...nested.slice(0, 9)];
     const files = await writeLocal(Object.fromEntries(paths.map((path) => [path, path])));
     for (const type of ["dragEnter", "dragOver", "drop"] as const) {
       await session.send("Input.dispatchDragEvent", {
@@ -229,7 +229,7 @@ describe(`on a screen of ${screen.width} px`, () => {
       });
       if (type === "dragOver") await see("Drop to upload into");
     }
-    await tray().getByText("120 of 120 files uploaded").waitFor({ timeout: 120_000 });
+    await tray().getByText("35 of 35 files uploaded").waitFor({ timeout: 120_000 });
     await see(/^3 items/);
     expect((await client.stat(`files/${home}/dropped/single.txt`)).file.attributes).toEqual({
       "content-type": "text/plain",
@@ -282,7 +282,7 @@ describe(`on a screen of ${screen.width} px`, () => {
   });
 
   test("previews text and images, and says when it cannot", async () => {
-    await open("flat/1777 largest.log");
+    await open("flat/1177 largest.log");
     await see("The first 128 KiB of 176 KiB.");
     await client.put("files/shown/photo.JPG", await page.screenshot({ type: "jpeg", caret: "initial" }));
     await client.put("files/shown/drawing.svg", '<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9"/>');

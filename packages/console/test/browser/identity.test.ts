@@ -6,12 +6,13 @@ import type { Browser, Page } from "playwright-core";
 import { startSignOnCluster } from "../support/sign-on-cluster.js";
 import { expectAccessible, saveScreenshot, screens, useScreen } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
-import { openPage } from "./watched-page.js";
+import { openPage, type WatchedPage } from "./watched-page.js";
 
 let cluster: Awaited<ReturnType<typeof startSignOnCluster>>;
 let browser: Browser;
 let operator: Page;
 let problems: string[];
+let visitor: WatchedPage;
 
 const press = (page: Page, name: string) => page.getByRole("button", { name, exact: true }).click();
 const field = (label: string) => operator.getByLabel(label, { exact: true }).last();
@@ -32,6 +33,7 @@ beforeAll(async () => {
   buildOnce();
   [cluster, browser] = await Promise.all([startSignOnCluster(["--console-login", "root-user"]), launchChromium()]);
   ({ page: operator, problems } = await openPage(browser));
+  visitor = await openPage(browser);
   // The small screen is the harder one.
   await useScreen(operator, screens[1]);
 }, buildTimeoutMs + chromiumTimeoutMs);
@@ -60,7 +62,7 @@ test("while the provider is down, its button says so, and a key logs in", async 
 
 test("a person logs in, uploads to their folder, is in the audit log, and is logged out from there", async () => {
   cluster.provider.people.set("u1", { email: "u1@example.com", groups: ["/employees"] });
-  const { page } = await openPage(browser);
+  const { page } = visitor;
   // The provider's pages ask for a font from the internet.
   await page.route(
     ({ hostname }) => !["localhost", "127.0.0.1"].includes(hostname),
@@ -102,7 +104,6 @@ test("a person logs in, uploads to their folder, is in the audit log, and is log
   await look(operator, "revoke");
   await submit("Revoke");
   await see("Continue with company", page);
-  await page.close();
 });
 
 test("an operator creates a policy, a group and a user, and sees which statement decides", async () => {
@@ -169,7 +170,9 @@ test("a user with a password and a ready-made policy creates a service account, 
   await operator.getByRole("rowheader", { name: "chief key root" }).waitFor();
   await expectAccessible(operator, "users");
 
-  const { page, problems: ofUser } = await openPage(browser);
+  const { page, problems: ofUser } = visitor;
+  // Those of the provider's pages do not count.
+  ofUser.length = 0;
   const logIn = async (password: string) => {
     await page.getByLabel("User name").fill("anna");
     await page.getByLabel("Password", { exact: true }).fill(password);
@@ -191,7 +194,6 @@ test("a user with a password and a ready-made policy creates a service account, 
   await press(page, "Change and log out");
   await logIn("second password");
   expect(ofUser).toEqual([]);
-  await page.close();
 });
 
 test("disables and enables a group", async () => {

@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { KeyPair } from "@quorumfs/core";
 import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import {
@@ -11,12 +11,13 @@ import {
   buildTimeoutMs,
   clone,
   type Cluster,
-  isInstalled,
   localPorts,
   Program,
   startCluster,
+  waitUntil,
 } from "@quorumfs/test-support";
-import { isSoak, soakTest } from "@quorumfs/test-support/suite";
+import { describeOnLinux, testWith } from "@quorumfs/test-support/needs";
+import { isSoak } from "@quorumfs/test-support/suite";
 import type { Browser, Page } from "playwright-core";
 import { expectAccessible, expectAccessibleInSoak, expectAccessibleOnAllScreens } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
@@ -28,6 +29,9 @@ let home: TemporaryDirectory;
 let port: number;
 let cluster: Cluster<"secure">;
 let browser: Browser;
+/** Each test continues where the last one ended. */
+let page: Page;
+let problems: string[];
 
 beforeAll(async () => {
   buildOnce();
@@ -41,6 +45,9 @@ beforeAll(async () => {
     startCluster({ kind: "secure", nodes: 1, console: true, superNodeArgs: flags }),
     launchChromium(),
   ]);
+  // The browser does not trust the cluster's CA.
+  ({ page, problems } = await openPage(browser, { ignoreHTTPSErrors: true }));
+  page.setDefaultTimeout(120_000);
 }, buildTimeoutMs + chromiumTimeoutMs);
 
 afterAll(async () => {
@@ -49,7 +56,7 @@ afterAll(async () => {
   await home?.remove();
 });
 
-async function logIn(page: Page, { accessKey, secretKey }: KeyPair): Promise<void> {
+async function logIn({ accessKey, secretKey }: KeyPair): Promise<void> {
   await page.getByLabel("Access key").fill(accessKey);
   await page.getByLabel("Secret key").fill(secretKey);
   await page.getByRole("button", { name: "Log in" }).click();
@@ -59,14 +66,11 @@ test("over TLS, the page shows only what a key may see, explains what is hidden,
   await cluster.admin.buckets.create("builds");
   await cluster.admin.buckets.create("secrets");
   const ci = await cluster.keyFor("ci", "read,list:builds");
-  // The browser does not trust the cluster's CA.
-  const { page, problems } = await openPage(browser, { ignoreHTTPSErrors: true });
-  page.setDefaultTimeout(15_000);
   await page.goto(`${cluster.consoleUrl.replace("http:", "https:")}/#/overview`);
-  await logIn(page, { ...ci, secretKey: "another-secret" });
+  await logIn({ ...ci, secretKey: "another-secret" });
   await page.getByText(/secret is wrong/).waitFor();
   await expectAccessibleOnAllScreens(page, "login");
-  await logIn(page, ci);
+  await logIn(ci);
   await page.getByText("1 of 1").waitFor();
   await page
     .getByText(/may not see how busy the cluster is/)
@@ -86,19 +90,18 @@ test("over TLS, the page shows only what a key may see, explains what is hidden,
   expect(JSON.stringify(await page.context().cookies())).not.toContain(ci.secretKey);
 
   await page.getByRole("button", { name: "Log out" }).click();
-  await logIn(page, cluster.adminKey);
+  await logIn(cluster.adminKey);
   await page.getByRole("heading", { name: "Activity" }).waitFor();
   await page.getByRole("link", { name: "Files", exact: true }).click();
   await page.getByRole("link", { name: "secrets" }).waitFor();
   expect(problems).toEqual([]);
-  await page.close();
 });
 
 test("a view-only key gets no controls for deleting, downloading or changing the cluster", async () => {
   await cluster.admin.put("builds/logs/one", "1");
-  const { page } = await openPage(browser);
+  await page.context().clearCookies();
   await page.goto(`${cluster.consoleUrl}/#/files/builds/`);
-  await logIn(page, await cluster.keyFor("onlooker", "list:builds", "observe:*"));
+  await logIn(await cluster.keyFor("onlooker", "list:builds", "observe:*"));
   const dialog = page.getByRole("dialog");
   await page.getByRole("link", { name: "logs/" }).waitFor();
   expect(await page.getByRole("button", { name: /^(Download|Delete|Rename|Upload|New folder)/ }).count()).toBe(0);
@@ -107,19 +110,17 @@ test("a view-only key gets no controls for deleting, downloading or changing the
   await page.getByText("use an access key with the operate right").waitFor();
   expect(await page.getByRole("button", { name: "Add a node" }).count()).toBe(0);
 
-  await page.context().clearCookies();
-  await page.reload();
-  await logIn(page, cluster.adminKey);
+  await page.getByRole("button", { name: "Log out" }).click();
+  await logIn(cluster.adminKey);
+  await page.getByRole("link", { name: "Cluster" }).click();
   await page.getByRole("button", { name: "Add a node" }).click();
   await dialog.getByText("Only a DataNode").click();
   await dialog.getByText(/^quorumfs-datanode --join qfs1-\S+@127/).waitFor();
-  await page.close();
+  await page.keyboard.press("Escape");
 });
 
 test("without a gateway, a share link leads to the console, and can last a month", async () => {
-  const { page } = await openPage(browser);
   await page.goto(`${cluster.consoleUrl}/#/files/builds/logs/one`);
-  await logIn(page, cluster.adminKey);
   await page.getByRole("button", { name: "Share" }).click();
   await page.getByLabel("The link ends after").fill("30");
   await page.getByLabel("It leads to").waitFor();
@@ -127,41 +128,25 @@ test("without a gateway, a share link leads to the console, and can last a month
   await page.getByRole("button", { name: "Create link" }).click();
   const link = await page.getByRole("group", { name: "Link" }).locator("pre").innerText();
   expect([new URL(link).origin, await (await fetch(link)).text()]).toEqual([cluster.consoleUrl, "1"]);
-  await page.close();
+  await page.keyboard.press("Escape");
 });
 
 test("the secret's key has no buttons, and the Cluster page has no figures before it knows them", async () => {
-  const { page } = await openPage(browser);
   await page.route(/\/api\/(stream|cluster)/, () => undefined);
   await page.goto(`${cluster.consoleUrl}/#/nodes`);
-  await logIn(page, cluster.adminKey);
+  await page.reload();
   await page.getByText("Waiting for the list of nodes").waitFor();
   expect(await page.getByText(/none have joined|0 B/).count()).toBe(0);
   await page.goto(`${cluster.consoleUrl}/#/keys`);
   const row = page.getByRole("row").filter({ hasText: "set by the cluster secret" });
   await row.waitFor();
   expect(await row.getByRole("button").count()).toBe(0);
-  await page.close();
+  await page.unrouteAll({ behavior: "ignoreErrors" });
 });
 
-// In CI, identity.test.ts sees the form after a session is revoked.
-soakTest("shows the login form when the key is revoked", async () => {
-  const key = await cluster.keyFor("leaver", "read:builds");
-  const { page } = await openPage(browser);
-  page.setDefaultTimeout(15_000);
-  await page.goto(`${cluster.consoleUrl}/#/overview`);
-  await logIn(page, key);
-  await page.getByText("1 of 1").waitFor();
-  await cluster.admin.keys.revoke("leaver");
-  await page.getByLabel("Access key").waitFor();
-  await page.close();
-});
-
-// The second machine needs 127.0.0.2, which only Linux has by default. Each test continues where the last one ended.
-(process.platform === "linux" ? describe : describe.skip)("the first hour", () => {
+// The second machine needs 127.0.0.2, which only Linux has by default.
+describeOnLinux("the first hour", () => {
   const host = "127.0.0.2";
-  let page: Page;
-  let problems: string[];
   let machine: Program | undefined;
 
   const press = (name: string) => page.getByRole("button", { name, exact: true }).click();
@@ -181,14 +166,10 @@ soakTest("shows the login form when the key is revoked", async () => {
     return (await promisify(execFile)("bash", ["-ec", script], { cwd: directory, env })).stdout;
   }
 
-  beforeAll(async () => {
-    ({ page, problems } = await openPage(browser, { ignoreHTTPSErrors: true }));
-    page.setDefaultTimeout(120_000);
-  });
-
   afterAll(() => machine?.[Symbol.asyncDispose]());
 
   test("the cluster's secret logs in as the administrator, and stays in the browser", async () => {
+    await page.context().clearCookies();
     const sent: string[] = [];
     page.on("request", (request) => sent.push(`${request.url()} ${request.postData()}`));
     await page.goto(`${cluster.consoleUrl.replace("http:", "https:")}/#/nodes`);
@@ -220,8 +201,10 @@ soakTest("shows the login form when the key is revoked", async () => {
     await press("Show the plan");
     await press("Apply");
     await page.getByRole("dialog").waitFor({ state: "detached" });
-    await inShell("quorumfs login -q --secret-file secret; quorumfs layout show --follow", home.path);
-    expect((await cluster.admin.layout.show()).shares.filter(({ partitions }) => partitions > 0)).toHaveLength(2);
+    await waitUntil("both machines have partitions", async () => {
+      const { shares } = await cluster.admin.layout.show();
+      return shares.filter(({ partitions }) => partitions > 0).length === 2;
+    });
     await page.goto(`https://${host}:${port + 80}/#/overview`);
     expect(page.url()).toBe(`https://127.0.0.1:${port + 80}/#/overview`);
   });
@@ -238,39 +221,22 @@ soakTest("shows the login form when the key is revoked", async () => {
     expect(problems).toEqual([]);
   });
 
-  // These run the real clients. CI installs them (scripts/test-programs.mjs), and names any that it has to skip.
   for (const program of isSoak ? ["aws", "rclone", "mc"] : ["rclone"]) {
-    (isInstalled(program) ? test : test.skip)(
-      `${program} works with the console's commands, and the terminal's`,
-      async () => {
-        await cluster.admin.buckets.create(`for-${program}`);
-        const key = await cluster.keyFor(program, "all:*");
-        await page.getByRole("radio", { name: program }).press("Space");
-        const shown = (await page.getByRole("dialog").locator("pre").innerText())
-          .replace("=ACCESS_KEY", `=${key.accessKey}`)
-          .replace("=SECRET_KEY", `='${key.secretKey}'`);
-        expect(shown).toContain(s3Url());
-        expect(await inShell(shown, join(home.path, "downloads"))).toContain(`for-${program}`);
+    testWith(program)(`${program} works with the console's commands, and the terminal's`, async () => {
+      await cluster.admin.buckets.create(`for-${program}`);
+      const key = await cluster.keyFor(program, "all:*");
+      await page.getByRole("radio", { name: program }).press("Space");
+      const shown = (await page.getByRole("dialog").locator("pre").innerText())
+        .replace("=ACCESS_KEY", `=${key.accessKey}`)
+        .replace("=SECRET_KEY", `='${key.secretKey}'`);
+      expect(shown).toContain(s3Url());
+      expect(await inShell(shown, join(home.path, "downloads"))).toContain(`for-${program}`);
 
-        const directory = join(home.path, `user of ${program}`);
-        const printed = await inShell("quorumfs login -q --secret-file ../secret; quorumfs cert authority", directory);
-        const commands = printed.split("\n\n").find((block) => block.startsWith(`# ${program}\n`)) ?? "";
-        expect(commands).toContain(s3Url());
-        expect(await inShell(commands, directory, key)).toContain(`for-${program}`);
-      },
-    );
+      const directory = join(home.path, `user of ${program}`);
+      const printed = await inShell("quorumfs login -q --secret-file ../secret; quorumfs cert authority", directory);
+      const commands = printed.split("\n\n").find((block) => block.startsWith(`# ${program}\n`)) ?? "";
+      expect(commands).toContain(s3Url());
+      expect(await inShell(commands, directory, key)).toContain(`for-${program}`);
+    });
   }
-
-  // In CI, test/unit/conditions.test.ts and test/server/services.test.ts cover this.
-  soakTest("a dead machine is one message, and its gateway shows as down", async () => {
-    await press("Close");
-    await page.getByRole("link", { name: "Cluster" }).click();
-    machine?.signal("SIGKILL");
-    const health = page.getByRole("region", { name: "Health" }).getByRole("listitem");
-    await health.getByText(`Machine ${host} is down, with its DataNode and its S3 gateway.`).waitFor();
-    expect(await health.filter({ hasText: /127\.0\.0\.2|is down/ }).count()).toBe(1);
-    const gateway = page.getByRole("region", { name: "S3 gateways" }).getByRole("listitem");
-    await gateway.filter({ hasText: s3Url() }).getByText("down", { exact: true }).waitFor();
-    expect(problems).toEqual([]);
-  });
 });

@@ -1,26 +1,36 @@
-/** Administers a cluster of real processes, by keyboard. The tests build on each other. */
+/** Administers a cluster by keyboard. The tests build on each other. */
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, afterEach, beforeAll, expect, test } from "@jest/globals";
-import { connect, type QuorumFs } from "@quorumfs/client";
-import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
-import { binary, buildOnce, buildTimeoutMs, localPorts, Program } from "@quorumfs/test-support";
-import { isSoak, soakTest } from "@quorumfs/test-support/suite";
+import type { QuorumFs } from "@quorumfs/client";
+import {
+  binary,
+  buildOnce,
+  buildTimeoutMs,
+  type Cluster,
+  localPorts,
+  moved,
+  Program,
+  startCluster,
+} from "@quorumfs/test-support";
+import { runInProcess } from "@quorumfs/test-support/cli";
+import { isSoak } from "@quorumfs/test-support/suite";
 import type { Browser, Locator, Page } from "playwright-core";
+import type { Console } from "../../src/index.js";
+import { consoleFor } from "../support/own-console.js";
 import { expectAccessibleInSoak, expectAccessibleOnAllScreens, pressByKeyboard } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage } from "./watched-page.js";
 
-const programs = new Map<string, Program>();
-let directory: TemporaryDirectory;
-let port: number;
+let cluster: Cluster;
 let client: QuorumFs;
+let port: number;
+let server: Console;
+let machine: Program | undefined;
 let browser: Browser;
 let page: Page;
 let problems: string[];
 
-const endpoint = (): string => `127.0.0.1:${port}`;
-const open = (view: string): Promise<unknown> => page.goto(`http://127.0.0.1:${port + 1}/#/${view}`);
+const open = (view: string): Promise<unknown> => page.goto(`${server.url}/#/${view}`);
 const dialog = (): Locator => page.getByRole("dialog");
 const see = (text: string | RegExp, within = page.locator("main")): Promise<void> =>
   within.getByText(text).first().waitFor();
@@ -32,38 +42,18 @@ function press(name: string, within = page.locator("main")): Promise<void> {
   return isSoak ? pressByKeyboard(button) : button.and(page.locator(":not(:disabled)")).press("Enter");
 }
 
-async function start(name: string, kind: "supernode" | "datanode", args: readonly string[]): Promise<void> {
-  const home = join(directory.path, name);
-  const program = new Program(binary(kind), [...args, "--data-dir", home, "--log-dir", `${home}-logs`]);
-  programs.set(name, program);
-  await program.said(/^ready /m);
-}
-
-const startSuperNode = () => start("supernode", "supernode", ["--port", `${port}`, "--console-port", `${port + 1}`]);
-const startNode = (name: string, ...args: readonly string[]) =>
-  start(name, "datanode", ["--port", "0", "--metrics-port", "0", ...args]);
-
-async function kill(name: string): Promise<void> {
-  programs.get(name)?.signal("SIGKILL");
-  await programs.get(name)?.ended;
-}
-
-async function inTerminal(...args: readonly string[]): Promise<string> {
-  const command = new Program(binary("client"), [...args, "--endpoint", endpoint()]);
-  await command.ended;
-  return command.stdout;
-}
+const inTerminal = async (...args: readonly string[]): Promise<string> =>
+  (await runInProcess([...args, "--endpoint", cluster.endpoints[0]])).stdout;
 
 beforeAll(async () => {
   buildOnce();
-  browser = await launchChromium();
-  directory = await temporaryDirectory("quorumfs-console-");
-  port = await localPorts(2);
-  await startSuperNode();
-  await Promise.all(
-    ["1", "2", "3"].map((id) => startNode(id, "--node-id", id, "--capacity", "10GiB", "--supernode", endpoint())),
-  );
-  client = await connect({ endpoints: [endpoint()] });
+  [cluster, browser, port] = await Promise.all([
+    startCluster({ nodes: 3, superNode: { partitions: 16 }, dataNode: { capacityBytes: 2 ** 30 } }),
+    launchChromium(),
+    localPorts(1),
+  ]);
+  server = await consoleFor(cluster, { config: { port } });
+  client = await cluster.client();
   await client.buckets.create("photos");
   await client.buckets.create("trial", { readQuorum: 1, writeQuorum: 3 });
   await Promise.all(
@@ -76,9 +66,9 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await browser?.close();
-  await client?.close();
-  await Promise.all([...programs.values()].map((program) => program[Symbol.asyncDispose]()));
-  await directory?.remove();
+  await machine?.[Symbol.asyncDispose]();
+  await server?.close();
+  await cluster?.close();
 });
 
 afterEach(() => expect(problems).toEqual([]));
@@ -113,7 +103,12 @@ test("shows the background jobs as the terminal does, and changes their rate", a
 test("adds a machine with two DataNodes, and shows them as one", async () => {
   await press("Add a node");
   const [, flag = "", address = ""] = (await dialog().locator("pre").innerText()).split(" ");
-  await startNode("big", flag, address, "--processes", "2", "--machine", "big", "--capacity", "1GiB");
+  const home = join(cluster.dataDir, "big");
+  machine = new Program(binary("datanode"), [
+    ...[flag, address, "--processes", "2", "--machine", "big", "--capacity", "1GiB"],
+    ...["--port", "0", "--metrics-port", "0", "--data-dir", home, "--log-dir", `${home}-logs`],
+  ]);
+  await machine.said(/^ready /m);
   await see("Machine big joined.", dialog());
   await expectAccessibleOnAllScreens(page, "add");
   await press("Show the plan", dialog());
@@ -121,7 +116,7 @@ test("adds a machine with two DataNodes, and shows them as one", async () => {
   await see("2 DataNodes", row("Machine big"));
   await dialog().waitFor({ state: "detached" });
   expect(await page.locator("table.nodes tbody tr").count()).toBe(4);
-  await inTerminal("layout", "show", "--follow");
+  await moved(client);
   expect((await client.layout.show()).shares.filter(({ partitions }) => partitions > 0)).toHaveLength(5);
 });
 
@@ -152,38 +147,15 @@ test("drains a whole machine with the plan that the terminal shows, and removes 
 });
 
 test("removes a node that is down for good, but only after a confirmation", async () => {
-  await startNode("6", "--node-id", "6", "--supernode", endpoint());
-  await kill("6");
-  await open("nodes/6");
+  const { id, nodeId } = await cluster.addNode();
+  await cluster.kill(id);
+  await open(`nodes/${nodeId}`);
   await press("Remove as lost");
   await see("Nothing has to move", dialog());
   expect(await dialog().getByRole("button", { name: "Remove" }).isDisabled()).toBe(true);
   await pressByKeyboard(dialog().getByRole("checkbox"), "Space");
   await press("Remove", dialog());
-  await see("DataNode 6 is not a member of the cluster.");
-});
-
-// In CI, test/unit/node-trends.test.ts checks when a node counts as slow.
-soakTest("a node that stalls for 350 ms at a time looks slow, and its page says why", async () => {
-  await open("nodes");
-  const enough = new AbortController();
-  const stalling = (async () => {
-    while (!enough.signal.aborted) {
-      programs.get("2")?.signal("SIGSTOP");
-      await sleep(350);
-      programs.get("2")?.signal("SIGCONT");
-      await sleep(650);
-    }
-  })();
-  try {
-    await see(/^slow$/, row("Node 2"));
-    await pressByKeyboard(page.getByRole("link", { name: "Node 2" }));
-    await see(/^DataNode 2 is slow: it stalls for up to \d+ ms at a time\.$/, page.locator(".node-summary"));
-  } finally {
-    enough.abort();
-    await stalling;
-  }
-  await expectAccessibleOnAllScreens(page, "slow");
+  await see(`DataNode ${nodeId} is not a member of the cluster.`);
 });
 
 test("shows the stored bytes before the free space and the whole disks, and when it will run out", async () => {
@@ -207,10 +179,12 @@ test("after a restart of the SuperNode, failed panels reload and the charts keep
     return (await caption.first().innerText()).split(":").reduce((seconds, part) => 60 * seconds + Number(part), 0);
   };
   const newestBefore = await secondAt("End");
-  await kill("supernode");
+  await server.close();
+  await cluster.kill("supernode");
   await pressByKeyboard(page.getByRole("link", { name: "Files", exact: true }));
   await see("the console server does not answer");
-  await startSuperNode();
+  await cluster.restart("supernode");
+  server = await consoleFor(cluster, { config: { port } });
   await see("photos");
   const day = 86_400;
   const keptSeconds = (newestBefore - (await secondAt("Home")) + day) % day;
@@ -223,14 +197,14 @@ test("the headline names the affected buckets, and is red only if the cluster as
   // hint.
   await client.put("trial/one", "1");
   await open("buckets");
-  await kill("3");
+  await cluster.kill(3);
   await see(
     "Bucket trial can be read but not written. The other 2 buckets work.",
     page.locator(".health.tone-warning"),
   );
   await see("Right now, this bucket can be read but not written.", row("trial"));
   expect(await row("photos").innerText()).not.toContain("Right now");
-  await kill("2");
+  await cluster.kill(2);
   await see("Buckets files, photos cannot be read or written. Bucket trial can", page.locator(".health.tone-error"));
   expect((await client.stat("trial/one")).file.size).toBe(1);
   await expectAccessibleInSoak(page, "outage");

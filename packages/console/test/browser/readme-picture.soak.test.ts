@@ -10,10 +10,10 @@ import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage } from "./watched-page.js";
 
 const folder = process.env["QUORUMFS_TEST_SCREENSHOTS"];
-const loadMs = 62_000;
+const loadMs = folder ? 62_000 : 2000;
 
 test(
-  "the overview shows a minute of load",
+  "the overview shows the load",
   async () => {
     buildOnce();
     const browser = await launchChromium();

@@ -10,12 +10,20 @@ import { consoleFor, noCluster } from "../support/own-console.js";
 const token = "0123456789abcdef-the-token";
 const bearer = { Authorization: `Bearer ${token}` };
 
+let cluster: Cluster;
+
+beforeAll(async () => {
+  cluster = await startCluster({ nodes: 1, superNode: { partitions: 16 } });
+});
+
+afterAll(() => cluster.close());
+
 describe("access: on loopback, without a token", () => {
   let page: Console;
   let port: string;
 
   beforeAll(async () => {
-    page = await consoleFor(noCluster);
+    page = await consoleFor(cluster);
     port = new URL(page.url).port;
   });
   afterAll(() => page.close());
@@ -99,19 +107,14 @@ describe("access: on loopback, without a token", () => {
 });
 
 describe("access: with a token", () => {
-  let cluster: Cluster;
   let page: Console;
   let url: string;
 
   beforeAll(async () => {
-    cluster = await startCluster({ nodes: 1 });
     page = await consoleFor(cluster, { config: { host: "0.0.0.0", port: 0, token } });
     url = page.url;
   });
-  afterAll(async () => {
-    await page.close();
-    await cluster.close();
-  });
+  afterAll(() => page.close());
 
   const protectedPaths = [
     "/api/cluster",
@@ -198,6 +201,11 @@ describe("access: settings", () => {
     ["an invalid port", { port: 70_000 }],
   ])("rejects %s", (_what, config) => {
     expect(() => checkConsoleConfig(config)).toThrow(isQuorumErrorOf("invalid_argument"));
+  });
+
+  test("starts and answers without a cluster", async () => {
+    await using page = await consoleFor(noCluster);
+    expect((await askRaw(page.url, "/api/about")).status).toBe(200);
   });
 
   test("uses the next port if the requested one is taken", async () => {

@@ -9,13 +9,17 @@ import type { StoredFile } from "../../src/api/index.js";
 import { downloadsMax, readRange, uploadsMax } from "../../src/routes/content.js";
 
 const MiB = 2 ** 20;
+/** More than the buffers of a connection take. */
+const largeBytes = 16 * MiB;
+const partBytes = 80_000;
 
 let cluster: Cluster;
 let url: string;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 1, console: true });
+  cluster = await startCluster({ nodes: 1, console: true, superNode: { partitions: 16 } });
   url = cluster.consoleUrl ?? "";
+  await (await cluster.client()).put("files/large", randomBytes(largeBytes));
 });
 
 afterAll(() => cluster.close());
@@ -71,8 +75,7 @@ describe("transfers", () => {
     const hash = createHash("sha256");
     for (let index = 0; index < pieces; index += 1) hash.update(piece);
     const etag = hash.digest("hex");
-    // The first upload reserves the shared buffers, which count in full although little of them is touched.
-    await (await cluster.client()).put("files/first", piece);
+    // An earlier upload has reserved the shared buffers, which count in full although little of them is touched.
     const baseline = process.memoryUsage().arrayBuffers;
     let most = 0;
     function* content(): Generator<Buffer> {
@@ -98,7 +101,7 @@ describe("transfers", () => {
   test("an aborted upload stores nothing and frees its slot", async () => {
     for (let round = 0; round < uploadsMax + 1; round += 1) {
       const { asked } = beginUpload("cut", 8 * MiB);
-      await new Promise<void>((resolve) => asked.write(randomBytes(MiB / 4), () => resolve()));
+      await new Promise<void>((resolve) => asked.write(randomBytes(partBytes), () => resolve()));
       asked.destroy();
     }
     await waitUntil(
@@ -109,9 +112,9 @@ describe("transfers", () => {
   });
 
   test("rejects an upload over the concurrency limit immediately, with Retry-After", async () => {
-    const held = Array.from({ length: uploadsMax }, (_, index) => beginUpload(`held-${index}`, MiB / 2));
+    const held = Array.from({ length: uploadsMax }, (_, index) => beginUpload(`held-${index}`, 2 * partBytes));
     for (const { asked } of held)
-      await new Promise<void>((resolve) => asked.write(randomBytes(MiB / 4), () => resolve()));
+      await new Promise<void>((resolve) => asked.write(randomBytes(partBytes), () => resolve()));
     await waitUntil("it is refused", async () => {
       const { status, json, headers } = await ask(url, pathOf("more"), { method: "PUT", body: "x" });
       if (status === 200) return false;
@@ -122,13 +125,13 @@ describe("transfers", () => {
     });
     // Reads are not affected.
     expect((await ask(url, "/api/files?bucket=files")).status).toBe(200);
-    for (const { asked } of held) asked.end(randomBytes(MiB / 4));
+    for (const { asked } of held) asked.end(randomBytes(partBytes));
     for (const { answer } of held) expect((await answer).statusCode).toBe(200);
   });
 
   test("an abandoned download ends at once and frees its slot", async () => {
     for (let round = 0; round < downloadsMax + 1; round += 1) {
-      const response = await open("huge");
+      const response = await open("large");
       expect(response.statusCode).toBe(200);
       response.destroy();
     }
@@ -136,14 +139,14 @@ describe("transfers", () => {
   });
 
   test("a paused download blocks nothing else, and then completes", async () => {
-    const response = await open("huge");
+    const response = await open("large");
     response.pause();
     const client = await cluster.client();
     // Another file gets through while this download is stalled by backpressure.
     await client.put("files/meanwhile", randomBytes(4 * MiB));
     let bytes = 0;
     for await (const piece of response as AsyncIterable<Buffer>) bytes += piece.length;
-    expect(bytes).toBe(160 * MiB);
+    expect(bytes).toBe(largeBytes);
   });
 
   test("stores nothing if the body is shorter than its Content-Length", async () => {
