@@ -35,7 +35,7 @@ export default class WorkerEnvironment {
     Error.stackTraceLimit = 20;
     // Node.js spends 0.1 s on these certificates at each start. Only the installation's tests leave this machine and need them.
     if (this.#project !== "install") delete process.env.NODE_EXTRA_CA_CERTS;
-    if (this.#project === "processes") Object.assign(process.env, fastStart);
+    if (["processes", "faults"].includes(this.#project)) Object.assign(process.env, fastStart);
   }
 
   teardown() {
