@@ -258,6 +258,17 @@ describe(`on a screen of ${screen.width} px`, () => {
     await look("bucket-public");
     await submit("Save");
     await see("read in press/*", panel("Access"));
+    await press("Public access");
+    await press("Add a folder", dialog());
+    await choose("read and list");
+    await field("Only below this prefix").fill("logos/");
+    await submit("Save");
+    await see("in logos/*", panel("Access"));
+    const { policy } = await settings();
+    expect(policy).toContain("/press/*");
+    await press("Public access");
+    await submit("Save");
+    expect((await settings()).policy).toBe(policy);
     expect((await settings()).lifecycle).toEqual([{ id: "rule-1", keepOlder: 1, disabled: true }]);
     await follow("Buckets");
     await see("public", row(bucket));
