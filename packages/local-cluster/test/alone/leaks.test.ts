@@ -27,12 +27,4 @@ describe("after close", () => {
     }
     await waitUntil(`only ${before} handles are open`, () => openHandles().length <= before, 10_000);
   });
-
-  test("a client's operations are cancelled once its cluster is closed", async () => {
-    const cluster = await startCluster({ nodes: 1 });
-    const client = await cluster.client();
-    await cluster.close();
-    await expect(client.put("files/a", "x", { timeoutMs: 500 })).rejects.toMatchObject({ code: "cancelled" });
-    await client.close();
-  });
 });

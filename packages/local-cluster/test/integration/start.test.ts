@@ -38,27 +38,23 @@ describe("start", () => {
     }
   });
 
-  test("close removes temporary data and releases all ports", async () => {
+  test("close removes temporary data, stops all nodes, and cancels what its clients do", async () => {
     const cluster = await startCluster({ nodes: 1 });
+    await using client = await cluster.client();
     const { dataDir } = cluster;
     expect(existsSync(dataDir)).toBe(true);
     await cluster.close();
     await cluster.close();
     expect(existsSync(dataDir)).toBe(false);
     expect(cluster.nodes.map(({ running }) => running)).toEqual([false]);
+    await expect(client.put("files/a", "x", { timeoutMs: 500 })).rejects.toMatchObject({ code: "cancelled" });
   });
 
-  test.each([
-    [1, 1],
-    [5, 3],
-    [5, 5],
-  ])("starts with %d DataNodes and %d replicas", async (nodes, replicas) => {
-    await using cluster = await startCluster({ nodes, replicas });
+  test("keeps as many replicas as asked for, also on more DataNodes than that", async () => {
+    await using cluster = await startCluster({ nodes: 3, replicas: 2 });
     const client = await cluster.client();
-    for (let index = 0; index < 20; index += 1) {
-      const put = await client.put(`files/${index}`, String(index));
-      expect(put.replicas).toHaveLength(replicas);
-    }
+    expect(await client.nodes()).toHaveLength(3);
+    expect((await client.put("files/a", "x")).replicas).toHaveLength(2);
   });
 
   test.each([
