@@ -16,10 +16,10 @@ import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
 import { turnUntil } from "@quorumfs/test-support/fakes";
+import { testOnLinux } from "@quorumfs/test-support/needs";
 import { lockDirectory } from "../src/adapters/directory-lock.js";
 import { tryFlockCommand, tryRecordLock } from "../src/adapters/kernel-lock.js";
 
-const testOnLinux = process.platform === "linux" ? test : test.skip;
 /** Higher than any real pid, so the process cannot exist. */
 const nobody = 2 ** 22 + 1;
 

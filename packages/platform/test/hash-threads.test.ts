@@ -1,7 +1,8 @@
 import { createHash, randomBytes } from "node:crypto";
 import { availableParallelism } from "node:os";
-import { beforeAll, describe, expect, test } from "@jest/globals";
+import { beforeAll, expect, test } from "@jest/globals";
 import { waitUntil } from "@quorumfs/test-support";
+import { describeIf } from "@quorumfs/test-support/needs";
 import { isMemoryScarce, streamingHash } from "../src/index.js";
 
 const content = randomBytes(5 * 2 ** 20);
@@ -13,8 +14,8 @@ test.each([100, undefined])("content with a size of %s is hashed at once", (size
   expect(hash.digest()).toEqual(digestOf("md5", content.subarray(0, 100)));
 });
 
-// With one core or a small memory limit, no threads are started, so there are none to test.
-(availableParallelism() > 1 && !isMemoryScarce ? describe : describe.skip)("on other threads", () => {
+// Otherwise no threads are started.
+describeIf(availableParallelism() > 1 && !isMemoryScarce, "two cores and enough memory")("on other threads", () => {
   beforeAll(() => waitUntil("a thread is ready", () => "then" in streamingHash("md5", content.length).digest()));
 
   test("hashes that take turns stay apart, although their callers reuse one buffer and some give up", async () => {

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "@jest/globals";
+import { testOnLinux } from "@quorumfs/test-support/needs";
 import { commandScript, serverRuntime, threadPool } from "../src/index.js";
 
 const { nodeOptions, environment } = serverRuntime;
@@ -39,7 +40,7 @@ describe.each(["quorumfs-datanode", "quorumfs-supernode", "quorumfs-s3", "quorum
   },
 );
 
-(process.platform === "linux" ? test : test.skip)("a server can have many WebAssembly memories under ulimit -v", () => {
+testOnLinux("a server can have many WebAssembly memories under ulimit -v", () => {
   const program = "Array.from({ length: 100 }, () => new WebAssembly.Memory({ initial: 2, maximum: 2 })).length";
   const command = ["-c", 'ulimit -v 4194304; exec "$0" "$@"', process.execPath, ...nodeOptions, "-p", program];
   expect(execFileSync("/bin/sh", command, { env: environment, encoding: "utf8" }).trim()).toBe("100");

@@ -3,19 +3,22 @@ import { SharedBuffers } from "../src/adapters/shared-buffers.js";
 
 afterEach(() => void jest.useRealTimers());
 
+const overlap = (a: Buffer, b: Buffer) =>
+  a.buffer === b.buffer && a.byteOffset < b.byteOffset + b.length && b.byteOffset < a.byteOffset + a.length;
+
 test("buffers in use never overlap, also when the arena is full, and its lowest range is used again", () => {
   const sharedBuffers = new SharedBuffers();
   const held = new Map();
   for (let turn = 0; turn < 400; turn += 1) {
     const slot = (turn * turn) % 127;
     if (held.has(slot)) sharedBuffers.giveBack(held.get(slot));
-    held.set(slot, sharedBuffers.take((turn * 1_234_567) % 2 ** 22).fill(slot));
+    held.delete(slot);
+    const taken = sharedBuffers.take((turn * 1_234_567) % 2 ** 22);
+    expect([turn, [...held.values()].some((other) => overlap(taken, other))]).toEqual([turn, false]);
+    held.set(slot, taken);
   }
   expect(new Set([...held.values()].map(({ buffer }) => buffer instanceof SharedArrayBuffer)).size).toBe(2);
-  for (const [slot, bytes] of held) {
-    expect(bytes.equals(Buffer.alloc(bytes.length, slot))).toBe(true);
-    sharedBuffers.giveBack(bytes);
-  }
+  for (const bytes of held.values()) sharedBuffers.giveBack(bytes);
   const first = sharedBuffers.take(2 ** 22);
   expect([first.buffer instanceof SharedArrayBuffer, first.byteOffset]).toEqual([true, 0]);
 });

@@ -2,6 +2,7 @@ import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, test } from "@jest/globals";
 import { imageNode, pathOf } from "@quorumfs/test-support";
+import { describeWith, testOnLinux } from "@quorumfs/test-support/needs";
 import { frugalRuntime, serverRuntime } from "../../src/index.js";
 
 const packages = new URL("../../../", import.meta.url);
@@ -18,7 +19,10 @@ const prelude = `
   };
 `;
 
-describe.each([process.execPath, pathOf(`node@${imageNode}`) ?? []].flat())("%s", (node) => {
+describe("this Node.js", () => testInternalsOf(process.execPath));
+describeWith(`node@${imageNode}`)("the image's Node.js", () => testInternalsOf(pathOf(`node@${imageNode}`)));
+
+function testInternalsOf(node: string): void {
   function printedBy(body: string, options: readonly string[] = []) {
     const args = [...options, "--input-type=module", "--eval", prelude + body];
     const { stdout, stderr } = spawnSync(node, args, { encoding: "utf8", env: {}, timeout: 240_000 });
@@ -100,8 +104,6 @@ describe.each([process.execPath, pathOf(`node@${imageNode}`) ?? []].flat())("%s"
   });
 
   // Mounts and direct I/O are only for Linux.
-  const testOnLinux = process.platform === "linux" ? test : test.skip;
-
   testOnLinux("a socket reads a device", () => {
     const body = `internals.deviceSocket(fs.openSync("/dev/random"), { buffer: Buffer.alloc(4), callback: print }).resume()`;
     expect(printedBy(body)).toBe(4);
@@ -119,7 +121,7 @@ describe.each([process.execPath, pathOf(`node@${imageNode}`) ?? []].flat())("%s"
     `;
     expect(printedBy(body, options)).toMatch(/^0x\w+000$/);
   });
-});
+}
 
 test("no other file reaches into Node.js", () => {
   const reaches =
