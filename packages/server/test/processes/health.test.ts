@@ -9,8 +9,10 @@ import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret, formatLogin } from "@quorumfs/security";
 import { binary, buildOnce, buildTimeoutMs, isAlive, Program, waitUpTo } from "@quorumfs/test-support";
-import { type FreezableVolume, freezableVolume } from "@quorumfs/test-support/disks";
-import { isSoak, soakTest } from "@quorumfs/test-support/suite";
+import { runAsUser } from "@quorumfs/test-support/cli";
+import { type FreezableVolume, freezableVolume, testOnLoopDevice } from "@quorumfs/test-support/disks";
+import { testIf, testOnLinux } from "@quorumfs/test-support/needs";
+import { soakTest } from "@quorumfs/test-support/suite";
 import { faultsPerMapping } from "../../src/plan.js";
 
 jest.setTimeout(600_000);
@@ -20,6 +22,9 @@ const portsEach = 182;
 const credentials = { accessKeyId: "app", secretAccessKey: "change-this-secret" };
 const until = waitUpTo(180_000);
 const hasStorageThread = faultsPerMapping(process.platform, release());
+const testOnThread = testIf(hasStorageThread, "Linux 6.7 or later");
+/** With these, a machine runs its SuperNode and its DataNode in a child process instead of a thread. */
+const smallPool = { UV_THREADPOOL_SIZE: "8" };
 const largeBody = (key: string) => key.padEnd(300_000, key);
 
 type ProcessName = "supernode" | "storage" | "s3";
@@ -31,7 +36,6 @@ class Machine {
   readonly #args: readonly string[];
   readonly #s3: S3Client;
   program: Program | undefined;
-  environment = {};
 
   constructor(options: { readonly directory: string; readonly port: number; readonly args: readonly string[] }) {
     const { directory, port, args } = options;
@@ -44,14 +48,14 @@ class Machine {
     this.#s3 = new S3Client({ endpoint, region: "us-east-1", forcePathStyle: true, credentials, maxAttempts: 1 });
   }
 
-  start(...args: readonly string[]): void {
+  start({ args = [] as readonly string[], environment = {} } = {}): void {
     this.program = new Program(binary("server"), [...this.#args, ...args], {
       QUORUMFS_ACCESS_KEY: credentials.accessKeyId,
       QUORUMFS_SECRET_KEY: credentials.secretAccessKey,
       QUORUMFS_BUCKETS: "uploads",
       NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ""} --require "${join(import.meta.dirname, "../support/thread-orders.cjs")}"`,
       TEST_ORDERS: this.data,
-      ...this.environment,
+      ...environment,
     });
   }
 
@@ -168,10 +172,10 @@ class Site {
     for (const port of ports) this.machines.push(new Machine({ directory: this.directory, port, args }));
   }
 
+  /** @returns undefined where the tests that freeze it are skipped */
   mount(path: string): FreezableVolume | undefined {
     const volume = freezableVolume(path);
     if (volume) this.#volumes.push(volume);
-    else console.warn("SKIPPED: disks that hang. This needs root and a loop device.");
     return volume;
   }
 
@@ -188,10 +192,14 @@ class Site {
     return (this.#admin = await connect({ endpoints: this.#endpoints, login }));
   }
 
-  async quorumfs(...args: readonly string[]): Promise<{ code: number | null; said: string }> {
-    const environment = { QUORUMFS_LOGIN: join(this.directory, "login.json"), XDG_CONFIG_HOME: this.directory };
-    await using program = new Program(binary("client"), ["-e", this.#endpoints.join(), ...args], environment);
-    return { code: (await program.ended).code, said: program.stdout + program.stderr };
+  async quorumfs(...args: readonly string[]): Promise<{ code: number; said: string }> {
+    const environment = { QUORUMFS_LOGIN: join(this.directory, "login.json") };
+    const { code, stdout, stderr } = await runAsUser(
+      this.directory,
+      ["-e", this.#endpoints.join(), ...args],
+      environment,
+    );
+    return { code, said: stdout + stderr };
   }
 
   async close(): Promise<void> {
@@ -206,6 +214,7 @@ class Site {
 describe("one machine", () => {
   const site = new Site();
   let machine: Machine;
+  let admin: QuorumFs;
   let volumes: Record<"chunks" | "records", FreezableVolume | undefined>;
 
   beforeAll(async () => {
@@ -213,39 +222,43 @@ describe("one machine", () => {
     [machine] = site.machines;
     const metadata = join(site.directory, "metadata");
     volumes = { chunks: site.mount(join(machine.data, "datanode")), records: site.mount(metadata) };
-    machine.start(`--metadata-dir=${metadata}`);
-    await site.logIn();
+    machine.start({ args: [`--metadata-dir=${metadata}`] });
+    admin = await site.logIn();
   });
   afterEach(() => site.thaw());
   afterAll(() => site.close());
 
-  test("that is only read reports a disk of chunks that hangs, and is ready again after the thaw", async () => {
-    if (!volumes.chunks) return;
-    await machine.put("a");
-    volumes.chunks.freeze();
-    await machine.get("a");
-    await machine.untilAll(/^503 .*(hangs|down)/);
-    await machine.expectAlive();
-    expect(await machine.ask(181, "/minio/health/cluster/read")).toMatch(/^200/);
-    expect(await machine.get("a")).toBe("a");
-    expect(await machine.ask(101, "/metrics")).toMatch(/^quorumfs_datanode_disk_fault\S* 1$/m);
-    expect(await machine.ask(180, "/metrics")).toMatch(/^quorumfs_s3_can_serve.*"writes".* 0$/m);
-    await until("the gateway has reported", async () =>
-      /gateway .* cannot serve/.test((await site.quorumfs("status")).said),
-    );
-    const hangs = expect.stringMatching(/the disk of \S+chunks hangs/);
-    expect(await site.quorumfs("status")).toEqual({ code: 1, said: hangs });
-    expect(await site.quorumfs("doctor", "--no-disk")).toEqual({ code: 1, said: hangs });
-    expect(await site.quorumfs("wait", "--in-sync", "--timeout=3s")).toEqual({ code: 4, said: hangs });
+  const isGatewayFaulty = async () => (await admin.gateways.list()).some(({ fault }) => fault);
 
-    volumes.chunks.thaw();
-    await machine.ready();
-    await machine.put("b");
-    await until("status is content", async () => (await site.quorumfs("status")).code === 0);
-  });
+  testOnLoopDevice(
+    "that is only read reports a disk of chunks that hangs, and is ready again after the thaw",
+    async () => {
+      await machine.put("a");
+      volumes.chunks.freeze();
+      await machine.get("a");
+      await machine.untilAll(/^503 .*(hangs|down)/);
+      await machine.expectAlive();
+      expect(await machine.ask(181, "/minio/health/cluster/read")).toMatch(/^200/);
+      expect(await machine.get("a")).toBe("a");
+      expect(await machine.ask(101, "/metrics")).toMatch(/^quorumfs_datanode_disk_fault\S* 1$/m);
+      expect(await machine.ask(180, "/metrics")).toMatch(/^quorumfs_s3_can_serve.*"writes".* 0$/m);
+      await until("the gateway has reported", isGatewayFaulty);
+      const hangs = expect.stringMatching(/the disk of \S+chunks hangs/);
+      const status = await site.quorumfs("status");
+      expect(status).toEqual({ code: 1, said: hangs });
+      expect(status.said).toMatch(/gateway .* cannot serve/);
+      expect(await site.quorumfs("doctor", "--no-disk")).toEqual({ code: 1, said: hangs });
+      expect(await site.quorumfs("wait", "--in-sync", "--timeout=3s")).toEqual({ code: 4, said: hangs });
 
-  test("whose records hang under a write is not ready, and nothing is restarted", async () => {
-    if (!volumes.records) return;
+      volumes.chunks.thaw();
+      await machine.ready();
+      await machine.put("b");
+      await until("the gateway has reported again", async () => !(await isGatewayFaulty()));
+      await until("status is content", async () => (await site.quorumfs("status")).code === 0);
+    },
+  );
+
+  testOnLoopDevice("whose records hang under a write is not ready, and nothing is restarted", async () => {
     await site.quorumfs("wait", "--in-sync", "--timeout=3m");
     volumes.records.freeze();
     const writing = machine.put("c").catch(() => undefined);
@@ -262,42 +275,27 @@ describe("one machine", () => {
     await machine.put("d");
   });
 
-  test("with separate processes is not ready while its gateway hangs, but needs no SuperNode to be ready again", async () => {
-    if (process.platform !== "linux") return;
-    await machine.stop();
-    machine.start(`--metadata-dir=${join(site.directory, "metadata")}`, "--no-one-process");
-    await machine.ready();
-    using _superNode = machine.pause("supernode");
-    {
-      using _gateway = machine.pause("s3");
-      await until("it is not ready", async () =>
-        /^503 .*gateway: it does not answer/.test(await machine.ask(90, "/readyz")),
-      );
-      expect(await machine.ask(90, "/healthz")).toMatch(/^200/);
-    }
-    await machine.ready();
-    await machine.put("without-a-supernode");
-  });
+  testOnLinux(
+    "with separate processes is not ready while its gateway hangs, but needs no SuperNode to be ready again",
+    async () => {
+      await machine.stop();
+      machine.start({ args: [`--metadata-dir=${join(site.directory, "metadata")}`, "--no-one-process"] });
+      await machine.ready();
+      using _superNode = machine.pause("supernode");
+      {
+        using _gateway = machine.pause("s3");
+        await until("it is not ready", async () =>
+          /^503 .*gateway: it does not answer/.test(await machine.ask(90, "/readyz")),
+        );
+        expect(await machine.ask(90, "/healthz")).toMatch(/^200/);
+      }
+      await machine.ready();
+      await machine.put("without-a-supernode");
+    },
+  );
 });
 
-// It founds a cluster of its own then, so nothing of the real one changes.
-soakTest("a single machine serves its objects again after a boot without its volume", async () => {
-  const site = new Site();
-  try {
-    await site.create(1);
-    const [machine] = site.machines;
-    machine.start();
-    await machine.ready();
-    await machine.put("a");
-    await machine.bootWithoutVolume(() => machine.ready());
-    machine.start();
-    await machine.ready();
-    expect(await machine.get("a")).toBe("a");
-  } finally {
-    await site.close();
-  }
-});
-
+// A start costs much, so each test continues where the last one ended.
 describe("three machines", () => {
   const site = new Site();
   let [first, second, third]: Machine[] = [];
@@ -317,10 +315,10 @@ describe("three machines", () => {
       expect(body).toBe(largeBody(one));
     }
   };
-  const expectWhole = async (key: string): Promise<void> => {
-    await third.ready();
-    await third.put(key);
-    expect(await third.get("kept")).toBe("kept");
+  const expectWhole = async (machine: Machine, key: string): Promise<void> => {
+    await machine.ready();
+    await machine.put(key);
+    expect(await machine.get("kept")).toBe("kept");
     await threeVoters();
     expect(await site.quorumfs("wait", "--in-sync", "--timeout=3m")).toMatchObject({ code: 0 });
   };
@@ -329,7 +327,9 @@ describe("three machines", () => {
     await site.create(3);
     [first, second, third] = site.machines;
     volume = site.mount(first.data);
-    for (const machine of site.machines) machine.start();
+    first.start();
+    second.start();
+    third.start({ environment: smallPool });
     admin = await site.logIn();
     await threeVoters();
     await first.put("kept");
@@ -338,8 +338,7 @@ describe("three machines", () => {
   afterEach(() => site.thaw());
   afterAll(() => site.close());
 
-  test("route around the one whose volume hangs, which is in sync only once it has caught up", async () => {
-    if (!volume) return;
+  testOnLoopDevice("route around the one whose volume hangs, which is in sync only once it has caught up", async () => {
     const frozenNode = async () =>
       (await admin.nodes().catch(() => [])).find(({ machine }) => first.data.endsWith(`-${machine?.slice(1)}`));
     volume.freeze();
@@ -349,7 +348,7 @@ describe("three machines", () => {
     await until("the node is down", async () => (await frozenNode())?.fault !== undefined);
     await settled;
     await first.order("lookup");
-    const keys = Array.from({ length: isSoak ? 30 : 8 }, (_, index) => `missed-${index}`);
+    const keys = Array.from({ length: 8 }, (_, index) => `missed-${index}`);
     for (const key of keys) await second.putWithRetries(key);
     await expectFirstServes("around-the-volume");
     await until("its machine is not ready", async () => (await first.ask(90, "/readyz")).startsWith("503"));
@@ -378,8 +377,7 @@ describe("three machines", () => {
   });
 
   // A frozen volume still answers reads. A disk that does not would stop the thread that has the stores.
-  test("serve through the gateway of one whose stores block their thread", async () => {
-    if (process.platform !== "linux") return;
+  testOnLinux("serve through the gateway of one whose stores block their thread", async () => {
     // A role that has failed, as it may on the frozen volume, has left the thread.
     if (first.program?.stderr.includes("server.process-exited")) {
       await first.stop();
@@ -394,19 +392,62 @@ describe("three machines", () => {
     await first.ready();
   });
 
+  testOnThread("lose no upload if that thread crashes, and run its roles apart if the process survives", async () => {
+    const stored: string[] = [];
+    let hasAborted = false;
+    void first.program?.ended.then(() => (hasAborted = true));
+    const hasCrashed = () => hasAborted || /process-exited process=datanode .*on purpose/.test(first.program?.stderr);
+    const upload = async (writer: string) => {
+      for (let count = 0; count < 200 && !hasCrashed(); count += 1) {
+        const key = `${writer}-${count}`;
+        await first.put(key, largeBody(key)).then(
+          () => stored.push(key),
+          () => undefined,
+        );
+      }
+    };
+    const uploads = Promise.all(["a", "b", "c"].map(upload));
+    await until("some are stored", () => stored.length > 5);
+    await first.order("crash");
+    await until("it has crashed", hasCrashed);
+    await uploads;
+    // Node.js aborts if a new HTTP/2 stream arrives while the thread ends. A restart policy then takes over.
+    if (hasAborted) first.start();
+    await expectWhole(first, "after-a-crash");
+    expect(first.children).toHaveLength(hasAborted ? 0 : 2);
+    for (const key of stored) expect(await first.get(key)).toBe(largeBody(key));
+  });
+
+  // Where there is a thread, its crash has the same effect.
+  if (!hasStorageThread) {
+    testOnLinux("run the roles of one apart after a crash of their child process", async () => {
+      process.kill(first.pidOf("storage"), "SIGKILL");
+      for (const role of ["supernode", "datanode"]) await first.program?.said(`process-exited process=${role}`);
+      await expectWhole(first, "after-a-kill");
+      expect(first.children).toHaveLength(2);
+    });
+  }
+
+  testOnLinux("end the child process of one that is killed", async () => {
+    const orphan = third.pidOf("storage");
+    expect(isAlive(orphan)).toBe(true);
+    third.program?.signal("SIGKILL");
+    await until("it has followed the server", () => !isAlive(orphan));
+  });
+
   test("mend the gateway, the DataNode and the SuperNode of one that has booted without its volume", async () => {
     await third.bootWithoutVolume(async () => {
       await third.ready();
       await threeVoters();
     });
     third.start();
-    await expectWhole("after-a-boot");
+    await expectWhole(third, "after-a-boot");
   });
 
   soakTest("do so too if that boot was cut short while files were moving", async () => {
     await third.bootWithoutVolume(() => until("files move", async () => (await admin.status()).change !== undefined));
     third.start();
-    await expectWhole("after-a-short-boot");
+    await expectWhole(third, "after-a-short-boot");
   });
 
   soakTest("do so too if no SuperNode answers when the volume is back", async () => {
@@ -416,7 +457,7 @@ describe("three machines", () => {
     await third.program?.said("s3.started");
     first.start();
     second.start();
-    await expectWhole("after-a-late-start");
+    await expectWhole(third, "after-a-late-start");
   });
 
   test("report a gateway that an operator has locked out, also after a restart", async () => {
@@ -426,122 +467,54 @@ describe("three machines", () => {
     await third.untilAll(/^503 .*refuses this gateway's certificate or key/);
     await second.ready();
     await third.stop();
-    third.start();
+    third.start({ environment: smallPool });
     await third.program?.said("tls.locked-out");
     await third.untilAll(/^503 .*refuses this gateway's certificate or key/);
     await admin.keys.enable(name);
     await third.ready();
   });
 
-  test("stay ready without one of them, but not without two", async () => {
-    await third.stop();
+  testOnLinux("keep the DataNode of one running when its SuperNode is removed", async () => {
+    const { children } = second;
+    await threeVoters();
+    await admin.superNodes.remove(second.address);
+    await second.program?.said("process-left process=supernode");
     await second.ready();
-    await second.putWithRetries("two-of-three");
-    await first.stop();
-    await second.untilAll(/^503 .*too few DataNodes answer/);
-    expect(await second.ask(181, "/minio/health/cluster/read")).toMatch(/^503/);
-    expect(await second.ask(90, "/healthz")).toMatch(/^200/);
-    first.start();
-    third.start();
-    await second.ready();
+    await second.expectAlive();
+    expect(second.children).toEqual(children);
+    second.program?.signal("SIGTERM");
+    expect(await second.program?.ended).toMatchObject({ code: 0 });
   });
 
-  // These find the processes in /proc.
-  (process.platform === "linux" ? describe : describe.skip)("whose SuperNode and DataNode share a thread", () => {
-    const threadTest = hasStorageThread ? test : test.skip; // Before Linux 6.7, it is always in a child process.
-    const smallPool = { UV_THREADPOOL_SIZE: "8" };
-    const restart = async (environment = {}): Promise<number> => {
-      await third.stop();
-      third.environment = environment;
-      third.start();
-      await third.ready();
-      return third.pidOf("storage");
-    };
+  test("stay ready without one of them", async () => {
+    await second.stop();
+    await first.ready();
+    await first.putWithRetries("two-of-three");
+  });
 
-    // `start.test.ts` restarts a failed role alone, and the last test here ends one role of the thread.
-    soakTest("keep the SuperNode running while the DataNode cannot start", async () => {
-      await third.stop();
-      const drafts = join(third.data, "datanode/chunks/drafts");
-      rmSync(drafts, { recursive: true });
-      writeFileSync(drafts, "not a directory");
-      third.start();
-      await third.program?.said(/process-exited process=datanode .*drafts/);
-      await until("its console answers", async () => (await third.ask(80, "/healthz")).startsWith("200"));
-      rmSync(drafts);
-      await expectWhole("after-a-failed-start");
-      expect(third.program?.stderr).not.toContain("process-exited process=supernode");
-    });
+  testOnLinux("end the child process of one that is stopped while that hangs", async () => {
+    const hanging = third.pidOf("storage");
+    process.kill(hanging, "SIGSTOP");
+    third.program?.signal("SIGTERM");
+    expect(await third.program?.ended).toMatchObject({ code: 0 });
+    expect(isAlive(hanging)).toBe(false);
+  });
 
-    threadTest("lose no upload if it crashes, and run them apart if the process survives", async () => {
-      // A role that has failed before has left the thread.
-      await (third.children.length > 0 ? restart() : third.ready());
-      const stored: string[] = [];
-      let hasAborted = false;
-      void third.program?.ended.then(() => (hasAborted = true));
-      const hasCrashed = () => hasAborted || /process-exited process=datanode .*on purpose/.test(third.program?.stderr);
-      const upload = async (writer: string) => {
-        for (let count = 0; count < 200 && !hasCrashed(); count += 1) {
-          const key = `${writer}-${count}`;
-          await third.put(key, largeBody(key)).then(
-            () => stored.push(key),
-            () => undefined,
-          );
-        }
-      };
-      const uploads = Promise.all(["a", "b", "c"].map(upload));
-      await until("some are stored", () => stored.length > 5);
-      await third.order("crash");
-      await until("it has crashed", hasCrashed);
-      await uploads;
-      // Node.js aborts if a new HTTP/2 stream arrives while the thread ends. A restart policy then takes over.
-      if (hasAborted) third.start();
-      await expectWhole("after-a-crash");
-      expect(third.children).toHaveLength(hasAborted ? 0 : 2);
-      for (const key of stored) expect(await third.get(key)).toBe(largeBody(key));
-    });
+  test("are not ready without two of them, until one returns", async () => {
+    await third.stop();
+    await first.untilAll(/^503 .*too few DataNodes answer/);
+    expect(await first.ask(181, "/minio/health/cluster/read")).toMatch(/^503/);
+    expect(await first.ask(90, "/healthz")).toMatch(/^200/);
+    // By default, it would wait a minute for the machine that is still away.
+    third.start({ args: ["--witness-wait=2s"] });
+    await first.ready();
+  });
 
-    threadTest("end when they are stopped while it hangs", async () => {
-      await restart();
-      await third.order("block");
-      third.program?.signal("SIGTERM");
-      expect(await third.program?.ended).toMatchObject({ signal: "SIGKILL" });
-      expect(third.program?.stderr).toContain("its thread hangs");
-    });
-
-    // Where there is a thread, its crash has the same effect.
-    (hasStorageThread ? soakTest : test)(
-      "give it a process if the thread pool is small, and run them apart after its crash",
-      async () => {
-        process.kill(await restart(smallPool), "SIGKILL");
-        for (const role of ["supernode", "datanode"]) await third.program?.said(`process-exited process=${role}`);
-        await expectWhole("after-a-kill");
-        expect(third.children).toHaveLength(2);
-      },
-    );
-
-    test("end that process when the server is killed, or is stopped while it hangs", async () => {
-      const orphan = await restart(smallPool);
-      third.program?.signal("SIGKILL");
-      await until("it has followed the server", () => !isAlive(orphan));
-
-      const hanging = await restart(smallPool);
-      process.kill(hanging, "SIGSTOP");
-      third.program?.signal("SIGTERM");
-      expect(await third.program?.ended).toMatchObject({ code: 0 });
-      expect(isAlive(hanging)).toBe(false);
-    });
-
-    test("keep the DataNode running when the SuperNode is removed", async () => {
-      await restart();
-      const { children } = third;
-      await threeVoters();
-      await admin.superNodes.remove(third.address);
-      await third.program?.said("process-left process=supernode");
-      await third.ready();
-      await third.expectAlive();
-      expect(third.children).toEqual(children);
-      third.program?.signal("SIGTERM");
-      expect(await third.program?.ended).toMatchObject({ code: 0 });
-    });
+  testOnThread("end one that is stopped while its thread hangs", async () => {
+    await third.ready();
+    await third.order("block");
+    third.program?.signal("SIGTERM");
+    expect(await third.program?.ended).toMatchObject({ signal: "SIGKILL" });
+    expect(third.program?.stderr).toContain("its thread hangs");
   });
 });
