@@ -14,9 +14,9 @@ import { binaryScript, freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { binary, buildOnce, buildTimeoutMs, clone, connectAs, fastStart, waitUpTo } from "@quorumfs/test-support";
 import { describeWith } from "@quorumfs/test-support/needs";
-import { isSoak } from "@quorumfs/test-support/suite";
 import { Client } from "minio";
 import { eventsOfListener, partSize, resultsOfCalls } from "../support/minio-js-calls.js";
+import { stepsOfMinio } from "../support/minio-steps.js";
 
 jest.setTimeout(600_000);
 
@@ -83,7 +83,7 @@ describeWith("minio", "mc")("mc", () => {
     const ours = [binary("server"), ...server("ours")];
     await Promise.all([
       start("minio", server("minio"), "minio", variables("minio")),
-      start(process.execPath, ours, "ours", variables("ours")),
+      start(process.execPath, ours, "ours", { ...fastStart, ...variables("ours") }),
     ]);
     fs = await connectAs(`${host}:${port}`, root);
     const { token } = await fs.security.createJoinToken();
@@ -98,7 +98,7 @@ describeWith("minio", "mc")("mc", () => {
       String(ports.second),
     ];
     const places = ["--metrics-port", "off", "--data-dir", "second", "--log-dir", "second/logs"];
-    await start(process.execPath, [binaryScript("s3"), ...flags, ...places], "second");
+    await start(process.execPath, [binaryScript("s3"), ...flags, ...places], "second", fastStart);
   }, buildTimeoutMs + 400_000);
 
   afterAll(async () => {
@@ -108,6 +108,11 @@ describeWith("minio", "mc")("mc", () => {
     receiver.close();
     await rm(directory, { recursive: true, force: true });
   });
+
+  /** Through the SDK, since `mc admin` derives a key from the secret for each call, which is slow on purpose. */
+  const addKey = (name: string, options: object) =>
+    fs.keys.create(name, { ...options, pair: { accessKey: name, secretKey: `${name}-secret` } });
+  const outcomesOf = (steps) => steps.map(({ output }) => output[0].error?.cause.error.Code ?? output[0].status);
 
   /** @returns what each `mc` command printed, and its exit code */
   async function run(script: string, store: "minio" | "ours" = "ours") {
@@ -126,15 +131,20 @@ describeWith("minio", "mc")("mc", () => {
   }
 
   test("a set-up script prints what it does with MinIO, and its users may do the same", async () => {
-    const whole = await readFile(`${clone}packages/server/test/processes/mc-set-up.sh`, "utf8");
-    const script = isSoak ? whole : whole.replaceAll(/^mc .* # soak\n/gm, "");
-    const [minio, ours] = await Promise.all([run(script, "minio"), run(script, "ours")]);
+    const script = await readFile(`${clone}packages/server/test/processes/mc-set-up.sh`, "utf8");
+    const stepsWith = async (store: "minio" | "ours") => (await run(script, store)).map((step) => comparable(step));
+    const minio = await stepsOfMinio("mc-set-up.sh", () => stepsWith("minio"));
     expect(minio).toHaveLength(script.match(/^mc /gm).length);
     expect(minio.filter(({ code }) => code === 0).length).toBeGreaterThan(60);
-    expect(ours.map((step) => comparable(step))).toEqual(minio.map((step) => comparable(step)));
+    expect(await stepsWith("ours")).toEqual(minio);
   });
 
   test("the webhook gets the event in MinIO's form", async () => {
+    const script = `echo hello > file
+      mc mb --with-versioning store/uploads
+      mc event add store/uploads arn:minio:sqs::PRIMARY:webhook --event put --suffix .jpg
+      mc cp file "store/uploads/2030/a b.jpg" --attr Owner=zoe`;
+    await Promise.all([run(script, "minio"), run(script, "ours")]);
     await until("both events have arrived", () => events.minio.length > 0 && events.ours.length > 0);
     // The change feed does not know who has made a change.
     const ignored =
@@ -155,11 +165,10 @@ describeWith("minio", "mc")("mc", () => {
   });
 
   test("neither a key with all buckets nor a single admin action reaches what belongs to operators", async () => {
-    await fs.keys.create("app", { allow: ["all:*"], pair: { accessKey: "app", secretKey: "app-secret" } });
+    await addKey("app", { allow: ["all:*"] });
     const Action = ["admin:*ServiceAccount", "admin:*User", "admin:ServerInfo"];
     await fs.access.setPolicy("accounts", JSON.stringify({ Statement: { Effect: "Allow", Action } }));
-    const pair = { accessKey: "staff", secretKey: "staff-secret" };
-    await fs.keys.create("staff", { policies: ["accounts"], pair });
+    await addKey("staff", { policies: ["accounts"] });
     const steps = await run(`mc admin user svcacct add store rootuser --access-key deputy --secret-key deputy-secret
       as app app-secret
       mc quota set user/logs --size 1GiB
@@ -173,7 +182,7 @@ describeWith("minio", "mc")("mc", () => {
       mc admin user disable user rootuser
       as staff wrong-secret
       mc admin user ls user`);
-    expect(steps.map(({ output }) => output[0].error?.cause.error.Code ?? output[0].status)).toEqual([
+    expect(outcomesOf(steps)).toEqual([
       "success",
       ...["success", "AccessDenied", "AccessDenied"],
       ...["success", "AccessDenied", "AccessDenied", "XMinioInvalidIAMCredentials", "XMinioAdminNoSuchUser"],
@@ -183,26 +192,20 @@ describeWith("minio", "mc")("mc", () => {
 
   test("a single admin action does not reach a user or a group that operates in any other way", async () => {
     await fs.access.setGroup("operators", { allow: ["operate:*"] });
-    await fs.keys.create("oncall", {
-      groups: ["operators"],
-      pair: { accessKey: "oncall", secretKey: "oncall-secret" },
-    });
+    await addKey("oncall", { groups: ["operators"] });
+    await addKey("chief", { policies: ["consoleAdmin"] });
     const Action = ["admin:CreateServiceAccount", "admin:CreateUser", "admin:AddUserToGroup"];
     await fs.access.setPolicy("front", JSON.stringify({ Statement: { Effect: "Allow", Action } }));
-    const pair = { accessKey: "front", secretKey: "front-secret" };
-    await fs.keys.create("front", { policies: ["front"], pair });
-    const steps = await run(`mc admin user add store chief chief-secret
-      mc admin policy attach store consoleAdmin --user chief
+    await addKey("front", { policies: ["front"] });
+    // The first call returns once the gateways know the new keys.
+    const steps = await run(`mc admin user enable store front
       as front front-secret
       mc admin group add user others front
       mc admin user svcacct add user oncall
       mc admin user svcacct add user chief
       mc admin user add user oncall other-secret
       mc admin group add user operators front`);
-    expect(steps.map(({ output }) => output[0].error?.cause.error.Code ?? output[0].status)).toEqual([
-      ...Array(3).fill("success"),
-      ...Array(4).fill("AccessDenied"),
-    ]);
+    expect(outcomesOf(steps)).toEqual([...Array(2).fill("success"), ...Array(4).fill("AccessDenied")]);
   });
 
   test("a proxy that is not trusted does not lend its allowed address to the calls of its clients", async () => {
@@ -224,16 +227,11 @@ describeWith("minio", "mc")("mc", () => {
       const calls = [ports.second, ...proxies.map((proxy) => proxy.address().port)].map(
         (port) => `MC_HOST_user=http://local:local-secret@${host}:${port} mc admin user info user neighbor`,
       );
-      const steps = await run(`echo '${JSON.stringify({ Version: "2012-10-17", Statement })}' > local.json
-        mc admin policy create store local local.json
-        mc admin user add store local local-secret
-        mc admin user add store neighbor neighbor-secret
-        mc admin policy attach store local --user local
-        ${calls.join("\n")}`);
-      expect(steps.map(({ output }) => output[0].error?.cause.error.Code ?? output[0].status)).toEqual([
-        ...Array(6).fill("success"),
-        "AccessDenied",
-      ]);
+      await fs.access.setPolicy("local", JSON.stringify({ Version: "2012-10-17", Statement }));
+      await addKey("local", { policies: ["local"] });
+      await addKey("neighbor", { groups: [] });
+      const steps = await run(["mc admin user enable store local", ...calls].join("\n"));
+      expect(outcomesOf(steps)).toEqual([...Array(3).fill("success"), "AccessDenied"]);
     } finally {
       for (const proxy of proxies) proxy.close();
     }
@@ -254,10 +252,10 @@ describeWith("minio", "mc")("mc", () => {
         Version: "2012-10-17",
         Statement: actions.map((Action) => ({ Effect: "Allow", Action, Resource: "arn:aws:s3:::*" })),
       });
+    await addKey("plain", { groups: [] });
+    await addKey("narrow", { parent: "root", limit: policy("s3:GetObject") });
     const steps = await run(`echo '${policy("s3:*", "admin:*")}' > wide.json
-      echo '${policy("s3:GetObject")}' > narrow.json
-      mc admin user add store plain plain-secret
-      mc admin accesskey create store --access-key narrow --secret-key narrow-secret --policy narrow.json
+      mc admin user enable store plain
       as plain plain-secret
       mc admin accesskey create user --access-key wide --secret-key wide-secret --policy wide.json
       as wide wide-secret
@@ -267,15 +265,15 @@ describeWith("minio", "mc")("mc", () => {
       as narrow narrow-secret
       mc admin accesskey edit user narrow --policy wide.json
       mc admin accesskey create user`);
-    expect(steps.slice(0, 3).map(({ code }) => code)).toEqual([0, 0, 0]);
-    expect(steps.slice(3).map(({ output }) => /Access ?Denied/.test(JSON.stringify(output)))).toEqual(
+    expect(steps.slice(0, 2).map(({ code }) => code)).toEqual([0, 0]);
+    expect(steps.slice(2).map(({ output }) => /Access ?Denied/.test(JSON.stringify(output)))).toEqual(
       Array(5).fill(true),
     );
   });
 
   test("a refused call is logged, and for a quota it is in the bucket's audit log", async () => {
     await fs.buckets.create("audited", { audit: "writes" });
-    await fs.keys.create("guest", { allow: ["read:audited"], pair: { accessKey: "guest", secretKey: "guest-secret" } });
+    await addKey("guest", { allow: ["read:audited"] });
     // This returns once the gateways know the new key.
     const [, ...steps] = await run(`mc quota set store/audited --size 1GiB
       as guest guest-secret
@@ -347,11 +345,28 @@ describeWith("minio", "mc")("mc", () => {
       );
     };
     const ourMc = `"${process.execPath}" "${clone}packages/cli/bin/quorumfs.js" mc`;
-    const [minio, ours] = await Promise.all([stepsWith("minio", "command mc"), stepsWith("ours", ourMc)]);
+    const minio = await stepsOfMinio("mc-image.sh", () => stepsWith("minio", "command mc"));
     expect(minio.flat().filter((line) => line.startsWith("failed"))).toHaveLength(14);
-    expect(ours).toEqual(minio);
+    expect(await stepsWith("ours", ourMc)).toEqual(minio);
   });
 
+  test("the calls of minio-js have the same results as with MinIO, and its listeners hear the same", async () => {
+    const transportAgent = new Agent();
+    const withStore = async (port: number) => {
+      const client = new Client({ endPoint: host, port, useSSL: false, partSize, transportAgent, ...root });
+      return [...(await resultsOfCalls(client)), ...(await eventsOfListener(client))];
+    };
+    const [minio, ours] = await Promise.all([ports.minio, ports.ours].map(withStore)).finally(() =>
+      transportAgent.destroy(),
+    );
+    expect(minio.filter(({ error }) => error)).toHaveLength(6);
+    // As in S3, our delete markers have no size.
+    for (const entry of minio.flatMap(({ result }) => result)) if (entry?.isDeleteMarker) delete entry.size;
+    const ignored = /^(lastModified|versionId|sequencer)$/i;
+    expect(ours.map((step) => comparable(step, ignored))).toEqual(minio.map((step) => comparable(step, ignored)));
+  });
+
+  // MinIO lists some metrics only after requests such as those above.
   test("the metrics have MinIO's names, and need the token of a key that may see them", async () => {
     const tokenOf = async (script: string, store: "minio" | "ours" = "ours") =>
       (await run(script, store)).at(-1).output[0].bearerToken;
@@ -378,11 +393,10 @@ describeWith("minio", "mc")("mc", () => {
     }
     expect(page).toMatch(/^minio_s3_requests_total\{api="putobject",.*\} [1-9]/m);
 
-    const pair = { accessKey: "scraper", secretKey: "scraper-secret" };
-    await fs.keys.create("scraper", { allow: ["all:*"], pair });
+    await addKey("scraper", { allow: ["all:*"] });
     const MC_HOST_user = `http://scraper:scraper-secret@${host}:${ports.ours}`;
     const ourMc = [`${clone}packages/cli/bin/quorumfs.js`, "mc", "--json", "admin", "prometheus", "generate", "user"];
-    const { stdout } = await promisify(execFile)(process.execPath, ourMc, { env: { MC_HOST_user } });
+    const { stdout } = await promisify(execFile)(process.execPath, ourMc, { env: { ...fastStart, MC_HOST_user } });
     const { bearerToken } = JSON.parse(stdout);
     await until("the key is known", async () =>
       (await (await scrape(bearerToken)).text()).includes("admin:Prometheus"),
@@ -391,21 +405,5 @@ describeWith("minio", "mc")("mc", () => {
     for (const refused of [undefined, forged, bearerToken]) expect((await scrape(refused)).status).toBe(403);
     await run("mc admin policy attach store diagnostics --user scraper");
     expect((await scrape(bearerToken)).status).toBe(200);
-  });
-
-  test("the calls of minio-js have the same results as with MinIO, and its listeners hear the same", async () => {
-    const transportAgent = new Agent();
-    const withStore = async (port: number) => {
-      const client = new Client({ endPoint: host, port, useSSL: false, partSize, transportAgent, ...root });
-      return [...(await resultsOfCalls(client)), ...(await eventsOfListener(client))];
-    };
-    const [minio, ours] = await Promise.all([ports.minio, ports.ours].map(withStore)).finally(() =>
-      transportAgent.destroy(),
-    );
-    expect(minio.filter(({ error }) => error)).toHaveLength(6);
-    // As in S3, our delete markers have no size.
-    for (const entry of minio.flatMap(({ result }) => result)) if (entry?.isDeleteMarker) delete entry.size;
-    const ignored = /^(lastModified|versionId|sequencer)$/i;
-    expect(ours.map((step) => comparable(step, ignored))).toEqual(minio.map((step) => comparable(step, ignored)));
   });
 });

@@ -1,6 +1,5 @@
 # A set-up script as people write them for MinIO, and then what its users may do.
 # `store` is the root user's alias. `as KEY SECRET` points the alias `user` at a gateway, which may be another one.
-# Only the soak suite runs the lines that end in "# soak". They change nothing, and other lines or tests have their rule.
 
 cat > photos.json <<'EOF'
 {
@@ -46,7 +45,6 @@ mc admin policy info store missing
 mc admin user add store app app-secret
 mc admin user add store admin admin-secret
 mc admin user add store desk desk-secret
-mc admin user add store rootuser other-secret # soak
 as app app-secret
 mc cp file user/photos/a.txt
 mc admin policy attach store photos --user app
@@ -56,10 +54,6 @@ mc rm "user/photos/keep/a b.txt"
 mc rm --force --versions "user/photos/keep/a b.txt"
 mc cp file user/logs/a.txt
 mc admin user ls user
-mc admin policy attach user readwrite --user app # soak
-mc admin policy attach store photos --user app # soak
-mc admin policy attach store missing --user app # soak
-mc admin policy attach store photos --user missing # soak
 mc admin policy rm store photos
 
 mc admin group add store shippers app desk
@@ -70,7 +64,6 @@ mc admin group ls store
 mc admin group info store shippers
 mc admin user info store app
 mc admin user policy store app
-mc admin policy entities store # soak
 mc admin policy entities store --user app --group shippers --policy photos
 mc admin group disable store shippers
 mc cat user/logs/a.txt
@@ -111,8 +104,6 @@ mc ls --versions store/logs
 mc admin user enable user app
 mc admin user disable user app
 mc admin user ls user
-mc admin user add user intruder intruder-secret # soak
-mc admin accesskey create user --access-key denied --secret-key denied-secret # soak
 mc quota set user/logs --size 1KiB
 mc admin policy attach store consoleAdmin --user admin
 as admin admin-secret
@@ -149,4 +140,3 @@ mc event ls store/logs
 mc event ls store/photos
 mc event rm store/logs arn:minio:sqs::PRIMARY:webhook
 mc event ls store/logs
-mc cp file "store/photos/2030/a b.jpg" --attr Owner=zoe

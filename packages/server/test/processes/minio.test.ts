@@ -22,8 +22,9 @@ import { freePorts } from "@quorumfs/local-cluster";
 import { outerAddress, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { Secret } from "@quorumfs/service/settings";
-import { binary, buildOnce, buildTimeoutMs, clone, connectAs, waitUntil } from "@quorumfs/test-support";
-import { describeWith } from "@quorumfs/test-support/needs";
+import { binary, buildOnce, buildTimeoutMs, clone, connectAs, fastStart, waitUntil } from "@quorumfs/test-support";
+import { runInProcess } from "@quorumfs/test-support/cli";
+import { describeWith, testIf } from "@quorumfs/test-support/needs";
 import { systemFiles } from "../../src/minio/adapters/system-files.js";
 import { openIdRolesOf, setOpenIdRoles } from "../../src/minio/openid.js";
 import { rootUserOf, setRootUser } from "../../src/minio/root-user.js";
@@ -46,16 +47,31 @@ let port: number;
 let container: ReturnType<typeof startContainer>;
 
 const s3Url = () => `http://${outerHost}:${port + 181}`;
+/** The receiver speaks no TLS, so it stands for an identity provider that cannot be reached. */
+const issuer = () => `https://127.0.0.1:${(receiver.address() as AddressInfo).port}/realm`;
 
 /** The variables of the image, and its commands on the path. */
 function imageEnvironment(variables: Readonly<Record<string, string>> = {}) {
   const PATH = `${imageBin}:${directory}/bin:${process.env["PATH"]}`;
   const defaults = { QUORUMFS_DATA_DIR: "/var/lib/quorumfs", QUORUMFS_LOG_DIR: "/var/lib/quorumfs/logs" };
-  return { PATH, HOME: directory, TMPDIR: directory, ...defaults, QUORUMFS_LISTEN: "0.0.0.0", ...variables };
+  return {
+    ...fastStart,
+    PATH,
+    HOME: directory,
+    TMPDIR: directory,
+    ...defaults,
+    QUORUMFS_LISTEN: "0.0.0.0",
+    ...variables,
+  };
 }
 
 function inImage(command: string, variables = {}) {
   return promisify(execFile)("sh", ["-c", command], { env: imageEnvironment(variables), cwd: directory });
+}
+
+/** Runs a command that has nothing but the server's variables. */
+function besideServer(line: string, variables: Readonly<Record<string, string>>) {
+  return runInProcess(line.split(" "), imageEnvironment({ QUORUMFS_PORT: String(port), ...variables }));
 }
 
 function startContainer(command: readonly string[], variables: Readonly<Record<string, string>>) {
@@ -116,7 +132,7 @@ beforeAll(async () => {
     MINIO_NOTIFY_WEBHOOK_ENABLE_PRIMARY: "on",
     MINIO_NOTIFY_WEBHOOK_ENDPOINT_PRIMARY: `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`,
     MINIO_NOTIFY_WEBHOOK_AUTH_TOKEN_PRIMARY: "token",
-    MINIO_IDENTITY_OPENID_CONFIG_URL: "https://127.0.0.1:1/realm/.well-known/openid-configuration",
+    MINIO_IDENTITY_OPENID_CONFIG_URL: `${issuer()}/.well-known/openid-configuration`,
     MINIO_IDENTITY_OPENID_CLIENT_ID: "storage",
     MINIO_IDENTITY_OPENID_ROLE_POLICY: "readonly",
     QUORUMFS_ACCESS_KEY: "app",
@@ -223,7 +239,7 @@ test(
 test("the root user administers the cluster, and --access-key does not", async () => {
   await using cluster = await clientOf();
   const role = (await cluster.keys.list()).find(({ name }) => name === "minio-openid");
-  expect(role?.trust).toMatchObject({ issuer: "https://127.0.0.1:1/realm", audience: "storage", login: true });
+  expect(role?.trust).toMatchObject({ issuer: issuer(), audience: "storage", login: true });
   expect(role?.policies).toEqual(["readonly"]);
   await using app = await clientOf({ accessKey: "app", secretKey: "app-secret" });
   await expect(app.keys.list()).rejects.toMatchObject({ code: "permission_denied" });
@@ -272,15 +288,13 @@ test(
     );
     const url = `http://${outerAddress() ?? "127.0.0.1"}:${port + 181}`;
     expect(container.output()).toContain(`s3 ${url}\n`);
-    const variables = { QUORUMFS_PORT: port, MINIO_ROOT_USER: root.accessKey, MINIO_ROOT_PASSWORD_FILE: "password" };
-    expect((await inImage("quorumfs doctor --no-disk || true", variables)).stdout).toMatch(
-      /^warning +tls .*plain HTTP/m,
-    );
-    const link = new URL((await inImage("quorumfs share site/a", variables)).stdout);
+    const variables = { MINIO_ROOT_USER: root.accessKey, MINIO_ROOT_PASSWORD_FILE: `${directory}/password` };
+    expect((await besideServer("doctor --no-disk", variables)).stdout).toMatch(/^warning +tls .*plain HTTP/m);
+    const link = new URL((await besideServer("share site/a", variables)).stdout);
     expect([link.origin, await (await fetch(link)).text()]).toEqual([url, "x"]);
-    expect((await inImage("quorumfs cert authority -", variables)).stdout).toContain("BEGIN CERTIFICATE");
-    const foreign = { ...variables, MINIO_ROOT_USER: "of-another-server" };
-    await expect(inImage("quorumfs status", foreign)).rejects.toThrow(/quorumfs login.*MINIO_/);
+    expect((await besideServer("cert authority -", variables)).stdout).toContain("BEGIN CERTIFICATE");
+    const foreign = await besideServer("status", { ...variables, MINIO_ROOT_USER: "of-another-server" });
+    expect(foreign).toMatchObject({ code: 8, stderr: expect.stringMatching(/quorumfs login.*MINIO_/) });
     const login = /^login (.*)/m.exec(container.output())[1];
     expect((await inImage(`${login} && quorumfs status`, { HOME: `${directory}/home` })).stdout).toContain("N = 1");
   },
@@ -307,6 +321,7 @@ describeWith("mc")("the real mc", () => {
     expect(events[0]?.body).toMatchObject({ Key: "closed/b", Records: [{ s3: { object: { key: "b" } } }] });
   }, 120_000);
 
+  // `minio-room.test.ts` has the reserve for operators.
   test("a user without rights has only a share of the room for keys, and of the console's logins", async () => {
     await using cluster = await clientOf();
     const guest = { accessKey: "guest", secretKey: "guest-secret" };
@@ -333,14 +348,7 @@ describeWith("mc")("the real mc", () => {
     const isLoggedIn = async (cookie) =>
       (await (await fetch(`${api}/about`, { headers: { cookie } })).json()).authorised;
     expect(await Promise.all(cookies.map(isLoggedIn))).toEqual([true, false, true, true, true, true, true]);
-
-    // With an operator's help, the room fills up to its reserve.
-    const names = Array.from({ length: 146 }, (_, index) => `guest-${6 + index}`);
-    // Side by side, so that the other roles fetch several changes at once.
-    while (names.length > 0) await Promise.all(names.splice(0, 8).map((name) => cluster.keys.create(name, { limit })));
-    await expect(addAccount()).rejects.toThrow("kept for operators");
-    await mc("admin", "user", "add", "q", "newcomer", "newcomer-secret");
-  }, 600_000);
+  });
 });
 
 test(
@@ -381,7 +389,7 @@ test(
 
 test("a role returns with its settings and keeps its map, unless an operator has disabled it", async () => {
   await using cluster = await clientOf(ClusterSecret.read(`${directory}/data/_quorumfs/secret`).key);
-  const MINIO_IDENTITY_OPENID_CONFIG_URL = "https://127.0.0.1:1/realm/.well-known/openid-configuration";
+  const MINIO_IDENTITY_OPENID_CONFIG_URL = `${issuer()}/.well-known/openid-configuration`;
   const variables = { MINIO_IDENTITY_OPENID_CONFIG_URL, MINIO_IDENTITY_OPENID_CLIENT_ID: "storage" };
   const withRole = { roles: openIdRolesOf(new Variables(variables, systemFiles)), keepsRoles: false };
   const roleAfter = (settings) => setOpenIdRoles(cluster, settings, silentLog).then(() => roleIn(cluster));
@@ -418,8 +426,7 @@ test(
     expect(await survives("minioadmin", "minioadmin")).toBe(false);
     expect(await survives("minioadmin", "minioadmin")).toBe(true);
     const warnsOfPassword = async (MINIO_ROOT_PASSWORD: string) => {
-      const variables = { QUORUMFS_PORT: port, MINIO_ROOT_USER: "minioadmin", MINIO_ROOT_PASSWORD };
-      const { stdout } = await inImage("quorumfs doctor --no-disk || true", variables);
+      const { stdout } = await besideServer("doctor --no-disk", { MINIO_ROOT_USER: "minioadmin", MINIO_ROOT_PASSWORD });
       expect(stdout).toMatch(/ tls /);
       return /^warning +password /m.test(stdout);
     };
@@ -484,14 +491,10 @@ test("MinIO's variables do not turn a container that has a store into a new, emp
 // Root ignores file modes, so only a real mount is read-only for every user.
 const mayMount = spawnSync("unshare", ["--mount", "true"]).status === 0;
 
-(mayMount ? test : test.skip)(
-  "a start on a read-only volume says so",
-  async () => {
-    const command = "mkdir ro && unshare --mount sh -c 'mount -t tmpfs -o ro none ro && minio server ro'";
-    await expect(inImage(command, { QUORUMFS_PORT: port })).rejects.toThrow(/cannot use .*read-only/);
-  },
-  60_000,
-);
+testIf(mayMount, "the right to make a mount namespace")("a start on a read-only volume says so", async () => {
+  const command = "mkdir ro && unshare --mount sh -c 'mount -t tmpfs -o ro none ro && minio server ro'";
+  await expect(inImage(command, { QUORUMFS_PORT: port })).rejects.toThrow(/cannot use .*read-only/);
+});
 
 test("a command that is not MinIO's does not run as root", async () => {
   const own = process.getuid?.();

@@ -9,7 +9,7 @@ import { promisify } from "node:util";
 import { afterAll, expect, jest, test } from "@jest/globals";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { binary, buildOnce, buildTimeoutMs, clone } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, clone, fastStart } from "@quorumfs/test-support";
 import { describeWith } from "@quorumfs/test-support/needs";
 
 jest.setTimeout(buildTimeoutMs + 300_000);
@@ -40,7 +40,12 @@ describeWith("minio")("compose.from-minio.yaml", () => {
     mkdirSync(join(directory, "bin"));
     symlinkSync(`${clone}packages/cli/bin/quorumfs.js`, join(directory, "bin/quorumfs"));
     symlinkSync(`${clone}deploy/docker/bin/mc`, join(directory, "bin/mc"));
-    const common = { PATH: `${directory}/bin:${process.env["PATH"]}`, HOME: directory, MINIO_UPDATE: "off" };
+    const common = {
+      ...fastStart,
+      PATH: `${directory}/bin:${process.env["PATH"]}`,
+      HOME: directory,
+      MINIO_UPDATE: "off",
+    };
     const start = (name: "old" | "new", program: string) => {
       const { command, environment } = services[name];
       const args = [
