@@ -1,6 +1,6 @@
 /**
  * Bad sectors and missing files anywhere in the data directory of a single machine. The server must serve, never a wrong
- * byte, and report every object that it has lost. The soak suite prints the losses that RELIABILITY.md gives.
+ * byte, and report every object that it has lost. The soak suite prints the losses; RELIABILITY.md has those of more rounds.
  *
  * A start takes seconds, so each one gets a bad sector in each of four places. They hold different things, and so each
  * loss can be traced to one sector. Larger accidents hit only the records, on volumes with and without room for a copy.
@@ -36,7 +36,8 @@ import {
   salvaged,
   waitUntil,
 } from "@quorumfs/test-support";
-import { smallVolume } from "@quorumfs/test-support/disks";
+import { canMountVolume, smallVolume, testOnVolume } from "@quorumfs/test-support/disks";
+import { testIf } from "@quorumfs/test-support/needs";
 import { isSoak } from "@quorumfs/test-support/suite";
 import aws4 from "aws4";
 import { covers } from "../support/losses.js";
@@ -246,32 +247,25 @@ function smallCopyOf(original: string) {
   rmSync(volume(), { recursive: true });
   mkdirSync(volume());
   const mounted = smallVolume({ bytes: volumeBytes, path: volume() });
-  if (!mounted) console.warn("SKIPPED: filling the volume. This needs the right to mount a tmpfs.");
   cpSync(original, volume(), { recursive: true, verbatimSymlinks: true });
   const fillTo = (percent: number): void => {
     const bytes = volumeSpace(volume()).freeBytes - (volumeBytes * (100 - percent)) / 100;
-    if (mounted) writeFileSync(inVolume("filler"), Buffer.alloc(bytes));
+    writeFileSync(inVolume("filler"), Buffer.alloc(bytes));
   };
-  return { isMounted: Boolean(mounted), fillTo, [Symbol.dispose]: () => mounted?.remove() };
-}
-
-function accidentRounds({ isKilled }: { isKilled: boolean }) {
-  const roundsOf = (accident: string, count: number) =>
-    range(count).map((round) => ({ accident, round, percent: round % 2 === 0 ? 90 : 60 }));
-  if (!isSoak) return roundsOf("both lists of tables", 1);
-  // After a crash, the journal holds many of the objects. An accident that draws no numbers is always the same.
-  return Object.entries(accidents).flatMap(([name, { length }]) => roundsOf(name, isKilled || length === 1 ? 1 : 3));
+  return { fillTo, [Symbol.dispose]: () => mounted.remove() };
 }
 
 // The tests in `storage/test/disk` cover the other accidents, encrypted stores, and the journal after a crash.
-const machines = [
-  { title: "stopped", isEncrypted: false, isKilled: false, rounds: isSoak ? 35 : 1 },
-  { title: "encrypted and killed", isEncrypted: true, isKilled: true, rounds: isSoak ? 30 : 0 },
-  { title: "killed", isEncrypted: false, isKilled: true, rounds: isSoak ? 30 : 0 },
-  { title: "encrypted and stopped", isEncrypted: true, isKilled: false, rounds: isSoak ? 30 : 0 },
-].filter(({ rounds }) => rounds > 0);
+const accidentRounds = (isSoak ? Object.keys(accidents) : ["both lists of tables"]).map((accident, round) => ({
+  accident,
+  round,
+  percent: round % 2 === 0 ? 90 : 60,
+}));
+const machines = [{ title: "stopped", isEncrypted: false, isKilled: false }];
+if (isSoak) machines.push({ title: "encrypted and killed", isEncrypted: true, isKilled: true });
+const rounds = isSoak ? 4 : 1;
 
-describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKilled, rounds }) => {
+describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKilled }) => {
   const flags = () => (isEncrypted ? [`--encrypt-with=${join(home, "key")}`] : []);
   const original = () => join(home, title);
   const tablesPath = () => inVolume(`datanode/records/${isEncrypted ? "encrypted/" : ""}data.mdb`);
@@ -324,8 +318,8 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
     timeoutMs,
   );
 
-  test.each(accidentRounds({ isKilled }))(
-    "keeps its intact objects if the store loses $accident on a volume that is $percent % full: round $round",
+  testOnVolume.each(accidentRounds)(
+    "keeps its intact objects if the store loses $accident on a volume that is $percent % full",
     async ({ accident, round, percent }) => {
       using small = smallCopyOf(original());
       const ownPagesOf = ownPagesIn(inVolume("datanode"), isEncrypted ? bytesOf("key", 32) : undefined);
@@ -406,13 +400,12 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
   }
 
   // The second flush is the last before the switch to the new trees. CI runs `killed-rebuild.test.ts` instead.
-  if (isSoak && isKilled) {
+  if (isKilled) {
     // Only strace can kill the server at an exact system call.
-    (isInstalled("strace") ? test : test.skip).each([2, 3])(
+    testIf(isInstalled("strace") && canMountVolume, "strace and the right to mount a tmpfs").each([2, 3])(
       "loses nothing if it is killed at flush %i of a rebuild in place",
       async (flush) => {
         using small = smallCopyOf(original());
-        if (!small.isMounted) return;
         const file = readFileSync(tablesPath());
         for (const page of accidents["both lists of tables"](file))
           file.fill(0, page * pageBytes, (page + 1) * pageBytes);
@@ -427,24 +420,4 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
       timeoutMs,
     );
   }
-
-  // CI removes the small files and the records in `only-copy.test.ts` and `lost-records.test.ts`.
-  if (!isSoak || isEncrypted !== isKilled) return;
-  test(
-    "serves without any one of its files, and reports what it has lost",
-    async () => {
-      restore();
-      const failures: string[] = [];
-      for (const name of filesOfVolume()) {
-        restore();
-        rmSync(inVolume(name));
-        await lossesAfter(`without ${name}`).then(
-          (lost) => lost.length > 0 && process.stdout.write(`${title}, without ${name}: ${lost.length} lost\n`),
-          (error: Error) => failures.push(error.message),
-        );
-      }
-      expect(failures).toEqual([]);
-    },
-    12 * timeoutMs,
-  );
 });

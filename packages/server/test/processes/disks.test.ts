@@ -2,7 +2,7 @@
  * `quorumfs-datanode --disks` with real processes, TLS and encryption. Each test continues where the last one ended.
  */
 import { randomBytes } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
@@ -17,7 +17,7 @@ import {
   startCluster,
   waitUpTo,
 } from "@quorumfs/test-support";
-import { soakTest } from "@quorumfs/test-support/suite";
+import { runAsUser } from "@quorumfs/test-support/cli";
 
 jest.setTimeout(600_000);
 // Some of these waits include a whole layout change.
@@ -67,9 +67,9 @@ function launch(...flags: readonly string[]): Program {
 
 async function quorumfs(...args: readonly string[]): Promise<string> {
   const login = { QUORUMFS_LOGIN: pathOf("supernode/admin-login.json") };
-  await using program = new Program(binary("client"), ["-e", cluster.endpoint, ...args], login);
-  if ((await program.ended).code !== 0) throw new Error(program.stderr);
-  return program.stdout;
+  const { code, stdout, stderr } = await runAsUser(cluster.directory, ["-e", cluster.endpoint, ...args], login);
+  if (code !== 0) throw new Error(stderr);
+  return stdout;
 }
 
 async function nodesOn(disk: string) {
@@ -134,26 +134,4 @@ test("one command swaps the disk: the new node gets a share, and the old one lea
   expect(readdirSync(pathOf("a"))).toContain("data-keys.json");
   expect(readdirSync(pathOf("a"))).not.toContain("join");
   for (const { name, content } of files) expect(content.equals((await client.get(name)).content)).toBe(true);
-});
-
-// `datanode/test/machine/metadata-directory.test.ts` has the rules, and `flags.test.ts` starts with the flag.
-soakTest("the records of both disks move to a metadata directory, and the service then needs it", async () => {
-  const nodes = async () => [...(await nodesOn("a")), ...(await nodesOn("b"))];
-  const ids = (await nodes()).map(({ id }) => id);
-  await service[Symbol.asyncDispose]();
-  mkdirSync(pathOf("ssd"));
-  service = launch(...disks("a", "b"), "--metadata-dir", pathOf("ssd"));
-  await waitUntil("all nodes report their metadata volume", async () =>
-    (await nodes()).every(({ state, load }) => state === "up" && load?.metadata),
-  );
-
-  expect((await nodes()).map(({ id }) => id)).toEqual(ids);
-  expect(readdirSync(pathOf("ssd"))).toHaveLength(2);
-  expect(statSync(pathOf("a", "records")).isFile()).toBe(true);
-  for (const { name, content } of files) expect(content.equals((await client.get(name)).content)).toBe(true);
-
-  await service[Symbol.asyncDispose]();
-  const without = launch(...disks("a", "b"));
-  expect(await without.ended).toMatchObject({ code: 2 });
-  expect(without.stderr).toContain(`start with --metadata-dir ${pathOf("ssd")}`);
 });

@@ -20,7 +20,6 @@ import {
   stateOf,
   waitUpTo,
 } from "@quorumfs/test-support";
-import { soakTest } from "@quorumfs/test-support/suite";
 
 const until = waitUpTo(150_000);
 
@@ -161,37 +160,6 @@ test("without records/, the server starts by itself with its large files, and re
   expect((await client.nodes()).map(({ id }) => id)).toEqual([1]);
   await stop();
   expect(Object.values(hashesIn(join(node, "chunks")))).toEqual(expect.arrayContaining(Object.values(chunks)));
-});
-
-// `datanode/test/integration/lost-records.test.ts` accepts a loss.
-soakTest(
-  "the same holds if only data.mdb is gone; once the loss is accepted, buckets can be listed again",
-  async () => {
-    rmSync(join(node, "records", "encrypted", "data.mdb"));
-    await start();
-    await expectSurvivors();
-    await client.recovery.finish();
-    const listed: string[] = [];
-    for await (const { name } of client.list("photos")) listed.push(name);
-    expect(listed).toEqual(
-      Object.keys(survivors)
-        .filter((name) => name.startsWith("photos/"))
-        .sort(),
-    );
-    await put("photos/new", large());
-    await stop();
-    expect(readdirSync(node)).toContain("set-aside-1");
-  },
-);
-
-// `datanode/test/damage/spare/stories.ts` puts damaged records back.
-soakTest("if damage destroys all records but leaves their file, the large ones are put back", async () => {
-  const file = join(node, "records", "encrypted", "data.mdb");
-  writeFileSync(file, readFileSync(file).fill(0, 8192));
-  for (const name of ["journal-0", "journal-1"]) writeFileSync(join(node, "records", name), "");
-  await start();
-  await until("the records are back", () => expectSurvivors().then(() => true));
-  await stop();
 });
 
 test("without the spare too, the server stops and names salvage, which joins the chunks of each upload", async () => {

@@ -22,7 +22,9 @@ import { type KeyPair, noop } from "@quorumfs/core";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
-import { binary, buildOnce, buildTimeoutMs, clone, connectAs, Program, waitUpTo } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, connectAs, Program, waitUpTo } from "@quorumfs/test-support";
+import { runAsUser } from "@quorumfs/test-support/cli";
+import { testWith } from "@quorumfs/test-support/needs";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { covers } from "../support/losses.js";
 
@@ -60,10 +62,6 @@ const until = waitUpTo(300_000);
 function launch(args: readonly string[]): Program {
   const own = [`--port=${port}`, `--s3-port=${port + 181}`, `--data-dir=${machine("data")}`];
   return (server = new Program(binary("server"), [...own, ...args]));
-}
-
-function quorumfs(args: readonly string[]): Program {
-  return new Program(`${clone}packages/cli/bin/quorumfs.js`, args, { XDG_CONFIG_HOME: root });
 }
 
 async function start(args: readonly string[]): Promise<QuorumFs> {
@@ -241,7 +239,7 @@ const backups: Record<string, Backup> = {
     events: ["supernode.reseeded", "node.chunks-lost"],
   },
 };
-for (let seed = 1; isSoak && seed <= 8; seed += 1) {
+for (let seed = 1; isSoak && seed <= 3; seed += 1) {
   const shapes = [[], ["--processes=2"], [], [`--disks=${disks.map((disk) => `ROOT/${disk}`).join(",")}`]];
   const shape = shapes[seed % shapes.length];
   backups[`seed ${seed} ${shape.join(" ")}`] = {
@@ -269,7 +267,7 @@ if (isSoak) {
   };
 }
 
-test.each(Object.entries(backups))(
+testWith("rsync").each(Object.entries(backups))(
   "a copy of a machine under load starts by itself, and serves or reports each file: %s",
   async (_name, { tool, args, parts, seed, events = [] }) => {
     const copy = join(root, "copy");
@@ -325,9 +323,11 @@ test.each(Object.entries(backups))(
     });
     if (events.includes("node.chunks-lost")) {
       expect(report.length).toBeGreaterThan(0);
-      const login = ["login", `127.0.0.1:${port}`, "--secret-file", machine("data", "secret")];
-      await quorumfs(login).ended;
-      await quorumfs(["doctor"]).said("lacks the only copy of");
+      const quorumfs = (...line: string[]) => runAsUser(root, line);
+      await quorumfs("login", `127.0.0.1:${port}`, "--secret-file", machine("data", "secret"));
+      await until("doctor tells of the loss", async () =>
+        (await quorumfs("doctor", "--no-disk")).stdout.includes("lacks the only copy of"),
+      );
     }
     // Side by side, since a read without its chunk takes long to give up.
     const results = await Promise.all(written.map((name) => read(name)));

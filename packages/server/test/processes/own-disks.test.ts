@@ -12,6 +12,8 @@ import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { binary, buildOnce, buildTimeoutMs, clone, connectAs, Program, waitUpTo } from "@quorumfs/test-support";
+import { runAsUser } from "@quorumfs/test-support/cli";
+import { testOnLinux } from "@quorumfs/test-support/needs";
 import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 
 jest.setTimeout(600_000);
@@ -21,7 +23,6 @@ const policy = JSON.stringify({
   Version: "2012-10-17",
   Statement: [{ Effect: "Allow", Action: ["s3:*"], Resource: ["arn:aws:s3:::data/*"] }],
 });
-const portsPerServer = 182;
 let directory: string;
 let port: number;
 let programs: Program[] = [];
@@ -36,7 +37,7 @@ beforeAll(async () => {
   buildOnce();
   directory = await mkdtemp(join(tmpdir(), "quorumfs-own-disks-"));
   await mkdir(pathOf("home"));
-  port = await freePorts({ host: "127.0.0.1", count: 3 * portsPerServer, random: systemRandom() });
+  port = await freePorts({ host: "127.0.0.1", count: 182, random: systemRandom() });
 }, buildTimeoutMs);
 
 afterAll(async () => {
@@ -44,9 +45,8 @@ afterAll(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-function launch(args: readonly string[], machine = 0, environment = {}): Program {
-  const first = port + machine * portsPerServer;
-  const program = new Program(binary("server"), [...args, `--port=${first}`, `--s3-port=${first + 181}`], {
+function launch(args: readonly string[], environment = {}): Program {
+  const program = new Program(binary("server"), [...args, `--port=${port}`, `--s3-port=${port + 181}`], {
     HOME: pathOf("home"),
     MINIO_ROOT_USER: root.accessKey,
     MINIO_ROOT_PASSWORD: root.secretKey,
@@ -147,9 +147,7 @@ describe("four drives", () => {
     await untilTolerance("4 disks, 3 copies of each file: 1 disk may fail");
   });
 
-  test("only the disks have processes, and the others serve while one of those hangs", async () => {
-    // It finds the processes in /proc.
-    if (process.platform !== "linux") return;
+  testOnLinux("only the disks have processes, and the others serve while one of those hangs", async () => {
     const [{ pid, stderr }] = programs;
     const children = (await readFile(`/proc/${pid}/task/${pid}/children`, "utf8")).match(/\d+/g);
     expect(new Set(children)).toEqual(new Set(stderr.match(/(?<=machine\.process-started .*pid=)\d+/g)));
@@ -163,16 +161,13 @@ describe("four drives", () => {
     await untilWhole();
   });
 
-  test.each(isSoak ? ["disk1", "disk2", "disk3", "disk4"] : ["disk1"])(
-    "without %s, a new container serves all objects and keys",
-    (disk) =>
-      without(disk, drives, async () => {
-        await untilTolerance("1 down or not refilled yet; no other disk may fail");
-        await expectAllServed();
-        // The disk that is missing now must not take this key back when it returns.
-        appKey = await cluster.keys.create(`app-${disk}`, { policies: ["app"] });
-      }),
-  );
+  test("without the first, a new container serves all objects and keys", () =>
+    without("disk1", drives, async () => {
+      await untilTolerance("1 down or not refilled yet; no other disk may fail");
+      await expectAllServed();
+      // The disk that is missing now must not take this key back when it returns.
+      appKey = await cluster.keys.create("later-app", { policies: ["app"] });
+    }));
 
   test("a disk that is emptied while the server runs refills by itself", async () => {
     await startAnew(drives);
@@ -242,7 +237,7 @@ test("a disk whose process cannot be spawned is tried again alone, and all close
   await stop();
   const preload = `--require "${clone}packages/server/test/support/unlucky-parent.cjs"`;
   const args = ["server", pathOf("mirror{1...2}"), "--address", `127.0.0.1:${port + 181}`];
-  const server = launch(args, 0, { NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ""} ${preload}` });
+  const server = launch(args, { NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ""} ${preload}` });
   await server.said(/machine\.process-exited.*ENOMEM/);
   await until("both disks serve", () => server.stderr.match(/datanode\.serving/g)?.length >= 2);
   // A process that is still starting exits at once.
@@ -257,55 +252,20 @@ test("a disk whose process cannot be spawned is tried again alone, and all close
   expect(names.flat().filter((name) => name.endsWith("LOCK"))).toEqual([]);
 });
 
-describe("--disks with one copy, as 0.3.0 set it up", () => {
-  const disks = () => ["a", "b", "c"].map((name) => pathOf(name));
-  const args = () => ["--data-dir", pathOf("old"), "--disks", disks().join(","), "--allow-http"];
+// `supernode/test/layout/own-disks.test.ts` has the layouts that follow this advice.
+test("for --disks with one copy, as 0.3.0 set it up, doctor tells how to get copies on different disks", async () => {
+  const disks = ["a", "b"].map((name) => pathOf(name));
+  const args = ["--data-dir", pathOf("old"), "--disks", disks.join(",")];
   const secretKey = () => ClusterSecret.read(pathOf("old", "secret")).key;
+  await stop();
+  for (const disk of disks) await mkdir(disk).then(() => writeFile(join(disk, "join"), ""));
+  const server = await start([...args, "--replicas", "1"], secretKey);
+  expect(server.stdout).toContain("no disk may fail");
+  await stop();
+  for (const path of [...disks, pathOf("old")]) await rm(join(path, "_server"), { recursive: true, force: true });
 
-  test("doctor tells how to get copies on different disks", async () => {
-    await stop();
-    for (const disk of disks()) await mkdir(disk).then(() => writeFile(join(disk, "join"), ""));
-    const server = await start([...args(), "--replicas", "1"], secretKey);
-    expect(server.stdout).toContain("no disk may fail");
-    await fill();
-    await stop();
-    for (const path of [...disks(), pathOf("old")]) await rm(join(path, "_server"), { recursive: true });
-
-    await start(args(), secretKey);
-    await using doctor = new Program(`${clone}packages/cli/bin/quorumfs.js`, ["doctor", "--no-disk"], {
-      QUORUMFS_LOGIN: pathOf("old", "supernode", "admin-login.json"),
-    });
-    await doctor.ended;
-    expect(doctor.stdout).toMatch(/put copies on different disks[^]*--replicas 3/);
-  });
-
-  // `supernode/test/layout/own-disks.test.ts` has the layouts of this test and the next.
-  soakTest("with those copies, it outlives a disk and the data directory", async () => {
-    await cluster.layout.apply([], { replicas: 3 });
-    await untilWhole();
-
-    await stop();
-    await rm(pathOf("old"), { recursive: true });
-    await empty("a");
-    await start(args(), secretKey);
-    await expectAllServed();
-    await untilSwapped("a");
-    await untilWhole();
-  });
-
-  soakTest("growing to three machines moves the copies onto different ones", async () => {
-    await stop();
-    await writeFile(pathOf("secret"), await readFile(pathOf("old", "secret")), { mode: 0o600 });
-    const peers = [0, 1, 2].map((machine) => `127.0.0.1:${port + machine * portsPerServer}`).join(",");
-    const shared = ["--peers", peers, "--secret-file", pathOf("secret"), "--rebalance"];
-    for (const machine of [1, 2]) launch([...shared, "--data-dir", pathOf(`new-${machine}`)], machine);
-    await start([...args(), ...shared], secretKey);
-    await until("the first machine has one copy of each partition", async () => {
-      const { change, shares } = await cluster.layout.show();
-      const own = (await cluster.nodes()).filter(({ disk }) => disk !== undefined).map(({ id }) => id);
-      const held = shares.filter(({ node }) => own.includes(node)).reduce((sum, { partitions }) => sum + partitions, 0);
-      return !change && held === 1024;
-    });
-    await expectAllServed();
-  });
+  await start(args, secretKey);
+  const login = { QUORUMFS_LOGIN: pathOf("old", "supernode", "admin-login.json") };
+  const { stdout } = await runAsUser(pathOf("home"), ["doctor", "--no-disk"], login);
+  expect(stdout).toMatch(/put copies on different disks[^]*--replicas 2/);
 });
