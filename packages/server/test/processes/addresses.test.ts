@@ -4,8 +4,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { beforeAll, describe, expect, jest, test } from "@jest/globals";
-import { binary, buildOnce, buildTimeoutMs, clone } from "@quorumfs/test-support";
+import { beforeAll, expect, jest, test } from "@jest/globals";
+import { binary, buildOnce, buildTimeoutMs, clone, fastStart } from "@quorumfs/test-support";
+import { describeIf } from "@quorumfs/test-support/needs";
 
 jest.setTimeout(400_000);
 beforeAll(() => void buildOnce(), buildTimeoutMs);
@@ -23,7 +24,7 @@ async function besideServer({ args, until = "^ready ", script = "", variables = 
     until grep -qs '${until}' log || ! kill -0 $! || [ $SECONDS -gt 180 ]; do sleep 0.2; done
     ${script}
     kill -9 $!; wait; cat log`;
-  const options = { cwd: home, env: { PATH: process.env["PATH"], HOME: home, ...variables } };
+  const options = { cwd: home, env: { ...fastStart, PATH: process.env["PATH"], HOME: home, ...variables } };
   try {
     return (await promisify(execFile)("unshare", ["--net", "--uts", "bash", "-c", whole], options)).stdout;
   } finally {
@@ -32,7 +33,7 @@ async function besideServer({ args, until = "^ready ", script = "", variables = 
 }
 
 // The servers take their default ports, which is safe only in a namespace of their own.
-(canIsolate ? describe : describe.skip)("with the right to make a network namespace", () => {
+describeIf(canIsolate, "the right to make a network namespace")("a new machine", () => {
   test("in the image, commands work with the default password, and say how to get an address for others", async () => {
     const script = `
       quorumfs doctor --no-disk

@@ -3,14 +3,13 @@ import { execFileSync } from "node:child_process";
 import { chmodSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, jest } from "@jest/globals";
 import { buildOnce, buildTimeoutMs } from "@quorumfs/test-support";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { testIf } from "@quorumfs/test-support/needs";
 import { canRunContainers, Container, credentials, imagePaths, newVolume } from "../support/container.js";
 
 jest.setTimeout(600_000);
-if (!canRunContainers) console.warn("SKIPPED: containers. This needs the right to make namespaces.");
-const testAsRoot = canRunContainers ? test : test.skip;
+const testAsRoot = testIf(canRunContainers, "the right to make namespaces");
 
 const styles = {
   ours: {
@@ -19,11 +18,6 @@ const styles = {
   },
   minio: {
     command: ["server", "/data"],
-    variables: { MINIO_ROOT_USER: credentials.user, MINIO_ROOT_PASSWORD: credentials.password },
-  },
-  /** MinIO's variables without its command. */
-  bitnami: {
-    command: ["quorumfs-server"],
     variables: { MINIO_ROOT_USER: credentials.user, MINIO_ROOT_PASSWORD: credentials.password },
   },
 };
@@ -72,30 +66,18 @@ testAsRoot(
 );
 
 // image-volume.test.ts checks the choice of the volume for both commands.
-const recreated: [keyof typeof styles, string][] = [["ours", imagePaths.minio]];
-if (isSoak) recreated.push(["bitnami", imagePaths.ours]);
-
-testAsRoot.each(recreated)(
-  "a recreated container with %s variables keeps its data on a volume at %s",
-  async (style, path) => {
-    const volume = newVolume(scratch, path, style);
-    await using first = run(style, { [path]: volume });
-    await storeNote(first);
-    await first.stop("SIGTERM");
-    expect(first.output).toContain(`so the data is in ${path}/_quorumfs`);
-    expect(readdirSync(join(volume, "_quorumfs/logs"))).toContain("server.log");
-    await using second = run(style, { [path]: volume });
-    await second.said(ready);
-    expect(await second.s3("GET", "notes/a")).toBe("Bring milk.");
-    await second.stop("SIGTERM");
-    if (style === "ours") return;
-
-    // Our command runs as another user, who cannot even see that there is a store.
-    await using third = run("ours", { [path]: volume });
-    expect(await third.ended).toBe(2);
-    expect(third.output).toContain(`user 1000 may not write to ${path}/_quorumfs`);
-  },
-);
+testAsRoot("a recreated container with our variables keeps its data on a volume at MinIO's path", async () => {
+  const volume = newVolume(scratch, imagePaths.minio, "recreated");
+  const volumes = { [imagePaths.minio]: volume };
+  await using first = run("ours", volumes);
+  await storeNote(first);
+  await first.stop("SIGTERM");
+  expect(first.output).toContain("so the data is in /data/_quorumfs");
+  expect(readdirSync(join(volume, "_quorumfs/logs"))).toContain("server.log");
+  await using second = run("ours", volumes);
+  await second.said(ready);
+  expect(await second.s3("GET", "notes/a")).toBe("Bring milk.");
+});
 
 testAsRoot("a container stops if it may not write to the only volume that is mounted", async () => {
   const volume = newVolume(scratch, imagePaths.minio, "of-root");

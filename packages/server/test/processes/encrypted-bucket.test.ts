@@ -4,7 +4,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { formatLogin } from "@quorumfs/client";
-import { binary, buildTimeoutMs, Program, startCluster } from "@quorumfs/test-support";
+import { buildTimeoutMs, startCluster } from "@quorumfs/test-support";
+import { runAsUser } from "@quorumfs/test-support/cli";
 import { ask, type AskOptions, askRaw } from "@quorumfs/test-support/console-requests";
 import { s3At, send } from "@quorumfs/test-support/s3";
 
@@ -62,14 +63,9 @@ async function throughS3(Key: string) {
 }
 
 async function quorumfs(line: string): Promise<string> {
-  const program = new Program(
-    binary("client"),
-    line.split(" "),
-    { QUORUMFS_LOGIN: at("login.json") },
-    cluster.directory,
-  );
-  await program.ended;
-  return program.stdout + program.stderr;
+  const args = line.split(" ").map((word) => (word.startsWith("./") ? at(word) : word));
+  const { stdout, stderr } = await runAsUser(cluster.directory, args, { QUORUMFS_LOGIN: at("login.json") });
+  return stdout + stderr;
 }
 
 beforeAll(async () => {

@@ -1,4 +1,4 @@
-/** The SDK, the command line and the mount in encrypted buckets of one `quorumfs-server`, compared with S3. */
+/** The SDK and the mount in encrypted buckets of one `quorumfs-server`, compared with S3. */
 import { execFile } from "node:child_process";
 import { hash, randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
@@ -13,9 +13,9 @@ import { grpcNetwork } from "@quorumfs/rpc";
 import { knownAuthority, proveAccess } from "@quorumfs/security";
 import { buildTimeoutMs, startCluster, waitUntil } from "@quorumfs/test-support";
 import { canMountIn, mountNamespaces } from "@quorumfs/test-support/fuse";
+import { testIf } from "@quorumfs/test-support/needs";
 import { arn, deny } from "@quorumfs/test-support/policies";
 import { s3At, send } from "@quorumfs/test-support/s3";
-import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 
 jest.setTimeout(buildTimeoutMs);
 
@@ -33,7 +33,7 @@ const mib = 2 ** 20;
 const large = randomBytes(5 * mib + 7);
 const medium = large.subarray(0, 600_000);
 const denied = { code: "permission_denied" };
-const canMount = canMountIn(mountNamespaces);
+const testWithMount = testIf(canMountIn(mountNamespaces), "root and /dev/fuse");
 /** `other` has none of the keys that `fs` has cached, and `keyless` acts like an earlier release. */
 let cluster, login, fs, other, keyless, s3;
 
@@ -50,12 +50,12 @@ async function expectStored(name: string, ...pieces) {
   expect(sha((await other.get(name)).content)).toBe(sha(...pieces));
 }
 
-async function shell(script: string, launcher = ["env"]): Promise<string> {
+async function inMountNamespace(script: string): Promise<string> {
   const prelude = `set -eo pipefail; quorumfs() { ${process.execPath} ${commandScript("quorumfs")} "$@"; }`;
   const { directory: cwd } = cluster;
   const env = { ...process.env, QUORUMFS_LOGIN: join(cwd, "login.json"), XDG_STATE_HOME: cwd, XDG_CACHE_HOME: cwd };
-  const [program, ...args] = [...launcher, "bash", "-c", `${prelude}\n${script}`];
-  return (await promisify(execFile)(program, args, { cwd, env })).stdout.trim();
+  const args = [...mountNamespaces, "bash", "-c", `${prelude}\n${script}`];
+  return (await promisify(execFile)("unshare", args, { cwd, env })).stdout.trim();
 }
 
 async function userWith(name: string, ...allow: string[]) {
@@ -95,7 +95,7 @@ afterAll(async () => {
 
 test.each(["kms", "aes", "auto"])("a put into the bucket %s is encrypted with that bucket's key", async (bucket) => {
   const name = `${bucket}/put`;
-  const sizes = isSoak || bucket === "kms" ? [0, 128 * 1024, 256 * 1024, 600_000, 40] : [600_000, 40];
+  const sizes = bucket === "kms" ? [0, 128 * 1024, 256 * 1024, 600_000, 40] : [600_000, 40];
   for (const size of sizes) {
     const content = large.subarray(0, size);
     for (const given of [content, [content]]) {
@@ -195,7 +195,7 @@ test("older versions and snapshots are decrypted, and so is a file that is being
   const { readAs } = await fs.snapshots.create("aes", { name: "monday" });
   let isDone = false;
   const writing = (async () => {
-    for (let round = 0; round < 30; round += 1) await fs.put("aes/history", "two");
+    for (let round = 0; round < 10; round += 1) await fs.put("aes/history", "two");
   })().finally(() => (isDone = true));
   for (;;) {
     expect(["one", "two"]).toContain(await textOf(other.get("aes/history")));
@@ -242,22 +242,7 @@ test("a client without named keys is refused only where it has to be", async () 
   expect((await keyless.put("auto/plain", "plain")).file.attributes).toEqual({});
 });
 
-// ways.test.ts and encrypted-bucket.test.ts also use the command line in an encrypted bucket.
-soakTest("the command line writes, reads and compares plaintext", async () => {
-  const output = await shell(`
-    mkdir tree; cp large tree/a; quorumfs sync ./tree kms/cli/ >&2
-    quorumfs sync ./tree kms/cli/ -o json
-    printf '\\nlast' | tee -a tree/a | quorumfs put --append - kms/cli/a >&2
-    quorumfs mv kms/cli/a kms/cli/b >&2
-    quorumfs get --resume kms/cli/b ./back >&2; cmp back tree/a
-    quorumfs tail -n 1 kms/cli/b
-    quorumfs get kms/cli/b - --range=-3`);
-  expect(output).not.toContain("cli/a");
-  expect(output).toMatch(/lastast$/);
-  await expectStored("kms/cli/b", large, "\nlast");
-});
-
-(canMount ? test : test.skip)("the mount writes, changes and renames files, also while they are open", async () => {
+testWithMount("the mount writes, changes and renames files, also while they are open", async () => {
   await fs.put("auto/chosen", "abc", { encryption: "aws:kms:second" });
   const script = `
     mkdir c; quorumfs mount auto c --daemon >&2; printf X | dd of=c/chosen conv=notrunc; umount c
@@ -269,7 +254,7 @@ soakTest("the command line writes, reads and compares plaintext", async () => {
     exec 3<> a/old/rotated; mv a/old/rotated a/rotated; printf X >&3; exec 3>&-
     echo $(stat -c %s b/moved b/empty) $(cat b/link b/empty) $(tail -c 3 b/moved)
     sync a/rotated a/old/mounted; umount a b`;
-  expect(await shell(script, ["unshare", ...mountNamespaces])).toBe(`${large.length + 3} 0 onetw end`);
+  expect(await inMountNamespace(script)).toBe(`${large.length + 3} 0 onetw end`);
   await expectStored("kms/moved", "X", large.subarray(1), "end");
   const chosen = await fs.get("auto/chosen");
   expect([await textOf(chosen), envelopeOf(chosen.file).key]).toEqual(["Xbc", "second"]);

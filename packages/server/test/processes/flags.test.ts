@@ -17,8 +17,12 @@ import { type QuorumFs } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
 import { commandScript, installedVersion, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
+import { parseSettings } from "@quorumfs/service/settings";
 import { binary, buildOnce, buildTimeoutMs, clone, connectAs, Program, waitUpTo } from "@quorumfs/test-support";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { describeOnLinux } from "@quorumfs/test-support/needs";
+import { serverConfigOf } from "../../src/config.js";
+import { flags } from "../../src/flags.js";
+import { dataNodeSettings, superNodeSettings } from "../../src/role-settings.js";
 
 const until = waitUpTo(240_000);
 
@@ -38,6 +42,7 @@ const outerHost =
     .flatMap((all = []) => all)
     .find(({ family, internal }) => family === "IPv4" && !internal)?.address ?? "127.0.0.2";
 
+let help: string;
 let port: number;
 let server: Program;
 let peer: Program | undefined;
@@ -243,11 +248,12 @@ const secondMachine: Cases = {
   disks: [at("disk"), () => expectNodes({ disk: at("disk") })],
 };
 
+// `only-copy.test.ts` reseeds a real server, and the simulator plays lost and forgiven stores.
 const afterALoss: Cases = {
-  "reseed-from": [() => `localhost:${port + 1},localhost:${port + 2}`, () => server.said(/reseed\.done/)],
-  "reseed-lost": ["3", () => expectNodes({ id: 3, role: "lost" })],
-  generation: ["2", () => expectSettings("supernode", { superNode: { generation: 2 } })],
-  "forgive-store": [true, () => expectSettings("datanode", { node: { forgiveStore: true } })],
+  "reseed-from": ["n1:7001", () => expectPassedOn(superNodeSettings, { "reseed-from": ["n1:7001"] })],
+  "reseed-lost": ["3", () => expectPassedOn(superNodeSettings, { "reseed-lost": "3" })],
+  generation: ["2", () => expectPassedOn(superNodeSettings, { generation: 2 })],
+  "forgive-store": [true, () => expectPassedOn(dataNodeSettings, { "forgive-store": true })],
 };
 
 const likeMinio: Cases = {
@@ -276,19 +282,13 @@ const likeMinio: Cases = {
 };
 
 const withoutAStart: Cases = {
-  help: [true, () => expect(output("--help")).toContain("Options:")],
-  "kms-secret-key": [
-    "a",
-    () => expect(() => output("--print-config", "--kms-secret-key=a")).toThrow("QUORUMFS_KMS_SECRET_KEY"),
-  ],
+  help: [true, () => expect(help).toContain("Options:")],
+  "kms-secret-key": ["a", () => expect(configOf("--kms-secret-key=a")).rejects.toThrow("QUORUMFS_KMS_SECRET_KEY")],
   "kms-secret-key-file": [
     at("kms.keys"),
-    () => expect(() => output("--print-config", "--kms-secret-key-file=a", "--kms-key-file=b")).toThrow("not both"),
+    () => expect(configOf("--kms-secret-key-file=a", "--kms-key-file=b")).rejects.toThrow("not both"),
   ],
-  "kms-vault-token": [
-    "a",
-    () => expect(() => output("--print-config", "--kms-vault-token=a")).toThrow("QUORUMFS_KMS_VAULT_TOKEN"),
-  ],
+  "kms-vault-token": ["a", () => expect(configOf("--kms-vault-token=a")).rejects.toThrow("QUORUMFS_KMS_VAULT_TOKEN")],
   version: [true, () => expect(output("--version")).toContain(installedVersion())],
   "print-config": [
     true,
@@ -298,6 +298,7 @@ const withoutAStart: Cases = {
 
 beforeAll(async () => {
   buildOnce();
+  help = output("--help");
   port = await freePorts({ host: "127.0.0.1", count: 382, random: systemRandom() });
   const endpoint = `http://127.0.0.1:${s3Port()}`;
   s3 = new aws.S3Client({ endpoint, region: "eu-west-1", forcePathStyle: true, credentials });
@@ -325,25 +326,22 @@ beforeAll(async () => {
   }
 }, buildTimeoutMs);
 
-afterAll(() => {
-  s3.destroy();
-  rmSync(directory, { recursive: true, force: true });
-});
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 test("every flag in the help, and every flag of MinIO's that the manual lists as honored, has a case", () => {
   const minioTable = readFileSync(`${clone}docs/FROM-MINIO.md`, "utf8").match(/^\| `--[^|]*/gm) ?? [];
   const documented = [
-    ...Array.from(output("--help").matchAll(/^ {2}(?:-\w,| {3}) --([\w-]+)/gm), ([, name]) => name),
+    ...Array.from(help.matchAll(/^ {2}(?:-\w,| {3}) --([\w-]+)/gm), ([, name]) => name),
     ...Array.from(minioTable.join().matchAll(/`--([\w-]+)/g), ([, name]) => name),
   ];
   const cases = [oneMachine, twoMachines, secondMachine, afterALoss, likeMinio, withoutAStart].flatMap(Object.keys);
   expect(cases.sort()).toEqual(documented.sort());
 });
 
-describe("without a start", () => testEach(withoutAStart));
+describe("without a start", () => testEach({ ...withoutAStart, ...afterALoss }));
 
 // The checks read /proc, and use more loopback addresses than macOS has.
-(process.platform === "linux" ? describe : describe.skip)("a running server", () => {
+describeOnLinux("a running server", () => {
   const sameMachine = () => [
     ...argumentsOf(oneMachine, ["host", "port", "s3-port", "data-dir", "secret-file", "metadata-dir", "machine"]),
     `--encrypt-with=${at("new-key")}`,
@@ -366,16 +364,6 @@ describe("without a start", () => testEach(withoutAStart));
     return launch([...sameMachine(), ...argumentsOf(twoMachines), "--no-one-process"]);
   });
 
-  // `only-copy.test.ts` reseeds a real server, and the simulator plays lost and forgiven stores.
-  if (isSoak)
-    describeStart("after the loss of that machine and of the SuperNode's store", afterALoss, () => {
-      for (const name of readdirSync(at("data/supernode"))) {
-        if (name !== "authority") rmSync(at(`data/supernode/${name}`), { recursive: true });
-      }
-      // It is not ready until an operator has started the recovery.
-      return launch([...sameMachine(), ...argumentsOf(afterALoss), "--no-one-process"], /node\.joined/);
-    });
-
   describeStart("with MinIO's command", likeMinio, () =>
     launch([
       "server",
@@ -390,12 +378,11 @@ function describeStart(title: string, cases: Cases, start: () => Promise<void>):
   describe(title, () => {
     beforeAll(start);
     afterAll(async () => {
+      s3.destroy();
       await cluster.close();
       await Promise.all([server[Symbol.asyncDispose](), peer?.[Symbol.asyncDispose]()]);
     });
     testEach(cases);
-    // A SuperNode that reseeds is started again until the DataNodes answer.
-    if (cases === afterALoss) return;
     test("none of its processes has failed", () => expect(server.stderr).not.toMatch(/process-exited|worker-ended/));
   });
 }
@@ -413,14 +400,14 @@ function argumentsOf(cases: Cases, names = Object.keys(cases)): readonly string[
     );
 }
 
-async function launch(args: readonly string[], started = /^ready /m): Promise<void> {
+async function launch(args: readonly string[]): Promise<void> {
   server = new Program(script, args, {
     NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ""} --require "${join(import.meta.dirname, "../support/note-settings.cjs")}"`,
     TEST_SETTINGS: at("settings"),
     ...(args[0] === "server" && { MINIO_KMS_SECRET_KEY: `of-minio:${namedKey}` }),
   });
   await Promise.race([
-    server.said(started),
+    server.said(/^ready /m),
     server.said(/(process-exited[^]*?){6}/).then(() => Promise.reject(new Error(server.stderr))),
   ]);
   await peer?.said(/^ready /m);
@@ -429,6 +416,15 @@ async function launch(args: readonly string[], started = /^ready /m): Promise<vo
 
 function output(...args: readonly string[]): string {
   return execFileSync(process.execPath, [script, ...args], { encoding: "utf8" });
+}
+
+async function configOf(...args: readonly string[]) {
+  const command = { name: "server", description: "", version: "", settings: flags, examples: [] };
+  return serverConfigOf((await parseSettings(command, args, {})).values, { name: "n1", addresses: [] });
+}
+
+async function expectPassedOn(settingsOf, expected: Record<string, unknown>): Promise<void> {
+  expect(settingsOf(await configOf(...argumentsOf(afterALoss)), {})).toMatchObject(expected);
 }
 
 function childrenOf({ pid }: Program): readonly string[] {

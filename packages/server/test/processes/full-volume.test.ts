@@ -1,9 +1,9 @@
-/** A server on a small volume that another program fills to the last byte. It needs the right to mount a tmpfs. */
+/** A server on a small volume that another program fills to the last byte. */
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { appendFileSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, jest } from "@jest/globals";
 import {
   DeleteObjectCommand,
   GetObjectCommand,
@@ -16,14 +16,12 @@ import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom, volumeSpace } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { binary, buildOnce, buildTimeoutMs, Program, waitUpTo } from "@quorumfs/test-support";
-import { smallVolume } from "@quorumfs/test-support/disks";
+import { smallVolume, testOnVolume } from "@quorumfs/test-support/disks";
 
 jest.setTimeout(600_000);
 
 const mebibyte = 2 ** 20;
 const volume = smallVolume({ bytes: 256 * mebibyte });
-if (!volume) console.warn("SKIPPED: a server on a full volume. This needs the right to mount a tmpfs.");
-const testOnVolume = volume ? test : test.skip;
 const pathOf = (...names: readonly string[]) => join(volume?.path ?? "", ...names);
 
 const credentials = { accessKeyId: "app", secretAccessKey: "change-this-secret" };

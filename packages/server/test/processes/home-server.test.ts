@@ -5,19 +5,19 @@ import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeAll, beforeEach, expect, jest, test } from "@jest/globals";
+import { afterEach, beforeAll, beforeEach, expect, jest } from "@jest/globals";
 import { GetObjectCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { binary, buildOnce, buildTimeoutMs, isInstalled, Program, waitUpTo } from "@quorumfs/test-support";
+import { testIf } from "@quorumfs/test-support/needs";
 
 jest.setTimeout(600_000);
 
 const until = waitUpTo(300_000);
-// Only faketime can step one process's clock. CI installs it.
-const clockTest = process.platform === "linux" && isInstalled("faketime") ? test : test.skip;
-// Mounting a real pool needs root, FUSE and mergerfs. CI installs mergerfs.
-const poolTest = process.getuid?.() === 0 && existsSync("/dev/fuse") && isInstalled("mergerfs") ? test : test.skip;
+const clockTest = testIf(process.platform === "linux" && isInstalled("faketime"), "Linux and faketime");
+const canMountPool = process.getuid?.() === 0 && existsSync("/dev/fuse") && isInstalled("mergerfs");
+const poolTest = testIf(canMountPool, "root, /dev/fuse and mergerfs");
 let directory: string;
 let port: number;
 

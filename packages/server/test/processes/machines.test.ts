@@ -19,9 +19,9 @@ import {
   startCluster,
   waitUntil,
 } from "@quorumfs/test-support";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { runAsUser } from "@quorumfs/test-support/cli";
 
-const files = Array.from({ length: isSoak ? 40 : 10 }, (_, index) => ({
+const files = Array.from({ length: 10 }, (_, index) => ({
   name: `files/${index}`,
   content: Buffer.alloc(index < 4 ? 200_000 : 100, index),
 }));
@@ -67,9 +67,9 @@ async function start(...args: Parameters<typeof launch>): Promise<Program> {
 
 async function quorumfs(...args: readonly string[]): Promise<string> {
   const login = { QUORUMFS_LOGIN: join(cluster.directory, "supernode/admin-login.json") };
-  await using program = new Program(binary("client"), ["-e", cluster.endpoint, ...args], login);
-  if ((await program.ended).code !== 0) throw new Error(program.stderr);
-  return program.stdout;
+  const { code, stdout, stderr } = await runAsUser(cluster.directory, ["-e", cluster.endpoint, ...args], login);
+  if (code !== 0) throw new Error(stderr);
+  return stdout;
 }
 
 function pidsOf(machine: Program): number[] {

@@ -7,15 +7,15 @@ import { connect } from "@quorumfs/client";
 import { noop, silentLog, splitAddress } from "@quorumfs/core";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { knownAuthority } from "@quorumfs/security";
-import { buildOnce, patienceMs, startCluster } from "@quorumfs/test-support";
+import { localPorts, patienceMs, startCluster } from "@quorumfs/test-support";
+import { testOnLinux } from "@quorumfs/test-support/needs";
 
-const content = randomBytes(9_000_000);
-const closedAddress = "127.0.0.1:1";
-let machine, operator;
+const content = randomBytes(5_000_000);
+let machine, operator, closedAddress: string;
 
 beforeAll(async () => {
-  buildOnce();
   machine = await startCluster({ kind: "machine" });
+  closedAddress = `127.0.0.1:${await localPorts(1)}`;
   operator = await machine.client(undefined, { timeoutMs: patienceMs });
   await operator.buckets.create("docs");
 }, 300_000);
@@ -41,29 +41,26 @@ test("files travel through the SuperNode's port if the DataNode's is closed", as
 });
 
 // Other systems have only one loopback address.
-(process.platform === "linux" ? test : test.skip)(
-  "behind a mapped port, policies see where a call comes from",
-  async () => {
-    const mapping = createServer((outer) => {
-      const inner = connectTcp({ ...splitAddress(machine.endpoints[0]), localAddress: "127.0.0.7" });
-      outer.on("error", noop).pipe(inner.on("error", noop)).pipe(outer);
-    }).listen(0, "127.0.0.1");
-    await once(mapping, "listening");
-    const Statement = ["127.0.0.7", "127.0.0.1"].map((address) => ({
-      Effect: "Allow",
-      Action: "s3:*",
-      Resource: `arn:aws:s3:::docs/${address}`,
-      Condition: { IpAddress: { "aws:SourceIp": address } },
-    }));
-    await operator.access.setPolicy("by-address", JSON.stringify({ Statement }));
-    const key = await operator.keys.create("app", { allow: [], policies: ["by-address"] });
-    try {
-      await using fs = await reaching(`127.0.0.1:${(mapping.address() as AddressInfo).port}`, await machine.login(key));
-      await fs.put("docs/127.0.0.7", content);
-      expect(content.equals((await fs.get("docs/127.0.0.7")).content)).toBe(true);
-      await expect(fs.put("docs/127.0.0.1", "")).rejects.toMatchObject({ code: "permission_denied" });
-    } finally {
-      mapping.close();
-    }
-  },
-);
+testOnLinux("behind a mapped port, policies see where a call comes from", async () => {
+  const mapping = createServer((outer) => {
+    const inner = connectTcp({ ...splitAddress(machine.endpoints[0]), localAddress: "127.0.0.7" });
+    outer.on("error", noop).pipe(inner.on("error", noop)).pipe(outer);
+  }).listen(0, "127.0.0.1");
+  await once(mapping, "listening");
+  const Statement = ["127.0.0.7", "127.0.0.1"].map((address) => ({
+    Effect: "Allow",
+    Action: "s3:*",
+    Resource: `arn:aws:s3:::docs/${address}`,
+    Condition: { IpAddress: { "aws:SourceIp": address } },
+  }));
+  await operator.access.setPolicy("by-address", JSON.stringify({ Statement }));
+  const key = await operator.keys.create("app", { allow: [], policies: ["by-address"] });
+  try {
+    await using fs = await reaching(`127.0.0.1:${(mapping.address() as AddressInfo).port}`, await machine.login(key));
+    await fs.put("docs/127.0.0.7", content);
+    expect(content.equals((await fs.get("docs/127.0.0.7")).content)).toBe(true);
+    await expect(fs.put("docs/127.0.0.1", "")).rejects.toMatchObject({ code: "permission_denied" });
+  } finally {
+    mapping.close();
+  }
+});

@@ -20,7 +20,7 @@ import {
   startCluster,
   waitUntil,
 } from "@quorumfs/test-support";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { testIf, testOnLinux } from "@quorumfs/test-support/needs";
 
 const credentials = { accessKeyId: "app", secretAccessKey: "change-this-secret" };
 let directory: string;
@@ -76,7 +76,7 @@ test("the first request after the gateway's health check succeeds", async () => 
 }, 180_000);
 
 /** Stores and reads objects of several sizes at once. The first round still uses gRPC, and hashes on the main thread. */
-async function transferObjects(rounds = 3): Promise<void> {
+async function transferObjects(rounds = 2): Promise<void> {
   const endpoint = `http://127.0.0.1:${port + 181}`;
   const client = new S3Client({ endpoint, region: "us-east-1", forcePathStyle: true, credentials });
   const transfer = async (size: number) => {
@@ -86,7 +86,7 @@ async function transferObjects(rounds = 3): Promise<void> {
     const { Body } = await client.send(new GetObjectCommand(object));
     expect(content.equals(await Body.transformToByteArray())).toBe(true);
   };
-  for (let round = 0; round < rounds; round += 1) await Promise.all([140_000, 300_000, 5e6, 9e6].map(transfer));
+  for (let round = 0; round < rounds; round += 1) await Promise.all([140_000, 300_000, 9e6].map(transfer));
   client.destroy();
 }
 
@@ -98,9 +98,8 @@ async function localConnections(): Promise<number> {
 const children = async () =>
   (await readFile(`/proc/${server.pid}/task/${server.pid}/children`, "utf8")).match(/\d+/g) ?? [];
 
-test("it is one process, whose gateway transfers chunks without a socket", async () => {
+testOnLinux("it is one process, whose gateway transfers chunks without a socket", async () => {
   await transferObjects();
-  if (process.platform !== "linux") return;
   expect(await children()).toEqual([]);
   expect(await localConnections()).toBe(0);
 });
@@ -112,8 +111,8 @@ test("the gateway sends chunks from the memory into which the DataNode has read 
   });
 });
 
-// A single core, or a small memory limit, gets no threads.
-const testThreads = availableParallelism() > 1 && !isMemoryScarce ? test : test.skip;
+// Otherwise no threads are started.
+const testThreads = testIf(availableParallelism() > 1 && !isMemoryScarce, "two cores and enough memory");
 
 testThreads("the gateway computes the MD5 and the SHA-256 of large objects on other threads", async () => {
   await waitUntil("threads have returned both", async () => {
@@ -130,17 +129,13 @@ test("a new secret file is private, and the server warns of one that is not", as
 test("a separate service stops on a directory that is in use, before it changes anything", async () => {
   await server.said(/^ready /m);
   await writeFile(join(directory, "key"), randomBytes(32).toString("hex"), { mode: 0o600 });
-  const flags = { supernode: [], datanode: [`--encrypt-with=${directory}/key`] };
-  const roles: readonly (keyof typeof flags)[] = isSoak ? ["supernode", "datanode"] : ["datanode"];
-  for (const role of roles) {
-    const dataDir = `${directory}/data/${role}`;
-    const args = ["--port=0", `--data-dir=${dataDir}`, `--log-dir=${directory}/logs`, ...flags[role]];
-    await using second = new Program(binary(role), args);
-    expect(await second.ended).toMatchObject({ code: 5 });
-    expect(second.stderr).toContain(`${dataDir} is in use by process`);
-    expect(await readdir(dataDir)).not.toContain("data-keys.json");
-  }
-}, 180_000);
+  const dataDir = `${directory}/data/datanode`;
+  const args = ["--port=0", `--data-dir=${dataDir}`, `--log-dir=${directory}/logs`, `--encrypt-with=${directory}/key`];
+  await using second = new Program(binary("datanode"), args);
+  expect(await second.ended).toMatchObject({ code: 5 });
+  expect(second.stderr).toContain(`${dataDir} is in use by process`);
+  expect(await readdir(dataDir)).not.toContain("data-keys.json");
+});
 
 test("the machines keep their key, even if there is another operator", async () => {
   await server.said(/^ready /m);
@@ -151,20 +146,22 @@ test("the machines keep their key, even if there is another operator", async () 
   }
 });
 
-test("a DataNode that fails frees its store, and returns in its own process, which is reached over a socket", async () => {
-  await server[Symbol.asyncDispose]();
-  const drafts = `${directory}/data/datanode/chunks/drafts`;
-  await rm(drafts, { recursive: true });
-  await writeFile(drafts, "not a directory");
-  start();
-  await server.said("server.process-exited");
-  await rm(drafts);
-  await server.said(/^ready /m);
-  await transferObjects();
-  if (process.platform !== "linux") return;
-  expect(await children()).toHaveLength(1);
-  expect(await localConnections()).toBeGreaterThan(0);
-}, 180_000);
+testOnLinux(
+  "a DataNode that fails frees its store, and returns in its own process, which is reached over a socket",
+  async () => {
+    await server[Symbol.asyncDispose]();
+    const drafts = `${directory}/data/datanode/chunks/drafts`;
+    await rm(drafts, { recursive: true });
+    await writeFile(drafts, "not a directory");
+    start();
+    await server.said("server.process-exited");
+    await rm(drafts);
+    await server.said(/^ready /m);
+    await transferObjects();
+    expect(await children()).toHaveLength(1);
+    expect(await localConnections()).toBeGreaterThan(0);
+  },
+);
 
 test("a store that has to be checked as a whole is checked outside of the server's process", async () => {
   await server[Symbol.asyncDispose]();

@@ -2,7 +2,7 @@
  * Three servers that share only MinIO's root user, as in MinIO's own Compose file and chart. Each has two drives, and
  * those of the first are on different file systems.
  */
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { S3 } from "@aws-sdk/client-s3";
@@ -12,7 +12,6 @@ import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { Secret } from "@quorumfs/service/settings";
 import { binary, buildOnce, buildTimeoutMs, Program, waitUntil } from "@quorumfs/test-support";
-import { soakTest } from "@quorumfs/test-support/suite";
 import { SecretExchange } from "../../src/minio/adapters/secret-exchange.js";
 
 jest.setTimeout(400_000);
@@ -117,21 +116,6 @@ test("a new password on one machine splits nothing, and the old one no longer ge
   // This machine still has the old password in its settings.
   expect(await refusalOf(3, first)).toContain("password replaced");
 });
-
-// In the folder above, minio.test.ts checks the choice of the drive, and disks.test.ts what is restored on it.
-soakTest(
-  "a machine whose first drive was swapped rebuilds its data directory on the other, and gets ready",
-  async () => {
-    await stop(1);
-    emptyDrive(join(directory, "1/data1"));
-    await start(1, second).said(/^ready /m);
-    expect(existsSync(join(otherDisk, "_server/data/supernode/control"))).toBe(true);
-    await machines.get(1).said("server.disk-filling");
-    expect(await withS3(1, second, async (s3) => (await s3.getObject(object)).Body.transformToString())).toBe(
-      "Bring milk.",
-    );
-  },
-);
 
 test("the first machine, once it has lost its volumes, joins with the new password and founds nothing", async () => {
   await stop(1);

@@ -1,13 +1,13 @@
 /** What keeps a start cheap on the image's Node.js. Version 20 has no compile cache, and no fetch in node:http. */
 import { spawnSync } from "node:child_process";
 import { statSync } from "node:fs";
-import { expect, test } from "@jest/globals";
+import { expect } from "@jest/globals";
 import { type CommandName, commandScript } from "@quorumfs/platform";
 import { clone, imageNode, pathOf } from "@quorumfs/test-support";
+import { testWith } from "@quorumfs/test-support/needs";
 
 const node = pathOf(`node@${imageNode}`);
-// That Node.js is installed only where micromamba is.
-const testOnImageNode = node ? test : test.skip;
+const testOnImageNode = testWith(`node@${imageNode}`);
 
 /** @returns the compile cache's log, and the names of Node.js's own modules that were loaded */
 function start(command: CommandName, uid = statSync(clone).uid): string {

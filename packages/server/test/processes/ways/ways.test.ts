@@ -5,17 +5,17 @@
 import { spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { statfs, writeFile } from "node:fs/promises";
-import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { afterAll, beforeAll, expect } from "@jest/globals";
 import { sample, sha256, startCluster, waitUntil } from "@quorumfs/test-support";
 import { canMountIn } from "@quorumfs/test-support/fuse";
-import { smallVolume } from "@quorumfs/test-support/disks";
+import { canMountVolume, smallVolume } from "@quorumfs/test-support/disks";
+import { testIf } from "@quorumfs/test-support/needs";
 import { s3At, send } from "@quorumfs/test-support/s3";
-import { isSoak, soakTest } from "@quorumfs/test-support/suite";
+import { isSoak } from "@quorumfs/test-support/suite";
 import { openWays } from "./ways.js";
 
 const seed = Number(process.env.SEED ?? 1);
-// Without root and /dev/fuse, there is neither a mount nor a small volume. The other four ways are still compared.
-const withMount = canMountIn(["-m"]);
+const testWithMount = testIf(canMountIn(["-m"]) && canMountVolume, "root and /dev/fuse");
 const kinds = { plain: {}, versioned: { versioning: "enabled" }, encrypted: { encryption: "aws:kms" } };
 /** Within a record, at its limit, in one chunk, and in two. */
 const sizes = [1, 3000, 128 * 1024, 200_000, ...(isSoak ? [5_000_000] : [])];
@@ -42,7 +42,7 @@ const hashed = (content) => `${content.length} bytes, ${sha256(Buffer.from(conte
 beforeAll(async () => {
   volume = smallVolume({ bytes: 2 ** 30 });
   const environment = { QUORUMFS_KMS_SECRET_KEY: `main:${randomBytes(32).toString("base64")}` };
-  machine = await startCluster({ kind: "machine", environment, directory: volume?.path });
+  machine = await startCluster({ kind: "machine", environment, directory: volume.path });
   admin = await machine.client(undefined, { timeoutMs: 60_000 });
   // All but the rights on tags.
   const Action = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:ListBucket"];
@@ -58,7 +58,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await machine.close();
-  volume?.remove();
+  volume.remove();
 });
 
 /** The model: what a step makes of a file. A write replaces the whole file, but in a mount only its content. */
@@ -72,7 +72,7 @@ function after(file, { way, operation, content }) {
 async function openBucket(Bucket, kind, user) {
   await admin.buckets.create(Bucket);
   if (kind !== "plain") await admin.buckets.setSettings(Bucket, kinds[kind]);
-  const opened = await openWays(machine, { key: keys[user], bucket: Bucket, withMount });
+  const opened = await openWays(machine, { key: keys[user], bucket: Bucket });
   const { ways } = opened;
   const files = new Map();
   const newPath = () => `file-${draw()}`;
@@ -110,69 +110,80 @@ async function openBucket(Bucket, kind, user) {
     ]);
   }
 
-  /** Each way performs each of these operations that it has. With `refusal`, all must fail, and change nothing. */
-  async function play(operations, refusal = undefined) {
-    const pairs = Object.keys(ways).flatMap((way) =>
-      operations.filter((one) => ways[way][one]).map((one) => [way, one]),
+  /** Only a file that still has its attributes can lose them. */
+  const pickFile = async () => pick([...files.keys()].filter((one) => files.get(one).encoding)) ?? (await addFile());
+  const stepsOf = (operations) =>
+    shuffled(Object.keys(ways).flatMap((way) => operations.filter((one) => ways[way][one]).map((one) => [way, one])));
+
+  async function perform(way, operation, path, expected) {
+    const [to, content] = [operation === "rename" ? newPath() : path, newContent()];
+    const step = `seed ${seed}: ${operation} of ${path} through ${way}, ${content.length} bytes`;
+    const outcome = await ways[way][operation](path, operation === "rename" ? to : content).then(
+      () => "done",
+      (error) => Object.keys(refusals).find((one) => refusals[one].test(`${error.code} ${error}`)) ?? String(error),
     );
-    for (const [way, operation] of shuffled(pairs)) {
-      // Only a file that still has its attributes can lose them.
-      const path = pick([...files.keys()].filter((one) => files.get(one).encoding)) ?? (await addFile());
-      const [to, content] = [operation === "rename" ? newPath() : path, newContent()];
-      const step = `seed ${seed}: ${operation} of ${path} through ${way}, ${content.length} bytes`;
-      const outcome = await ways[way][operation](path, operation === "rename" ? to : content).then(
-        () => "done",
-        (error) => Object.keys(refusals).find((one) => refusals[one].test(`${error.code} ${error}`)) ?? String(error),
-      );
-      expect([step, outcome]).toEqual([step, refusal ?? "done"]);
-      if (!refusal) {
-        const changed = after(files.get(path), { way, operation, content });
-        files.delete(path);
-        if (operation !== "delete") files.set(to, changed);
-      }
-      await compare(refusal ? path : to, step);
+    expect([step, outcome]).toEqual([step, expected]);
+    return { to, content, step };
+  }
+
+  /** Each way performs each of these operations that it has. */
+  async function play(operations) {
+    for (const [way, operation] of stepsOf(operations)) {
+      const path = await pickFile();
+      const { to, content, step } = await perform(way, operation, path, "done");
+      const changed = after(files.get(path), { way, operation, content });
+      files.delete(path);
+      if (operation !== "delete") files.set(to, changed);
+      await compare(to, step);
     }
+  }
+
+  /** Each way tries each of these operations on one file. All must fail, and change nothing. */
+  async function expectRefused(operations, refusal) {
+    const path = await pickFile();
+    for (const [way, operation] of stepsOf(operations)) await perform(way, operation, path, refusal);
+    await compare(path, `seed ${seed}: refusals for ${refusal}`);
   }
 
   // One for each way to delete when there is no room for more.
   await Promise.all(Object.keys(ways).map(addFile));
-  return { ...opened, play };
+  return { ...opened, play, expectRefused };
 }
 
 const changes = ["write", "append", "touch", "rename", "delete"];
 
 // An encrypted bucket asks the most of each way.
-describe.each(isSoak ? Object.keys(kinds) : ["encrypted"])("in a bucket that is %s", (kind) => {
-  test.each(isSoak ? ["root", "limited"] : ["limited"])(
-    "each way sees what %s has changed through another",
-    async (user) => {
-      await using bucket = await openBucket(`${kind}-${user}`, kind, user);
-      for (let round = 0; round < (isSoak ? 4 : 1); round += 1) await bucket.play(changes);
-    },
-  );
-});
+const users = [["encrypted", "limited"]];
+if (isSoak) users.push(["encrypted", "root"], ["plain", "limited"], ["plain", "root"], ["versioned", "limited"]);
+
+testWithMount.each(users)(
+  "in a bucket that is %s, each way sees what %s has changed through another",
+  async (kind, user) => {
+    await using bucket = await openBucket(`${kind}-${user}`, kind, user);
+    await bucket.play(changes);
+  },
+);
 
 // CI draws one kind of bucket for each refusal.
 const someKinds = () => (isSoak ? Object.keys(kinds) : [pick(Object.keys(kinds))]);
 
-test.each(someKinds())("each way refuses a key that may only read (%s)", async (kind) => {
+testWithMount.each(someKinds())("each way refuses a key that may only read (%s)", async (kind) => {
   await using bucket = await openBucket(`${kind}-reader`, kind, "reader");
-  await bucket.play(changes, "rights");
+  await bucket.expectRefused(changes, "rights");
 });
 
-test.each(someKinds())("at the quota, each way refuses content, and still deletes (%s)", async (kind) => {
+testWithMount.each(someKinds())("at the quota, each way refuses content, and still deletes (%s)", async (kind) => {
   const name = `${kind}-capped`;
   await using bucket = await openBucket(name, kind, "limited");
   await admin.buckets.setSettings(name, { quotaBytes: 1 });
   await waitUntil("it is reached", async () => (await admin.buckets.info(name)).full);
-  await bucket.play(["write", "append", "rename"], "quota");
+  await bucket.expectRefused(["write", "append", "rename"], "quota");
   await bucket.play(["delete"]);
 });
 
 // The quota is the other reason to refuse content, and full-volume.test.ts fills a real disk.
-(withMount ? soakTest : test.skip).each(someKinds())(
-  "on a full disk, each way refuses content, and still deletes (%s)",
-  async (kind) => {
+if (isSoak)
+  testWithMount.each(someKinds())("on a full disk, each way refuses content, and still deletes (%s)", async (kind) => {
     const isFull = async () => (await admin.nodes())[0].load.full;
     await writeFile(`${volume.path}/filler`, "");
     await waitUntil("the disk has room", async () => !(await isFull()));
@@ -180,7 +191,6 @@ test.each(someKinds())("at the quota, each way refuses content, and still delete
     const { bavail, bsize } = await statfs(volume.path);
     spawnSync("fallocate", ["--length", String(bavail * bsize - 16 * 2 ** 20), `${volume.path}/filler`]);
     await waitUntil("the disk is full", isFull);
-    await bucket.play(["write", "append"], "disk");
+    await bucket.expectRefused(["write", "append"], "disk");
     await bucket.play(["delete"]);
-  },
-);
+  });

@@ -10,21 +10,21 @@ import { ask } from "@quorumfs/test-support/console-requests";
 import { s3At, send } from "@quorumfs/test-support/s3";
 
 /** `touch` changes some attribute that nobody else looks at. `read` also gives the metadata `owner`, where it can. */
-export async function openWays(machine, { key, bucket, withMount }) {
+export async function openWays(machine, { key, bucket }) {
   const login = await machine.login(key);
   const fs = await machine.client(login, { timeoutMs: 60_000 });
   const bench = new CliBench(fs);
-  const mount = withMount ? await startMount(bench, { login, bucket }) : undefined;
+  const mount = await startMount(bench, { login, bucket });
   return {
     ways: {
       s3: s3Way(s3At(machine.s3Url, key), bucket),
       sdk: sdkWay(fs, bucket),
       cli: cliWay(bench, () => machine.client(login, { timeoutMs: 60_000 }), bucket),
       console: await consoleWay(machine, key, bucket),
-      ...(mount && { mount: mountWay(mount.directory) }),
+      mount: mountWay(mount.directory),
     },
     async [Symbol.asyncDispose]() {
-      await mount?.stop();
+      await mount.stop();
       await fs.close();
       bench.close();
     },
