@@ -256,7 +256,7 @@ class Run {
     const { operationsPerSecond, seed } = config;
     this.#versionLoad = new VersionLoad({ client: admin, operationsPerSecond, seed, clock: this.#clock });
     const onViolation = (what: string) => this.#addViolation("snapshot", what, undefined);
-    this.#snapshotLoad = new SnapshotLoad({ client: admin, clock: this.#clock, onViolation });
+    this.#snapshotLoad = new SnapshotLoad({ client: admin, operationsPerSecond, clock: this.#clock, onViolation });
     const { endpoints, login } = bed;
     const changeEveryMs = config.leaderKills > 0 ? busyControlMs : calmControlMs;
     // The control load checks that the SuperNodes never go back, which is just what `restore` makes them do.

@@ -1,19 +1,13 @@
 /** Runs `npm run nemesis` as a process. */
-import { spawn, spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
+import { expect } from "@jest/globals";
 import type { NemesisReport } from "../../src/nemesis/report/report.js";
 
-const repositoryRoot = fileURLToPath(new URL("../../../../", import.meta.url));
-const program = `${repositoryRoot}packages/testkit/dist/nemesis.js`;
+const program = fileURLToPath(new URL("../../dist/nemesis.js", import.meta.url));
 
 export const seed = process.env["SEED"] ?? "1";
-export const allOptions = ["--tls", "--encrypt", "--supernodes", "3", "--gateways", "2"];
-
-/** The tests run real processes from dist, so build first. */
-export function build(): void {
-  const { status, stderr } = spawnSync(process.execPath, [`${repositoryRoot}scripts/setup.mjs`], { encoding: "utf8" });
-  if (status !== 0) throw new Error(`the build failed:\n${stderr}`);
-}
+export const runTimeoutMs = 20 * 60_000;
 
 interface ProcessResult {
   readonly code: number | null;
@@ -21,12 +15,9 @@ interface ProcessResult {
   readonly stderr: string;
 }
 
-export function run(
-  args: readonly string[],
-  signalOnOutput?: { readonly text: string; readonly signal: NodeJS.Signals },
-) {
+export function run(args: string, signalOnOutput?: { readonly text: string; readonly signal: NodeJS.Signals }) {
   return new Promise<ProcessResult>((resolve, reject) => {
-    const child = spawn(process.execPath, [program, ...args], { stdio: ["ignore", "pipe", "pipe"] });
+    const child = spawn(process.execPath, [program, ...args.split(" ")], { stdio: ["ignore", "pipe", "pipe"] });
     let [stdout, stderr] = ["", ""];
     let signalled = false;
     child.stdout.setEncoding("utf8").on("data", (text: string) => (stdout += text));
@@ -52,7 +43,20 @@ export function reportIn({ code, stdout, stderr }: ProcessResult): NemesisReport
   );
 }
 
-/** The kinds of fault that were injected, or that this machine cannot inject. */
-export function faultsIn({ rows, skipped }: NemesisReport): readonly string[] {
-  return [...rows.filter(({ times }) => times > 0), ...skipped].map(({ name }) => name);
+/** Runs faults under load, and checks that each kind has occurred and that none has broken a guarantee. */
+export async function survive(flags: string): Promise<NemesisReport> {
+  // It times out before Jest does, which would discard the output.
+  const limit = `--timeout-minutes ${runTimeoutMs / 60_000 - 1}`;
+  const report = reportIn(await run(`${flags} ${limit} --seed ${seed} --json`));
+  expect(report).toMatchObject({ violations: [], complete: true, verification: { linearizable: true } });
+  const injected = report.rows.filter(({ times }) => times > 0).map(({ name }) => name);
+  expect(injected).toEqual(expect.arrayContaining([...report.config.faults]));
+  return report;
+}
+
+/** Runs `daily` or `network`. @returns the names of the steps that have passed */
+export async function passedIn(command: string): Promise<readonly string[]> {
+  const { code, stdout, stderr } = await run(`${command} --seed ${seed}`);
+  if (code !== 0) throw new Error(`nemesis exited with ${code}:\n${stderr}`);
+  return Object.keys(JSON.parse(stdout).passed);
 }

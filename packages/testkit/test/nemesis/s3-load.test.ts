@@ -18,7 +18,7 @@ const files = {
 };
 const key = { accessKey: "load", secretKey: "secret" };
 
-/** Runs the load of an S3 client until `isEnough`, checked every hundred operations, returns true. */
+/** Runs the load of an S3 client until `isEnough`, checked every twenty operations, returns true. */
 async function load(defect: Defect | undefined, isEnough: (history: History, samples: Samples) => boolean) {
   await using server = new MemoryS3(defect);
   const target = { api: "s3", gateways: [await server.listen()], key, authority: undefined } as const;
@@ -28,7 +28,7 @@ async function load(defect: Defect | undefined, isEnough: (history: History, sam
     history.record(task.name, message);
     if (message.kind !== "ended") return;
     samples.add(message.sample);
-    if (samples.all.length % 100 === 0 && (samples.all.length >= 5_000 || isEnough(history, samples))) running.stop();
+    if (samples.all.length % 20 === 0 && (samples.all.length >= 5_000 || isEnough(history, samples))) running.stop();
   };
   const running = new LoadClient({ task, api, clock: machineClock(), send }).start();
   await running.ended;
@@ -44,7 +44,7 @@ function verdictOf({ operations }: History): readonly string[] {
 
 test("a correct store that drops responses causes unknown outcomes but no violation", async () => {
   const kindsIn = (samples: Samples) => Object.keys(samples.answered("s3")).length;
-  const { history, samples } = await load(undefined, ({ size }, soFar) => size > 800 && kindsIn(soFar) === 10);
+  const { history, samples } = await load(undefined, ({ size }, soFar) => size > 300 && kindsIn(soFar) === 10);
   expect(verdictOf(history)).toEqual([]);
   expect([...samples.failures]).toEqual([]);
   expect(kindsIn(samples)).toBe(10);

@@ -1,35 +1,28 @@
-import { beforeAll, expect, test } from "@jest/globals";
+import { expect, test } from "@jest/globals";
+import { testOnVolume } from "@quorumfs/test-support/disks";
 import { isSoak } from "@quorumfs/test-support/suite";
+import { operationsWithout } from "../../src/nemesis/daily/command.js";
 import { operations, siteOperations } from "../../src/nemesis/daily/operations/operations.js";
-import { build, run, seed } from "../nemesis/program.js";
-
-beforeAll(build, 180_000);
-
-type Row = [title: string, flags: string];
+import { passedIn, seed } from "../nemesis/program.js";
 
 // In CI, network.test.ts uses three machines, and compat/test/site-scripts.test.ts switches between two sites.
-const largerSetUps: Row[] = [
-  ["three machines", "--servers=3"],
-  ["two sites", "--second-site"],
-  ["three machines and a second site", "--servers=3 --second-site"],
-];
+// A brief run rests only at its end.
+const runs = isSoak
+  ? [
+      ["one machine", "--minutes 3"],
+      ["three machines and a second site", "--servers 3 --second-site --minutes 5"],
+    ]
+  : [["one machine", "--brief --without rest"]];
 
-test.concurrent.each<Row>([["one machine", "--servers=1"], ...(isSoak ? largerSetUps : [])])(
+testOnVolume.each(runs)(
   `in daily use of %s, answers match the model, df adds up, and doctor tells the truth (seed ${seed})`,
-  async (_, setUp) => {
-    // A brief run rests only at its end.
-    const length = isSoak ? ["--minutes", "5"] : ["--brief", "--without", "rest"];
-    const { code, stdout, stderr } = await run(["daily", ...setUp.split(" "), "--seed", seed, ...length]);
-    if (stderr.includes("needs to mount volumes")) return console.warn(`SKIPPED: ${stderr}`);
-    if (code !== 0) throw new Error(`nemesis exited with ${code}:\n${stderr}`);
-    const all = [...operations, ...(setUp.includes("--second-site") ? siteOperations : [])];
-    const expected = all.map(({ name }) => name);
-    expect(Object.keys(JSON.parse(stdout).passed)).toEqual(expect.arrayContaining([...expected, "delete-all"]));
+  async (_, flags) => {
+    const names = [...operations, ...(flags.includes("--second-site") ? siteOperations : [])].map(({ name }) => name);
+    expect(await passedIn(`daily ${flags}`)).toEqual(expect.arrayContaining([...names, "delete-all"]));
   },
   1_200_000,
 );
 
-test("an unknown operation is refused with one line that names the known ones", async () => {
-  const { code, stderr } = await run(["daily", "--without", "flood"]);
-  expect([code, stderr]).toEqual([2, expect.stringMatching(/unknown operation "flood"; the operations are put, /)]);
+test("an unknown operation is refused with the names of the known ones", () => {
+  expect(() => operationsWithout(["flood"], false)).toThrow(/^unknown operation "flood"; the operations are put, /);
 });

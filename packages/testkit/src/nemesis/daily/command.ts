@@ -60,7 +60,7 @@ export function runDailyCommand(): Promise<void> {
   });
 }
 
-function operationsWithout(leftOut: readonly string[], hasSecondSite: boolean): readonly Operation[] {
+export function operationsWithout(leftOut: readonly string[], hasSecondSite: boolean): readonly Operation[] {
   const unknown = leftOut.find((name) => !names.includes(name));
   if (unknown) throw invalidArgument(`unknown operation "${unknown}"; the operations are ${names.join(", ")}`);
   const left = [...operations, ...(hasSecondSite ? siteOperations : [])].filter(({ name }) => !leftOut.includes(name));

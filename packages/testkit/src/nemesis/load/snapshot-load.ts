@@ -25,12 +25,16 @@ interface Taken {
 interface SnapshotLoadOptions {
   readonly client: QuorumFs;
   readonly clock: Clock;
+  /** That of the main load. */
+  readonly operationsPerSecond: number;
   readonly onViolation: (what: string) => void;
 }
 
 const paths = Array.from({ length: 7 }, (_, index) => `file-${index}`);
 const writers = 2;
-const takeEveryMs = 2000;
+const takeEveryMsMin = 2000;
+/** A round costs about as much as this many operations, and must not outweigh a light main load. */
+const operationsPerRound = 60;
 /** Writers do not pause while a snapshot begins, since only writes that follow each other closely can tear it. */
 const burstMs = 300;
 const writeEveryMs = 200;
@@ -49,6 +53,7 @@ export class SnapshotLoad {
 
   constructor(options: SnapshotLoadOptions) {
     this.#options = options;
+    const takeEveryMs = Math.max(takeEveryMsMin, (1000 * operationsPerRound) / options.operationsPerSecond);
     this.#loops = [this.#repeat(takeEveryMs, () => this.#round()), this.#repeat(writeEveryMs, () => this.#write())];
   }
 

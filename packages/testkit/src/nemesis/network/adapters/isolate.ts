@@ -13,12 +13,18 @@ const namespaces = ["--net", "--mount", "--pid", "--fork", "--kill-child", "--mo
 const trial =
   "ip link add lan type bridge && ip link add type veth && " +
   "nft 'add table ip t; add chain ip t c; add rule ip t c tcp dport 1 reject with tcp reset'";
+const env = { ...process.env, PATH: `${process.env["PATH"]}:/usr/sbin:/sbin` };
+
+/** @returns undefined if this process can make the namespaces and the firewall rules */
+export function whyNoNamespaces(): string | undefined {
+  const { status, stderr, error } = spawnSync("unshare", [...namespaces, "sh", "-c", trial], { env, encoding: "utf8" });
+  return status === 0 ? undefined : (error?.message ?? stderr.trim());
+}
 
 export async function runIsolated(config: NetworkConfig): Promise<void> {
-  const env = { ...process.env, PATH: `${process.env["PATH"]}:/usr/sbin:/sbin` };
-  const { status, stderr, error } = spawnSync("unshare", [...namespaces, "sh", "-c", trial], { env, encoding: "utf8" });
-  if (status !== 0) {
-    const message = `this run needs network namespaces and nftables: ${error?.message ?? stderr.trim()}`;
+  const why = whyNoNamespaces();
+  if (why !== undefined) {
+    const message = `this run needs network namespaces and nftables: ${why}`;
     throw new QuorumError({ code: "precondition_failed", message });
   }
   const machine = thisMachine();
