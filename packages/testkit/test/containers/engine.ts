@@ -11,7 +11,7 @@
  *     });
  *
  * Scripts run in `engine.home`, in a network of their own: fixed names and ports are safe, and nothing can be pulled.
- * `docker compose` works too. The build takes a minute or two, so add CI's cases to install/manual/containers.ts. While
+ * `docker compose` works too. The build takes a minute or two, so add CI's cases to install/image.test.ts. While
  * you work on them, name a directory in QUORUMFS_TEST_ENGINE: the image is kept there, until you delete its `release`.
  *
  * The base image is a stand-in: a minimal Debian with conda-forge's Node.js 26. To use the real one, name the file
@@ -23,8 +23,9 @@ import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { afterAll, beforeAll, describe } from "@jest/globals";
+import { afterAll, beforeAll } from "@jest/globals";
 import { buildOnce, clone, debianRoot, imageNode, isInstalled, pathOf } from "@quorumfs/test-support";
+import { describeIf } from "@quorumfs/test-support/needs";
 import { bash, Job, timeoutMs } from "../install/shell.js";
 
 export const baseImage = `node:${imageNode}-bookworm-slim`;
@@ -43,34 +44,30 @@ export class Engine {
   #sandbox: Job | undefined;
   #pid = "";
 
-  /** @param prepare a script that needs the machine's network, such as a further build; it runs in the clone */
-  async start(prepare: string): Promise<void> {
+  /** @param build a script that makes the image `quorumfs` in another way; it runs in the clone, and may download */
+  async start(build?: string): Promise<void> {
     buildOnce();
     rmSync(this.home, { recursive: true, force: true });
     mkdirSync(this.home, { recursive: true });
     const release = join(this.directory, "release");
-    if (!existsSync(join(release, "SHA256SUMS"))) {
+    if (build !== undefined || !existsSync(join(release, "SHA256SUMS"))) {
       const node = realBase ? "" : join(realpathSync(pathOf(`node@${imageNode}`) ?? ""), "../..");
-      // The certificates for a further build slow down every start of Node.js in the image.
-      const mayDownload = prepare !== "" || kept !== undefined;
+      // The certificates for downloads slow down every start of Node.js in the image.
+      const mayDownload = build !== undefined || kept !== undefined;
       const makeBase = realBase
         ? `docker load --input '${realBase}'`
         : `${mayDownload ? "" : "NODE_EXTRA_CA_CERTS= "}bash '${baseScript}' '${debianRoot}' '${node}' ${baseImage}`;
-      await this.#online(`
-        docker image inspect ${baseImage} &> /dev/null || ${makeBase}
+      const makeRelease = `
         rm -rf '${release}'
         node scripts/release.mjs --only image '${release}'
-        docker tag quorumfs:${version} quorumfs`);
+        docker tag quorumfs:${version} quorumfs`;
+      const script = `docker image inspect ${baseImage} &> /dev/null || ${makeBase}\n${build ?? makeRelease}`;
+      await new Job("bash", [sandbox, this.directory, "online", ...bash, script], { env, cwd: clone }).succeed();
     }
-    if (prepare !== "") await this.#online(prepare);
     this.#sandbox = new Job("bash", [sandbox, this.directory, "offline", "sh", "-c", "echo ready; cat"], { env });
     await this.#sandbox.said(/^ready$/m);
     this.#pid = firstChildOf(firstChildOf(String(this.#sandbox.pid)));
     await this.clear();
-  }
-
-  #online(script: string): Promise<string> {
-    return new Job("bash", [sandbox, this.directory, "online", ...bash, script], { env, cwd: clone }).succeed();
   }
 
   /** Starts a script, which stops at its first failing command. */
@@ -117,37 +114,31 @@ function firstChildOf(pid: string): string {
  * Declares tests that share an engine, or skips them with the reason.
  *
  * @param options.programs what else they need
- * @param options.prepare see {@link Engine.start}
+ * @param options.build see {@link Engine.start}
  */
 export function describeWithEngine(
   title: string,
   declare: (engine: Engine) => void,
-  { programs = [], prepare = "" }: { programs?: readonly string[]; prepare?: string } = {},
+  { programs = [], build }: { programs?: readonly string[]; build?: string } = {},
 ): void {
   const engine = new Engine();
-  const obstacle = findObstacle(programs);
-  if (obstacle !== undefined) {
-    console.error(`SKIPPING ${title}: ${obstacle}`);
-    describe.skip(`${title}: ${obstacle}`, () => declare(engine));
-    return;
-  }
-  describe(title, () => {
-    beforeAll(() => engine.start(prepare), 2 * timeoutMs);
+  const need = unmetNeed(programs);
+  describeIf(need === undefined, need ?? "")(title, () => {
+    beforeAll(() => engine.start(build), 2 * timeoutMs);
     afterAll(() => engine.close(), timeoutMs);
     declare(engine);
   });
 }
 
-/** Tries whether a container runs here, with a published port and a memory limit. @returns why not */
-function findObstacle(programs: readonly string[]): string | undefined {
-  if (process.platform !== "linux" || process.getuid?.() !== 0) return "containers need Linux and root";
+/** Tries whether a container runs here, with a published port and a memory limit. @returns what it lacks */
+function unmetNeed(programs: readonly string[]): string | undefined {
+  if (process.platform !== "linux" || process.getuid?.() !== 0) return "Linux and root";
   const engine = isInstalled("podman") ? ["netavark", "aardvark-dns", "docker-compose"] : ["dockerd", "docker"];
   const lacking = [...engine, "ip", "curl", ...(realBase ? [] : [`node@${imageNode}`]), ...programs].filter(
     (one) => !isInstalled(one),
   );
-  if (lacking.length > 0) return `install ${lacking.join(", ").replace("dockerd", "podman or dockerd")}`;
-  if (!realBase && !existsSync(debianRoot))
-    return "there is no base image; `npm run test:long` makes one with mmdebstrap";
+  if (lacking.length > 0) return lacking.join(", ").replace("dockerd", "podman or dockerd");
+  if (!realBase && !existsSync(debianRoot)) return "a base image, which `npm run test:long` makes with mmdebstrap";
   const directory = join(tmpdir(), `quorumfs-engine-${randomUUID()}`);
   const script = `
     tar -ch /bin/true $(ldd /bin/true | grep -o '/[^ ]*') | docker import - probe
@@ -158,5 +149,5 @@ function findObstacle(programs: readonly string[]): string | undefined {
     timeout: timeoutMs,
   });
   rmSync(directory, { recursive: true, force: true });
-  return status === 0 ? undefined : `this machine cannot run containers: ${stderr.trim().split("\n").at(-1)}`;
+  return status === 0 ? undefined : `a machine that can run containers: ${stderr.trim().split("\n").at(-1)}`;
 }

@@ -7,6 +7,8 @@ import { Job, npmSettings } from "./shell.js";
 
 const programs = fileURLToPath(new URL("programs", import.meta.url));
 
+export const typeScript = ["typescript@5.9", "@types/node@20"];
+
 /** A new user's empty project folder, outside the clone. */
 export class Folder implements AsyncDisposable {
   readonly #directory: TemporaryDirectory;
@@ -59,6 +61,20 @@ export class Folder implements AsyncDisposable {
       "off",
     ];
     return this.start("quorumfs-local", args, node).said(/^ready .* ([\w.:]+)/m);
+  }
+
+  /** Stores a file with the folder's own `quorumfs`. @returns what it reads back */
+  async putAndGet(address: string, node?: string): Promise<string> {
+    await this.run("quorumfs", ["put", "--endpoint", address, "package.json", "files/package.json"], node);
+    return this.run("quorumfs", ["cat", "--endpoint", address, "files/package.json"], node);
+  }
+
+  /** Checks typed.ts and the declarations of all libraries but TypeScript's own. @returns the errors */
+  typeCheck(module: string, moduleResolution: string): Promise<string> {
+    const checks = { strict: true, skipLibCheck: false, skipDefaultLibCheck: true };
+    const options = { ...checks, target: "es2022", module, moduleResolution };
+    const flags = Object.entries(options).flatMap(([name, value]) => [`--${name}`, String(value)]);
+    return this.run("tsc", ["--noEmit", "--types", "node", ...flags, "typed.ts"]);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

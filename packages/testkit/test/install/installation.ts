@@ -9,7 +9,6 @@ import { block, repository } from "./manual/blocks.js";
 import { bash, Job, npmSettings } from "./shell.js";
 
 const packAndInstall = block("README.md", "npm run pack");
-const installFromGit = block("README.md", "git+URL").fill({ URL: `file://${repository}` });
 const kept = process.env["QUORUMFS_TEST_INSTALLATION"];
 
 export class Installation {
@@ -24,9 +23,6 @@ export class Installation {
   readonly #further: (() => Promise<unknown>)[] = [];
   readonly #folders: Promise<Folder>[] = [];
   #installing: Promise<void> | undefined;
-
-  /** The last commit. npm builds it with the dependencies of the root package alone, as nothing else does. */
-  readonly fromGit = this.further((folder) => folder.run("bash", ["-c", installFromGit.text]));
 
   async make(): Promise<void> {
     if (!existsSync(this.package)) await this.#packAndInstall();

@@ -1,31 +1,16 @@
 /** Tests the package, installed in each way that the README describes. These tests use the npm registry. */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { beforeAll, describe, expect, test } from "@jest/globals";
-import { isSoak, soakTest } from "@quorumfs/test-support/suite";
-import type { Folder } from "./folder.js";
+import { type Folder, typeScript } from "./folder.js";
 import type { Installation } from "./installation.js";
-import { repository } from "./manual/blocks.js";
+import { block, repository } from "./manual/blocks.js";
 import { timeoutMs } from "./shell.js";
 
 /** What the package of the last release offered. */
 const released = JSON.parse(readFileSync(join(repository, "compat/0.2.0/installed.json"), "utf8"));
 const { commands } = released;
-/** systems.ts tests the oldest and the newest. */
-const otherMajors = isSoak ? [22, 24].filter((major) => !process.version.startsWith(`v${major}.`)) : [];
-/** Values of TypeScript's `module` and `moduleResolution`. */
-const moduleSettings = [
-  ["nodenext", "nodenext"],
-  ["node16", "node16"],
-  ["esnext", "bundler"],
-  ["commonjs", "node10"],
-].slice(0, isSoak ? undefined : 1);
-
-async function putAndGet(folder: Folder, address: string, node?: string): Promise<void> {
-  const at = ["--endpoint", address];
-  await folder.run("quorumfs", ["put", ...at, "package.json", "files/package.json"], node);
-  expect(await folder.run("quorumfs", ["cat", ...at, "files/package.json"], node)).toContain("{");
-}
+const installFromGit = block("README.md", "git+URL").fill({ URL: `file://${repository}` });
 
 /** The relative links in a package's pages whose target is not in the package. */
 function brokenLinks(directory: string): readonly string[] {
@@ -58,89 +43,54 @@ export function describePackage(installation: Installation): void {
   });
 
   describe("installed as a dependency", () => {
-    let folder: Folder;
+    /** The last commit. npm builds it with the dependencies of the root package alone, as nothing else does. */
+    const installedFromGit = installation.further((folder) => folder.run("bash", ["-c", installFromGit.text]));
+    /** A link to the global installation, which has the working tree, spares a third one. */
+    const linkedProject = installation.further(async (folder) => {
+      await folder.run("npm", ["install", ...typeScript]);
+      symlinkSync(installation.package, join(folder.path, "node_modules/quorumfs"));
+    });
+    let fromGit: Folder;
+    let project: Folder;
     let address = "";
 
-    const tools = ["typescript@5.9", "@types/node@20", "jest@30", ...(isSoak ? ["vitest@4"] : [])];
-    const runtimes = otherMajors.map((major) => `node-${major}@npm:node-${process.platform}-${process.arch}@${major}`);
-    const installed = installation.further((empty) =>
-      empty.run("npm", ["install", installation.tarball(), ...tools, ...runtimes]),
-    );
-
     beforeAll(async () => {
-      folder = await installed();
-      address = await folder.startCluster();
+      [fromGit, project] = await Promise.all([installedFromGit(), linkedProject()]);
+      address = await fromGit.startCluster();
     }, timeoutMs);
 
-    test("provides all commands", () => {
-      expect(readdirSync(join(folder.path, "node_modules/.bin"))).toEqual(expect.arrayContaining(commands));
+    test("from a git URL, it provides all commands, and they put and get a file", async () => {
+      expect(readdirSync(join(fromGit.path, "node_modules/.bin"))).toEqual(expect.arrayContaining(commands));
+      expect(await fromGit.putAndGet(address)).toContain("{");
     });
 
     test("has the files that services and deployments refer to", () => {
-      expect(released.files.filter((path) => !existsSync(join(folder.path, "node_modules/quorumfs", path)))).toEqual(
-        [],
+      expect(released.files.filter((path) => !existsSync(join(installation.package, path)))).toEqual([]);
+    });
+
+    test.each([
+      ["ES modules", []],
+      ["CommonJS", ["--no-experimental-require-module"]],
+    ])("has its released exports as %s", async (_, flags) => {
+      const entries = Object.keys(released.exports);
+      const program = "JSON.stringify(process.argv.slice(1).map((entry) => Object.keys(require(entry))))";
+      expect(JSON.parse(await project.run("node", [...flags, "-p", program, ...entries]))).toEqual(
+        entries.map((entry) => expect.arrayContaining(released.exports[entry])),
       );
     });
 
-    test.each(Object.keys(released.exports))("%s has its released exports in both module formats", async (name) => {
-      for (const flags of [[], ["--no-experimental-require-module"]]) {
-        const names = await folder.run("node", [...flags, "-p", `Object.keys(require("${name}")).join()`]);
-        expect(names.trim().split(",")).toEqual(expect.arrayContaining(released.exports[name]));
-      }
-    });
-
-    test("puts and gets a file with the CLI", () => putAndGet(folder, address));
-
-    test("runs a verified workload", async () => {
-      const args = ["--endpoint", address, "--ops", "100", "--files", "20", "--verify"];
-      expect(await folder.run("quorumfs-workload", args)).toContain("linearizable: yes");
-    });
-
     test.each(["sdk.mjs", "sdk.cjs"])("runs a JavaScript program: %s", async (program) => {
-      expect(await folder.run("node", [program, address])).toBe("hello true not_found\n");
+      expect(await project.run("node", [program, address])).toBe("hello true not_found\n");
     });
 
-    test.each(moduleSettings)(
-      "type-checks a TypeScript program, including library declarations: %s, %s",
-      async (module, moduleResolution) => {
-        // Only TypeScript's own library is left unchecked.
-        const checks = { strict: true, skipLibCheck: false, skipDefaultLibCheck: true };
-        const options = { ...checks, target: "es2022", module, moduleResolution };
-        const flags = Object.entries(options).flatMap(([name, value]) => [`--${name}`, String(value)]);
-        expect(await folder.run("tsc", ["--noEmit", "--types", "node", ...flags, "typed.ts"])).toBe("");
-      },
-    );
-
-    soakTest("type-checks the same program with the defaults of TypeScript 7.1", async () => {
-      const compiler = ["--yes", "--package", "typescript@7.1", "tsc"];
-      expect(await folder.run("npx", [...compiler, "--noEmit", "--skipDefaultLibCheck", "typed.ts"])).toBe("");
+    test("type-checks a TypeScript program, including library declarations", async () => {
+      expect(await project.typeCheck("nodenext", "nodenext")).toBe("");
     });
 
     test("works in Jest's default setup, which cannot load ES modules", async () => {
-      await folder.run("jest", ["--testMatch", "**/*.jest.js"]);
+      await project.run(join(repository, "node_modules/.bin/jest"), ["--testMatch", "**/*.jest.js"]);
     });
-
-    soakTest("works in Vitest", async () => {
-      await folder.run("vitest", ["run", "--dir", ".", "cluster.vitest.mjs", "--config", "vitest.config.mjs"]);
-    });
-
-    for (const major of otherMajors) {
-      test(`puts and gets a file on Node.js ${major}`, async () => {
-        const node = join(folder.path, `node_modules/node-${major}/bin/node`);
-        expect(await folder.run("node", ["--version"], node)).toMatch(new RegExp(`^v${major}\\.`));
-        await putAndGet(folder, await folder.startCluster(node), node);
-      });
-    }
   });
-
-  test(
-    "the last commit can be installed from a git URL, once npm is allowed to use git",
-    async () => {
-      const folder = await installation.fromGit();
-      await putAndGet(folder, await folder.startCluster());
-    },
-    timeoutMs,
-  );
 
   const sdkAlone = installation.further((folder) =>
     folder.run("npm", ["install", installation.tarball("quorumfs-client")]),

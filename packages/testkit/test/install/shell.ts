@@ -108,4 +108,6 @@ export const npmSettings = {
   npm_config_fund: "false",
   npm_config_update_notifier: "false",
   npm_config_allow_git: "none",
+  // npm starts the builds, and esbuild spends much of its time collecting garbage.
+  GOGC: "400",
 };

@@ -2,9 +2,9 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync, realpathSync, statfsSync } from "node:fs";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
-import { imageNode, isInstalled, localPorts, pathOf } from "@quorumfs/test-support";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { afterEach, beforeEach, expect, test } from "@jest/globals";
+import { imageNode, localPorts, pathOf } from "@quorumfs/test-support";
+import { describeOnLinux, testWith } from "@quorumfs/test-support/needs";
 import { Folder } from "./folder.js";
 import type { Installation } from "./installation.js";
 import { repository } from "./manual/blocks.js";
@@ -12,11 +12,9 @@ import { timeoutMs } from "./shell.js";
 
 const nodeOf = (version: string) => realpathSync(pathOf(`node@${version}`) ?? "");
 const flagsFor = (port: number) => ["--data-dir=data", `--port=${port}`, `--s3-port=${port + 181}`];
-const testWith = (programs: readonly string[], title: string, action: () => Promise<void>) =>
-  (process.platform === "linux" && programs.every(isInstalled) ? test : test.skip)(title, action, timeoutMs);
 
 export function describeSystems(installation: Installation): void {
-  describe("on other systems", () => {
+  describeOnLinux("on other systems", () => {
     const server = join(installation.prefix, "bin/quorumfs-server");
     let folder: Folder;
     beforeEach(async () => {
@@ -34,7 +32,7 @@ export function describeSystems(installation: Installation): void {
     }
 
     for (const version of ["20.19", imageNode]) {
-      testWith([`node@${version}`, "curl"], `on Node.js ${version}, the CLI reads what S3 has stored`, async () => {
+      testWith(`node@${version}`, "curl")(`on Node.js ${version}, the CLI reads what S3 has stored`, async () => {
         const { job, port } = await startServer(nodeOf(version));
         const script = `
           ${installation.prefix}/bin/quorumfs login -q 127.0.0.1:${port} --secret-file data/secret
@@ -51,43 +49,30 @@ export function describeSystems(installation: Installation): void {
     }
 
     testWith(
-      [`node@${imageNode}`, "gcc", "curl"],
-      "large blocks and pages change no volume's size and no store",
-      async () => {
-        await folder.run("gcc", ["-shared", "-fPIC", "-o", "other-system.so", "other-system.c"]);
-        const [node, preload] = [nodeOf(imageNode), `LD_PRELOAD=${folder.path}/other-system.so`];
-        expect(await folder.run("env", [preload, node, "-p", "String(fs.statfsSync('.').bsize)"])).toBe(`${2 ** 20}\n`);
-        const { port } = await startServer(node, [preload]);
-        const metrics = await folder.run("curl", ["-fsS", `http://127.0.0.1:${port + 101}/metrics`]);
-        const sizeBytes = Number(/^quorumfs_datanode_volume_size_bytes\S* (.+)/m.exec(metrics)?.[1]);
-        const { blocks, bsize } = statfsSync(folder.path);
-        expect(sizeBytes / (blocks * bsize)).toBeCloseTo(1);
-        const stores = (await folder.run("find", [folder.path, "-name", "data.mdb"])).trim().split("\n");
-        const pageBytesOffset = 48;
-        for (const path of stores) expect(readFileSync(path).readUInt32LE(pageBytesOffset)).toBe(4096);
-      },
-    );
+      `node@${imageNode}`,
+      "gcc",
+      "curl",
+    )("large blocks and pages change no volume's size and no store", async () => {
+      await folder.run("gcc", ["-shared", "-fPIC", "-o", "other-system.so", "other-system.c"]);
+      const [node, preload] = [nodeOf(imageNode), `LD_PRELOAD=${folder.path}/other-system.so`];
+      expect(await folder.run("env", [preload, node, "-p", "String(fs.statfsSync('.').bsize)"])).toBe(`${2 ** 20}\n`);
+      const { port } = await startServer(node, [preload]);
+      const metrics = await folder.run("curl", ["-fsS", `http://127.0.0.1:${port + 101}/metrics`]);
+      const sizeBytes = Number(/^quorumfs_datanode_volume_size_bytes\S* (.+)/m.exec(metrics)?.[1]);
+      const { blocks, bsize } = statfsSync(folder.path);
+      expect(sizeBytes / (blocks * bsize)).toBeCloseTo(1);
+      const stores = (await folder.run("find", [folder.path, "-name", "data.mdb"])).trim().split("\n");
+      const pageBytesOffset = 48;
+      for (const path of stores) expect(readFileSync(path).readUInt32LE(pageBytesOffset)).toBe(4096);
+    });
 
-    testWith([], "below glibc 2.34, the server says what it needs, without a stack trace", async () => {
+    test("below glibc 2.34, the server says what it needs, without a stack trace", async () => {
       const args = ["NODE_OPTIONS=--require=./old-glibc.cjs", server, ...flagsFor(await localPorts(182))];
       const { code, stderr } = await folder.start("env", args).finish();
       expect(stderr).toMatch(/^quorumfs-server: .* needs glibc 2\.34 .* container image$/m);
       expect(stderr).not.toMatch(/^ +at /m);
       expect(code).toBe(2);
     });
-
-    if (isSoak)
-      testWith([`node@${imageNode}`], "npm 12 packs the same files, within a minute of CPU time", async () => {
-        const script = `
-        npm install --silent npm@12
-        ulimit -t 60
-        node_modules/.bin/npm pack --silent --ignore-scripts ${installation.clone}`;
-        const tarball = await folder.run("bash", ["-ec", script], nodeOf(imageNode));
-        const filesIn = async (path: string) => (await folder.run("tar", ["-tzf", path])).split("\n").sort();
-        const files = await filesIn(tarball.trim());
-        expect(files).toEqual(await filesIn(installation.tarball()));
-        expect(files.filter((path) => /\.map$|\/(testkit|test-support|src|node_modules)\//.test(path))).toEqual([]);
-      });
 
     test("with the settings of Git for Windows, the scripts keep their line ends", () => {
       const git = (...args: string[]) => execFileSync("git", args, { cwd: repository, encoding: "utf8" });

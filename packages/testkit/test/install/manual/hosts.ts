@@ -7,17 +7,19 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { afterAll, beforeAll, describe } from "@jest/globals";
+import { afterAll, beforeAll } from "@jest/globals";
 import { isInstalled } from "@quorumfs/test-support";
+import { describeIf } from "@quorumfs/test-support/needs";
 import type { Installation } from "../installation.js";
 import { bash, commandTimeoutMs, Job, npmSettings, type Ran, timeoutMs } from "../shell.js";
 import { type Block, step } from "./blocks.js";
 
 const namespaces = ["--net", "--mount", "--uts", "--pid", "--fork", "--kill-child"];
 
-/** Hosts need Linux, root, and the programs that the manual assumes. */
+/** The manual assumes these. */
+const programs = ["curl", "jq", "openssl", "script", "systemd-sysusers"];
 const canMakeHosts =
-  ["curl", "jq", "openssl", "script", "systemd-sysusers"].every((name) => isInstalled(name)) &&
+  programs.every(isInstalled) &&
   spawnSync("unshare", [...namespaces, "ip", "link", "add", "lan", "type", "bridge"]).status === 0;
 
 let sharedEnvironment: ReturnType<typeof hostEnvironment> | undefined;
@@ -104,7 +106,7 @@ export function describeHosts<Numbers extends number>(
   { installation, numbers }: { readonly installation: Installation; readonly numbers: readonly Numbers[] },
   declare: (host: (number: Numbers) => Host, step: Step) => void,
 ): void {
-  (canMakeHosts ? describe : describe.skip)(title, () => {
+  describeIf(canMakeHosts, `network namespaces, ${programs.join(", ")}`)(title, () => {
     const hosts = new Map<number, Host>();
     const holders: Job[] = [];
 
@@ -142,18 +144,24 @@ export function describeHosts<Numbers extends number>(
     };
 
     let failed: string | undefined;
-    declare(hostAt, (page, part, name, run) => {
-      step(page, part, name, async (block) => {
-        if (failed !== undefined) throw new Error(`not run, because "${failed}" has failed`);
-        try {
-          await run(block);
-        } catch (error) {
-          failed = name;
-          const tail = "hostname; tail -n 12 /run/services/*.log logs/*-????.log data/server/logs/server.log";
-          for (const host of hosts.values()) console.log((await host.attempt(tail)).stdout);
-          throw error;
-        }
-      });
+    declare(hostAt, (page, part, name, run, declareTest) => {
+      step(
+        page,
+        part,
+        name,
+        async (block) => {
+          if (failed !== undefined) throw new Error(`not run, because "${failed}" has failed`);
+          try {
+            await run(block);
+          } catch (error) {
+            failed = name;
+            const tail = "hostname; tail -n 12 /run/services/*.log logs/*-????.log data/server/logs/server.log";
+            for (const host of hosts.values()) console.log((await host.attempt(tail)).stdout);
+            throw error;
+          }
+        },
+        declareTest,
+      );
     });
   });
 }

@@ -1,9 +1,8 @@
 /** Tests the README on one machine: `npm start` in a clone, and the commands that use that cluster. */
 import { expect, test } from "@jest/globals";
-import { isInstalled } from "@quorumfs/test-support";
+import { testWith } from "@quorumfs/test-support/needs";
 import type { Installation } from "../installation.js";
 import { type Job, timeoutMs } from "../shell.js";
-import { notRun } from "./blocks.js";
 import { describeHosts } from "./hosts.js";
 
 export function describeOneMachine(installation: Installation): void {
@@ -47,8 +46,11 @@ export function describeOneMachine(installation: Installation): void {
       host(11).run(inClone("node --input-type=module"), { input: text }),
     );
 
-    if (isInstalled("aws") && isInstalled("rclone")) {
-      step("README.md", "aws --endpoint-url", "use S3 clients", async (block) => {
+    step(
+      "README.md",
+      "aws --endpoint-url",
+      "use S3 clients",
+      async (block) => {
         const env = {
           AWS_ACCESS_KEY_ID: await cluster.said(/AWS_ACCESS_KEY_ID=(\S+)/),
           AWS_SECRET_ACCESS_KEY: await cluster.said(/AWS_SECRET_ACCESS_KEY=(\S+)/),
@@ -58,8 +60,9 @@ export function describeOneMachine(installation: Installation): void {
         expect(
           await host(11).run("quorumfs cat files/backup.tar | cmp backup.tar; quorumfs cat files/photos/1.jpg"),
         ).toBe("cat\n");
-      });
-    } else notRun("README.md", "aws --endpoint-url", "aws or rclone is not installed");
+      },
+      testWith("aws", "rclone"),
+    );
 
     test.each([
       ["no HOME", "-u HOME"],
@@ -75,7 +78,7 @@ export function describeOneMachine(installation: Installation): void {
       timeoutMs,
     );
 
-    (isInstalled("busybox") ? test : test.skip)("quorumfs starts with BusyBox's sh and env", async () => {
+    testWith("busybox")("quorumfs starts with BusyBox's sh and env", async () => {
       const busyBox = 'for path in /bin/sh /usr/bin/env; do ln -sf "$(command -v busybox)" $path; done';
       expect(await host(11).run(`${busyBox}; quorumfs cat files/notes.txt`)).toBe("Bring milk.\n");
     });

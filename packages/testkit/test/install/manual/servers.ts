@@ -2,11 +2,12 @@
  * Tests `quorumfs-server`: the README's three machines, and the procedures that use the package's systemd unit.
  */
 import { expect, test } from "@jest/globals";
-import { isInstalled } from "@quorumfs/test-support";
+import { testWith } from "@quorumfs/test-support/needs";
 import type { Installation } from "../installation.js";
 import { timeoutMs } from "../shell.js";
 import { type Block, notRun } from "./blocks.js";
 import { describeHosts, editing, type Host } from "./hosts.js";
+import { securitySteps } from "./security.js";
 
 const three = "10.0.0.11,10.0.0.12,10.0.0.13";
 
@@ -42,13 +43,12 @@ export function describeServers(installation: Installation): void {
     const nodeAt = ({ address }: Host): Promise<string> =>
       admin(`quorumfs node list -o json | jq '.[] | select(.address == "${address}:7001").id'`);
     let startService: (machine: Host, peers: string) => Promise<unknown>;
-    /** The access key `ci`, in the format of curl's `--user`. */
-    let s3User = "";
+    let ci = { accessKey: "", secretKey: "" };
 
     const expectServing = async (gateway: Host): Promise<void> => {
       expect(await admin("quorumfs wait --in-sync --timeout 2m -q; quorumfs cat builds/ci/a")).toBe("kept");
       const request = `--cacert /var/lib/quorumfs/server/s3/tls/authority.pem https://${gateway.address}:9000/builds/ci/a`;
-      expect(await host(11).until(s3(s3User, request))).toBe("kept\n");
+      expect(await host(11).until(s3(`${ci.accessKey}:${ci.secretKey}`, request))).toBe("kept\n");
     };
 
     step("README.md", "quorumfs secret", "start three machines, with the first one last", async (block) => {
@@ -108,16 +108,22 @@ export function describeServers(installation: Installation): void {
 
     step("docs/SECURITY.md", "quorumfs key create ci", "create access keys", async (block) => {
       const [, accessKey, secretKey] = /access key +(\S+)[^]*?secret[ a-z]* +(\S+)/i.exec(await admin(block)) ?? [];
-      s3User = `${accessKey}:${secretKey}`;
-      await admin("quorumfs bucket create builds; echo kept | quorumfs put - builds/ci/a");
-      await expectServing(host(11));
+      ci = { accessKey, secretKey };
     });
 
-    step("docs/SECURITY.md", "quorumfs secret --key", "change the secret, which later steps use", async (block) => {
+    step("docs/AUDIT.md", "bucket audit builds", "turn on the audit log", admin);
+
+    securitySteps({ host, step, ci: () => ci });
+
+    step("docs/SECURITY.md", "quorumfs secret --key", "make a new secret", async (block) => {
       await admin(block);
       await copySecret();
-      await admin("systemctl stop quorumfs-server");
-      await startService(host(11), "10.0.0.11");
+      await admin("cat secret > /etc/quorumfs/secret");
+    });
+
+    step("docs/UPGRADE.md", "systemctl restart quorumfs-server", "restart, and use the new secret", async (block) => {
+      // Skip the install, as in the first step.
+      await change(block.fill({ "npm install --global ./quorumfs-VERSION.tgz": "" }));
       await ready(host(11));
       await admin("quorumfs login 10.0.0.11 --secret-file secret; quorumfs key revoke admin");
     });
@@ -158,6 +164,12 @@ export function describeServers(installation: Installation): void {
       await expectServing(host(11));
     });
 
+    step("docs/AUDIT.md", "quorumfs audit accept", "accept that the old node's log is missing", async (block) => {
+      await host(11).until(`! quorumfs node list -o json | jq -e 'any(.id == ${old})'`);
+      await admin(block.fill({ "accept 3": `accept ${old}` }));
+      await admin("quorumfs audit verify");
+    });
+
     step("docs/RECOVERY.md", "node replace OLD NEW", "replace a machine by one at another address", async (block) => {
       const lost = await nodeAt(host(13));
       await host(13).run("systemctl stop quorumfs-server");
@@ -168,13 +180,6 @@ export function describeServers(installation: Installation): void {
       await change(block.fill({ OLD: lost, NEW: await nodeAt(host(14)) }));
       await threeVoters();
       await expectServing(host(14));
-    });
-
-    step("docs/UPGRADE.md", "systemctl restart quorumfs-server", "restart a machine for an upgrade", async (block) => {
-      // Skip the install, as in the first step.
-      await change(block.fill({ "npm install --global ./quorumfs-VERSION.tgz": "" }));
-      await ready(host(11));
-      await expectServing(host(11));
     });
 
     step(
@@ -200,23 +205,22 @@ export function describeServers(installation: Installation): void {
       },
     );
 
-    if (isInstalled("nft")) {
-      step(
-        "docs/OPERATIONS.md",
-        "nft add table",
-        "the firewall keeps a DataNode's metrics for Prometheus, and the console open",
-        async (block) => {
-          const health = "curl -fsS --connect-timeout 1 http://10.0.0.11:7101/healthz";
-          await host(12).run(health);
-          await admin(block);
-          expect(await host(12).attempt(health)).toMatchObject({ code: 28 });
-          await host(12).run("curl -ksS https://10.0.0.11:7080/");
-          await host(14).run(
-            `ip address add 10.0.0.20/24 dev eth0; ${health} --interface 10.0.0.20; ${readyz(host(11))}`,
-          );
-        },
-      );
-    } else notRun("docs/OPERATIONS.md", "nft add table", "nft is not installed");
+    step(
+      "docs/OPERATIONS.md",
+      "nft add table",
+      "the firewall keeps a DataNode's metrics for Prometheus, and the console open",
+      async (block) => {
+        const health = "curl -fsS --connect-timeout 1 http://10.0.0.11:7101/healthz";
+        await host(12).run(health);
+        await admin(block);
+        expect(await host(12).attempt(health)).toMatchObject({ code: 28 });
+        await host(12).run("curl -ksS https://10.0.0.11:7080/");
+        await host(14).run(
+          `ip address add 10.0.0.20/24 dev eth0; ${health} --interface 10.0.0.20; ${readyz(host(11))}`,
+        );
+      },
+      testWith("nft"),
+    );
 
     step("docs/RECOVERY.md", "RESEED_LOST", "lose two machines, and get a SuperNode on the third", async (block) => {
       const lost = [await nodeAt(host(12)), await nodeAt(host(14))];

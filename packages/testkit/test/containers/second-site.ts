@@ -1,9 +1,8 @@
 /** Somebody has the source's root key and cluster secret. The copy survives, by the commands of docs/SITES.md. */
 import { readFileSync } from "node:fs";
 import { expect } from "@jest/globals";
-import { binary, patienceMs, waitUpTo } from "@quorumfs/test-support";
-import type { Engine } from "../../containers/engine.js";
-import { repository } from "./blocks.js";
+import { binary, clone, patienceMs, waitUpTo } from "@quorumfs/test-support";
+import type { Engine } from "./engine.js";
 
 /** The engine's machine, in its own network. */
 const host = "10.9.0.1";
@@ -13,7 +12,7 @@ const inPhotos = { Action: ["s3:*"], Resource: ["arn:aws:s3:::photos", "arn:aws:
 const policyOf = (statement) => JSON.stringify({ Version: "2012-10-17", Statement: [statement] });
 
 export async function survivesAttack(engine: Engine): Promise<void> {
-  const blocks = readFileSync(`${repository}docs/SITES.md`, "utf8").match(/(?<=```sh\n)[^`]+/g);
+  const blocks = readFileSync(`${clone}docs/SITES.md`, "utf8").match(/(?<=```sh\n)[^`]+/g);
   const manual = (part: string) => blocks.find((text) => text.includes(part));
   // Each person has logins of their own.
   const as = (person: string) => (script: string) =>

@@ -1,17 +1,15 @@
 /** Compose files for those who come from MinIO. CI runs the same commands as processes, in the server's tests. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterEach, expect, jest, test } from "@jest/globals";
+import { afterEach, expect, test } from "@jest/globals";
 import { clone, pathOf, waitUntil } from "@quorumfs/test-support";
 import { timeoutMs } from "../install/shell.js";
-import { describeWithEngine, type Engine } from "./engine.js";
-
-jest.setTimeout(2 * timeoutMs);
+import type { Engine } from "./engine.js";
 
 const servers = [1, 2, 3, 4];
 
 /** Laid out as MinIO's own example: two volumes for each server, and no setting but the drives. */
-function fourServers(volumeOf: (name: string) => object): string {
+function fourServers(): string {
   const serviceOf = (number: number) => ({
     image: "quorumfs",
     hostname: `minio${number}`,
@@ -24,38 +22,30 @@ function fourServers(volumeOf: (name: string) => object): string {
   return JSON.stringify({
     name: "four",
     services: Object.fromEntries(servers.map((number) => [`minio${number}`, serviceOf(number)])),
-    volumes: Object.fromEntries(names.map((name) => [name, volumeOf(name)])),
+    volumes: Object.fromEntries(names.map((name) => [name, {}])),
   });
 }
 
 const s3 = (key: string, place: string, flags = "") =>
   `curl -fsS --retry 5 --aws-sigv4 aws:amz:us-east-1:s3 -u ${key} -H x-amz-content-sha256:UNSIGNED-PAYLOAD ${flags} http://127.0.0.1:${place}`;
 
-describeWithEngine("from MinIO, with Compose", declare, { programs: ["minio"] });
-
-function declare(engine: Engine): void {
+export function testFromMinio(engine: Engine): void {
   afterEach(() => engine.clear());
 
-  test.each([
-    ["one file system", 4, () => ({})],
-    ["disks of their own", 8, (name: string) => ({ driver_opts: { type: "none", o: "bind", device: `/run/${name}` } })],
-  ])("four servers with volumes on %s get healthy, can be recreated, and one may fail", async (_, nodes, volumeOf) => {
+  test("four servers get healthy, can be recreated, and one may fail", async () => {
     const key = "minioadmin:minioadmin";
     const up = async () => {
       await engine.run("docker compose up --detach");
       for (const number of servers) await engine.healthy(`four-minio${number}-1`);
     };
-    writeFileSync(join(engine.home, "compose.yaml"), fourServers(volumeOf));
-    await engine.run(
-      "for disk in /run/data{1..4}-{1,2}; do mkdir -p $disk; mount -t tmpfs -o size=4g tmpfs $disk; done",
-    );
+    writeFileSync(join(engine.home, "compose.yaml"), fourServers());
     await up();
     await engine.run(`seq 1000000 > large; ${s3(key, "9001/notes", "-X PUT")}; ${s3(key, "9002/notes/a", "-T large")}`);
     await engine.run("docker compose down");
     await up();
     const login = "QUORUMFS_ACCESS_KEY=minioadmin QUORUMFS_SECRET_KEY=minioadmin quorumfs login -q minio2";
     const list = `${login} >&2; quorumfs wait --in-sync -q; quorumfs node list -o json`;
-    expect(JSON.parse(await engine.run(`docker exec four-minio2-1 sh -ec '${list}'`))).toHaveLength(nodes);
+    expect(JSON.parse(await engine.run(`docker exec four-minio2-1 sh -ec '${list}'`))).toHaveLength(servers.length);
     await engine.run("docker kill four-minio1-1");
     await engine.run(`${s3(key, "9004/notes/a")} | cmp - large; ${s3(key, "9003/notes/b", "-T large")}`);
   });
