@@ -1,9 +1,8 @@
-import { expect, test } from "@jest/globals";
+import { expect } from "@jest/globals";
 import { temporaryDirectory } from "@quorumfs/local-cluster";
-import { canModelHardDisk } from "../src/s3/hard-disk.js";
-import { runBench, timeoutMs } from "./run-bench.js";
+import { runBench, testOnHardDisk, timeoutMs } from "./run-bench.js";
 
-(canModelHardDisk() ? test : test.skip)(
+testOnHardDisk(
   "aged: a generated store answers every row from the disk, and is used again",
   async () => {
     const directory = await temporaryDirectory("quorumfs-");
@@ -20,7 +19,7 @@ import { runBench, timeoutMs } from "./run-bench.js";
       expect(output).toContain("generating");
       const withJobs = await runBench([...args, "--disks", "plain", "--jobs", "scrub,upgrade"]);
       expect(withJobs.results.turns[0].jobs).toMatchObject({ scrub: { failed: 0 }, upgrade: { failed: 0 } });
-      expect((await runBench([...args, "--disks", "plain", "--rows", "get"])).output).not.toContain("generating");
+      expect(withJobs.output).not.toContain("generating");
       const three = await runBench([...args, ..."--three --stores quorumfs --disks plain --rows get".split(" ")]);
       expect(three.results.turns[0].rows).toMatchObject([{ failed: 0 }]);
     } finally {

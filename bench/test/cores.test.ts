@@ -1,6 +1,8 @@
 import { readFileSync } from "node:fs";
-import { expect, test } from "@jest/globals";
-import { isInstalled, runBench, timeoutMs } from "./run-bench.js";
+import { expect } from "@jest/globals";
+import { isInstalled } from "@quorumfs/test-support";
+import { testIf } from "@quorumfs/test-support/needs";
+import { runBench, timeoutMs } from "./run-bench.js";
 
 interface Row {
   readonly cpus: readonly string[];
@@ -22,7 +24,7 @@ function twoCores(): readonly number[] {
 
 const cores = isInstalled("taskset") ? twoCores() : [];
 
-(cores.length === 2 ? test : test.skip)(
+testIf(cores.length === 2, "taskset and two cores")(
   "cores: measures one core, two cores, two processes and two clusters",
   async () => {
     const args = ["cores", "--cpus", cores.join(","), "--seconds", "1", "--warm-up", "0"];

@@ -1,14 +1,16 @@
 import { expect, test } from "@jest/globals";
-import { isInstalled, runBench, timeoutMs } from "./run-bench.js";
+import { imageNode } from "@quorumfs/test-support";
+import { testIf, testWith } from "@quorumfs/test-support/needs";
+import { runBench, timeoutMs } from "./run-bench.js";
 
-test(
-  "idle: QuorumFS, and MinIO if it is installed, start and are measured",
+testWith(`node@${imageNode}`, "minio")(
+  "idle: QuorumFS and MinIO start and are measured",
   async () => {
     const args = ["idle", "--rounds", "1", "--settle", "1", "--seconds", "1"];
     const { results } = await runBench<{ machine: { node: string }; rows: Record<string, unknown>[] }>(args);
 
-    if (isInstalled("node@26")) expect(results.machine.node).toMatch(/^v26\./);
-    expect(results.rows.map((row) => row["name"])).toEqual(["QuorumFS", ...(isInstalled("minio") ? ["MinIO"] : [])]);
+    expect(results.machine.node).toContain(`v${imageNode}.`);
+    expect(results.rows.map((row) => row["name"])).toEqual(["QuorumFS", "MinIO"]);
     for (const row of results.rows) {
       for (const figure of ["usableMs", "cpuMs", "memoryBytes"]) expect(row[figure]).toBeGreaterThan(0);
       for (const figure of ["idlePercent", "writtenBytesPerSecond"]) expect(row[figure]).toEqual(expect.any(Number));
@@ -17,8 +19,8 @@ test(
   timeoutMs,
 );
 
-(process.getuid?.() === 0 ? test : test.skip)(
-  "idle --limit: four drives serve a load within 512 MiB (needs root)",
+testIf(process.getuid?.() === 0, "root")(
+  "idle --limit: four drives serve a load within 512 MiB",
   async () => {
     const args = ["idle", "--drives", "4", "--limit", "512", "--rounds", "1", "--settle", "1", "--seconds", "1"];
     const { results } = await runBench<{ loads: { objects: number }[] }>(args);

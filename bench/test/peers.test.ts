@@ -1,9 +1,10 @@
 import { expect, test } from "@jest/globals";
+import { testWith } from "@quorumfs/test-support/needs";
 import { type Round, systems, tableOf } from "../src/peers/report.js";
 import type { Measurement } from "../src/peers/workloads.js";
-import { isInstalled, runBench, timeoutMs } from "./run-bench.js";
+import { runBench, timeoutMs } from "./run-bench.js";
 
-(isInstalled("etcd") && isInstalled("nats-server") ? test : test.skip)(
+testWith("etcd", "nats-server")(
   "peers: each system completes each workload without failures",
   async () => {
     const args = ["peers", "--rounds", "1", "--seconds", "0.5", "--warm-up", "0.2"];

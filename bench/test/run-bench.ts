@@ -1,11 +1,15 @@
-import { execFile, spawnSync } from "node:child_process";
+import { execFile } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { readFile, rm } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { testIf } from "@quorumfs/test-support/needs";
+import { canModelHardDisk } from "../src/s3/hard-disk.js";
 
 /** The timeout for one benchmark, including the build if needed. */
 export const timeoutMs = 600_000;
+
+export const testOnHardDisk = testIf(canModelHardDisk(), "root, FUSE, loop devices, gcc, pkg-config and libfuse3-dev");
 
 const pathOf = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 
@@ -20,8 +24,4 @@ export async function runBench<Results>(args: readonly string[]): Promise<{ outp
   } finally {
     await rm(file, { force: true });
   }
-}
-
-export function isInstalled(program: string): boolean {
-  return spawnSync(program, ["--version"]).status === 0;
 }

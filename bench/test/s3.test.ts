@@ -1,19 +1,19 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { expect, test } from "@jest/globals";
+import { testWith } from "@quorumfs/test-support/needs";
 import { S3Client } from "../src/s3/client.js";
-import { canModelHardDisk } from "../src/s3/hard-disk.js";
 import { reportOf } from "../src/s3/report.js";
-import { runBench, timeoutMs } from "./run-bench.js";
+import { runBench, testOnHardDisk, timeoutMs } from "./run-bench.js";
 
-test(
-  "s3: QuorumFS and each installed peer complete every row without failures",
+testWith("minio", "garage", "weed")(
+  "s3: QuorumFS and each peer complete every row without failures",
   async () => {
+    const stores = ["Garage", "MinIO", "MinIO-TLS", "QuorumFS", "QuorumFS-2+1-TLS", "SeaweedFS"];
     const args = ["s3", "--rounds", "1", "--seconds", "0.5", "--warm-up", "0", "--loads", "4x8,8192x2"];
-    const { output, results } = await runBench([...args, "--parts", "5"]);
+    const { output, results } = await runBench([...args, "--parts", "5", "--stores", stores.join()]);
 
-    const ours = ["QuorumFS", "QuorumFS-2+1", "QuorumFS-TLS", "QuorumFS-2+1-TLS", "QuorumFS-alone"];
-    expect(results.turns.map(({ store }) => store).sort()).toEqual([...ours, ...Object.keys(results.versions)].sort());
+    expect(results.turns.map(({ store }) => store).sort()).toEqual(stores);
     for (const { measurements } of results.turns) {
       for (const row of measurements) expect(row).toMatchObject({ failed: 0, serverMicroseconds: expect.any(Number) });
     }
@@ -22,8 +22,7 @@ test(
   timeoutMs,
 );
 
-// The model needs root, a C compiler, libfuse and a loop device.
-(canModelHardDisk() ? test : test.skip)(
+testOnHardDisk(
   "s3: on the modelled hard disk, every upload, read and delete waits for the disk",
   async () => {
     const args = ["s3", "--hard-disk", "--rounds", "1", "--seconds", "1", "--warm-up", "0", "--loads", "600x1"];

@@ -23,16 +23,11 @@ describe("grafana", () => {
     "%s: panels do not overlap and have unique ids",
     (_id, dashboard) => {
       const panels = panelsOf(dashboard);
-      const occupiedCells = new Set<string>();
-      for (const { gridPos } of panels) {
-        expect(gridPos.x + gridPos.w).toBeLessThanOrEqual(24);
-        for (let x = gridPos.x; x < gridPos.x + gridPos.w; x += 1) {
-          for (let y = gridPos.y; y < gridPos.y + gridPos.h; y += 1) {
-            expect(occupiedCells).not.toContain(`${x} ${y}`);
-            occupiedCells.add(`${x} ${y}`);
-          }
-        }
-      }
+      const cells = panels.flatMap(({ gridPos: { x, y, w, h } }) =>
+        Array.from({ length: w * h }, (_, index) => `${x + (index % w)} ${y + Math.floor(index / w)}`),
+      );
+      expect(new Set(cells).size).toBe(cells.length);
+      expect(Math.max(...panels.map(({ gridPos: { x, w } }) => x + w))).toBeLessThanOrEqual(24);
       expect(new Set(panels.map(({ id }) => id)).size).toBe(panels.length);
       for (const { targets = [] } of panels)
         expect(new Set(targets.map(({ refId }) => refId)).size).toBe(targets.length);

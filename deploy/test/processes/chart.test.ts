@@ -2,9 +2,9 @@
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { beforeAll, describe, expect, test } from "@jest/globals";
-import { buildOnce, buildTimeoutMs, isInstalled } from "@quorumfs/test-support";
+import { expect, test } from "@jest/globals";
 import { readDeclaration } from "@quorumfs/test-support/cli-internals";
+import { describeWith } from "@quorumfs/test-support/needs";
 import { readText, renderChart } from "../../src/services.js";
 import { run } from "../../src/settings-reference.js";
 
@@ -25,14 +25,12 @@ const everything = {
 
 const containerOf = (objects, kind) => objects.find((one) => one.kind === kind).spec.template.spec.containers[0];
 
-beforeAll(buildOnce, buildTimeoutMs);
-
 test("the chart has the package's version", () => {
   const { version } = JSON.parse(readText("package.json"));
   expect(readText("deploy/helm/quorumfs/Chart.yaml")).toContain(`version: ${version}\nappVersion: ${version}\n`);
 });
 
-(isInstalled("helm") ? describe : describe.skip)("the Helm chart", () => {
+describeWith("helm")("the Helm chart", () => {
   test.each([{ replicaCount: 1 }, everything])("the server accepts the settings of $replicaCount pods", (values) => {
     const objects = renderChart(values);
     const args = containerOf(objects, "StatefulSet").args.map((text) => text.replace("$(POD_NAME)", "quorumfs-0"));

@@ -1,5 +1,5 @@
 /**
- * Provides Prometheus 2 and 3. A version that is not installed is unpacked from Debian's package, since installing the
+ * Provides Prometheus 2 or 3. A version that is not installed is unpacked from Debian's package, since installing the
  * package would start a service.
  */
 import { spawnSync } from "node:child_process";
@@ -7,55 +7,42 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync }
 import { delimiter, join } from "node:path";
 import { clone } from "@quorumfs/test-support";
 
-export interface PrometheusPrograms {
-  readonly major: number;
+interface PrometheusPrograms {
   readonly prometheus: string;
   readonly promtool: string;
 }
 
 /** Where the unpacked packages are kept from run to run, by suite. */
 const cache = join(clone, "node_modules/.cache/prometheus-suites");
-const suites = ["installed", "sid"] as const;
+/** The suite that has each major version. */
+const suites = { 2: "installed", 3: "sid" } as const;
 // Allows for downloading the package lists and then 40 MB.
 const commandTimeoutMs = 150_000;
 
-/**
- * Returns one set of programs per available major version, and warns if one of the two is missing.
- *
- * @throws Error with installation advice if neither is available
- */
-export function prometheusVersions(): readonly PrometheusPrograms[] {
-  const found = new Map<number, PrometheusPrograms>();
-  const lookIn = (directory: string): void => {
-    const programs = inDirectory(directory);
-    if (programs) found.set(programs.major, programs);
-  };
-  for (const directory of (process.env["PATH"] ?? "").split(delimiter)) if (directory !== "") lookIn(directory);
-  for (const suite of suites) {
-    if (found.has(2) && found.has(3)) break;
-    if (!existsSync(join(cache, suite))) download(suite);
-    lookIn(join(cache, suite, "usr/bin"));
-  }
-  if (found.size === 0) {
-    throw new Error(
-      "this test runs a real Prometheus, which is not here and could not be downloaded by apt-get: " +
-        "install Prometheus, so that `prometheus` and `promtool` are found",
-    );
-  }
-  for (const major of [2, 3])
-    if (!found.has(major)) process.stderr.write(`SKIPPING Prometheus ${major}: put it and its promtool on the PATH\n`);
-  return [...found.values()];
+/** @returns undefined if that version is neither on the PATH nor can be downloaded */
+export function prometheusPrograms(major: keyof typeof suites): PrometheusPrograms | undefined {
+  const onPath = (process.env["PATH"] ?? "")
+    .split(delimiter)
+    .map(programsIn)
+    .find((one) => majorOf(one) === major);
+  if (onPath) return onPath;
+  const suite = suites[major];
+  if (!existsSync(join(cache, suite))) download(suite);
+  const unpacked = programsIn(join(cache, suite, "usr/bin"));
+  return majorOf(unpacked) === major ? unpacked : undefined;
 }
 
-function inDirectory(directory: string): PrometheusPrograms | undefined {
-  const programs = { prometheus: join(directory, "prometheus"), promtool: join(directory, "promtool") };
-  if (!existsSync(programs.prometheus) || !existsSync(programs.promtool)) return undefined;
-  const { stdout, stderr } = spawnSync(programs.prometheus, ["--version"], { encoding: "utf8" });
-  const major = /^prometheus, version (\d+)\./m.exec(stdout + stderr)?.[1];
-  return major === undefined ? undefined : { ...programs, major: Number(major) };
+function programsIn(directory: string): PrometheusPrograms {
+  return { prometheus: join(directory, "prometheus"), promtool: join(directory, "promtool") };
 }
 
-function download(suite: (typeof suites)[number]): void {
+function majorOf({ prometheus, promtool }: PrometheusPrograms): number | undefined {
+  if (!existsSync(prometheus) || !existsSync(promtool)) return undefined;
+  const { stdout, stderr } = spawnSync(prometheus, ["--version"], { encoding: "utf8" });
+  return Number(/^prometheus, version (\d+)\./m.exec(stdout + stderr)?.[1]);
+}
+
+function download(suite: "installed" | "sid"): void {
   const draft = `${cache}.${process.pid}`;
   mkdirSync(join(draft, "lists/partial"), { recursive: true });
   const run = (command: string, ...args: string[]) =>

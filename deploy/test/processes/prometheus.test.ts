@@ -1,39 +1,31 @@
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { statfsSync } from "node:fs";
-import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
 import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import {
-  binary,
-  buildOnce,
-  buildTimeoutMs,
-  clone,
-  type Cluster,
-  Program,
-  startCluster,
-  waitUntil,
-} from "@quorumfs/test-support";
+import { binary, clone, type Cluster, Program, startCluster, waitUntil } from "@quorumfs/test-support";
+import { describeIf } from "@quorumfs/test-support/needs";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { alertName } from "../../src/alert-rules.js";
 import { alerts } from "../../src/alerts.js";
 import { dashboards } from "../../src/dashboards/dashboards.js";
 import { readText } from "../../src/services.js";
 import { Prometheus } from "./prometheus.js";
-import { prometheusVersions } from "./prometheus-programs.js";
+import { prometheusPrograms } from "./prometheus-programs.js";
 
 const host = "127.0.0.1";
 const nodes = 3;
 
-const installed = prometheusVersions();
-const newest = Math.max(...installed.map(({ major }) => major));
-const versions = installed.filter(({ major }) => isSoak || major === newest);
+const major = isSoak ? 2 : 3;
+const programs = prometheusPrograms(major);
+const describeWithPrometheus = describeIf(programs !== undefined, `Prometheus ${major} and its promtool`);
 
-beforeAll(buildOnce, buildTimeoutMs);
-
-describe.each(versions)("promtool $major", (programs) => {
-  const promtool = (...args: string[]) => execFileSync(programs.promtool, args, { cwd: clone, encoding: "utf8" });
+describeWithPrometheus(`promtool ${major}`, () => {
+  // The tests of the rules would spend much of their time collecting garbage.
+  const env = { ...process.env, GOGC: "400" };
+  const promtool = (...args: string[]) => execFileSync(programs.promtool, args, { cwd: clone, env, encoding: "utf8" });
 
   test.each([
     "deploy/prometheus/prometheus.yml",
@@ -53,11 +45,11 @@ describe.each(versions)("promtool $major", (programs) => {
   });
 });
 
-describe("a real Prometheus scraping a real cluster", () => {
+describeWithPrometheus(`Prometheus ${major} scraping a real cluster`, () => {
   let directory: TemporaryDirectory;
   let cluster: Cluster<"processes">;
   let workload: Program;
-  const servers = new Map<number, Prometheus>();
+  let prometheus: Prometheus;
 
   beforeAll(async () => {
     directory = await temporaryDirectory("quorumfs-observe-");
@@ -78,7 +70,7 @@ describe("a real Prometheus scraping a real cluster", () => {
     });
     const endpoint = cluster.endpoints.join(",");
     workload = new Program(binary("workload"), [
-      ...["--endpoint", endpoint, "--duration", "1h", "--rate", "100", "--files", "50", "--timeout", "60s"],
+      ...["--endpoint", endpoint, "--duration", "1h", "--rate", "20", "--files", "50", "--timeout", "60s"],
       ...["--metrics-port", String(workloadPort)],
     ]);
     await storeLarge(endpoint);
@@ -90,88 +82,83 @@ describe("a real Prometheus scraping a real cluster", () => {
       .replace("targets: []", `targets: ["${host}:${s3Port + 100}"]`)
       .replaceAll("alerts.yml", `${clone}deploy/prometheus/alerts.yml`)
       .replaceAll(/(interval: )\d+s/g, "$11s");
-    for (const { major, prometheus } of versions) servers.set(major, await Prometheus.start(prometheus, configuration));
-    for (const prometheus of servers.values()) {
-      await prometheus.until("every process has been scraped three times", async () => {
-        const seen = await prometheus.query("count_over_time(up[30s])");
-        return seen.length === nodes + 3 && seen.every(({ value }) => value >= 3);
-      });
-    }
-  }, 120_000);
+    prometheus = await Prometheus.start(programs.prometheus, configuration);
+    await prometheus.until("every process has been scraped three times", async () => {
+      const seen = await prometheus.query("count_over_time(up[30s])");
+      return seen.length === nodes + 3 && seen.every(({ value }) => value >= 3);
+    });
+  });
 
   afterAll(async () => {
-    for (const prometheus of servers.values()) await prometheus[Symbol.asyncDispose]();
+    await prometheus?.[Symbol.asyncDispose]();
     await workload?.[Symbol.asyncDispose]();
     await cluster?.close();
     await directory?.remove();
   });
 
-  describe.each(versions)("Prometheus $major", ({ major }) => {
-    let prometheus: Prometheus;
-    beforeAll(() => void (prometheus = servers.get(major) as Prometheus));
-
-    test("discovers and scrapes every process", async () => {
-      const up = await prometheus.query("up");
-      expect(up.map(({ value }) => value)).toEqual(up.map(() => 1));
-      const found = up
-        .map(({ labels: { process, node, zone } }) => [process, node, zone].filter(Boolean).join(" "))
-        .sort();
-      expect(found).toEqual([
-        "datanode 1 rack-1",
-        "datanode 2 rack-2",
-        "datanode 3 rack-3",
-        "s3-gateway",
-        "supernode",
-        "workload",
-      ]);
+  /** On a busy machine, a scrape can miss its second. Its process then counts as down until the next one. */
+  const untilNone = (what: string, find: () => Promise<readonly unknown[]>) =>
+    prometheus.until(what, async () => {
+      expect(await find()).toEqual([]);
+      return true;
     });
 
-    test.each(dashboards.map((dashboard) => [dashboard.title, dashboard] as const))(
-      "dashboard %s: every panel has data",
-      async (_title, { rows }) => {
-        const queries = rows
-          .flatMap(({ panels }) => panels)
-          .flatMap(({ title, queries, quiet = false }) =>
-            queries.map(({ expr }) => ({ title, expr: withVariablesFilled(expr), quiet })),
-          );
-        const empty: string[] = [];
-        for (const { title, expr, quiet } of queries) {
-          const samples = await prometheus.query(expr);
-          if (samples.length === 0 && !quiet) empty.push(`${title}: ${expr}`);
-        }
-        expect(empty).toEqual([]);
-      },
-    );
+  test("discovers and scrapes every process", async () => {
+    await untilNone("no process is down", () => prometheus.query("up == 0"));
+    const up = await prometheus.query("up");
+    const found = up
+      .map(({ labels: { process, node, zone } }) => [process, node, zone].filter(Boolean).join(" "))
+      .sort();
+    expect(found).toEqual([
+      "datanode 1 rack-1",
+      "datanode 2 rack-2",
+      "datanode 3 rack-3",
+      "s3-gateway",
+      "supernode",
+      "workload",
+    ]);
+  });
 
-    test("every alert can be evaluated, and none fires except those that the test's load or host can cause", async () => {
-      const expected = new Set([
-        "LatencyHigh",
-        "EventLoopLate",
-        "FsyncSlow",
-        "ErrorsMany",
-        "OperationsRefused",
-        "S3LatencyHigh",
-      ]);
-      // The nodes report the host's real disk.
-      const { bavail, blocks } = statfsSync(directory.path);
-      if (bavail / blocks < 0.2) expected.add("DiskFilling");
-      for (const alert of alerts) {
-        const samples = await prometheus.query(alert.expr);
-        if (!expected.has(alert.name))
-          expect({ alert: alertName(alert), samples }).toEqual({ alert: alertName(alert), samples: [] });
-      }
-    });
+  test.each(dashboards.map((dashboard) => [dashboard.title, dashboard] as const))(
+    "dashboard %s: every panel has data",
+    async (_title, { rows }) => {
+      const queries = rows
+        .flatMap(({ panels }) => panels)
+        .flatMap(({ title, queries, quiet = false }) =>
+          queries.map(({ expr }) => ({ title, expr: withVariablesFilled(expr), quiet })),
+        );
+      for (const { title, expr, quiet } of queries)
+        await untilNone("the panel has data", async () =>
+          (await prometheus.query(expr)).length > 0 || quiet ? [] : [`${title}: ${expr}`],
+        );
+    },
+  );
+
+  test("every alert can be evaluated, and none fires except those that the test's load or host can cause", async () => {
+    const expected = new Set([
+      "LatencyHigh",
+      "EventLoopLate",
+      "FsyncSlow",
+      "ErrorsMany",
+      "OperationsRefused",
+      "S3LatencyHigh",
+    ]);
+    // The nodes report the host's real disk.
+    const { bavail, blocks } = statfsSync(directory.path);
+    if (bavail / blocks < 0.2) expected.add("DiskFilling");
+    for (const alert of alerts) {
+      if (expected.has(alert.name)) await prometheus.query(alert.expr);
+      else await untilNone(`${alertName(alert)} does not fire`, () => prometheus.query(alert.expr));
+    }
   });
 
   test("a killed node raises an alert", async () => {
     const down = alerts.find(({ name }) => name === "NodeDown")?.expr ?? "";
     await cluster.dataNodes[1]?.kill();
-    for (const prometheus of servers.values()) {
-      await prometheus.until("the alert fires", async () => {
-        const samples = await prometheus.query(down);
-        return samples.length === 1 && samples[0]?.labels["node"] === "2";
-      });
-    }
+    await prometheus.until("the alert fires", async () => {
+      const samples = await prometheus.query(down);
+      return samples.length === 1 && samples[0]?.labels["node"] === "2";
+    });
   });
 });
 

@@ -4,7 +4,8 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "@jest/globals";
 import { temporaryDirectory } from "@quorumfs/local-cluster";
-import { buildOnce, buildTimeoutMs, clone } from "@quorumfs/test-support";
+import { clone } from "@quorumfs/test-support";
+import { testWith } from "@quorumfs/test-support/needs";
 import { composeServices, readText, type Service, unitService, valueIn } from "../../src/services.js";
 import { type Binary, run, settingsOf } from "../../src/settings-reference.js";
 
@@ -31,12 +32,11 @@ function scriptOf(unit: string): string {
 const variables = new Map<Binary, readonly string[]>();
 
 beforeAll(() => {
-  buildOnce();
   for (const binary of new Set(services.map((service) => service.binary))) {
     const names = settingsOf(binary).map(({ flag }) => `QUORUMFS_${flag.replaceAll("-", "_").toUpperCase()}`);
     variables.set(binary, names);
   }
-}, buildTimeoutMs);
+});
 
 describe("deploy", () => {
   test.each(services)("$name: its binary accepts all the configured settings", ({ binary, args, environment }) => {
@@ -73,8 +73,7 @@ describe("deploy", () => {
     expect(readText(`deploy/systemd/${unit}`)).not.toMatch(/^(ProtectProc|ProcSubset|PrivatePIDs)=/m);
   });
 
-  test("systemd accepts the units, if it is installed", async () => {
-    if (spawnSync("systemd-analyze", ["--version"]).status !== 0) return;
+  testWith("systemd-analyze")("systemd accepts the units", async () => {
     const directory = await temporaryDirectory("quorumfs-units-");
     try {
       for (const unit of units) {
