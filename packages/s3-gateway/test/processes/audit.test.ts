@@ -104,9 +104,11 @@ test("each request that the gateway refuses is logged once", async () => {
 
 test("unauthenticated callers get a limited number of entries, and further requests are only counted", async () => {
   await cluster.admin.buckets.create("flooded", { audit: "writes" });
-  const { url, close } = await startInProcessGateway(await cluster.client());
-  await Promise.all(Array.from({ length: 100 }, (_, index) => fetch(`${url}/flooded/${index}`, { method: "HEAD" })));
-  await close();
+  const gateway = await startInProcessGateway(await cluster.client());
+  await Promise.all(
+    Array.from({ length: 100 }, (_, index) => fetch(`${gateway.url}/flooded/${index}`, { method: "HEAD" })),
+  );
+  await gateway.close();
   const entries = await entriesOf("flooded");
   expect(entries.filter(({ operation }) => operation === "stat")).toHaveLength(60);
   expect(entries.at(-1)?.note).toBe(
