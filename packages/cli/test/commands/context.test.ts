@@ -20,6 +20,7 @@ it.each([
 it.each(["remove new", "unset"])("has no current context after add, use and %s", async (last) => {
   await run("context add new n:1");
   await run("context use new");
+  expect((await run("context")).out).toMatch(/\n\* +new +n:1/);
   expect(JSON.parse((await run("context -o json")).out)).toEqual([{ name: "new", endpoints: ["n:1"], current: true }]);
   await run(`context ${last}`);
   expect((await run("context current")).out).toMatch(/^no context/);

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { buildOnce, buildTimeoutMs, canRun, clone, type Cluster, Shell, startCluster } from "@quorumfs/test-support";
 import { runInProcess } from "@quorumfs/test-support/cli";
