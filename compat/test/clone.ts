@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import { ownEnvironment } from "@quorumfs/test-support";
 
 export const compatDirectory = fileURLToPath(new URL("..", import.meta.url));
-const clone = join(compatDirectory, "..");
+export const clone = join(compatDirectory, "..");
 
 /** A test's timeout. It is generous, because the machine may be busy and the build alone may take a minute. */
 export const patienceMs = 900_000;
@@ -29,11 +29,10 @@ export function binaryScript(name: BinaryName, root = clone): string {
   return join(root, "packages", folders[name], "bin", `${name}.js`);
 }
 
-/** Runs Node.js in this folder, where it finds the built packages by name. @returns the JSON that it prints */
-export function runNode(args: readonly string[]): unknown {
-  const { status, stdout, stderr } = spawnSync(process.execPath, ["--enable-source-maps", ...args], {
-    ...{ cwd: compatDirectory, env: ownEnvironment(), encoding: "utf8", maxBuffer: 2 ** 26 },
-  });
+/** Runs Node.js, by default in this folder, where it finds the built packages by name. @returns the JSON that it prints */
+export function runNode(args: readonly string[], cwd = compatDirectory): unknown {
+  const options = { cwd, env: ownEnvironment(), encoding: "utf8", maxBuffer: 2 ** 26 } as const;
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, options);
   if (status !== 0) throw new Error(`it ended with code ${status}:\n${stderr}`);
   return JSON.parse(stdout);
 }

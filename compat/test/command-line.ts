@@ -1,8 +1,7 @@
-import { type ChildProcess, fork, spawn } from "node:child_process";
-import { on } from "node:events";
-import { join } from "node:path";
+import { spawn } from "node:child_process";
 import { ownEnvironment } from "@quorumfs/test-support";
-import { binaries, binaryScript, compatDirectory } from "./clone.js";
+import { runInProcess } from "@quorumfs/test-support/cli";
+import { binaries, binaryScript } from "./clone.js";
 import { type ObjectShape, type Shape, shapeOf } from "./shape.js";
 
 interface Ended {
@@ -11,23 +10,23 @@ interface Ended {
   readonly stderr: string;
 }
 
-/** Processes at a time; more would only wait for each other. */
+/** Commands at a time; more would only wait for each other. */
 const parallel = 3;
 
-interface Place {
+export interface Place {
   readonly directory: string;
-  /** A built clone whose binary runs. Default: this one. */
+  /** A built release whose binary runs. Default: today's code. */
   readonly root?: string | undefined;
   readonly environment?: Readonly<Record<string, string>>;
 }
 
 /** Checkpoints of uploads, contexts and logins go to the directory. */
-function optionsFor({ directory, environment }: Place) {
-  return {
-    cwd: directory,
-    env: { ...ownEnvironment(), XDG_STATE_HOME: directory, XDG_CONFIG_HOME: directory, ...environment },
-  };
+function environmentAt({ directory, environment }: Place) {
+  return { ...ownEnvironment(), XDG_STATE_HOME: directory, XDG_CONFIG_HOME: directory, ...environment };
 }
+
+/** Such a command gets a Ctrl-C once it has printed something. */
+const isEndless = (words: readonly string[]) => words[1] === "events" && words.includes("--follow");
 
 /** Runs a command line as a process of its own. */
 export function run(words: readonly string[], place: Place): Promise<Ended> {
@@ -36,64 +35,65 @@ export function run(words: readonly string[], place: Place): Promise<Ended> {
   if (binary === undefined) throw new Error(`${name} is none of our binaries`);
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, [binaryScript(binary, place.root), ...args], {
-      ...optionsFor(place),
+      ...{ cwd: place.directory, env: environmentAt(place) },
       stdio: ["ignore", "pipe", "pipe"],
     });
     let [stdout, stderr] = ["", ""];
     child.stdout.setEncoding("utf8").on("data", (text: string) => (stdout += text));
     child.stderr.setEncoding("utf8").on("data", (text: string) => (stderr += text));
+    if (isEndless(words)) child.stdout.once("data", () => child.kill("SIGINT"));
     child.once("error", reject).once("close", (code) => resolve({ code, stdout, stderr }));
   });
 }
 
-/** Runs `action` for a few items at a time. The results are in the order of the items. */
-export async function each<T, R>(items: readonly T[], action: (item: T) => Promise<R>): Promise<R[]> {
-  const results: R[] = [];
-  const left = items.entries();
-  const worker = async () => {
-    for (const [index, item] of left) results[index] = await action(item);
-  };
-  await Promise.all(Array.from({ length: parallel }, worker));
-  return results;
+/**
+ * Today's `quorumfs` runs in the test's process, since starting one for each line takes ten times as long. So this
+ * process takes on the place's directory and variables until `action` ends, and calls must not overlap.
+ */
+async function at<T>(place: Place, action: (runLine: (line: string) => Promise<Ended>) => Promise<T>): Promise<T> {
+  const [directory, environment] = [process.cwd(), process.env];
+  process.chdir(place.directory);
+  process.env = environmentAt(place);
+  try {
+    return await action((line) => {
+      const words = line.split(" ");
+      const needsProcess = words[0] !== "quorumfs" || place.root !== undefined || isEndless(words);
+      return needsProcess ? run(words, place) : runInProcess(words.slice(1), process.env);
+    });
+  } finally {
+    process.env = environment;
+    process.chdir(directory);
+  }
 }
 
-/** Runs command lines against one cluster, whose address replaces ENDPOINT in them. */
-export class Commands {
-  readonly #place: Place;
-  readonly #endpoint: string;
-  readonly #child: ChildProcess;
-  #count = 0;
+/** Runs a line of `quorumfs` that must succeed. */
+export async function quorumfs(line: string, place: Place): Promise<Ended> {
+  const ended = await at(place, (runLine) => runLine(`quorumfs ${line}`));
+  if (ended.code !== 0) throw new Error(`${line} ended with code ${ended.code}: ${ended.stderr}`);
+  return ended;
+}
 
-  constructor({ endpoint, directory, environment }: Place & { readonly endpoint: string }) {
-    this.#endpoint = endpoint;
-    this.#place = { directory, environment: { QUORUMFS_ENDPOINT: endpoint, ...environment } };
-    const script = join(compatDirectory, "../packages/cli/test/programs/serve-commands.mjs");
-    this.#child = fork(script, { ...optionsFor(this.#place), execArgv: [] });
-  }
-
-  /** Runs them side by side. @returns how each of them ended */
-  async outcomesOf(lines: readonly string[]): Promise<ObjectShape> {
-    const outcomes = await each(lines, async (line) => {
-      const words = line.replaceAll("ENDPOINT", this.#endpoint).split(" ");
-      const ended = await (words[0] === "quorumfs" ? this.#run(words.slice(1)) : run(words, this.#place));
-      // Whether doctor finds errors depends on the machine.
-      return [line, outcomeOf(words[1] === "doctor" ? { ...ended, code: 0 } : ended)] as const;
-    });
-    return Object.fromEntries(outcomes);
-  }
-
-  async #run(args: readonly string[]): Promise<Ended> {
-    const id = (this.#count += 1);
-    // It gets a Ctrl-C once it has printed something.
-    const endless = args[0] === "events" && args.includes("--follow");
-    this.#child.send({ id, args, endless });
-    for await (const [answer] of on(this.#child, "message", { close: ["exit"] })) if (answer.id === id) return answer;
-    throw new Error(`the process ended during quorumfs ${args.join(" ")}`);
-  }
-
-  close(): void {
-    this.#child.kill();
-  }
+/**
+ * Runs groups of command lines in order, those of one group side by side. The cluster's address replaces ENDPOINT.
+ *
+ * @returns how each line ended
+ */
+export function outcomesOf(groups: readonly (readonly string[])[], place: Place): Promise<ObjectShape> {
+  return at(place, async (runLine) => {
+    const outcomes: Record<string, Shape> = Object.fromEntries(groups.flat().map((line) => [line, {}]));
+    for (const group of groups) {
+      const left = group.values();
+      const worker = async () => {
+        for (const line of left) {
+          const ended = await runLine(line.replaceAll("ENDPOINT", place.environment["QUORUMFS_ENDPOINT"]));
+          // Whether doctor finds errors depends on the machine.
+          outcomes[line] = outcomeOf(line.startsWith("quorumfs doctor") ? { ...ended, code: 0 } : ended);
+        }
+      };
+      await Promise.all(Array.from({ length: parallel }, worker));
+    }
+    return outcomes;
+  });
 }
 
 /** How a command line ended, and the shapes of its results and its error. */

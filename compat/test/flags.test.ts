@@ -4,7 +4,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { buildOnce, waitUntil } from "@quorumfs/test-support";
-import { isSoak } from "@quorumfs/test-support/suite";
 import * as first from "../0.1.0/commands.js";
 import { requests as firstRequests } from "../0.1.0/routes.js";
 import * as third from "../0.2.0/commands.js";
@@ -13,10 +12,12 @@ import * as fourth from "../0.3.0/commands.js";
 import { policy, requests as fourthRequests } from "../0.3.0/routes.js";
 import * as fifth from "../0.4.0/commands.js";
 import * as sixth from "../0.5.0/commands.js";
+import * as seventh from "../0.6.0/commands.js";
+import { requests as seventhRequests } from "../0.6.0/routes.js";
 import * as second from "../1d06c879/commands.js";
 import { requests as secondRequests } from "../1d06c879/routes.js";
-import { binaries, patienceMs, runNode } from "./clone.js";
-import { Commands, each, run } from "./command-line.js";
+import { binaries, compatDirectory, patienceMs, runNode } from "./clone.js";
+import { outcomesOf } from "./command-line.js";
 import { answerTo, metricsAt } from "./console.js";
 import { type Flag, flagsOf } from "./help.js";
 import { lostSince, recorded } from "./recorded.js";
@@ -26,9 +27,9 @@ import { untilInSync } from "./until.js";
 
 jest.setTimeout(patienceMs);
 
-const commands = [...first.commands, ...second.commands, ...third.commands, ...fourth.commands];
-const settings = [first, second, third, fourth, fifth, sixth].flatMap((release) => release.settings);
-const requests = [...firstRequests, ...secondRequests, ...thirdRequests, ...fourthRequests];
+const commands = [first, second, third, fourth, seventh].flatMap((release) => release.commands);
+const settings = [first, second, third, fourth, fifth, sixth, seventh].flatMap((release) => release.settings);
+const requests = [...firstRequests, ...secondRequests, ...thirdRequests, ...fourthRequests, ...seventhRequests];
 
 type FlagsByPage = Readonly<Record<string, Readonly<Record<string, Flag>>>>;
 
@@ -60,9 +61,14 @@ beforeAll(() => {
 
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-test("every command and flag is there, with its short name, type, choices and default", async () => {
-  const now: Record<string, Readonly<Record<string, Flag>>> = {};
-  await each(binaries, async (name) => (now[name] = flagsOf((await run([name, "--help"], { directory })).stdout)));
+/** What each of these commands prints. All must succeed. */
+function outputsOf(calls: readonly { readonly words: readonly string[]; readonly environment?: object }[]): string[] {
+  return runNode([join(compatDirectory, "test/print-only.mjs"), JSON.stringify(calls)], directory) as string[];
+}
+
+test("every command and flag is there, with its short name, type, choices and default", () => {
+  const helps = outputsOf(binaries.map((name) => ({ words: [name, "--help"] })));
+  const now = Object.fromEntries(binaries.map((name, index) => [name, flagsOf(helps[index])]));
   // The flags that all commands take are recorded once.
   const own = { ...now };
   for (const [page, { text, isAlias }] of Object.entries(runNode(["../packages/cli/test/programs/print-help.mjs"]))) {
@@ -72,22 +78,18 @@ test("every command and flag is there, with its short name, type, choices and de
   for (const old of recorded<FlagsByPage>("flags.json", own)) expect(now).toMatchObject(old);
 });
 
-test("settings mean the same as flags and from the environment", async () => {
-  // One parser derives all variables from the flags, so CI repeats only the longest line of each binary.
-  const longestFirst = settings.toSorted((a, b) => b.length - a.length);
-  const repeated = isSoak ? settings : binaries.map((name) => longestFirst.find((line) => line.startsWith(`${name} `)));
-  const configOf = async (words: readonly string[], fromEnvironment: readonly string[]) => {
-    const ended = await run([...words, "--print-config"], { directory, environment: environmentOf(fromEnvironment) });
-    expect(ended).toMatchObject({ code: 0, stderr: "" });
-    return JSON.parse(ended.stdout.replaceAll(directory, "DIRECTORY"));
+test("settings mean the same as flags and from the environment", () => {
+  const configsOf = (isVariable: (flag: string) => boolean) => {
+    const calls = settings.map((line) => {
+      const [binary = "", ...flags] = line.split(" ");
+      const words = [binary, ...flags.filter((flag) => !isVariable(flag)), "--print-config"];
+      return { words, environment: environmentOf(flags.filter(isVariable)) };
+    });
+    const configs = outputsOf(calls).map((text) => JSON.parse(text.replaceAll(directory, "DIRECTORY")));
+    return Object.fromEntries(settings.map((line, index) => [line, configs[index]]));
   };
-  const found = await each(settings, async (line) => {
-    const [binary = "", ...flags] = line.split(" ");
-    const byFlag = await configOf([binary, ...flags.filter((flag) => !isSecret(flag))], flags.filter(isSecret));
-    if (repeated.includes(line)) expect(await configOf([binary], flags)).toEqual(byFlag);
-    return [line, byFlag] as const;
-  });
-  const now = Object.fromEntries(found);
+  const now = configsOf(isSecret);
+  expect(configsOf(() => true)).toEqual(now);
   for (const old of recorded<object>("settings.json", now)) expect(now).toMatchObject(old);
 });
 
@@ -109,6 +111,8 @@ test("every flag occurs in a command line", () => {
     fifth.siteCommands,
     fifth.salvageCommand,
     sixth.commands,
+    seventh.previewCommands,
+    seventh.undoCommand,
   ].flat(2);
   const lines = [...commands.flat(), ...elsewhere, ...settings].map((line) =>
     line.replace(otherNames, (name) => otherNameOf[name] ?? name),
@@ -127,17 +131,12 @@ test("every flag occurs in a command line", () => {
 
 describe("a cluster", () => {
   let cluster: ServerCluster;
-  let runner: Commands;
 
   beforeAll(async () => {
     cluster = await ServerCluster.start({ directory, nodes: [1, 2, 3] });
-    runner = new Commands({ directory, endpoint: cluster.endpoint });
   });
 
-  afterAll(async () => {
-    runner.close();
-    await cluster.close();
-  });
+  afterAll(() => cluster.close());
 
   test("the console answers each of its routes as it did", async () => {
     // Without a rate, only a busy node reports a limit. One of the requests takes the rate back.
@@ -163,9 +162,10 @@ describe("a cluster", () => {
     await cluster.startNode(4, "16MiB");
     await untilInSync(cluster.client);
     const now: Record<string, Shape> = {};
+    const place = { directory, environment: { QUORUMFS_ENDPOINT: cluster.endpoint } };
     for (const group of commands) {
       if (group[0] === "stop DataNode 4") await cluster.stopNode(4);
-      else Object.assign(now, await runner.outcomesOf(group));
+      else Object.assign(now, await outcomesOf([group], place));
     }
     expect(lostSince("commands.json", now)).toEqual([]);
   });

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { buildOnce } from "@quorumfs/test-support";
 import { compatDirectory, patienceMs } from "./clone.js";
-import { contentsOf, laterNodes, makeLaterStore, quorumfs, replicate, untilOnlyShards } from "./make-later-store.js";
+import { contentsOf, laterNodes, makeLaterStore, replicate, resultOf, untilOnlyShards } from "./make-later-store.js";
 import { readExpected, unpackStore } from "./old-store.js";
 import { recording } from "./recorded.js";
 import { ServerCluster } from "./server-cluster.js";
@@ -61,23 +61,23 @@ test("a new version is above those that the recovery may have lost, and keeps th
 test("its replication continues from the state file", async () => {
   await cluster.client.put("files/from/a", "changed");
   await cluster.client.delete("files/from/b");
-  expect(await quorumfs(cluster, directory, replicate)).toMatchObject({ state: "in sync", copied: 1, deleted: 1 });
+  expect(await resultOf(cluster, directory, replicate)).toMatchObject({ state: "in sync", copied: 1, deleted: 1 });
 });
 
 test("its backup is restored, continued and pruned", async () => {
   const restoredNotes = async (bucket: string) => {
-    await quorumfs(cluster, directory, `backup restore ./backup history --to ${bucket}`);
+    await resultOf(cluster, directory, `backup restore ./backup history --to ${bucket}`);
     return Buffer.from((await cluster.client.get(`${bucket}/notes`)).content).toString();
   };
   expect(await restoredNotes("before")).toBe("third");
-  await quorumfs(cluster, directory, "backup create ./backup history");
-  await quorumfs(cluster, directory, "backup prune ./backup --keep-last 1");
+  await resultOf(cluster, directory, "backup create ./backup history");
+  await resultOf(cluster, directory, "backup prune ./backup --keep-last 1");
   expect(await restoredNotes("after")).toBe("fourth");
 });
 
 test("a backup takes its first snapshot only on request, since that ends the way back", async () => {
   const liveOf = async (flag = "") =>
-    (await quorumfs(cluster, directory, `backup create ./backup history${flag}`)).live;
+    (await resultOf(cluster, directory, `backup create ./backup history${flag}`)).live;
   expect(await liveOf()).toMatchObject([{ reason: expect.stringContaining("--no-live") }]);
   expect([await liveOf(" --no-live"), await liveOf()]).toEqual([[], []]);
 });

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { QuorumFs } from "@quorumfs/client";
-import { run } from "./command-line.js";
+import { quorumfs } from "./command-line.js";
 import { packStore, told } from "./old-store.js";
 import { writeRecorded } from "./recorded.js";
 import { ServerCluster } from "./server-cluster.js";
@@ -17,10 +17,8 @@ export const laterNodes = [1, 4, 5];
 export const replicate = "replicate files/from files/to --once --state-file replication.json";
 
 /** Runs a command that must succeed. @returns its last line of JSON */
-export async function quorumfs({ endpoint }: ServerCluster, directory: string, line: string): Promise<unknown> {
-  const words = ["quorumfs", ...line.split(" "), "-e", endpoint, "-o", "jsonl"];
-  const { code, stdout, stderr } = await run(words, { directory });
-  if (code !== 0) throw new Error(`${line} ended with code ${code}: ${stderr}`);
+export async function resultOf({ endpoint }: ServerCluster, directory: string, line: string): Promise<unknown> {
+  const { stdout } = await quorumfs(`${line} -e ${endpoint} -o jsonl`, { directory });
   return JSON.parse(stdout.trim().split("\n").at(-1));
 }
 
@@ -44,11 +42,11 @@ export async function makeLaterStore(folder: string): Promise<void> {
     await client.buckets.create("coded", { store: { scheme: "2+1", afterMs: 0 } });
     await client.put("coded/large", Buffer.alloc(300_001, "in shards "));
     await untilOnlyShards(client);
-    await quorumfs(cluster, directory, "backup create ./backup history");
+    await resultOf(cluster, directory, "backup create ./backup history");
     await client.put("history/after-backup", "only in the second snapshot");
-    await quorumfs(cluster, directory, "backup create ./backup history");
+    await resultOf(cluster, directory, "backup create ./backup history");
     for (const path of ["a", "b"]) await client.put(`files/from/${path}`, path);
-    await quorumfs(cluster, directory, replicate);
+    await resultOf(cluster, directory, replicate);
     await untilInSync(client);
     writeRecorded(folder, "expected.json", await contentsOf(client));
   } finally {

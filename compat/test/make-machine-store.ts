@@ -10,7 +10,7 @@ import { connect, logIn, type QuorumFs } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { Program } from "@quorumfs/test-support";
-import { run } from "./command-line.js";
+import { quorumfs } from "./command-line.js";
 import { packStore, told } from "./old-store.js";
 import { writeRecorded } from "./recorded.js";
 import { until } from "./until.js";
@@ -99,10 +99,8 @@ export async function makeMachineStore(folder: string): Promise<void> {
       ...{ QUORUMFS_ACCESS_KEY: root.accessKey, QUORUMFS_SECRET_KEY: root.secretKey },
       ...{ AWS_ACCESS_KEY_ID: root.accessKey, AWS_SECRET_ACCESS_KEY: root.secretKey },
     };
-    for (const line of [`login ${address}`, `import http://127.0.0.1:${sparePort}`]) {
-      const { code, stderr } = await run(["quorumfs", ...line.split(" ")], { directory: scratch, environment });
-      if (code !== 0) throw new Error(`${line} ended with code ${code}: ${stderr}`);
-    }
+    for (const line of [`login ${address}`, `import http://127.0.0.1:${sparePort}`])
+      await quorumfs(line, { directory: scratch, environment });
     await shell(afterImport);
     const trust = { issuer: "https://id.example", audience: "quorumfs", subjects: ["ci:*"] };
     await client.keys.create("builds", { allow: ["read:site"], trust });

@@ -4,8 +4,10 @@ import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { BucketSettings, QuorumFs } from "@quorumfs/client";
+import { localPorts } from "@quorumfs/test-support";
 import { packStore } from "./old-store.js";
 import { writeRecorded } from "./recorded.js";
+import { recordedPorts } from "./redirect-ports.cjs";
 import { askS3, elementIn } from "./s3.js";
 import { SecureCluster } from "./secure-cluster.js";
 import { allOf, changesSince, listAll } from "./store-checks.js";
@@ -16,7 +18,7 @@ const centuryMs = 36_500 * 24 * 3_600_000;
 export async function makeSecureStore(release: string): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), "quorumfs-store-"));
   writeFileSync(join(directory, "node.key"), randomBytes(32).toString("hex"), { mode: 0o600 });
-  const cluster = new SecureCluster(directory);
+  const cluster = new SecureCluster(directory, { basePort: await localPorts(recordedPorts) });
   try {
     await cluster.start();
     writeRecorded(release, "expected.json", await fill(cluster));
@@ -92,7 +94,7 @@ async function fill(cluster: SecureCluster) {
 
   // DataNode 3 dies with its last write in its encrypted journal only, and misses one more.
   await client.put("with.dots/journal", "only in the journal of node 3");
-  await cluster.servers.programs.get("datanode-3").stop("SIGKILL");
+  await cluster.servers.get("datanode-3").stop("SIGKILL");
   await client.put("with.dots/missed", "written while node 3 was away");
 
   const { clusterId, replicas, nodes, buckets, layout: number } = await client.status();

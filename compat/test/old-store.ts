@@ -51,7 +51,19 @@ export function packStore(directory: string, release: string): void {
   const excluded = ["LOCK", "lock.mdb", "logs", "ballast"].map((name) => `--exclude=${name}`);
   const archive = join(compatDirectory, release, "store.tar.gz");
   const owners = ["--owner=0", "--group=0", "--numeric-owner"];
-  execFileSync("tar", [...excluded, ...owners, "--sort=name", "-C", directory, "-I", "gzip -9n", "-cf", archive, "."]);
+  execFileSync("tar", [
+    ...excluded,
+    ...owners,
+    "--sparse",
+    "--sort=name",
+    "-C",
+    directory,
+    "-I",
+    "gzip -9n",
+    "-cf",
+    archive,
+    ".",
+  ]);
   rmSync(directory, { recursive: true });
 }
 

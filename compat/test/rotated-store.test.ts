@@ -8,8 +8,9 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { buildOnce } from "@quorumfs/test-support";
 import { commands } from "../0.5.0/commands.js";
+import { previewCommands, undoCommand } from "../0.6.0/commands.js";
 import { compatDirectory, patienceMs } from "./clone.js";
-import { Commands } from "./command-line.js";
+import { outcomesOf } from "./command-line.js";
 import { answerTo, sessionAt } from "./console.js";
 import { root } from "./make-machine-store.js";
 import { ann, contentsOf, makeSitesStore, objects } from "./make-sites-store.js";
@@ -113,12 +114,6 @@ test("the console answers its new route as it did", async () => {
 
 test("the new commands end as they did, and their JSON has the fields that it had", async () => {
   for (const site of [main, backup]) await site.quorumfs(`context add ${site.name} --login ${site.loginFile}`);
-  const runner = new Commands({ directory, endpoint: main.server.address, environment: { QUORUMFS_TIMEOUT: "2m" } });
-  const now = {};
-  try {
-    for (const group of commands) Object.assign(now, await runner.outcomesOf(group));
-  } finally {
-    runner.close();
-  }
-  expect(lostSince("rotated-commands.json", now)).toEqual([]);
+  const groups = commands.flatMap((group) => (group[0].includes("site promote") ? [group, previewCommands] : [group]));
+  expect(lostSince("rotated-commands.json", await outcomesOf([...groups, [undoCommand]], main.place))).toEqual([]);
 });

@@ -1,43 +1,47 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, type Login, parseLogin, type QuorumFs } from "@quorumfs/client";
-import { type Cluster, localPorts, type Program, startCluster } from "@quorumfs/test-support";
-import { background, type BinaryName, binaryScript } from "./clone.js";
-import { recordedPorts, redirectingEnvironment, redirectPorts } from "./redirect-ports.cjs";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
+import { background, binaryScript } from "./clone.js";
+import { redirectingEnvironment, redirectPorts } from "./redirect-ports.cjs";
+import type { RoleHost, Server } from "./role-host.js";
 import { until, untilInSync } from "./until.js";
 
 const ids = [1, 2, 3];
-/** Recorded ports: SuperNode n has port n, and DataNode n has port 10 + n. */
+/** Recorded ports: SuperNode n has port n, its console 5 + n, and DataNode n has port 10 + n. */
 const dataNodePort = 10;
+const consolePort = 5;
 const metricsPort = { datanode: 4, s3: 5 };
 const century = "36500d";
 
 /**
- * Today's processes as a cluster with TLS: three SuperNodes, three DataNodes that encrypt with `node.key`, and an S3 gateway.
+ * Today's servers as a cluster with TLS: three SuperNodes, three DataNodes that encrypt with `node.key`, and an S3 gateway.
  * A new cluster's members join with tokens. Those of a stored cluster get none, so they depend on their stored certificates.
  */
 export class SecureCluster {
   readonly endpoints = ids.map((id) => `127.0.0.1:${id}`);
-  servers: Cluster<"manual">;
-  /** What other processes need to reach the recorded addresses. */
-  environment: Readonly<Record<string, string>> = {};
+  /** By the name of their data directory. */
+  readonly servers = new Map<string, Server>();
   login: Login;
   /** With the administrator's key. */
   client: QuorumFs;
   readonly #directory: string;
-  #basePort = 0;
+  readonly #basePort: number;
+  readonly #host: RoleHost | undefined;
+  #processes: Cluster<"manual"> | undefined;
   #endRedirection = () => undefined;
 
-  constructor(directory: string) {
+  /** @param options.host must redirect to `basePort`. Without it, each server has a process, which can be killed */
+  constructor(directory: string, { basePort, host }: { readonly basePort: number; readonly host?: RoleHost }) {
     this.#directory = directory;
+    this.#basePort = basePort;
+    this.#host = host;
   }
 
   /** Resolves when every node is up and in sync. Call `close` even if it fails. */
   async start(): Promise<void> {
-    this.servers = await startCluster({ kind: "manual", directory: this.#directory });
-    this.#basePort = await localPorts(recordedPorts);
+    if (!this.#host) this.#processes = await startCluster({ kind: "manual", directory: this.#directory });
     this.#endRedirection = redirectPorts(this.#basePort);
-    this.environment = redirectingEnvironment(this.#basePort);
     const loginFile = join(this.#directory, "supernode-1/admin-login.json");
     const isNew = !existsSync(loginFile);
     // On a busy machine, the first layout takes longer than the last DataNode waits for its answer, and under TLS that
@@ -50,7 +54,7 @@ export class SecureCluster {
       // Only the patched release takes such a lease; a stored one is never shortened.
       for (const id of ids)
         await this.#startDataNode(id, ["--upload-lease", century, ...(await this.#join(client.security))]);
-      await this.servers.programs.get("supernode-1").stop();
+      await this.servers.get("supernode-1").stop();
       await this.#startSuperNode(1, []);
       await untilInSync(client);
       await this.#startGateway(await this.#join(client.security));
@@ -71,13 +75,17 @@ export class SecureCluster {
     return connect({ endpoints: this.endpoints, login, timeoutMs: 60_000 });
   }
 
-  async leader(): Promise<Program> {
+  async leader(): Promise<{ readonly server: Server; readonly consoleUrl: string }> {
     const { address } = (await this.client.superNodes.list()).find(({ leader }) => leader);
-    return this.servers.programs.get(`supernode-${this.endpoints.indexOf(address) + 1}`);
+    const id = this.endpoints.indexOf(address) + 1;
+    return {
+      server: this.servers.get(`supernode-${id}`),
+      consoleUrl: `http://127.0.0.1:${this.#port(consolePort + id)}`,
+    };
   }
 
   get s3Address(): string {
-    return this.servers.programs.get("s3").address;
+    return this.servers.get("s3").address;
   }
 
   metricsUrl(of: keyof typeof metricsPort): string {
@@ -86,7 +94,11 @@ export class SecureCluster {
 
   async close(): Promise<void> {
     await this.client?.close();
-    await this.servers?.close();
+    // The SuperNodes stop last, since the others say goodbye to them.
+    for (const isSuperNode of [false, true]) {
+      const servers = [...this.servers].filter(([name]) => name.startsWith("supernode") === isSuperNode);
+      await Promise.all(servers.map(([, server]) => server.stop()));
+    }
     this.#endRedirection();
   }
 
@@ -95,21 +107,21 @@ export class SecureCluster {
   }
 
   #startGateway(joining: readonly string[]): Promise<void> {
-    return this.#start("quorumfs-s3", "s3", [
+    return this.#start("s3", [
       ...["--endpoint", this.endpoints.join(), "--port", "0", "--metrics-port", this.#port(metricsPort.s3)],
       ...["--abandon-uploads", century, ...joining],
     ]);
   }
 
   #startSuperNode(id: number, joining: readonly string[]): Promise<void> {
-    return this.#start("quorumfs-supernode", `supernode-${id}`, [
-      ...["--port", this.#port(id), "--advertise", `127.0.0.1:${id}`, "--tls", "required", "--console-port", "0"],
-      ...joining,
+    return this.#start(`supernode-${id}`, [
+      ...["--port", this.#port(id), "--advertise", `127.0.0.1:${id}`, "--tls", "required"],
+      ...["--console-port", this.#port(consolePort + id), ...joining],
     ]);
   }
 
   #startDataNode(id: number, more: readonly string[]): Promise<void> {
-    return this.#start("quorumfs-datanode", `datanode-${id}`, [
+    return this.#start(`datanode-${id}`, [
       ...["--supernode", this.endpoints.join(), "--node-id", String(id), "--zone", `rack-${id}`, "--capacity", "1GiB"],
       ...["--port", this.#port(dataNodePort + id), "--advertise", `127.0.0.1:${dataNodePort + id}`],
       ...["--metrics-port", id === 1 ? this.#port(metricsPort.datanode) : "off"],
@@ -118,8 +130,12 @@ export class SecureCluster {
     ]);
   }
 
-  async #start(binary: BinaryName, name: string, args: readonly string[]): Promise<void> {
-    await this.servers.run(binaryScript(binary), name, args, { ...background, ...this.environment });
+  async #start(name: string, flags: readonly string[]): Promise<void> {
+    const script = binaryScript(`quorumfs-${name.split("-")[0]}`);
+    const environment = { ...background, ...redirectingEnvironment(this.#basePort) };
+    const starting =
+      this.#host?.start(this.#directory, name, flags) ?? this.#processes.run(script, name, flags, environment);
+    this.servers.set(name, await starting);
   }
 
   #port(recorded: number): string {

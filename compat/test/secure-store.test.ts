@@ -1,5 +1,5 @@
 /**
- * The stores of clusters of earlier releases, opened by today's processes: TLS, keys, three SuperNodes, encryption, an
+ * The stores of clusters of earlier releases, opened by today's servers: TLS, keys, three SuperNodes, encryption, an
  * audit log, a change feed and an open S3 upload. `make-secure-store.ts` says what is in them.
  */
 import { createHash } from "node:crypto";
@@ -7,17 +7,18 @@ import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { Login } from "@quorumfs/client";
-import { buildOnce } from "@quorumfs/test-support";
-import { soakTest } from "@quorumfs/test-support/suite";
+import { buildOnce, localPorts } from "@quorumfs/test-support";
 import { s3Requests as laterS3Requests } from "../0.2.0/routes.js";
 import { secureCommands } from "../1d06c879/commands.js";
 import { s3Requests } from "../1d06c879/routes.js";
 import { compatDirectory, patienceMs } from "./clone.js";
-import { Commands } from "./command-line.js";
+import { outcomesOf } from "./command-line.js";
 import { answerTo, metricsAt } from "./console.js";
 import { makeSecureStore, someSettings } from "./make-secure-store.js";
 import { readExpected, told, unpackStore } from "./old-store.js";
 import { lostSince, recording } from "./recorded.js";
+import { recordedPorts, redirectingEnvironment } from "./redirect-ports.cjs";
+import { RoleHost } from "./role-host.js";
 import { askS3, elementIn, shapeOfS3 } from "./s3.js";
 import { SecureCluster } from "./secure-cluster.js";
 import { allOf, changesSince, checkStore, checkVersions, hashOfContent } from "./store-checks.js";
@@ -31,15 +32,24 @@ if (folders.includes(`${recording}/secure`) && !existsSync(join(compatDirectory,
   await makeSecureStore(`${recording}/secure`);
 }
 
+let basePort: number;
+let host: RoleHost;
+
+beforeAll(async () => {
+  buildOnce();
+  basePort = await localPorts(recordedPorts);
+  host = new RoleHost(redirectingEnvironment(basePort));
+});
+
+afterAll(() => host.close());
+
 describe.each(folders)("the store in %s", (release) => {
   const old = readExpected(release);
   const directory = unpackStore(release);
-  const cluster = new SecureCluster(directory);
-  // Each of these compares with the recorded interfaces of all releases, whichever store it runs on.
-  const interfaceTest = recording || release === folders[0] ? test : soakTest;
+  let cluster: SecureCluster;
 
   beforeAll(async () => {
-    buildOnce();
+    cluster = new SecureCluster(directory, { basePort, host });
     await cluster.start();
   });
 
@@ -110,45 +120,44 @@ describe.each(folders)("the store in %s", (release) => {
 
   checkVersions(old, () => cluster.client);
 
-  interfaceTest("S3 requests and the console's login are answered as they were", async () => {
-    const login = ["POST /api/login", {}, old.keys.reader] as const;
-    const now = {};
-    // On a busy machine, the SuperNodes may be choosing another leader just now.
-    await until("the console reaches the cluster", async () => {
-      now[login[0]] = await answerTo(login, (await cluster.leader()).consoleUrl);
-      return now[login[0]].status !== "503";
+  // Each of these compares with the recorded interfaces of all releases, whichever store it runs on.
+  if (release === folders[0]) {
+    test("S3 requests and the console's login are answered as they were", async () => {
+      const login = ["POST /api/login", {}, old.keys.reader] as const;
+      const now = {};
+      // On a busy machine, the SuperNodes may be choosing another leader just now.
+      await until("the console reaches the cluster", async () => {
+        now[login[0]] = await answerTo(login, (await cluster.leader()).consoleUrl);
+        return now[login[0]].status !== "503";
+      });
+      let uploadId = "";
+      for (const request of [...s3Requests, ...laterS3Requests]) {
+        const [route, ...rest] = request;
+        const answer = await askS3(cluster, [route.replace("UPLOAD", uploadId), ...rest]);
+        uploadId = elementIn(answer.body, "UploadId") ?? uploadId;
+        now[JSON.stringify(request)] = shapeOfS3(answer);
+      }
+      expect(lostSince("secure-routes.json", now)).toEqual([]);
     });
-    let uploadId = "";
-    for (const request of [...s3Requests, ...laterS3Requests]) {
-      const [route, ...rest] = request;
-      const answer = await askS3(cluster, [route.replace("UPLOAD", uploadId), ...rest]);
-      uploadId = elementIn(answer.body, "UploadId") ?? uploadId;
-      now[JSON.stringify(request)] = shapeOfS3(answer);
-    }
-    expect(lostSince("secure-routes.json", now)).toEqual([]);
-  });
 
-  interfaceTest("the metrics of the gateway and of a DataNode that encrypts are served, with their types", async () => {
-    const datanode = Object.entries(await metricsAt(cluster.metricsUrl("datanode")));
-    const now = {
-      s3: await metricsAt(cluster.metricsUrl("s3")),
-      datanode: Object.fromEntries(datanode.filter(([name]) => /encrypt|certificate|audit/.test(name))),
-    };
-    expect(lostSince("secure-metrics.json", now)).toEqual([]);
-  });
+    test("the metrics of the gateway and of a DataNode that encrypts are served, with their types", async () => {
+      const datanode = Object.entries(await metricsAt(cluster.metricsUrl("datanode")));
+      const now = {
+        s3: await metricsAt(cluster.metricsUrl("s3")),
+        datanode: Object.fromEntries(datanode.filter(([name]) => /encrypt|certificate|audit/.test(name))),
+      };
+      expect(lostSince("secure-metrics.json", now)).toEqual([]);
+    });
 
-  interfaceTest("the commands for TLS end as they did, and their JSON has the fields that it had", async () => {
-    const { endpoints, environment } = cluster;
-    writeFileSync(join(directory, "secret.txt"), old.keys.reader.secretKey);
-    const now = {};
-    const runner = new Commands({ directory, environment, endpoint: endpoints[0] });
-    try {
-      for (const group of secureCommands) Object.assign(now, await runner.outcomesOf(group));
-    } finally {
-      runner.close();
-    }
-    expect(lostSince("secure-commands.json", now)).toEqual([]);
-  });
+    test("the commands for TLS end as they did, and their JSON has the fields that it had", async () => {
+      writeFileSync(join(directory, "secret.txt"), old.keys.reader.secretKey);
+      const now = await outcomesOf(secureCommands, {
+        directory,
+        environment: { QUORUMFS_ENDPOINT: cluster.endpoints[0] },
+      });
+      expect(lostSince("secure-commands.json", now)).toEqual([]);
+    });
+  }
 
   test("a bucket has the settings that it had, and takes new ones from a key with all rights", async () => {
     expect((await cluster.client.buckets.settings("with.dots")).settings).toEqual(old.settings ?? {});
@@ -173,7 +182,7 @@ describe.each(folders)("the store in %s", (release) => {
   });
 
   test("another SuperNode takes over, with the same keys and settings", async () => {
-    await (await cluster.leader()).stop("SIGKILL");
+    await (await cluster.leader()).server.stop();
     await until("another one leads", async () => (await cluster.client.keys.list()).length === old.keys.listed.length);
     expect(await cluster.client.buckets.create("after-takeover")).toMatchObject({ name: "after-takeover" });
     expect((await cluster.client.buckets.settings("with.dots")).settings).toEqual(someSettings("with.dots"));

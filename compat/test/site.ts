@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { connect, formatLogin, logIn, type Login, type QuorumFs } from "@quorumfs/client";
 import { localPorts, Program } from "@quorumfs/test-support";
 import { background, binaryScript } from "./clone.js";
-import { run } from "./command-line.js";
+import { type Place, quorumfs } from "./command-line.js";
 import { root } from "./make-machine-store.js";
 import { redirectingEnvironment } from "./redirect-ports.cjs";
 
@@ -61,11 +61,15 @@ export class Site {
     this.client = await connect({ endpoints: this.login.endpoints, login: this.login, timeoutMs: 60_000 });
   }
 
+  /** For command lines that go to this site. */
+  get place(): Place {
+    const environment = { QUORUMFS_ENDPOINT: this.server.address, QUORUMFS_LOGIN: this.loginFile };
+    return { directory: this.#directory, environment: { ...environment, QUORUMFS_TIMEOUT: "5m" } };
+  }
+
   /** Runs a command that must succeed. */
   async quorumfs(line: string): Promise<void> {
-    const environment = { QUORUMFS_ENDPOINT: this.server.address, QUORUMFS_LOGIN: this.loginFile };
-    const { code, stderr } = await run(["quorumfs", ...line.split(" ")], { directory: this.#directory, environment });
-    if (code !== 0) throw new Error(`${line} ended with code ${code}: ${stderr}`);
+    await quorumfs(line, this.place);
   }
 
   async stop(): Promise<void> {

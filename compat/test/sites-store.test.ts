@@ -9,7 +9,7 @@ import { buildOnce } from "@quorumfs/test-support";
 import { commands, salvageCommand, siteCommands } from "../0.4.0/commands.js";
 import { accountRequests, requests, s3Requests } from "../0.4.0/routes.js";
 import { compatDirectory, patienceMs } from "./clone.js";
-import { Commands, outcomeOf, run } from "./command-line.js";
+import { outcomeOf, outcomesOf, run } from "./command-line.js";
 import { answerTo, metricsAt, sessionAt } from "./console.js";
 import { root } from "./make-machine-store.js";
 import { ann, contentsOf, large, makeSitesStore, objects } from "./make-sites-store.js";
@@ -46,18 +46,6 @@ function useFreshStore(): void {
 }
 
 const textAt = async (site: Site, name: string, headers = {}) => (await askS3(site, [`GET /${name}`, headers])).body;
-
-async function outcomesOf(groups: typeof commands, variables = {}) {
-  const environment = { QUORUMFS_TIMEOUT: "2m", ...variables };
-  const runner = new Commands({ directory, endpoint: main.server.address, environment });
-  const outcomes = {};
-  try {
-    for (const group of groups) Object.assign(outcomes, await runner.outcomesOf(group));
-  } finally {
-    runner.close();
-  }
-  return outcomes;
-}
 
 describe("with both sites", () => {
   useFreshStore();
@@ -113,6 +101,11 @@ describe("with both sites", () => {
     for (const bucket of ["secrets", "restored"]) expect(await textAt(main, `${bucket}/parts`)).toBe("in parts");
   });
 
+  test("the new commands end as they did, and their JSON has the fields that it had", async () => {
+    writeFileSync(join(directory, "notes.txt"), "Bring milk.\n");
+    expect(lostSince("sites-main-commands.json", await outcomesOf(commands, main.place))).toEqual([]);
+  });
+
   test("the console and S3 answer as they did", async () => {
     const { consoleUrl } = main.server;
     const now = {};
@@ -134,19 +127,8 @@ describe("with both sites", () => {
 
   test("the commands for sites end as they did, and their JSON has the fields that it had", async () => {
     for (const site of [main, backup]) await site.quorumfs(`context add ${site.name} --login ${site.loginFile}`);
-    const now = await outcomesOf(siteCommands);
+    const now = await outcomesOf(siteCommands, main.place);
     expect(lostSince("sites-commands.json", now)).toEqual([]);
-  });
-});
-
-describe("with the main site alone", () => {
-  useFreshStore();
-
-  test("the other new commands end as they did, and their JSON has the fields that it had", async () => {
-    await main.start();
-    writeFileSync(join(directory, "notes.txt"), "Bring milk.\n");
-    const now = await outcomesOf(commands, { QUORUMFS_LOGIN: main.loginFile });
-    expect(lostSince("sites-main-commands.json", now)).toEqual([]);
   });
 });
 

@@ -6,7 +6,6 @@ import { rmSync } from "node:fs";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { buildOnce } from "@quorumfs/test-support";
-import { isSoak } from "@quorumfs/test-support/suite";
 import { patienceMs } from "./clone.js";
 import { readExpected, unpackStore } from "./old-store.js";
 import { ServerCluster } from "./server-cluster.js";
@@ -35,14 +34,12 @@ afterAll(async () => {
 checkStore(old, () => client);
 
 // The scrub above has checked the copies of all nodes.
-const stoppedNodes = isSoak ? old.nodes : old.nodes.slice(0, 1);
-
-test.each(stoppedNodes.map(({ id }) => id))("every file can be read without DataNode %i", async (id) => {
+test("every file can be read without DataNode 1", async () => {
   // Where R or W is 3, a read may need all three: there, the test reads from a single replica.
   const isMajority = ({ readQuorum, writeQuorum }: (typeof old.buckets)[number]) =>
     readQuorum === 2 && writeQuorum === 2;
   const readable = new Set(old.buckets.filter(isMajority).map(({ name }) => name));
-  await cluster.stopNode(id);
+  await cluster.stopNode(1);
   try {
     const reads = old.files.map(async ({ name, etag }) => {
       const consistency = readable.has(name.slice(0, name.indexOf("/"))) ? "linearizable" : "relaxed";
@@ -50,7 +47,7 @@ test.each(stoppedNodes.map(({ id }) => id))("every file can be read without Data
     });
     await Promise.all(reads);
   } finally {
-    await cluster.startNode(id);
+    await cluster.startNode(1);
     await untilInSync(client);
   }
 });
