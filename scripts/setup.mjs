@@ -2,9 +2,9 @@
 // nothing changed. It runs before anything is installed, hence plain JavaScript and Node's own modules only.
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { constants } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 export const root = fileURLToPath(new URL("..", import.meta.url));
@@ -41,20 +41,20 @@ export async function setUp({ quiet = false } = {}) {
     writeFileSync(installStamp, install);
   }
 
-  const build = buildFingerprint(install);
-  if (read(buildStamp) !== build) {
-    rmSync(buildStamp, { force: true });
-    await run("building", process.execPath, [join(root, "scripts/build.mjs")], {
-      advice: "fix the errors above, then try again",
-      quiet,
-    });
-    writeFileSync(buildStamp, build);
-  }
+  await buildIfStale({ quiet });
 }
 
-/** Whether `setUp` has built the sources as they are now. */
-export function isBuilt() {
-  return read(buildStamp) === buildFingerprint(installFingerprint());
+/** Builds with the packages that are there, whoever has installed them, unless the sources are as they were last time. */
+export async function buildIfStale({ quiet = false } = {}) {
+  const build = buildFingerprint(installFingerprint());
+  if (read(buildStamp) === build) return;
+  rmSync(buildStamp, { force: true });
+  await run("building", process.execPath, [join(root, "scripts/build.mjs")], {
+    advice: "fix the errors above, then try again",
+    quiet,
+  });
+  mkdirSync(dirname(buildStamp), { recursive: true });
+  writeFileSync(buildStamp, build);
 }
 
 function read(path) {
