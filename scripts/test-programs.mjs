@@ -32,6 +32,7 @@ const debian = {
   sqlite3: "sqlite3",
   strace: "strace",
   "systemd-sysusers": "systemd-standalone-sysusers",
+  zsh: "zsh",
 };
 /** Installed apart from the others, because older systems lack some of them. */
 const debianContainers = {

@@ -3,7 +3,7 @@ const { statSync } = require("node:fs");
 
 // The installation takes longest. Drills and simulations are long too, however short their files are.
 const first =
-  /(install|site-drill|site-scripts|daily|processes\/network|test\/program)\.test\.ts$|testkit\/test\/(simulation|system)\//;
+  /(stories|sites|site-drill|site-scripts|daily|processes\/network|test\/program)\.test\.ts$|testkit\/test\/(simulation|install)\//;
 const weightOf = ({ path }) => statSync(path).size + (first.test(path) ? 2 ** 32 : 0);
 
 module.exports = class LongestFirst {
