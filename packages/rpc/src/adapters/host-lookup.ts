@@ -107,7 +107,8 @@ class Race {
   readonly #clock: Clock;
   readonly #open: (ip: string) => Socket;
   readonly #headStartMs: number;
-  readonly #waiting = new Set<Socket>();
+  /** The address of each socket. */
+  readonly #waiting = new Map<Socket, string>();
   readonly #cancelDeadline: CancelTimer;
   #cancelNext: CancelTimer = noop;
   #resolve: (winner: string | undefined) => void = noop;
@@ -125,18 +126,19 @@ class Race {
   end(winner: string | undefined): void {
     this.#cancelDeadline();
     this.#cancelNext();
-    for (const socket of this.#waiting) socket.destroy();
+    for (const socket of this.#waiting.keys()) socket.destroy();
     this.#waiting.clear();
     this.#resolve(winner);
   }
 
   #tryNext(): void {
     this.#cancelNext();
+    const left = [...this.#waiting.values(), ...this.#untried];
+    if (left.length <= 1) return this.end(left[0]);
     const ip = this.#untried.shift();
-    if (this.#untried.length === 0 && this.#waiting.size === 0) return this.end(ip);
     if (ip === undefined) return;
     const socket = this.#open(ip).on("error", noop);
-    this.#waiting.add(socket);
+    this.#waiting.set(socket, ip);
     socket.once("data", (bytes: Buffer) => (bytes[3] === frameTypes.settings ? this.end(ip) : socket.destroy()));
     socket.once("close", () => this.#waiting.delete(socket) && this.#tryNext());
     socket.write(greeting);

@@ -1,6 +1,8 @@
 import { X509Certificate } from "node:crypto";
 import { connect, type DetailedPeerCertificate } from "node:tls";
 import { QuorumError } from "@quorumfs/core";
+import { systemClock } from "@quorumfs/platform";
+import { connectPlainly } from "@quorumfs/rpc";
 
 const timeoutMs = 5_000;
 
@@ -12,11 +14,16 @@ const timeoutMs = 5_000;
  * @throws QuorumError `unavailable` if the server does not answer or has no TLS
  */
 export function fetchAuthorities(address: string): Promise<readonly string[]> {
-  const colon = address.lastIndexOf(":");
-  const host = address.slice(0, colon).replace(/^\[(.*)\]$/, "$1");
   return new Promise((resolve, reject) => {
-    const fail = (cause: NodeJS.ErrnoException): void => {
+    const plain = connectPlainly(address, systemClock());
+    let socket = plain;
+    const timer = setTimeout(() => fail(new Error(`no answer within ${timeoutMs / 1000} s`)), timeoutMs);
+    const close = (): void => {
+      clearTimeout(timer);
       socket.destroy();
+    };
+    const fail = (cause: NodeJS.ErrnoException): void => {
+      close();
       const advice =
         cause.code === "ECONNREFUSED"
           ? "the server runs; a single machine opens this port to others only with --host or --listen"
@@ -27,13 +34,14 @@ export function fetchAuthorities(address: string): Promise<readonly string[]> {
     // Certificates name nodes, not hosts, so any server name will do. TLS forbids an IP address as one.
     // Without `ca`, Node.js would first parse all public authorities, which takes 0.1 s.
     const tlsOptions = { ca: [], rejectUnauthorized: false, ALPNProtocols: ["h2"], servername: "quorumfs" };
-    const socket = connect({ host, port: Number(address.slice(colon + 1)), ...tlsOptions }, () => {
-      const chain = authoritiesOf(socket.getPeerCertificate(true));
-      socket.destroy();
-      resolve(chain);
+    plain.on("error", fail).once("connect", () => {
+      const secure = connect({ socket: plain, ...tlsOptions }, () => {
+        const chain = authoritiesOf(secure.getPeerCertificate(true));
+        close();
+        resolve(chain);
+      });
+      socket = secure.on("error", fail);
     });
-    socket.setTimeout(timeoutMs, () => fail(new Error(`no answer within ${timeoutMs / 1000} s`)));
-    socket.on("error", fail);
   });
 }
 

@@ -9,7 +9,7 @@ import { type ProveAuthorityRequest, type ProveAuthorityResponse, TrustServiceSe
 import { fetchAuthorities } from "../adapters/fetch-authorities.js";
 import { checkSkew } from "../credentials/clock-skew.js";
 import { dayKeyOf, dayOf, signingKeyFor } from "../credentials/day-keys.js";
-import { knownAuthority, type NetworkFor, withSuperNode } from "./enrol.js";
+import { firstAnswer, knownAuthority, type NetworkFor, withSuperNode } from "./enrol.js";
 import { fingerprintOf } from "./key-pair.js";
 
 const timeoutMs = 10_000;
@@ -31,7 +31,7 @@ export async function proveAuthority(options: {
   readonly networkFor: NetworkFor;
 }): Promise<ProvedAuthority> {
   const { address, pair, wallMs, networkFor } = options;
-  const [authority] = await fetchAuthorities(address);
+  const [authority] = await firstAnswer(address.split(","), fetchAuthorities);
   if (authority === undefined)
     throw denied(`${address} presents no certificate authority, so its cluster cannot be identified`);
   const fingerprint = fingerprintOf(authority);
