@@ -168,7 +168,7 @@ export class GatewayList {
    *
    * @throws QuorumError `precondition_failed` if none is running
    */
-  async runningUrl(signal: CancelSignal): Promise<string> {
+  async runningUrl(signal: CancelSignal, { allowsHttp }: { readonly allowsHttp: boolean }): Promise<string> {
     const { clock } = this.#options;
     for (;;) {
       const running = this.list().filter(({ up }) => up);
@@ -176,7 +176,7 @@ export class GatewayList {
       if (forOthers) return forOthers.url;
       const [local] = running;
       // On its own machine, a gateway also serves plain HTTP, for which nobody has to trust the cluster's certificate.
-      if (local) return local.url === `https://${local.address}` ? `http://${local.address}` : local.url;
+      if (local) return allowsHttp && local.url === `https://${local.address}` ? `http://${local.address}` : local.url;
       if (signal.aborted || clock.nowMs() - this.#startedMs >= firstReportMs) {
         const message = "no S3 gateway is running, and links need one; start `quorumfs-s3`, or give a gateway's URL";
         throw new QuorumError({ code: "precondition_failed", message });

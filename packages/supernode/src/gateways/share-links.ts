@@ -11,6 +11,7 @@ import {
   invalidArgument,
   isAllowed,
   type Log,
+  may,
   maySee,
   notAllowed,
   parseAccessRule,
@@ -62,7 +63,8 @@ export async function createLink(
   const action = upload ? "s3:PutObject" : original ? "s3:GetObjectVersion" : "s3:GetObject";
   const target = { bucket: original ?? request.bucket, path: request.path };
   // The gateway decides again when the link is used, and knows the rest of the request then.
-  requireAction(principal, { action, ...target, isPartial: true, existing: "later" });
+  const asked = { action, ...target, isPartial: true, existing: "later" } as const;
+  requireAction(principal, asked);
   const file = parseFileName(formatFileName(request));
   if (validMs < 1000 || validMs > validMsMax) throw invalidArgument("a link can be valid for 1 second to 7 days");
   if (upload && versionId !== "") throw invalidArgument("a link for an upload cannot name a version");
@@ -70,8 +72,9 @@ export async function createLink(
   if (segments.some((segment) => segment === "." || segment === "..")) {
     throw invalidArgument("a path with . or .. between slashes cannot be shared, because browsers remove them");
   }
+  const allowsHttp = may(withoutTls(principal), asked);
   const gateway = new URL(
-    request.gatewayUrl ? parseGatewayUrl(request.gatewayUrl) : await gatewayList.runningUrl(signal),
+    request.gatewayUrl ? parseGatewayUrl(request.gatewayUrl) : await gatewayList.runningUrl(signal, { allowsHttp }),
   );
   const right = upload ? "write" : "read";
   const signer = await signerFor(call, { right, ...target }, options);
@@ -103,6 +106,21 @@ export async function createLink(
   // Logged but not recorded as an event: any key may create links, and could flood the event log.
   log.info("link.created", { ...file, right, key: signer.name, expiresAtMs });
   return { url: gateway.origin + path, expiresAtMs, key: signer.name };
+}
+
+/** The same caller over plain HTTP, which a policy may refuse. */
+function withoutTls(principal: Principal | undefined): Principal | undefined {
+  if (principal?.kind !== "key" || !principal.surroundings) return principal;
+  const { surroundings } = principal;
+  return {
+    ...principal,
+    surroundings: {
+      origins: surroundings.origins.map((origin) => ({ ...origin, isEncrypted: false })),
+      wallMs: () => surroundings.wallMs(),
+      bucketPolicy: (bucket) => surroundings.bucketPolicy(bucket),
+      hasPublicBucket: () => surroundings.hasPublicBucket(),
+    },
+  };
 }
 
 /** A link cannot outlive what has signed it; an expiry of 0 means never. */
