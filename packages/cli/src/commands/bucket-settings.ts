@@ -7,6 +7,7 @@ import {
   invalidArgument,
   isBasicPolicy,
   isBucketEncryption,
+  parseAccessRule,
   publicAccessBlock,
   publicAcls,
   publicFoldersChange,
@@ -177,9 +178,24 @@ export const set = command({
       const closed = closedRules(name, { before: settings, after: updatedInfo.settings }).join(" ");
       if (closed) context.printer.note(`No longer public: ${closed}. To add a folder to the others, use --add-public.`);
     }
+    if (values["remove-public"]) await noteStillPublic(context, name, { ...updatedInfo, prefixes: prefixes ?? [] });
     await print(context, name, updatedInfo);
   },
 });
+
+/** Folders within a closed one have rules of their own, and so may the key `anonymous`. */
+async function noteStillPublic(
+  context: Context,
+  bucket: string,
+  { settings, prefixes }: { readonly settings: BucketSettings; readonly prefixes: readonly string[] },
+): Promise<void> {
+  const { keys } = await context.cluster();
+  const ofKey = await keys.removeAnonymousRules(bucket, { ...operationOptions(context), dryRun: true });
+  const open = [...publicRules(settings, bucket), ...ofKey.map(parseAccessRule)]
+    .filter((rule) => prefixes.some((prefix) => prefix.startsWith(rule.prefix) || rule.prefix.startsWith(prefix)))
+    .map(formatAccessRule);
+  if (open.length > 0) context.printer.note(`Still public: ${open.join(" ")}. --public none closes everything.`);
+}
 
 /** @returns what `--add-public` or `--remove-public` asks for, or undefined without them */
 function foldersOf(values: {

@@ -38,6 +38,13 @@ test.each([
   expect(await run(`bucket set files ${flags}`)).toMatchObject({ code: 2, err: expect.stringContaining(reason) });
 });
 
+test("--remove-public names what stays open within the folder", async () => {
+  await run("bucket set files --public read --prefix d/ --prefix d/inner/");
+  await fs.keys.create("anonymous", { allow: ["read:files/d/key/"] });
+  const { err } = await run("bucket set files --remove-public --prefix d/");
+  expect(err).toContain("Still public: read:files/d/inner/ read:files/d/key/.");
+});
+
 test("a rule for a bucket that does not exist gets a warning", async () => {
   const { code, err } = await run("key create app --allow all:fotos --allow read:files --allow list:*");
   expect([code, err.match(/no bucket \S+/g)]).toEqual([0, ["no bucket fotos;"]]);

@@ -17,6 +17,7 @@ interface Folder {
 
 /** What `mc` adds to any access to objects, and is of no use without it. */
 export const supportingActions = ["s3:GetBucketLocation", "s3:ListBucketMultipartUploads"];
+const readingActions = ["s3:GetObject", "s3:ListBucket"];
 
 /**
  * @param folders what everybody may do in each from now on; no actions close it
@@ -28,10 +29,12 @@ export function publicFoldersChange(
   folders: readonly { readonly prefix: string; readonly actions: readonly PolicyAction[] }[],
 ): BucketSettingsChange {
   if (folders.some(({ prefix }) => prefix.includes("*"))) throw invalidArgument("give the prefix without a *");
-  const kept = folders.reduce(
-    (statements, { prefix }) => withoutPublicFolder(statements, { bucket, prefix }),
-    statementsIn(settings.policy),
-  );
+  const kept = folders.reduce((statements, { prefix, actions }) => {
+    // Opening a folder changes only how it may be read.
+    const untouched = actions.length > 0 ? statements.filter((one) => !onlyAllows(one, readingActions)) : [];
+    const others = statements.filter((one) => !untouched.includes(one));
+    return [...untouched, ...withoutPublicFolder(others, { bucket, prefix })];
+  }, statementsIn(settings.policy));
   // The bucket's own ACL opens all of it.
   const dropsAcl = settings.acl !== undefined && folders.some(({ prefix }) => prefix === "");
   const { policy: _before, acl, ...others } = settings;
@@ -62,8 +65,7 @@ export function publicRules(settings: BucketSettings, bucket: string): readonly 
 /** Takes away what everybody may do with exactly this prefix, in our own form and in that of `mc`. */
 export function withoutPublicFolder(statements: readonly Statement[], folder: Folder): Statement[] {
   const remaining = statements.flatMap((one) => (isForEverybody(one) ? narrowed(one, folder) : [one]));
-  const isSupport = (one: Statement) =>
-    isForEverybody(one) && listOf(one["Action"] ?? "*").every((action) => supportingActions.includes(String(action)));
+  const isSupport = (one: Statement) => onlyAllows(one, supportingActions);
   return remaining.some((one) => isForEverybody(one) && !isSupport(one))
     ? remaining
     : remaining.filter((one) => !isSupport(one));
@@ -94,6 +96,10 @@ function narrowed(statement: Statement, { bucket, prefix }: Folder): Statement[]
     return others.length > 0 ? [{ ...statement, Resource, Condition: rest }] : [];
   }
   return [{ ...statement, Resource }];
+}
+
+function onlyAllows(statement: Statement, actions: readonly string[]): boolean {
+  return isForEverybody(statement) && listOf(statement["Action"] ?? "*").every((one) => actions.includes(String(one)));
 }
 
 export function isForEverybody({ Effect, Principal }: Statement): boolean {

@@ -24,6 +24,11 @@ test("closing a folder keeps the others in the same statement, a folder for uplo
   expect(JSON.parse(publicFoldersChange({ policy }, "box", [close("a/")]).policy).Statement).toContainEqual(deny);
 });
 
+test("opening a folder for reading leaves it open for uploads", () => {
+  const policy = policyOf(allow("s3:PutObject", `${arn}/inbox/*`));
+  expect(openAfter({ policy }, read("inbox/"))).toEqual(["read,write:box/inbox/"]);
+});
+
 test.each([
   ["policy", { policy: policyOf(allow(["s3:GetObject", "s3:ListBucket"], [arn, `${arn}/*`])) }],
   ["ACL", { acl: "public-read" }],

@@ -49,7 +49,7 @@ export function changePublicAccess(bucket: EditedBucket): Promise<void> {
     build: () => [
       each({
         parent: h("div", { class: "stack" }),
-        items: rows,
+        items: () => rows(),
         key: ({ id }) => id,
         build: (row) => rowFields(row()),
       }),
