@@ -2850,6 +2850,11 @@ interface ShareOptions extends OperationOptions {
   readonly versionId?: string | undefined;
   /** Like `https://s3.example.com`. Default: the URL of a running gateway. */
   readonly gatewayUrl?: string | undefined;
+  /**
+   * If the default gateway serves only its own machine, use plain HTTP, for which nobody has to trust the cluster's
+   * certificate. The link keeps HTTPS if a policy asks for that, and before release 0.7.0.
+   */
+  readonly prefersHttp?: boolean | undefined;
 }
 interface ShareLink {
   /** Anyone with this URL can use it, without credentials. */

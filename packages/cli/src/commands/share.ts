@@ -26,7 +26,13 @@ export const share = command({
   ],
   async run({ operands: [name = ""], values }, context) {
     const { expires, upload, "version-id": versionId, url } = values;
-    const options = { ...operationOptions(context), validMs: parseDuration(expires), upload, versionId };
+    const options = {
+      ...operationOptions(context),
+      validMs: parseDuration(expires),
+      upload,
+      versionId,
+      prefersHttp: true,
+    };
     const cluster = await context.cluster();
     const gateways = url === undefined ? await gatewaysOf(cluster, operationOptions(context)) : [];
     const running = gateways.filter(({ state }) => state === "up");

@@ -144,6 +144,11 @@ export interface ShareOptions extends OperationOptions {
   readonly versionId?: string | undefined;
   /** Like `https://s3.example.com`. Default: the URL of a running gateway. */
   readonly gatewayUrl?: string | undefined;
+  /**
+   * If the default gateway serves only its own machine, use plain HTTP, for which nobody has to trust the cluster's
+   * certificate. The link keeps HTTPS if a policy asks for that, and before release 0.7.0.
+   */
+  readonly prefersHttp?: boolean | undefined;
 }
 
 export interface ShareLink {
@@ -210,11 +215,11 @@ export function gatewaysOf(control: ControlPlane): Gateways {
 }
 
 export async function createLink(control: ControlPlane, name: string, options: ShareOptions): Promise<ShareLink> {
-  const { validMs = validMsDefault, upload = false, versionId = "", gatewayUrl = "" } = options;
+  const { validMs = validMsDefault, upload = false, versionId = "", gatewayUrl = "", prefersHttp } = options;
   if (!Number.isSafeInteger(validMs) || validMs < 0) {
     throw invalidArgument(`validMs must be a whole number of milliseconds, got ${validMs}`);
   }
-  const request = { ...parseFileName(name), validMs, upload, versionId, gatewayUrl };
+  const request = { ...parseFileName(name), validMs, upload, versionId, gatewayUrl, prefersHttp };
   const { url, expiresAtMs, key } = await control.ask(AccessServiceService.createLink, request, toCallOptions(options));
   return { url, method: upload ? "PUT" : "GET", expiresAt: wallDate(expiresAtMs), key };
 }

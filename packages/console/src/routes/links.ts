@@ -59,7 +59,11 @@ export function shareRoutes(options: {
       const gatewayUrl = reachable.find((url) => !isLoopback(new URL(url).hostname));
       const byDefault = pair && (reachable.length === 0 || validMs > gatewayValidMsMax) ? "console" : "gateway";
       if ((fields.oneOf("through", ["console", "gateway"]) ?? byDefault) === "gateway") {
-        const { url, expiresAt, key } = await cluster.share(fileNameOf(context), { ...call, gatewayUrl });
+        const { url, expiresAt, key } = await cluster.share(fileNameOf(context), {
+          ...call,
+          gatewayUrl,
+          prefersHttp: true,
+        });
         return { url, expiresAtMs: expiresAt.getTime(), key };
       }
       if (!pair) throw invalidArgument("the console serves links only under quorumfs-server, and only of access keys");

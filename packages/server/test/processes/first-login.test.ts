@@ -34,12 +34,14 @@ testOnLinux("a login gets past an address that hangs", async () => {
   expect(login.authority).toContain("BEGIN CERTIFICATE");
 });
 
-test("a share link works without a certificate, unless a policy asks for TLS", async () => {
+test("a share link can do without a certificate, unless a policy asks for TLS", async () => {
   const client = await machine.client();
   await client.put("files/a", "hello");
-  expect(await (await fetch((await client.share("files/a")).url)).text()).toBe("hello");
+  const urlFor = async (options) => (await client.share("files/a", options)).url;
+  expect(await (await fetch(await urlFor({ prefersHttp: true }))).text()).toBe("hello");
+  expect(await urlFor({})).toMatch(/^https:/);
   const Condition = { Bool: { "aws:SecureTransport": "false" } };
   const Statement = { Effect: "Deny", Principal: "*", Action: "s3:*", Resource: "arn:aws:s3:::files/*", Condition };
   await client.buckets.setSettings("files", { policy: JSON.stringify({ Statement }) });
-  expect((await client.share("files/a")).url).toMatch(/^https:/);
+  expect(await urlFor({ prefersHttp: true })).toMatch(/^https:/);
 });

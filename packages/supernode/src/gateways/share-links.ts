@@ -72,7 +72,7 @@ export async function createLink(
   if (segments.some((segment) => segment === "." || segment === "..")) {
     throw invalidArgument("a path with . or .. between slashes cannot be shared, because browsers remove them");
   }
-  const allowsHttp = may(withoutTls(principal), asked);
+  const allowsHttp = request.prefersHttp === true && may(withoutTls(principal), asked);
   const gateway = new URL(
     request.gatewayUrl ? parseGatewayUrl(request.gatewayUrl) : await gatewayList.runningUrl(signal, { allowsHttp }),
   );

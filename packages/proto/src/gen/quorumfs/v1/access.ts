@@ -482,6 +482,11 @@ export interface CreateLinkRequest {
   versionId: string;
   /** Empty means the URL of a running gateway. */
   gatewayUrl: string;
+  /**
+   * Without a gateway_url: use plain HTTP if the gateway serves only its own machine, and no policy asks for TLS.
+   * Ignored before 0.7.0.
+   */
+  prefersHttp?: boolean | undefined;
 }
 
 export interface CreateLinkResponse {
@@ -4834,7 +4839,7 @@ export const Gateway: MessageFns<Gateway> = {
 };
 
 function createBaseCreateLinkRequest(): CreateLinkRequest {
-  return { bucket: "", path: "", upload: false, validMs: 0, versionId: "", gatewayUrl: "" };
+  return { bucket: "", path: "", upload: false, validMs: 0, versionId: "", gatewayUrl: "", prefersHttp: undefined };
 }
 
 export const CreateLinkRequest: MessageFns<CreateLinkRequest> = {
@@ -4856,6 +4861,9 @@ export const CreateLinkRequest: MessageFns<CreateLinkRequest> = {
     }
     if (message.gatewayUrl !== "") {
       writer.uint32(50).string(message.gatewayUrl);
+    }
+    if (message.prefersHttp !== undefined) {
+      writer.uint32(56).bool(message.prefersHttp);
     }
     return writer;
   },
@@ -4921,6 +4929,14 @@ export const CreateLinkRequest: MessageFns<CreateLinkRequest> = {
             message.gatewayUrl = reader.string();
             continue;
           }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.prefersHttp = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4944,6 +4960,7 @@ export const CreateLinkRequest: MessageFns<CreateLinkRequest> = {
     message.validMs = object.validMs ?? 0;
     message.versionId = object.versionId ?? "";
     message.gatewayUrl = object.gatewayUrl ?? "";
+    message.prefersHttp = object.prefersHttp ?? undefined;
     return message;
   },
 };
