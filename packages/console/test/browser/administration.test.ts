@@ -260,7 +260,7 @@ describe(`on a screen of ${screen.width} px`, () => {
     await see("read in press/*", panel("Access"));
     await press("Public access");
     await press("Add a folder", dialog());
-    await choose("read and list");
+    await choose("read");
     await field("Only below this prefix").fill("logos/");
     await submit("Save");
     await see("in logos/*", panel("Access"));
