@@ -62,17 +62,31 @@ const virtual = ["core", "client", "datanode", "supernode", "workload-generator"
     .map((file) => folder + file.replace(/\.test\.ts$/, "(?=\\.test)"));
 });
 
+/** @param byPackage a pattern for paths below each package's folder `test`, without `.test.ts` */
+const filesOf = (byPackage: Readonly<Record<string, string>>) =>
+  Object.entries(byPackage).map(([name, paths]) => `/packages/${name}/test/(${paths})(?=\\.test)`);
+
 /** The integration tests that `npm test` runs: one file for each main feature. */
-const mainFeatures = Object.entries({
-  cli: "apply|backup-moment|share",
-  client: "operations|missing-quorum|copy|watch|without-supernode",
-  connectors: "bucket-rules|site",
-  datanode: "replicas|versions",
-  mount: "file-system",
-  "s3-gateway": "bucket-settings|coding|encryption|snapshots|website",
-  security: "access-keys|audit",
-  supernode: "growth|supernodes",
-}).map(([name, files]) => `/packages/${name}/test/integration/(${files})(?=\\.test)`);
+const mainFeatures = filesOf({
+  cli: "integration/(apply|backup-moment|share)",
+  client: "integration/(operations|missing-quorum|copy|watch|without-supernode)",
+  connectors: "integration/(bucket-rules|site)",
+  console: "server/api",
+  mount: "integration/file-system",
+  "s3-gateway": "integration/(bucket-settings|coding|encryption|snapshots|versions|website)",
+  security: "integration/(access-keys|audit)",
+  supernode: "integration/(growth|supernodes)",
+});
+
+/** Unit tests of four CPU seconds or more, for which `npm test` has no time. CI runs them. */
+const costly = filesOf({
+  client: "transfer/(staging|append|uploads)|operation/(overload|pinned-writes)",
+  datanode:
+    "content/files/retention(-histories)?|damage/spare/spare-records|maintain/(resync/catch-up|rebalance/moves|gc/tombstones)",
+  storage: "disk/(lmdb-disk|prefetch)|content/content-files|encryption/encrypted-disk",
+  supernode: "service/(layout|state)|copy/open-store",
+  testkit: "nemesis/s3-load",
+});
 
 /**
  * A test file belongs to the first project that has a pattern for its path. scripts/test.mjs says which command runs
@@ -88,12 +102,13 @@ const patterns = {
   // These watch how a cluster reacts in real time, so nothing may compete with them for the processors.
   faults: ["/test/faults/", "/packages/console/test/browser/", "/packages/testkit/test/nemesis/run"],
   alone: ["/test/alone/"],
-  integration: [...mainFeatures, "/packages/console/test/server/api", "/test/smoke/"],
+  integration: [...mainFeatures, "/test/smoke/"],
   // All other whole clusters in the test's own process.
   clusters: ["/test/integration/", "/packages/console/test/server/"],
   // Virtual time: these only compute.
   mutants: ["/packages/testkit/test/(coding/|control/|system/|(simulation|versions)/mutants)"],
   simulation: ["/packages/testkit/test/simulation/"],
+  costly,
   virtual,
   unit: ["/packages/[^/]+/test/", "/deploy/test/"],
 };
@@ -112,7 +127,7 @@ const config: Config = {
     testPathIgnorePatterns: ["/node_modules/", ...all.slice(0, index).flatMap(([, earlier]) => earlier)],
     // In the other projects, the few tests that start a command call `buildOnce`.
     ...(["soak", "processes", "faults"].includes(name) && { globalSetup: "<rootDir>/scripts/test-build.mjs" }),
-    setupFilesAfterEnv: ["mutants", "simulation", "virtual"].includes(name)
+    setupFilesAfterEnv: ["mutants", "simulation", "costly", "virtual"].includes(name)
       ? ["<rootDir>/scripts/simulation-timeout.mjs"]
       : [],
   })),

@@ -52,6 +52,7 @@ const suites = {
   },
   long: {
     mutants: { title: "mutation tests, and simulations of whole clusters", ...computing },
+    costly: { title: "costly unit tests", workers: allCores, flags: [memoryLimit], joins: "unit" },
     clusters: { title: "other integration tests", workers: 2, joins: "integration" },
     alone: { title: "tests that need the machine for themselves", workers: 1 },
     faults: { title: "faults, overload and the browser", workers: 1 },
@@ -61,8 +62,9 @@ const suites = {
   soak: {
     simulation: { title: "all other histories", workers: allCores, background: true },
     mutants: { title: "all other seeds of whole clusters", workers: allCores, background: true },
-    virtual: { title: "unit tests that only compute, with all seeds", workers: 1 },
-    unit: { title: "other unit tests with all seeds", workers: 1 },
+    virtual: { title: "unit tests that only compute, with all seeds", workers: allCores },
+    unit: { title: "other unit tests with all seeds", workers: allCores },
+    costly: { title: "costly unit tests with all seeds", workers: allCores, joins: "unit" },
     integration: { title: "all variants of the main features", workers: 2 },
     clusters: { title: "all variants of other integration tests", workers: 2, joins: "integration" },
     soak: { title: "minutes of load and of faults", workers: 1 },
