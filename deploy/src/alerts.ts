@@ -84,7 +84,7 @@ export const alerts: readonly Alert[] = [
     summary: "{{ $value }} SuperNodes are down",
     description: "They do not answer the leader.",
     meaning: "Everything works, but the next failure of a SuperNode may leave the others without a majority.",
-    todo: "Find them with `quorumfs supernode list`. Start them, or [replace them](SUPERNODES.md#replace-a-supernode).",
+    todo: "Find them with `quorumfs supernode list`. Start them, or [replace them](NODES.md#replace-a-supernode).",
   },
   {
     name: "CannotWrite",
@@ -212,7 +212,7 @@ export const alerts: readonly Alert[] = [
     summary: "The clock of DataNode {{ $labels.node }} is wrong",
     description: "Its machine's clock is more than a minute off the cluster's time.",
     meaning:
-      "A machine's clock is over a minute off. Its DataNode goes by [the cluster's time](TIME.md), so no data is at risk. But its machine may be unable to make TLS connections, and one more failure may pause expiry.",
+      "A machine's clock is over a minute off. Its DataNode goes by [the cluster's time](NODES.md#clocks), so no data is at risk. But its machine may be unable to make TLS connections, and one more failure may pause expiry.",
     todo: "Correct the clock, and run chrony or systemd-timesyncd there. No restart is needed.",
   },
   {
@@ -224,7 +224,7 @@ export const alerts: readonly Alert[] = [
     description: "No majority of machines agrees on the time, or the clock of the only machine has leapt.",
     meaning:
       "A DataNode is not sure of the time. Reads and writes go on, but no retention ends, lifecycle rules remove nothing, and abandoned uploads keep their space.",
-    todo: "Run `quorumfs doctor`, which says [how to go on](TIME.md#when-expiry-pauses).",
+    todo: "Run `quorumfs doctor`, which says [how to go on](NODES.md#when-expiry-pauses).",
   },
   {
     name: "NodeFull",

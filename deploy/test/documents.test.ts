@@ -13,7 +13,7 @@ const read = (path: string): string => readFileSync(new URL(path, repositoryRoot
 const documents = [
   "README.md",
   "CONTRIBUTING.md",
-  ...readdirSync(new URL("docs", repositoryRoot))
+  ...readdirSync(new URL("docs", repositoryRoot), { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".md"))
     .map((name) => `docs/${name}`),
 ];
@@ -45,8 +45,17 @@ describe("documents", () => {
   });
 
   test("the manual's index lists every page", () => {
-    const pages = documents.filter((path) => path.startsWith("docs/") && path !== "docs/README.md");
+    // SUPERNODES.md only forwards the links of earlier releases.
+    const pages = documents.filter((path) => /^docs\/(?!README|SUPERNODES|protocol\/)/.test(path));
     expect(pages.filter((path) => !read("docs/README.md").includes(`](${path.slice("docs/".length)})`))).toEqual([]);
+  });
+
+  test("PROTOCOL.md names each section of its parts, since the code cites them through it", () => {
+    const index = read("docs/PROTOCOL.md").split("## The other parts")[1]?.replaceAll(/\s+/g, " ");
+    const parts = documents.filter((path) => path.startsWith("docs/protocol/"));
+    const sections = parts.flatMap((path) => read(path).match(/(?<=^##+ ).*/gm) ?? []);
+    expect(sections).toContain("Receipts");
+    expect(sections.filter((section) => !index?.includes(section))).toEqual([]);
   });
 
   test("alerts and dashboards have unique names", () => {

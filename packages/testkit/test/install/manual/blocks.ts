@@ -11,14 +11,12 @@ const pages = [
   "README.md",
   "docs/TUTORIAL.md",
   "docs/OPERATIONS.md",
-  "docs/MACHINES.md",
   "docs/MONITORING.md",
   "docs/NODES.md",
   "docs/UPGRADE.md",
   "docs/SECURITY.md",
   "docs/AUDIT.md",
   "docs/ENCRYPTION.md",
-  "docs/SUPERNODES.md",
   "docs/RECOVERY.md",
 ] as const;
 export type Page = (typeof pages)[number];

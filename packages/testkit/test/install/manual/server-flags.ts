@@ -45,7 +45,7 @@ export function describeServerFlags(installation): void {
       await withNamedKeys.stop();
     });
 
-    step("docs/MACHINES.md", "--processes auto", "use all cores", async ({ text }) => {
+    step("docs/NODES.md", "--processes auto", "use all cores", async ({ text }) => {
       // A limit on the cores keeps the test small on a large machine.
       const cores =
         '$(awk \'/Cpus_allowed_list/ { split($2, n, /[-,]/); print n[1] (n[2] ? "," n[2] : "") }\' /proc/self/status)';

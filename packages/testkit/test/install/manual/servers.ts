@@ -140,8 +140,8 @@ export function describeServers(installation: Installation): void {
       expect(await admin("quorumfs status")).toContain("N = 3");
     });
 
-    notRun("docs/MACHINES.md", "--disks /mnt", "needs disks; processes/disks.test.ts runs it on directories");
-    notRun("docs/MACHINES.md", "quorumfs token > /mnt", "needs disks; processes/disks.test.ts runs it on directories");
+    notRun("docs/NODES.md", "--disks /mnt", "needs disks; processes/disks.test.ts runs it on directories");
+    notRun("docs/NODES.md", "quorumfs token > /mnt", "needs disks; processes/disks.test.ts runs it on directories");
 
     let old = "";
 

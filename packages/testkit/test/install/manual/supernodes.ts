@@ -1,11 +1,11 @@
-/** Tests the manual installation in docs/OPERATIONS.md, then docs/SUPERNODES.md, and then docs/RECOVERY.md. */
+/** Tests the manual installation in docs/OPERATIONS.md, then docs/NODES.md, and then docs/RECOVERY.md. */
 import { expect, test } from "@jest/globals";
 import type { Installation } from "../installation.js";
 import { type Job, timeoutMs } from "../shell.js";
 import { describeHosts } from "./hosts.js";
 import { recoverySteps } from "./recovery.js";
 
-const page = "docs/SUPERNODES.md";
+const page = "docs/NODES.md";
 const placeholder = "TOKEN@10.0.0.11:7000";
 
 export function describeSuperNodes(installation: Installation): void {
