@@ -40,6 +40,7 @@ await runBinary({
     return {
       ready: `schema ${config.schema}`,
       ended,
+      log,
       close: async () => {
         stop.abort();
         await ended.catch(noop);

@@ -122,6 +122,7 @@ async function start(config: ServerConfig): Promise<Running> {
   leaveHealthCheckNote(listen, http.port, log);
   return {
     ended: server.run(),
+    log,
     closeTimeoutMs: closeTimeoutMsFor(places.plan.length),
     close: async () => {
       await server.close();

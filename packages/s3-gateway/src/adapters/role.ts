@@ -72,6 +72,7 @@ async function serveWithWorkers(
   started.workers = workers;
   return {
     ready: addressOf(config.gateway.host, workers.port),
+    log,
     closeTimeoutMs: closeTimeoutMsFor(1),
     close: async () => {
       await workers.close();
@@ -161,7 +162,7 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
   started.port = Number(gateway.address.slice(gateway.address.lastIndexOf(":") + 1));
   // The setting is for the whole process, so a DataNode beside the gateway makes it.
   if (!host.isShared) keepHeapHeadroom();
-  return { ready: gateway.address, close: cleanup.run };
+  return { ready: gateway.address, log, close: cleanup.run };
 }
 
 async function openMetricsPage(

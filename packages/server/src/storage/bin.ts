@@ -16,7 +16,7 @@ const channel = parentPort
   : followParent(stopAll);
 assert(channel !== undefined, "only quorumfs-server starts this");
 if (parentPort) serveOtherThread(workerData as MessagePort);
-else for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.once(signal, stopAll);
+else process.once("SIGINT", stopAll).once("SIGTERM", stopAll).on("SIGHUP", noop);
 process.stderr.on("error", noop);
 conserveMemory();
 

@@ -1,32 +1,49 @@
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { expect, test } from "@jest/globals";
+import { testOnLinux } from "@quorumfs/test-support/needs";
 import { carrierOf } from "../../src/process/index.js";
 
 const library = new URL("../../../service/dist/process/index.js", import.meta.url).href;
 
-/** A service that receives a signal in the same event loop turn in which it finishes starting. */
-const service = `
+/** A service that receives signals in the same event loop turn in which it finishes starting. */
+const serviceThatGets = (...signals: string[]) => `
   const { runBinary } = await import(${JSON.stringify(library)});
   await runBinary({
     name: "service", description: "", version: "1", settings: {}, examples: [],
     configOf: () => ({}),
     start: async () => {
-      process.kill(process.pid, "SIGTERM");
-      return { ready: "now", close: async () => console.log("closed") };
+      for (const signal of ${JSON.stringify(signals)}) process.kill(process.pid, signal);
+      const log = { info: (event, { reason }) => console.log(event, reason) };
+      return { ready: "now", log, close: async () => console.log("closed") };
     },
   });
 `;
+const options = { encoding: "utf8", timeout: 120_000, killSignal: "SIGKILL" } as const;
+const run = (program: string) => spawnSync(process.execPath, ["--input-type=module", "--eval", program], options);
 
-test("a signal that arrives just as a service finishes starting is not lost", async () => {
-  const child = spawn(process.execPath, ["--input-type=module", "--eval", service], {
-    timeout: 10_000,
-    killSignal: "SIGKILL",
+test("without a terminal, a service ignores SIGHUP, and logs the SIGTERM that arrives just as it has started", () => {
+  expect(run(serviceThatGets("SIGHUP", "SIGTERM"))).toMatchObject({
+    status: 0,
+    stdout: "ready now\nprocess.stopping it got SIGTERM\nclosed\n",
   });
-  const said: string[] = [];
-  child.stdout.on("data", (data) => said.push(String(data)));
-  const [code] = (await once(child, "close")) as [number | null];
-  expect({ code, said: said.join("") }).toEqual({ code: 0, said: "ready now\nclosed\n" });
+});
+
+testOnLinux("on a terminal, SIGHUP stops a service in good order, even if it comes twice", () => {
+  const env = { ...process.env, NODE: process.execPath, PROGRAM: serviceThatGets("SIGHUP", "SIGHUP") };
+  const command = '"$NODE" --input-type=module --eval "$PROGRAM"';
+  expect(spawnSync("script", ["-qec", command, "/dev/null"], { ...options, env })).toMatchObject({
+    status: 0,
+    stdout: expect.stringMatching(/process.stopping it got SIGHUP.*nohup\s+closed/),
+  });
+});
+
+test("a service does not start on a 32-bit system", () => {
+  const program = `await import(${JSON.stringify(library)}); Object.defineProperty(process, "arch", { value: "arm" });`;
+  expect(run(program + serviceThatGets("SIGTERM"))).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining("use a 64-bit system"),
+  });
 });
 
 test("killing a role's process also kills its workers", async () => {

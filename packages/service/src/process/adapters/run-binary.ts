@@ -1,4 +1,4 @@
-import { type Clock, exitCodeOf, QuorumError } from "@quorumfs/core";
+import { type Clock, exitCodeOf, invalidArgument, type Log, QuorumError } from "@quorumfs/core";
 import { processClock } from "@quorumfs/platform";
 import type { InferredOptionTypes } from "yargs";
 import { withSourceLines } from "../../log/adapters/source-lines.js";
@@ -9,6 +9,7 @@ import { type Guest, guestOf } from "../guest.js";
 import { closeTimeoutMs as closeTimeoutMsDefault } from "../host.js";
 import { type Launch, linkOf, onlyRole, type Values } from "../messages.js";
 import { followParent, hasParent } from "./parent.js";
+import { SignalWatch } from "./signal-watch.js";
 import { conserveMemory } from "./thread-memory.js";
 
 /** A handle to the service that a binary has started. */
@@ -17,6 +18,8 @@ export interface Running {
   readonly ready?: string;
   /** Settles if the service stops by itself; a rejection sets the exit code. If absent, only a signal stops it. */
   readonly ended?: Promise<unknown>;
+  /** Is told why the process stops. */
+  readonly log?: Log;
   /** Shuts the service down gracefully; called once. */
   close(): Promise<void>;
   /** After this long, `close` counts as failed. Default: 15 s. */
@@ -52,7 +55,7 @@ export interface Binary<S extends Settings, Config> extends ParseOptions<S> {
 }
 
 /**
- * The lifecycle of all our binaries: parse settings, start, print `ready`, wait for SIGINT, SIGTERM or SIGHUP, close,
+ * The lifecycle of all our binaries: parse settings, start, print `ready`, wait for a signal to stop, close,
  * exit 0. A second signal ends the process at once. An error prints one line on stderr and exits with the status for
  * its error code. Under a host, the settings come parsed, and the host is told of each step.
  */
@@ -64,10 +67,10 @@ export async function runBinary<S extends Settings, Config>(binary: Binary<S, Co
   });
   conserveMemory();
   // Until the service is up there is nothing to shut down gracefully, so a signal exits at once.
-  const signalWatch = new SignalWatch();
-  const channel = followParent(signalWatch.stop);
+  const signalWatch = new SignalWatch(binary.name);
+  const channel = followParent(() => signalWatch.stop("its parent process has ended"));
   const guest = channel && guestOf(linkOf(onlyRole, channel));
-  void guest?.stop.then(signalWatch.stop);
+  void guest?.stop.then(() => signalWatch.stop("its parent process has told it to"));
   const order = await guest?.start;
   try {
     const given = { args: process.argv.slice(2), environment: process.env };
@@ -76,6 +79,7 @@ export async function runBinary<S extends Settings, Config>(binary: Binary<S, Co
     const values = { ...parsed?.values, ...withDefaults(binary.settings, { ...parsed?.values, ...order?.values }) };
     const config = binary.configOf(values);
     if (parsed?.printConfig) return print(JSON.stringify(config, undefined, 2));
+    require64Bits();
     signalWatch.begin();
     // Keep the process alive: the clock's timers do not, and a binary may be waiting only for a retry or a signal.
     setInterval(() => undefined, 2 ** 30);
@@ -114,49 +118,10 @@ export function exitWithError(name: string, thrown: unknown): never {
   process.exit(exitCodeOf(printError(name, thrown).code));
 }
 
-/** The exit code for each signal: 128 plus the signal's number. */
-const signals = [
-  ["SIGINT", 130],
-  ["SIGTERM", 143],
-  ["SIGHUP", 129],
-] as const;
-
-/**
- * Handles this process's signals. Its listeners stay installed throughout, because Node.js drops a signal that arrives
- * while one listener is being replaced by another.
- */
-class SignalWatch {
-  #onSignal: (exitCode: number) => void = quit;
-  #isClosing = false;
-
-  /** Like a first SIGTERM. It never counts as a second signal. */
-  readonly stop = (): void => {
-    if (!this.#isClosing) this.#onSignal(143);
-  };
-
-  begin(): void {
-    for (const [signal, exitCode] of signals) process.on(signal, () => this.#onSignal(exitCode));
-  }
-
-  /** Resolves at the next signal instead of exiting. Any later signal ends the process at once. */
-  next(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#onSignal = () => {
-        this.quitFromNowOn();
-        resolve();
-      };
-    });
-  }
-
-  /** Any signal ends the process at once. */
-  quitFromNowOn(): void {
-    this.#isClosing = true;
-    this.#onSignal = quit;
-  }
-}
-
-function quit(exitCode: number): never {
-  process.exit(exitCode);
+/** Stores are mapped into memory as a whole, and their pages have another layout with 32 bits. */
+function require64Bits(): void {
+  if (/64|s390x/.test(process.arch)) return;
+  throw invalidArgument(`this Node.js is built for 32 bits (${process.arch}); use a 64-bit system and Node.js`);
 }
 
 async function serve(running: Running, signalWatch: SignalWatch, guest: Guest | undefined): Promise<void> {
@@ -165,13 +130,16 @@ async function serve(running: Running, signalWatch: SignalWatch, guest: Guest | 
   guest?.reportReady(running.ready ?? "");
   let failure: { readonly thrown: unknown } | undefined;
   try {
-    const hasEnded = await Promise.race([signalled.then(() => false), running.ended?.then(() => true) ?? signalled]);
+    const reason = await Promise.race([signalled, running.ended?.then(() => undefined) ?? signalled]);
+    const hasEnded = reason === undefined;
+    running.log?.info("process.stopping", { reason: reason ?? "its work has ended" });
     // Print `ended`, so that the parent does not restart us. The exit code is not enough, since it is also 0 after a
     // signal.
     if (hasEnded && running.ready !== undefined && hasParent()) print("ended");
     if (hasEnded) guest?.reportEnding("left");
   } catch (thrown) {
     failure = { thrown };
+    running.log?.error("process.stopping", { reason: QuorumError.from(thrown).message });
     guest?.reportEnding(QuorumError.from(thrown));
   }
   signalWatch.quitFromNowOn();
