@@ -1,10 +1,9 @@
 import { connect } from "@quorumfs/client";
-import { systemClock, installedVersion } from "@quorumfs/platform";
+import { installedVersion, openFilesMax, systemClock } from "@quorumfs/platform";
 import { openTracing, type Tracing } from "@quorumfs/service/tracing";
 import { commandArguments } from "./adapters/mount-process.js";
 import { processTerminal } from "./adapters/terminal.js";
 import { textArguments } from "./adapters/text-arguments.js";
-import { openFilesMax } from "./adapters/this-process.js";
 import { uploadCheckpoints } from "./adapters/upload-checkpoints.js";
 import { commands } from "./commands/index.js";
 import { runCommandLine } from "./run.js";

@@ -26,9 +26,10 @@ export {
 } from "./adapters/installation.js";
 export { parseKeyText, readKey, readKeyFile } from "./adapters/key-source.js";
 export { isInTheWay, isMissing, isNodeError, localError } from "./adapters/local-error.js";
-export { isMemoryScarce, withinMemoryLimit } from "./adapters/memory-limit.js";
+export { isMemoryScarce, memoryLimitBytes, withinMemoryLimit } from "./adapters/memory-limit.js";
 export { compactHeap, deviceSocket, garbageCollector, setOnRead, setV8Flag } from "./adapters/node-internals.js";
 export { outerAddress } from "./adapters/outer-address.js";
+export { requireOwnData } from "./adapters/own-data.js";
 export { LocalSockets } from "./adapters/local-sockets.js";
 export { privateFile, type PrivateFile } from "./adapters/private-file.js";
 export { punchHole } from "./adapters/punch-hole.js";
@@ -42,6 +43,7 @@ export {
   smallFileBytesMax,
 } from "./adapters/small-file.js";
 export { processClock, systemClock } from "./adapters/system-clock.js";
+export { openFilesMax, usableCores, withinFileLimit } from "./adapters/system-limits.js";
 export { systemRandom } from "./adapters/system-random.js";
 export { checkCaller, provedBy, TlsContexts } from "./adapters/tls-contexts.js";
 export { onFirstByte, provedOf, TlsPort, type TlsPortOptions } from "./adapters/tls-port.js";

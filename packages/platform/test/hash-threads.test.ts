@@ -1,9 +1,8 @@
 import { createHash, randomBytes } from "node:crypto";
-import { availableParallelism } from "node:os";
 import { beforeAll, expect, test } from "@jest/globals";
 import { waitUntil } from "@quorumfs/test-support";
 import { describeIf } from "@quorumfs/test-support/needs";
-import { isMemoryScarce, streamingHash } from "../src/index.js";
+import { isMemoryScarce, streamingHash, usableCores } from "../src/index.js";
 
 const content = randomBytes(5 * 2 ** 20);
 const digestOf = (algorithm, bytes) => createHash(algorithm).update(bytes).digest();
@@ -15,7 +14,7 @@ test.each([100, undefined])("content with a size of %s is hashed at once", (size
 });
 
 // Otherwise no threads are started.
-describeIf(availableParallelism() > 1 && !isMemoryScarce, "two cores and enough memory")("on other threads", () => {
+describeIf(usableCores() > 1 && !isMemoryScarce, "two cores and enough memory")("on other threads", () => {
   beforeAll(() => waitUntil("a thread is ready", () => "then" in streamingHash("md5", content.length).digest()));
 
   test("hashes that take turns stay apart, although their callers reuse one buffer and some give up", async () => {

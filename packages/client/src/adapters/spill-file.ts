@@ -7,12 +7,14 @@ import { type FileHandle, open, unlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { noop } from "@quorumfs/core";
-import { crc32c } from "@quorumfs/platform";
+import { crc32c, withinFileLimit } from "@quorumfs/platform";
 import type { SpillFile } from "../transfer/write/staging.js";
 
 const cipherBlockBytes = 16;
 // Decrypting allocates its output, so it works in slices.
 const sliceBytes = 64 * 1024;
+/** Each slow upload takes a descriptor. The last ones are left to a store in the same process. */
+const firstReservedDescriptor = withinFileLimit(Infinity, { share: 7 / 8 });
 
 export class DiskSpillFile implements SpillFile {
   readonly #directory: string;
@@ -53,9 +55,15 @@ export class DiskSpillFile implements SpillFile {
   async #open(): Promise<FileHandle> {
     if (this.#handle) return this.#handle;
     const path = join(this.#directory, `quorumfs-spill-${randomBytes(12).toString("hex")}`);
-    this.#handle = await open(path, "wx+", 0o600);
-    await unlink(path);
-    return this.#handle;
+    const handle = await open(path, "wx+", 0o600);
+    try {
+      await unlink(path);
+      if (handle.fd >= firstReservedDescriptor) throw new Error("too many files are open; raise `ulimit -n`");
+    } catch (error) {
+      await handle.close();
+      throw error;
+    }
+    return (this.#handle = handle);
   }
 
   /** In counter mode, encrypting and decrypting are the same operation, and can start at any position. */

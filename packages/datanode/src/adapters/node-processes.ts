@@ -2,9 +2,16 @@
  * Runs a DataNode process for each store of a machine: those of `--disks`, or of `--processes`. The main process is
  * `quorumfs-datanode` or `quorumfs-server`. It never touches a disk, and needs none of the DataNode's own code.
  */
-import { availableParallelism } from "node:os";
 import { invalidArgument, type LogFields, noop, QuorumError } from "@quorumfs/core";
-import { commandScript, lockDirectory, ownDirectory, systemClock, systemRandom } from "@quorumfs/platform";
+import {
+  commandScript,
+  lockDirectory,
+  ownDirectory,
+  requireOwnData,
+  systemClock,
+  systemRandom,
+  usableCores,
+} from "@quorumfs/platform";
 import { createLog, type ProcessLog } from "@quorumfs/service/log";
 import {
   carrierOf,
@@ -36,13 +43,13 @@ export class NodeProcesses implements Supervised {
   readonly exited: Promise<"left" | QuorumError>;
   readonly #config: BinaryConfig;
   readonly #environment: NodeJS.ProcessEnv;
-  readonly #log: ProcessLog;
+  readonly log: ProcessLog;
   readonly #clock = systemClock();
   readonly #supervisor = new Supervisor<NodeProcess>({
     clock: this.#clock,
     random: systemRandom(),
     onExit: ({ fields }, { message }, restartInMs) =>
-      this.#log.error("machine.process-exited", { ...fields, reason: message, restarts: restartInMs !== undefined }),
+      this.log.error("machine.process-exited", { ...fields, reason: message, restarts: restartInMs !== undefined }),
   });
   #releaseDirectory: () => void = noop;
   #stopping: Promise<void> | undefined;
@@ -54,7 +61,7 @@ export class NodeProcesses implements Supervised {
   constructor(config: BinaryConfig, values: Promise<Values>, environment: NodeJS.ProcessEnv = {}) {
     this.#config = config;
     this.#environment = environment;
-    this.#log = openLog(config, `${config.node.port}-main`);
+    this.log = openLog(config, `${config.node.port}-main`);
     this.ready = config.disks.length > 0 ? this.#startDisks(values) : this.#startProcesses(values);
     this.exited = this.ready
       .then(() => this.#supervisor.ended())
@@ -68,7 +75,7 @@ export class NodeProcesses implements Supervised {
   stop(): Promise<void> {
     return (this.#stopping ??= this.#supervisor.close().then(() => {
       this.#releaseDirectory();
-      return this.#log.close();
+      return this.log.close();
     }));
   }
 
@@ -82,7 +89,7 @@ export class NodeProcesses implements Supervised {
     // replicas to the new ones, and a start that fails for all of them leaves no new stores behind.
     const [address = ""] = await this.#supervisor.startAll(spawners.slice(0, stores));
     await this.#supervisor.startAll(spawners.slice(stores));
-    this.#log.info("machine.serving", { machine, processes: count });
+    this.log.info("machine.serving", { machine, processes: count });
     return address;
   }
 
@@ -93,6 +100,7 @@ export class NodeProcesses implements Supervised {
         `--data-dir ${dataDirectory} holds a store, which --disks would leave unused; list it in --disks, and choose another --data-dir`,
       );
     }
+    requireOwnData(dataDirectory, ["LOCK"]);
     this.#releaseDirectory = ownDirectory(dataDirectory);
     const file = rosterFile(dataDirectory);
     const roster = rosterFor(paths, await file.read());
@@ -106,7 +114,7 @@ export class NodeProcesses implements Supervised {
     const disks = new Disks(roster, this.#clock);
     const saveRoster = () =>
       file.write(disks.roster).catch((thrown: unknown) => {
-        this.#log.error("machine.roster-not-saved", { reason: QuorumError.from(thrown).message });
+        this.log.error("machine.roster-not-saved", { reason: QuorumError.from(thrown).message });
       });
     const spawnFor = ({ number, path }: RosterEntry): NodeProcess => {
       let isInspecting = true;
@@ -117,7 +125,7 @@ export class NodeProcesses implements Supervised {
       const child = this.#spawn({ number, count, machine, disk: { path } }, { values, admit });
       const reportIfLate = (): void => {
         if (isInspecting)
-          this.#log.error("machine.process-hangs", { ...child.fields, reason: "the disk does not answer" });
+          this.log.error("machine.process-hangs", { ...child.fields, reason: "the disk does not answer" });
       };
       values.then(() => this.#clock.after(inspectionLateMs, reportIfLate), noop);
       void child.exited.then(() => {
@@ -131,17 +139,17 @@ export class NodeProcesses implements Supervised {
       return { ...child, ready };
     };
     const address = await this.#supervisor.startAny(roster.map((entry) => () => spawnFor(entry)));
-    this.#log.info("machine.serving", { machine, disks: count });
+    this.log.info("machine.serving", { machine, disks: count });
     return address;
   }
 
   #spawn(slot: Slot, launch: Launch): NodeProcess {
     const fields = { process: slot.number, ...(slot.disk && { disk: slot.disk.path }) };
-    const onHang = (reason: string) => this.#log.error("machine.process-hangs", { ...fields, reason });
+    const onHang = (reason: string) => this.log.error("machine.process-hangs", { ...fields, reason });
     const start = (): Supervised => {
       const child = spawnHosted(commandScript("quorumfs-datanode"), [], this.#environment);
       letStopByItself(child);
-      this.#log.info("machine.process-started", { ...fields, pid: child.pid });
+      this.log.info("machine.process-started", { ...fields, pid: child.pid });
       return hostRole(carrierOf(child), { ...launch, slot }, { clock: this.#clock, onHang });
     };
     return { ...startOrFail(start), fields };
@@ -151,6 +159,7 @@ export class NodeProcesses implements Supervised {
 /** Without `--disks`: how many processes are to run, and how many have a store. @throws QuorumError */
 export async function processesOf(config: BinaryConfig) {
   const { dataDirectory, node } = config;
+  requireOwnData(dataDirectory, ["LOCK"]);
   const roster = rosterFile(dataDirectory);
   const disks = (await roster.read()).map(({ path }) => path).join(",");
   // Refuse to start without `--disks`: an empty node would join at the first disk's port, and replace that disk's node.
@@ -158,7 +167,7 @@ export async function processesOf(config: BinaryConfig) {
     throw invalidArgument(`this service last ran with --disks ${disks}; set that again, or delete ${roster.path}`);
   }
   const stores = countStores(dataDirectory);
-  const count = processCount(config.processes, { stores, cores: availableParallelism() });
+  const count = processCount(config.processes, { stores, cores: usableCores() });
   // The last process has the highest ports: if they are out of range, fail before anything starts.
   configFor({ number: count, count, machine: node.machine }, config);
   // The first child will own the directory. If another service does, fail before its machine gets a name.

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { addressOf, type Log, noop, QuorumError, type Tracer } from "@quorumfs/core";
-import { installedVersion, ownDirectory, systemClock, systemRandom } from "@quorumfs/platform";
+import { installedVersion, ownDirectory, requireOwnData, systemClock, systemRandom } from "@quorumfs/platform";
 import type { HttpServing } from "@quorumfs/service/http";
 import { Metrics } from "@quorumfs/service/metrics";
 import {
@@ -81,8 +81,10 @@ async function startNode(config: BinaryConfig, { number, count, disk }: Slot, ho
   cleanup.defer(() => tracing.close());
   const { tracer } = tracing;
   const { dataDirectory, metadataDirectory } = config;
+  requireOwnData(dataDirectory, ["LOCK", "chunks", "tls", "audit", spareStore]);
   // With `--disks`, the main process has already refused a disk that may only be unmounted.
   const storesDirectory = await locateStore({ dataDirectory, metadataDirectory, mayBeNew: disk !== undefined, log });
+  requireOwnData(storesDirectory, [mainStore]);
   if (isShared && isMarkedDamaged(join(storesDirectory, mainStore))) {
     const message =
       "its store is damaged. The repair would block the other roles, so it needs a process of its own, " +
@@ -130,7 +132,7 @@ async function startNode(config: BinaryConfig, { number, count, disk }: Slot, ho
   page.status = "serving";
   cleanup.defer(() => (page.status = "closing"));
   keepHeapHeadroom();
-  return { ready: node.address, ended: node.ended, close: cleanup.run };
+  return { ready: node.address, ended: node.ended, log, close: cleanup.run };
 }
 
 /** @returns undefined if the node does not use TLS */

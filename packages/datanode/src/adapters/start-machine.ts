@@ -32,6 +32,7 @@ export async function startMachine(
   return {
     ready: await nodes.ready,
     ended: nodes.exited.then((exit) => (exit === "left" ? undefined : Promise.reject(exit))),
+    log: nodes.log,
     close: () => nodes.stop(),
     closeTimeoutMs: closeTimeoutMsFor(1),
   };

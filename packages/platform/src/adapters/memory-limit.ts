@@ -1,16 +1,16 @@
-/** Lets buffers and heaps follow the memory limit of a container or a systemd unit. */
+/** Lets buffers and heaps follow the memory limit of a container, a systemd unit or a small machine. */
+import { usableMemoryBytes } from "./system-limits.js";
 
 /** The budgets in the code are made for all of a machine's processes within this limit, or without one. */
 const ampleBytes = 2 ** 30;
 /** The processes need most of a smaller limit for their code. */
 const shareMin = 1 / 4;
 
-/** Node.js gives 0 or undefined if there is no limit. */
-const limitBytes = process.constrainedMemory() || Infinity;
+export const memoryLimitBytes = usableMemoryBytes();
 
-export const isMemoryScarce = limitBytes < ampleBytes;
+export const isMemoryScarce = memoryLimitBytes < ampleBytes;
 
 /** A budget, in any unit, scaled down to the limit. */
 export function withinMemoryLimit(budget: number): number {
-  return Math.ceil(budget * Math.min(1, Math.max(shareMin, limitBytes / ampleBytes)));
+  return Math.ceil(budget * Math.min(1, Math.max(shareMin, memoryLimitBytes / ampleBytes)));
 }

@@ -69,6 +69,12 @@ function supportsUserBuffer(handle: unknown): handle is { useUserBuffer(buffer: 
   return typeof handle === "object" && handle !== null && "useUserBuffer" in handle;
 }
 
+/** The number of a socket's file descriptor. Negative if the socket is closed, and on Windows. */
+export function descriptorOf(socket: Socket): number {
+  const handle = Reflect.get(socket, "_handle") as { readonly fd?: number } | null;
+  return handle?.fd ?? -1;
+}
+
 interface PipeBinding {
   readonly Pipe: new (type: number) => { open(fd: number): number };
   readonly constants: { readonly SOCKET: number };

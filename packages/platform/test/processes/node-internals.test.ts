@@ -35,6 +35,14 @@ function testInternalsOf(node: string): void {
     expect(printedBy("print(youngMiBAfterLoad())", frugalRuntime.nodeOptions)).toBeLessThan(4);
   });
 
+  test("an accepted socket tells its descriptor", () => {
+    const body = `
+      const server = net.createServer((socket) => print(fs.fstatSync(internals.descriptorOf(socket)).isSocket()));
+      server.listen(0, "127.0.0.1", () => net.connect(server.address().port, "127.0.0.1"));
+    `;
+    expect(printedBy(body)).toBe(true);
+  });
+
   test("--semi-space-growth-factor stops and resumes the young generation's growth, up to a server's maximum", () => {
     const body = `print([1, 16].map((factor) => {
       internals.setV8Flag("--semi-space-growth-factor=" + factor);

@@ -125,7 +125,9 @@ class Acceptor {
 
   listen({ host, port }: ListenOptions): Promise<string> {
     return new Promise((resolve, reject) => {
-      this.#net.once("error", (error) => {
+      this.#net.on("error", (error) => {
+        // One connection could not be accepted, as for lack of descriptors. Its client tries again.
+        if (this.#net.listening) return;
         this.#server.forceShutdown();
         reject(bindError(error, host, port));
       });
@@ -144,8 +146,8 @@ class Acceptor {
       else this.#bulk.accept(socket, "local");
     });
     if (!this.#localServer) return;
-    this.#localServer.maxConnections = connectionsMax;
     this.#localServer.on("connection", (socket) => this.#track(socket));
+    shareConnections(this.#localServer, connectionsMax);
   }
 
   #take(socket: Socket, relayedClient: string | undefined): void {

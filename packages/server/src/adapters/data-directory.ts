@@ -5,7 +5,7 @@ import { accessSync, constants, existsSync, mkdirSync } from "node:fs";
 import { rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { invalidArgument, type LogFields } from "@quorumfs/core";
-import { doubledFile, localError, privateFile, systemClock, systemRandom } from "@quorumfs/platform";
+import { doubledFile, localError, privateFile, requireOwnData, systemClock, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { releaseBallastIfFull } from "@quorumfs/service/process";
 import type { ServerConfig } from "../config.js";
@@ -14,6 +14,9 @@ import type { Role } from "../flags.js";
 import { systemFiles } from "../minio/adapters/system-files.js";
 import { refuseMinioData, storeName } from "../minio/drives.js";
 import { ownWhenFree } from "./own-when-free.js";
+
+/** The SuperNode and the DataNodes check the rest of theirs, which may lie on disks that hang. */
+const ownPaths = ["lock", "cluster-id", "sockets", "s3", "s3/tls", "supernode/control", "datanode/records"];
 
 export class DataDirectory {
   readonly secretFile: string;
@@ -132,6 +135,7 @@ export class DataDirectory {
       }
     }
     makeDirectory(dataDirectory);
+    requireOwnData(dataDirectory, ownPaths);
     releaseBallastIfFull(dataDirectory);
     await ownWhenFree(this.#config);
     // The DataNodes create it anew. Kubernetes may have opened it to a group, which would keep them from using it.

@@ -1,14 +1,14 @@
 /** `quorumfs-server` on one machine, as a CI job starts it. */
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { createHash, randomBytes } from "node:crypto";
-import { chmod, mkdtemp, open, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
-import { availableParallelism, tmpdir } from "node:os";
+import { chmod, chown, mkdtemp, open, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { GetObjectCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
 import { logIn } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
-import { isMemoryScarce, systemRandom } from "@quorumfs/platform";
+import { isMemoryScarce, systemRandom, usableCores } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import {
   binary,
@@ -29,14 +29,15 @@ let secretMode: number;
 let port: number;
 let server: Program;
 
+const serverArgs = () => [
+  `--port=${port}`,
+  `--s3-port=${port + 181}`,
+  `--data-dir=${directory}/data`,
+  `--secret-file=${secretFile}`,
+];
+
 function start(preload = "fast-paths.cjs"): void {
-  const args = [
-    `--port=${port}`,
-    `--s3-port=${port + 181}`,
-    `--data-dir=${directory}/data`,
-    `--secret-file=${secretFile}`,
-  ];
-  server = new Program(binary("server"), args, {
+  server = new Program(binary("server"), serverArgs(), {
     QUORUMFS_ACCESS_KEY: credentials.accessKeyId,
     QUORUMFS_SECRET_KEY: credentials.secretAccessKey,
     QUORUMFS_BUCKETS: "uploads",
@@ -112,7 +113,7 @@ test("the gateway sends chunks from the memory into which the DataNode has read 
 });
 
 // Otherwise no threads are started.
-const testThreads = testIf(availableParallelism() > 1 && !isMemoryScarce, "two cores and enough memory");
+const testThreads = testIf(usableCores() > 1 && !isMemoryScarce, "two cores and enough memory");
 
 testThreads("the gateway computes the MD5 and the SHA-256 of large objects on other threads", async () => {
   await waitUntil("threads have returned both", async () => {
@@ -173,6 +174,27 @@ test("a store that has to be checked as a whole is checked outside of the server
   const [alone, shared] = server.stderr.match(/(?<=--heap-growing-percent=)\d+/g).slice(-2);
   expect(Number(shared)).toBeLessThan(Number(alone));
 }, 180_000);
+
+test("it outlives the session that has started it, and its log says why it stops", async () => {
+  server.signal("SIGHUP");
+  await transferObjects(1);
+  server.signal("SIGTERM");
+  await server.ended;
+  expect(await readFile(`${directory}/data/logs/server.log`, "utf8")).toMatch(/process.stopping.*SIGTERM.*\n$/);
+});
+
+const testAsRoot = testIf(process.platform === "linux" && process.getuid() === 0, "root on Linux");
+
+testAsRoot("it exits with advice if a part of its data belongs to another user", async () => {
+  await server[Symbol.asyncDispose]();
+  await chown(`${directory}/data/datanode/records/data.mdb`, 1234, 1234);
+  // Without this capability, permissions hold for root too.
+  const command = ["--bounding-set=-dac_override", "--inh-caps=-all", binary("server"), ...serverArgs()];
+  expect(spawnSync("setpriv", command, { encoding: "utf8", timeout: 120_000 })).toMatchObject({
+    status: 2,
+    stderr: expect.stringMatching(/data.mdb: it belongs to user 1234.*chown -R 0:0/),
+  });
+});
 
 test("the command's script passes on variables whose names a shell does not accept", () => {
   const hook = {

@@ -13,7 +13,7 @@ import { randomBytes } from "node:crypto";
 import { mkdirSync, readdirSync, rmSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { assert, type ContentDraft, type ContentFiles, noop, QuorumError, Semaphore } from "@quorumfs/core";
-import { alignedBuffer, lockDirectory, threadPool } from "@quorumfs/platform";
+import { alignedBuffer, lockDirectory, threadPool, withinFileLimit } from "@quorumfs/platform";
 import { BlockingCalls } from "../blocking-calls.js";
 import { DiskTrust } from "../content/disk-trust.js";
 import { FileDraft } from "../content/file-draft.js";
@@ -31,8 +31,8 @@ import { nodeFileSystem, withBlockingOpens } from "./node-file-system.js";
 import { type FileSystem as ReleasedFileSystem, storeFileSystem } from "./released-file-system.js";
 import { syncDirectory } from "./sync-directory.js";
 
-/** A quarter of the descriptors that a process commonly gets; the network needs the others. */
-const openFilesMaxDefault = 256;
+/** Keeping files open only saves time, so it gets few of the descriptors if those are scarce. */
+const openFilesMaxDefault = withinFileLimit(256, { share: 1 / 16 });
 
 /** A file that bypasses the page cache is read once, and stays open only between consecutive reads. */
 const uncachedFilesMax = 16;

@@ -2,7 +2,14 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import { Connection, NamedKeys } from "@quorumfs/console";
 import { type KmsSettings, noop, type QuorumError } from "@quorumfs/core";
-import { doubledFile, exposureWarning, installedVersion, ownDirectory, systemRandom } from "@quorumfs/platform";
+import {
+  doubledFile,
+  exposureWarning,
+  installedVersion,
+  ownDirectory,
+  requireOwnData,
+  systemRandom,
+} from "@quorumfs/platform";
 import { type FlagValues, kmsSettingsOf } from "@quorumfs/service/flags";
 import { createLog } from "@quorumfs/service/log";
 import { Metrics } from "@quorumfs/service/metrics";
@@ -65,6 +72,7 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
   configOf,
   start: async (config, _mayServe, { isShared, clock, cleanup, print }) => {
     const secret = config.secretFile === undefined ? undefined : ClusterSecret.read(config.secretFile);
+    requireOwnData(config.dataDirectory, ["LOCK", "control", "control-copy", "authority"]);
     releaseBallastIfFull(config.dataDirectory);
     const releaseDirectory = ownDirectory(config.dataDirectory, { stores: [join(config.dataDirectory, "control")] });
     if (isShared) cleanup.defer(releaseDirectory);
@@ -179,6 +187,6 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
         print,
       }));
     cleanup.defer(() => consoleServer?.close());
-    return { ready: address, ended, close: cleanup.run };
+    return { ready: address, ended, log, close: cleanup.run };
   },
 };

@@ -3,9 +3,11 @@
  * report the sampling interval as event loop lag, count only one garbage collection per batch, and cannot be enabled
  * individually.
  */
-import { readdirSync, readFileSync } from "node:fs";
 import { constants, PerformanceObserver } from "node:perf_hooks";
+import { getHeapStatistics } from "node:v8";
+import { openFilesMax } from "@quorumfs/platform";
 import { EventLoopDelays } from "../../process/adapters/event-loop-delays.js";
+import { filesOpen, residentBytes } from "../../process/adapters/process-facts.js";
 import { exponentialBounds } from "../histogram.js";
 import type { Metrics } from "../metrics.js";
 
@@ -54,17 +56,17 @@ function declareCpuAndMemory(metrics: Metrics): void {
   metrics.gauge({
     name: "process_resident_memory_bytes",
     help: "Resident memory of the process.",
-    read: () => process.memoryUsage.rss(),
+    read: residentBytes,
   });
   metrics.gauge({
     name: "nodejs_heap_size_used_bytes",
     help: "Size of the JavaScript heap in use, including garbage not yet collected.",
-    read: () => process.memoryUsage().heapUsed,
+    read: () => getHeapStatistics().used_heap_size,
   });
   metrics.gauge({
     name: "nodejs_external_memory_bytes",
     help: "Memory that JavaScript objects hold outside the heap, mostly buffers.",
-    read: () => process.memoryUsage().external,
+    read: () => getHeapStatistics().external_memory,
   });
 }
 
@@ -73,25 +75,13 @@ function declareOpenFiles(metrics: Metrics): void {
   metrics.gauge({
     name: "process_open_fds",
     help: "Open file descriptors, including connections.",
-    read: () => orUndefined(() => readdirSync("/proc/self/fd").length),
+    read: filesOpen,
   });
   metrics.gauge({
     name: "process_max_fds",
     help: "Maximum number of open file descriptors.",
-    read: () =>
-      orUndefined(() => {
-        const limit = /^Max open files\s+(\d+)/m.exec(readFileSync("/proc/self/limits", "latin1"))?.[1];
-        return limit === undefined ? undefined : Number(limit);
-      }),
+    read: openFilesMax,
   });
-}
-
-function orUndefined<Value>(read: () => Value): Value | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
 }
 
 function declareEventLoop(metrics: Metrics): void {

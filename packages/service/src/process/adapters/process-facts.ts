@@ -1,4 +1,5 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
+import { openFilesMax } from "@quorumfs/platform";
 
 /** What this process runs on. */
 export interface ProcessFacts {
@@ -10,23 +11,24 @@ export interface ProcessFacts {
 }
 
 export function processFacts(): ProcessFacts {
-  return { runtimeVersion: process.version, filesOpen: filesOpen(), filesMax: filesMax() };
+  return { runtimeVersion: process.version, filesOpen: filesOpen() ?? 0, filesMax: openFilesMax() ?? 0 };
 }
 
 /** Available only on Linux, through /proc. */
-function filesOpen(): number {
+export function filesOpen(): number | undefined {
   try {
     // Exclude the descriptor used for the listing itself.
     return readdirSync("/proc/self/fd").length - 1;
   } catch {
-    return 0;
+    return undefined;
   }
 }
 
-function filesMax(): number {
+/** Undefined while the process has no descriptor left, since Linux reports this figure in a file. */
+export function residentBytes(): number | undefined {
   try {
-    return Number(/^Max open files +(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"))?.[1] ?? 0);
+    return process.memoryUsage.rss();
   } catch {
-    return 0;
+    return undefined;
   }
 }

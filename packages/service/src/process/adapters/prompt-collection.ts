@@ -3,7 +3,7 @@
  * Under a small limit, a process therefore asks for collections itself.
  */
 import { getHeapStatistics } from "node:v8";
-import { garbageCollector, isMemoryScarce, processClock, setV8Flag } from "@quorumfs/platform";
+import { garbageCollector, isMemoryScarce, memoryLimitBytes, processClock, setV8Flag } from "@quorumfs/platform";
 
 const mib = 2 ** 20;
 
@@ -23,7 +23,7 @@ let pace: Pace = paces.tight;
 /** The roomy pace takes about 150 MiB more. This still leaves page cache, and room for a command beside the server. */
 const roomyLimitBytesMin = 480 * mib;
 
-const hasRoom = isMemoryScarce && process.constrainedMemory() >= roomyLimitBytesMin;
+const hasRoom = isMemoryScarce && memoryLimitBytes >= roomyLimitBytesMin;
 
 /** For the child process with a machine's only DataNode. It may take some of the room that its parent leaves. */
 export const onlyDataNodeEnvironment = { IS_ONLY_QUORUMFS_DATANODE: "1" };
