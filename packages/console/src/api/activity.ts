@@ -54,6 +54,8 @@ export interface SampledLoad {
   readonly residentBytes: number;
   readonly diskUsedBytes: number;
   readonly diskFreeBytes: number;
+  readonly records: number;
+  readonly chunkBytes: number;
 }
 
 export interface BucketTraffic {

@@ -165,10 +165,7 @@ export interface NodeLoad extends SampledLoad {
   readonly capacityBytes: number;
   /** Too little space is free, so it accepts no new content. */
   readonly full: boolean;
-  /** The number of file records and of chunks that it holds. */
-  readonly records: number;
   readonly chunks: number;
-  readonly chunkBytes: number;
   /** Records and chunks that were found damaged so far and are not known to be repaired. */
   readonly damaged: number;
 }

@@ -9,8 +9,8 @@ import { isBareMajority, serviceProblems, type Services } from "./services.js";
 
 const severityRank: Readonly<Record<ConditionLevel, number>> = { error: 3, warning: 2, info: 1, good: 0 };
 
-/** A disk gets a warning if it would be full within a day, and not just because of a short burst. */
-const diskFullWarning = { withinMs: 86_400_000, observedMsMin: 10 * 60_000 };
+/** A disk gets a warning if it would be full within a day. */
+const diskFullWarningMs = 86_400_000;
 
 export function clusterConditions(facts: {
   readonly status: ClusterStatus;
@@ -132,11 +132,7 @@ function problemsOf({ view, subject, down, slowness }: Machine): readonly Condit
     addProblem("warning", `is ${behind} behind the other replicas, and is catching up`);
   }
   if (sync?.obstacle) addProblem("warning", `is held up: ${sync.obstacle}`);
-  if (
-    forecast?.fullInMs &&
-    forecast.fullInMs < diskFullWarning.withinMs &&
-    forecast.observedMs >= diskFullWarning.observedMsMin
-  ) {
+  if (forecast?.fullInMs && forecast.fullInMs < diskFullWarningMs) {
     addProblem("warning", `will be full in about ${durationText(forecast.fullInMs / 1000)} at the current rate`);
   }
   return problems;

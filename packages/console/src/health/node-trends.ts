@@ -1,5 +1,6 @@
 /** Trends over time: whether a DataNode is slow, and how fast its disk is filling up. */
-import type { DiskForecast, LiveSample, NodeSample } from "../api/index.js";
+import { inlineBytesMax } from "@quorumfs/core";
+import type { DiskForecast, LiveSample, NodeSample, SampledLoad } from "../api/index.js";
 
 /** Long enough that a node which stalls now and then does not flicker between slow and up. */
 const slowWindowMs = 30_000;
@@ -19,7 +20,8 @@ const lagLimit = { medianMs: 50, factor: 5, seconds: 5 };
 
 const diskSampleEveryMs = 10_000;
 const diskWindowMs = 60 * 60_000;
-const observedMsMin = 20_000;
+/** Less would take one upload for a trend. A console that has just been opened knows the last 15 minutes. */
+const observedMsMin = 10 * 60_000;
 /** Slower growth is noise. */
 const forecastMsMax = 5 * 365 * 86_400_000;
 
@@ -60,11 +62,16 @@ export class NodeTrends {
     const [first, last] = [points[0], points.at(-1)];
     if (!first || !last || last.atMs - first.atMs < observedMsMin) return undefined;
     const observedMs = last.atMs - first.atMs;
-    const { diskUsedBytes, diskFreeBytes } = last.load;
-    const grownBytes = diskUsedBytes - first.load.diskUsedBytes;
-    const fullInMs = grownBytes > 0 ? Math.round((diskFreeBytes / grownBytes) * observedMs) : Infinity;
+    const grownBytes = ownGrowthBytes(first.load, last.load);
+    const fullInMs = grownBytes > 0 ? Math.round((last.load.diskFreeBytes / grownBytes) * observedMs) : Infinity;
     return { fullInMs: fullInMs > forecastMsMax ? null : fullInMs, observedMs };
   }
+}
+
+/** Other programs write to the disk too, so its growth counts only as far as new chunks and records can explain it. */
+function ownGrowthBytes(before: SampledLoad, after: SampledLoad): number {
+  const recordBytesMax = Math.max(0, after.records - before.records) * inlineBytesMax;
+  return Math.min(after.diskUsedBytes - before.diskUsedBytes, after.chunkBytes - before.chunkBytes + recordBytesMax);
 }
 
 function sampleOfNode({ nodes }: LiveSample, id: number): NodeSample | undefined {

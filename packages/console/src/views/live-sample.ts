@@ -66,6 +66,8 @@ export function sampledLoad(load: NonNullable<NodeActivity["load"]>): SampledLoa
     residentBytes: load.residentBytes,
     diskUsedBytes: load.diskUsedBytes,
     diskFreeBytes: load.diskFreeBytes,
+    records: load.records,
+    chunkBytes: load.chunkBytes,
   };
 }
 

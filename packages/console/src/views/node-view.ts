@@ -23,15 +23,13 @@ export function nodeView(node: NodeInfo): NodeView {
 type Load = NonNullable<NodeInfo["load"]>;
 
 function nodeLoad(load: Load, capacityBytes: number): NodeLoad {
-  const { operationsPerSecond, full, records, chunks, chunkBytes, damage } = load;
+  const { operationsPerSecond, full, chunks, damage } = load;
   return {
     ...sampledLoad(load),
     operationsPerSecond,
     capacityBytes,
     full,
-    records,
     chunks,
-    chunkBytes,
     damaged: unrepairedCount(damage),
   };
 }

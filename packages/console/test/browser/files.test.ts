@@ -286,9 +286,15 @@ describe(`on a screen of ${screen.width} px`, () => {
     await see("The first 128 KiB of 176 KiB.");
     await client.put("files/shown/photo.JPG", await page.screenshot({ type: "jpeg", caret: "initial" }));
     await client.put("files/shown/drawing.svg", '<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9"/>');
+    const typed = (type: string) => ({ attributes: { "content-type": type } });
+    await client.put("files/shown/5f3a", (await client.get("files/shown/drawing.svg")).content, typed("image/svg+xml"));
+    await client.put("files/shown/notes.png", "not a picture", typed("text/plain"));
+    await open("shown/notes.png");
+    await see("not a picture");
     await client.put("files/shown/zeros", new Uint8Array(100));
     for (const [name, width] of [
       ["drawing.svg", 9],
+      ["5f3a", 9],
       ["photo.JPG", screen.width],
     ] as const) {
       await open(`shown/${name}`);

@@ -158,14 +158,14 @@ test("removes a node that is down for good, but only after a confirmation", asyn
   await see(`DataNode ${nodeId} is not a member of the cluster.`);
 });
 
-test("shows the stored bytes before the free space and the whole disks, and when it will run out", async () => {
+test("shows the stored bytes before the free space and the whole disks, and no forecast from a few minutes", async () => {
   await open("overview");
   const capacity = page.getByRole("region", { name: "Capacity" });
   await see("with 3 copies", capacity);
-  await see("at the rate of the last", capacity);
+  await see(/still measuring the growth|at the rate of the last \d\d/, capacity);
   await see("in 51 files", capacity);
   expect(await capacity.innerText()).toMatch(
-    /Stored\s+51 B.*Free\s+[\d.]+ .iB.*Runs out\s+(in \d|not in sight).*Whole disks.*[\d.]+ .iB of [\d.]+ .iB/s,
+    /Stored\s+51 B.*Free\s+[\d.]+ .iB.*Runs out.*Whole disks.*[\d.]+ .iB of [\d.]+ .iB/s,
   );
 });
 

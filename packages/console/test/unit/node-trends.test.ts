@@ -17,12 +17,14 @@ const load: SampledLoad = {
   residentBytes: 0,
   diskUsedBytes: 0,
   diskFreeBytes: 1000,
+  records: 0,
+  chunkBytes: 0,
 };
 
-/** One minute of three nodes. */
-function minute(figures: (second: number, node: number) => Partial<Traffic & SampledLoad>): NodeTrends {
+/** Three nodes, sampled every second. */
+function observe(figures: (second: number, node: number) => Partial<Traffic & SampledLoad>, seconds = 60): NodeTrends {
   const trends = new NodeTrends();
-  for (let second = 0; second <= 60; second += 1) {
+  for (let second = 0; second <= seconds; second += 1) {
     const nodes = [1, 2, 3].map((node) => {
       const own = figures(second, node);
       return { node, state: "up" as const, traffic: { ...traffic, ...own }, load: { ...load, ...own } };
@@ -41,26 +43,34 @@ function minute(figures: (second: number, node: number) => Partial<Traffic & Sam
 
 describe("slow nodes", () => {
   test("repeated stalls mark a node as slow for 30 seconds, but a single stall does not", () => {
-    const stalls = minute((second) => ({ eventLoopDelayMs: second % 10 === 0 ? 350 : 1 }));
+    const stalls = observe((second) => ({ eventLoopDelayMs: second % 10 === 0 ? 350 : 1 }));
     expect(stalls.slowness(1, 60_000)).toBe("it stalls for up to 350 ms at a time");
     expect(stalls.slowness(1, 90_000)).toBeUndefined();
-    expect(minute((second) => ({ eventLoopDelayMs: second === 55 ? 900 : 1 })).slowness(1, 60_000)).toBeUndefined();
+    expect(observe((second) => ({ eventLoopDelayMs: second === 55 ? 900 : 1 })).slowness(1, 60_000)).toBeUndefined();
   });
 
   test("high latency marks a node as slow only if the other nodes are faster", () => {
-    expect(minute((_, node) => ({ p50Ms: node === 1 ? 80 : 2 })).slowness(1, 60_000)).toMatch(/as long to answer/);
-    expect(minute(() => ({ p50Ms: 80 })).slowness(1, 60_000)).toBeUndefined();
+    expect(observe((_, node) => ({ p50Ms: node === 1 ? 80 : 2 })).slowness(1, 60_000)).toMatch(/as long to answer/);
+    expect(observe(() => ({ p50Ms: 80 })).slowness(1, 60_000)).toBeUndefined();
   });
 });
 
 describe("disk forecast", () => {
-  test("counts a disk as full when its free space is used up", () => {
-    const trends = minute((second) => ({ diskUsedBytes: second, diskFreeBytes: 1000 - second }));
-    expect(trends.forecast(1, 60_000)).toEqual({ fullInMs: 940_000, observedMs: 60_000 });
-    expect(trends.forecast(4, 60_000)).toBeUndefined();
+  const filling = (second: number) => ({ diskUsedBytes: second, diskFreeBytes: 1000 - second });
+
+  test.each(["chunkBytes", "records"])("extends ten minutes in which the %s grew, but not six", (field) => {
+    const figures = (second: number) => ({ ...filling(second), [field]: second });
+    expect(observe(figures, 600).forecast(1, 600_000)).toEqual({ fullInMs: 400_000, observedMs: 600_000 });
+    expect(observe(figures, 600).forecast(4, 600_000)).toBeUndefined();
+    expect(observe(figures, 360).forecast(1, 360_000)).toBeUndefined();
+  });
+
+  test("predicts nothing from other programs' writes", () => {
+    expect(observe(filling, 600).forecast(1, 600_000)?.fullInMs).toBeNull();
   });
 
   test("never predicts a full disk if usage is not growing", () => {
-    expect(minute((second) => ({ diskUsedBytes: 100 - second })).forecast(1, 60_000)?.fullInMs).toBeNull();
+    const trends = observe((second) => ({ diskUsedBytes: 600 - second, records: second }), 600);
+    expect(trends.forecast(1, 600_000)?.fullInMs).toBeNull();
   });
 });

@@ -16,6 +16,7 @@ import { displayName } from "../../ui/display-name.js";
 
 const textBytesMax = 128 * 1024;
 const imageBytesMax = 20 * 2 ** 20;
+const vagueType = /^$|\/(octet-stream|x-www-form-urlencoded)$/;
 const imageName = /\.(png|jpe?g|gif|webp|avif|bmp|ico|svg)$/i;
 
 export function previewPanel(stat: FileStat): HTMLElement {
@@ -55,11 +56,25 @@ function loadedPreview(stat: FileStat): Child {
   ];
 }
 
-async function previewOf({ bucket, file: { path, size } }: FileStat, abort: AbortSignal): Promise<HTMLElement> {
+/** The stored type decides. The name counts only where that says nothing, as many S3 clients' defaults do. */
+function imageTypeOf({ file: { path }, attributes }: FileStat): string | undefined {
+  const stored = attributes["content-type"]?.split(";")[0]?.trim().toLowerCase() ?? "";
+  const isImage = stored.startsWith("image/");
+  if (!isImage && !(vagueType.test(stored) && imageName.test(path))) return undefined;
+  // Browsers recognize all formats but SVG by their content.
+  return (isImage ? stored === "image/svg+xml" : /svg$/i.test(path)) ? "image/svg+xml" : "image/png";
+}
+
+async function previewOf(stat: FileStat, abort: AbortSignal): Promise<HTMLElement> {
+  const {
+    bucket,
+    file: { path, size },
+  } = stat;
+  const type = imageTypeOf(stat);
   if (size === 0) return remark("This file is empty.");
-  if (!imageName.test(path)) return textPreview(await api.readFirstBytes({ bucket, path }, textBytesMax, abort), size);
+  if (type === undefined) return textPreview(await api.readFirstBytes({ bucket, path }, textBytesMax, abort), size);
   if (size > imageBytesMax) return remark(`Images above ${formatBytes(imageBytesMax)} have no preview.`);
-  return imagePreview(await api.readFirstBytes({ bucket, path }, imageBytesMax, abort), path);
+  return imagePreview(new Blob([await api.readFirstBytes({ bucket, path }, imageBytesMax, abort)], { type }), path);
 }
 
 function textPreview(bytes: ArrayBuffer, size: number): HTMLElement {
@@ -76,10 +91,9 @@ function textPreview(bytes: ArrayBuffer, size: number): HTMLElement {
   );
 }
 
-async function imagePreview(bytes: ArrayBuffer, path: string): Promise<HTMLElement> {
-  // Browsers recognize all formats but SVG by their content.
+async function imagePreview(content: Blob, path: string): Promise<HTMLElement> {
   const reader = new FileReader();
-  reader.readAsDataURL(new Blob([bytes], { type: /svg$/i.test(path) ? "image/svg+xml" : "image/png" }));
+  reader.readAsDataURL(content);
   await new Promise((resolve) => reader.addEventListener("loadend", resolve));
   const image = h("img", {
     src: typeof reader.result === "string" && reader.result,
