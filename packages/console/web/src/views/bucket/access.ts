@@ -1,5 +1,5 @@
 /** Who can reach a bucket, whether it is public, and its policy. */
-import { effect, signal } from "alien-signals";
+import { effect } from "alien-signals";
 import type { BucketDetails, GrantView, ReachView } from "../../../../src/api/index.js";
 import { api } from "../../api.js";
 import { bucketRights, may, mayInCluster } from "../../rights.js";
@@ -14,7 +14,7 @@ import { itemList, listItem, panel } from "../../ui/panel.js";
 import { displayName } from "../../ui/display-name.js";
 import { untracked } from "../../ui/scope.js";
 import { note } from "../../ui/state.js";
-import { indented, policyField } from "../keys/policies.js";
+import { policyDraft, policyField } from "../keys/policies.js";
 import { rightsText } from "../keys/rules.js";
 import { type EditedBucket, settingsDialog } from "./edited-bucket.js";
 import { changePublicAccess } from "./public-access.js";
@@ -82,12 +82,12 @@ function reachItem({ who, rules, sources, restricted }: ReachView): HTMLElement 
 }
 
 function changePolicy(bucket: EditedBucket): Promise<void> {
-  const value = signal(indented(bucket.details().settings.policy ?? ""));
+  const { value, text } = policyDraft(bucket.details().settings.policy ?? "");
   const hint = "It applies to S3, the SDK and this console. An empty text removes the policy.";
   return settingsDialog(bucket, {
     title: "Bucket policy",
     isWide: true,
     build: () => policyField({ label: "Policy", value, hint, bucket: bucket.name }),
-    request: () => ({ change: { policy: value().trim() === "" ? null : value() } }),
+    request: () => ({ change: { policy: text() || null } }),
   });
 }

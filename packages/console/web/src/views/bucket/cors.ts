@@ -53,8 +53,8 @@ function ruleForm(original: CorsRule): RuleForm<CorsRule> {
       // Browsers send origins without a trailing slash, so an origin with one would never match.
       origins: splitList(origins()).map((origin) => origin.replace(/\/$/, "")),
       methods: methods(),
-      headers: splitList(headers()),
-      exposeHeaders: splitList(exposed()),
+      ...((original.headers ?? headers()) && { headers: splitList(headers()) }),
+      ...((original.exposeHeaders ?? exposed()) && { exposeHeaders: splitList(exposed()) }),
     }),
   };
 }

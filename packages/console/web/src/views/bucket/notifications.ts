@@ -47,7 +47,8 @@ function ruleForm(original: NotificationRule, targets: readonly string[]): RuleF
     signal(original.prefix ?? ""),
     signal(original.suffix ?? ""),
   ];
-  const events = signal<NotificationRule["events"]>(eventChoicesOf(original).map(([event]) => event));
+  const shownEvents = eventChoicesOf(original).map(([event]) => event);
+  const events = signal<NotificationRule["events"]>(shownEvents);
   return {
     build: () => [
       selectField({ label: "Target", value: target, choices: targets.map((name) => [name, name]) }),
@@ -61,7 +62,8 @@ function ruleForm(original: NotificationRule, targets: readonly string[]): RuleF
       withoutBlanks<NotificationRule>({
         ...original,
         target: target(),
-        events: events(),
+        // S3 clients compare the names that they have saved, which the two choices only stand for.
+        events: events().join() === shownEvents.join() ? original.events : events(),
         prefix: prefix(),
         suffix: suffix(),
       }),

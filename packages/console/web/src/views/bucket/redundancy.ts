@@ -37,7 +37,9 @@ export function changeRedundancy(bucket: EditedBucket): Promise<void> {
   const [data, parity] = [signal((second && first) || "2"), signal(second ?? "1")];
   const afterMs = signal(store?.afterMs ?? hourMs);
   const request = () => {
-    const copiesScheme = Number(copies()) === replicas ? "default" : `${copies()}x`;
+    // A bucket that names its number of copies keeps it when the cluster's changes.
+    const followsCluster = Number(copies()) === replicas && store?.scheme !== `${replicas}x`;
+    const copiesScheme = followsCluster ? "default" : `${copies()}x`;
     return { scheme: kind() === "coded" ? `${data()}+${parity()}` : copiesScheme, afterMs: afterMs() };
   };
   const input = { required: true };

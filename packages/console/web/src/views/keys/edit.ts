@@ -11,7 +11,7 @@ import type { Signal } from "../../ui/scope.js";
 import { note } from "../../ui/state.js";
 import { dayMs, hourMs } from "../../ui/time.js";
 import { toast } from "../../ui/toast.js";
-import { type Identities, indented, nameChooser, policyChooser, policyField } from "./policies.js";
+import { type Identities, nameChooser, policyChooser, policyDraft, policyField } from "./policies.js";
 import { ruleEditor } from "./rules.js";
 import { showSecret } from "./secret.js";
 import { trustEditor } from "./trust.js";
@@ -92,7 +92,7 @@ interface KeyEditor {
 
 function rightsEditor(key: KeyView | undefined, kind: KeyKind, all: Identities): KeyEditor {
   const [groups, policies] = [signal(key?.groups ?? []), signal(key?.policies ?? [])];
-  const limit = signal(indented(key?.limit ?? ""));
+  const limit = policyDraft(key?.limit ?? "");
   const trust = kind === "role" ? trustEditor(key?.trust, all.groups) : undefined;
   const hasDocuments = all.groups.length + all.policies.length > 0;
   // Where rights can come from elsewhere, a suggested rule would be overlooked.
@@ -106,7 +106,7 @@ function rightsEditor(key: KeyView | undefined, kind: KeyKind, all: Identities):
       }
       // A cluster that is still being upgraded accepts only rules.
       const grants = (hasDocuments || policies().length > 0) && { groups: groups(), policies: policies() };
-      return { rules, ...grants, ...(key?.limit && { limit: limit().trim() }), ...(trust && { trust: trust.trust() }) };
+      return { rules, ...grants, ...(key?.limit && { limit: limit.text() }), ...(trust && { trust: trust.trust() }) };
     },
     element: () => [
       trust && [trust.element(), h("p", { class: "second" }, "Every session of the role also has these rights:")],
@@ -115,22 +115,22 @@ function rightsEditor(key: KeyView | undefined, kind: KeyKind, all: Identities):
       kind === "user" &&
         h("p", { class: "muted small" }, "A user without rules can change its password, and create service accounts."),
       editor.element(),
-      key?.limit && limitField(limit),
+      key?.limit && limitField(limit.value),
     ],
   };
 }
 
 function accountEditor(key: KeyView | undefined, all: Identities): KeyEditor {
-  const [parent, limit] = [signal(""), signal(indented(key?.limit ?? ""))];
+  const [parent, limit] = [signal(""), policyDraft(key?.limit ?? "")];
   const suggestions = all.keys.flatMap((user) =>
     !user.trust && !user.parent && user.name !== "anonymous" ? user.name : [],
   );
   const hint = "The service account has this user's rights, and is deleted with it.";
   return {
-    request: () => ({ limit: limit().trim(), ...(!key && { parent: parent() }) }),
+    request: () => ({ limit: limit.text(), ...(!key && { parent: parent() }) }),
     element: () => [
       !key && suggestingField({ label: "User", value: parent, suggestions, hint, input: { required: true } }),
-      limitField(limit),
+      limitField(limit.value),
     ],
   };
 }

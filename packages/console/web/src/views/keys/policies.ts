@@ -53,6 +53,13 @@ export function indented(text: string): string {
   }
 }
 
+/** A policy for {@link policyField}. Unless it is edited, `text` is the stored one, which indenting could make too long. */
+export function policyDraft(stored: string): { readonly value: Signal<string>; readonly text: () => string } {
+  const shown = indented(stored);
+  const value = signal(shown);
+  return { value, text: () => (value() === shown ? stored : value().trim()) };
+}
+
 /** Shows nothing if there is nothing to choose. */
 export function nameChooser(label: string, value: Signal<readonly string[]>, all: readonly { name: string }[]): Child {
   return all.length > 0 && checkboxes({ label, value, choices: all.map(({ name }) => [name, name]) });
@@ -152,9 +159,9 @@ function actionColumn<Row extends { readonly name: string }>(
 
 /** @param policy undefined creates one */
 export function editPolicy(policy: PolicyView | undefined, all: Identities): Promise<void> {
-  const text = signal(indented(policy?.policy ?? ""));
+  const { value, text } = policyDraft(policy?.policy ?? "");
   return editDocument("policy", policy?.name, all, {
-    build: () => policyField({ label: "Policy", value: text }),
+    build: () => policyField({ label: "Policy", value }),
     save: (name) => api.setPolicy({ name, policy: text() }),
   });
 }

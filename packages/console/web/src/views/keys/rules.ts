@@ -18,6 +18,8 @@ const clusterHints: Readonly<Record<ClusterAccess, string>> = {
 
 const isClusterRight = (right: Right): boolean => right === "observe" || right === "operate";
 
+const isOnlyForCluster = ({ rights }: AccessRule): boolean => rights.every(isClusterRight);
+
 /** Lists the rights to buckets and files. The six in `bucketRights` are shortened to `all`. */
 export function rightsText(rights: readonly Right[]): string {
   const nonClusterRights = rights.filter((right) => !isClusterRight(right));
@@ -70,17 +72,19 @@ export function ruleEditor(
 ): { readonly rules: () => readonly AccessRule[]; readonly element: () => Child } {
   const defaultRule: AccessRule = { rights: ["read", "list"], bucket: buckets[0] ?? "*", prefix: "" };
   const rowOf = ({ rights, bucket, prefix }: AccessRule) => ({
-    rights: signal(rights),
+    rights: signal<readonly Right[]>(rights.filter((right) => !isClusterRight(right))),
+    clusterRights: rights.filter(isClusterRight),
     bucket: signal(bucket),
     prefix: signal(prefix),
   });
   // A rule may name a bucket that does not exist yet.
   const names = new Set([...buckets, ...(existingRules ?? []).map(({ bucket }) => bucket), "*"]);
-  const access = signal(clusterAccessOf(existingRules ?? []));
+  const accessBefore = clusterAccessOf(existingRules ?? []);
+  const access = signal(accessBefore);
   const editor = rowEditor({
     label: "Rules",
     noun: "rule",
-    rows: bucketRulesOf(existingRules ?? [defaultRule]).map(rowOf),
+    rows: (existingRules ?? [defaultRule]).filter((rule) => !isOnlyForCluster(rule)).map(rowOf),
     newRow: () => rowOf(defaultRule),
     build: ({ rights, bucket, prefix }) => [
       fieldRow(
@@ -108,10 +112,18 @@ export function ruleEditor(
   });
   const ruleOf = (row: ReturnType<typeof rowOf>): AccessRule => {
     const bucket = row.bucket();
-    return { rights: row.rights(), bucket, prefix: bucket === "*" ? "" : row.prefix() };
+    if (bucket !== "*") return { rights: row.rights(), bucket, prefix: row.prefix() };
+    return { rights: [...row.rights(), ...(access() === accessBefore ? row.clusterRights : [])], bucket, prefix: "" };
+  };
+  const rules = (): readonly AccessRule[] => {
+    const shown = editor.rows().map(ruleOf);
+    if (access() !== accessBefore) return withClusterAccess(shown, access());
+    // Cluster rights stay in their rules: moving `operate` to another would open or close the internal buckets.
+    const all = [...shown, ...(existingRules ?? []).filter(isOnlyForCluster)];
+    return clusterAccessOf(all) === accessBefore ? all : withClusterAccess(all, accessBefore);
   };
   return {
-    rules: () => withClusterAccess(editor.rows().map(ruleOf), access()),
+    rules,
     element: () => [
       editor.element(),
       segmented({

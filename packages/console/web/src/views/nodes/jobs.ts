@@ -7,7 +7,7 @@ import { button } from "../../ui/button.js";
 import { keyed } from "../../ui/dynamic.js";
 import { every } from "../../ui/every.js";
 import { errorNote } from "../../ui/failure.js";
-import { countField } from "../../ui/fields.js";
+import { textField } from "../../ui/fields.js";
 import { formDialog } from "../../ui/form-dialog.js";
 import { formatBytes, formatClock, formatCount, formatDuration, formatList, noValue } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
@@ -88,16 +88,17 @@ function amount(items: number, bytes: number, unit: string): string {
 }
 
 function changeRate(current: number | null): Promise<undefined> {
-  const mebibytes = signal(current === null ? "" : String(Math.round(current / mebibyte)));
+  const mebibytes = signal(current === null ? "" : String(current / mebibyte));
   return formDialog({
     title: "Rate of background jobs",
     action: "Save",
     build: () =>
-      countField({
+      textField({
         label: "MiB per second on each DataNode",
         value: mebibytes,
+        input: { type: "number", min: 0, step: "any" },
         hint: "A fixed rate applies even if clients slow down. Leave it empty, and the jobs take what clients leave.",
       }),
-    submit: () => api.setJobRate(mebibytes() === "" ? undefined : Number(mebibytes()) * mebibyte),
+    submit: () => api.setJobRate(mebibytes() === "" ? undefined : Math.round(Number(mebibytes()) * mebibyte)),
   });
 }
