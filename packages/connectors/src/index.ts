@@ -1,5 +1,6 @@
 export { directoryPlace } from "./backup/adapters/directory-place.js";
 export { createSnapshot } from "./backup/create.js";
+export { extractFile } from "./backup/extract.js";
 export { s3Place } from "./backup/place.js";
 export { pruneSnapshots } from "./backup/prune.js";
 export { listSnapshots } from "./backup/repository.js";

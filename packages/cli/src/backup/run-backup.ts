@@ -1,9 +1,11 @@
 /** Turns the flags of `quorumfs backup` into calls of the connector, and its results into output and exit codes. */
+import { join, posix } from "node:path";
 import {
   type BackupRun,
   createSnapshot,
   type Damage,
   directoryPlace,
+  extractFile,
   listSnapshots,
   pruneSnapshots,
   restoreSnapshot,
@@ -22,6 +24,8 @@ import {
   QuorumError,
 } from "@quorumfs/core";
 import { readKey, systemRandom } from "@quorumfs/platform";
+import { isDirectory, statOf } from "../adapters/find-local.js";
+import { writeLocal } from "../adapters/write-local.js";
 import type { Context } from "../context.js";
 import { progressLine } from "../output/progress-line.js";
 import { reporterOf } from "../output/reporter.js";
@@ -122,6 +126,7 @@ export async function restore(
   // `part` is the optional BUCKET[/PATH] operand, which limits the restore to that part of the snapshot.
   const remote = values.part === undefined ? undefined : splitRemote(values.part);
   if (to !== undefined && !remote) throw invalidArgument("--to needs the bucket to restore: PLACE BUCKET --to NAME");
+  if (to?.includes("/")) throw invalidArgument("--to names a bucket; `quorumfs backup get` writes a local file");
   const part = remote && { bucket: remote.bucket, path: remote.rest, to: checkBucketName(to ?? remote.bucket) };
   const options = { snapshot, part, files, keys, overwrite, dryRun, secretsKey: await secretsKeyOf(values) };
   const result = await withRun(context, values, async (run) => restoreSnapshot(run, await context.cluster(), options));
@@ -142,6 +147,35 @@ export async function restore(
     damaged > 0 ? "corrupt" : "precondition_failed",
     restored > 0 && !dryRun ? partialSuccess : undefined,
   );
+}
+
+export async function get(
+  context: Context,
+  values: Arguments<"snapshot", "overwrite"> & { readonly remote: string; readonly local: string },
+): Promise<void> {
+  const { bucket, rest: path } = splitRemote(values.remote);
+  if (path === "" || path.endsWith("/")) {
+    throw invalidArgument("name one file as BUCKET/PATH; `quorumfs backup restore` brings back directories");
+  }
+  const extract = (write: (content: AsyncIterable<Uint8Array>) => Promise<void>) =>
+    withRun(context, values, (run) => extractFile(run, { snapshot: values.snapshot, bucket, path, write }));
+  if (values.local === "-") {
+    await extract(async (content) => {
+      for await (const bytes of content) await context.terminal.write(bytes);
+    });
+    return;
+  }
+  const isInDirectory = values.local.endsWith("/") || (await isDirectory(values.local));
+  const local = isInDirectory ? join(values.local, posix.basename(path)) : values.local;
+  if (!values.overwrite && (await statOf(local))?.isFile()) {
+    const message = `${local} exists; give another name, or add --overwrite`;
+    throw new QuorumError({ code: "precondition_failed", message });
+  }
+  const result = await extract((content) =>
+    writeLocal(local, content, values.overwrite ? {} : { replacing: "nothing" }),
+  );
+  const line = `${result.name} -> ${local}  snapshot ${result.snapshot}  ${formatBytes(result.size)}`;
+  await context.printer.one({ ...result, local }, printable(line));
 }
 
 export async function prune(

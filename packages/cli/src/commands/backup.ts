@@ -101,6 +101,24 @@ const restore = command({
     (await load()).restore(context, { ...values, place, part }),
 });
 
+const get = command({
+  names: ["get"],
+  operands: "<place> <remote> [local]",
+  shape: "PLACE BUCKET/PATH [LOCAL]",
+  completes: ["local", "remote", "local"],
+  describe: "Write one file of a snapshot to a local path; - is standard output",
+  details: `${placeHelp}\nIt needs no cluster.`,
+  options: {
+    snapshot: { ...text, describe: "Id of the snapshot", defaultDescription: "the newest that has the bucket" },
+    overwrite: { ...toggle, describe: "Replace the local file if it exists" },
+    ...s3Options,
+  },
+  canBeSilent: true,
+  examples: [["$0 backup get /mnt/backup files/notes.txt old-notes.txt", "The file as it was last saved"]],
+  run: async ({ operands: [place = "", remote = "", local = "."], values }, context) =>
+    (await load()).get(context, { ...values, place, remote, local }),
+});
+
 const prune = command({
   names: ["prune"],
   operands: "<place> [snapshots..]",
@@ -123,5 +141,5 @@ const prune = command({
 export const backup = group({
   name: "backup",
   describe: "Back up files, buckets and access keys to a directory or an S3 store, and restore them",
-  commands: [create, list, verify, restore, prune],
+  commands: [create, list, verify, restore, get, prune],
 });

@@ -1,4 +1,5 @@
 /** `backup create` reads each bucket from a snapshot. The first test needs a cluster that has had none. */
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
 import { startCluster } from "@quorumfs/test-support";
@@ -118,4 +119,29 @@ test("the next run deletes a snapshot that was left behind, but none that is in 
   expect([code, (await fs.snapshots.list("files")).length]).toEqual([0, 2]);
   await backup("create table --live");
   expect(await fs.snapshots.list("files")).toMatchObject([{ name: "backup-00000000" }]);
+});
+
+test("`backup get` writes a file as it was at the moment, without a cluster, and never a damaged one", async () => {
+  const connectTo = () => Promise.reject(new Error("there is no cluster"));
+  const get = (...args: string[]) => bench.run(["backup", "get", bench.path("backup"), ...args], { connectTo });
+  const local = bench.path("out/a.txt");
+  await fs.buckets.create("notes", { versioning: "enabled" });
+  for (const text of ["first", "second"]) await fs.put("notes/dir/a.txt", text);
+  const { id } = await backup("create notes");
+  expect(await get("notes/dir/a.txt", bench.path("out") + "/")).toMatchObject({ code: 0 });
+  expect(readFileSync(local, "utf8")).toBe("second");
+  expect(await get("notes/dir/a.txt", local)).toMatchObject({ code: 4, err: expect.stringContaining("--overwrite") });
+  expect(await get("notes/dir/", "-")).toMatchObject({ code: 2 });
+
+  await fs.delete("notes/dir/a.txt");
+  await fs.put("notes/sealed", "secret", { attributes: { "s3:envelope": '{"kind":"customer"}' }, ciphertext: true });
+  await backup("create notes");
+  expect(await get("notes/dir/a.txt", "-")).toMatchObject({ code: 3 });
+  expect(await get("notes/dir/a.txt", "-", "--snapshot", id)).toMatchObject({ code: 0, out: "second" });
+  expect(await get("notes/sealed", "-")).toMatchObject({ code: 4, out: "" });
+
+  const packs = readdirSync(bench.path("backup/packs"), { recursive: true, withFileTypes: true });
+  for (const pack of packs) if (pack.isFile()) writeFileSync(`${pack.parentPath}/${pack.name}`, "x".repeat(100));
+  expect(await get("notes/dir/a.txt", local, "--snapshot", id, "--overwrite")).toMatchObject({ code: 7 });
+  expect(readFileSync(local, "utf8")).toBe("second");
 });

@@ -182,9 +182,13 @@ export async function restoreSnapshot(
   return missingKeys.length > 0 ? { ...result, missingKeys } : result;
 }
 
-async function chooseSnapshot(
+/** The snapshot with the given id, or else the newest that has the bucket. */
+export async function chooseSnapshot(
   repository: Repository,
-  { snapshot: id, part }: RestoreOptions,
+  {
+    snapshot: id,
+    part,
+  }: { readonly snapshot: string | undefined; readonly part: { readonly bucket: string } | undefined },
 ): Promise<{ id: string; snapshot: Snapshot }> {
   for (const name of id === undefined ? await repository.snapshots() : [await repository.findSnapshot(id)]) {
     const snapshot = await repository.readSnapshot(name).catch(rethrowUnlessCorrupt);

@@ -1,0 +1,42 @@
+/** Reads one file from a backup, without a cluster. */
+import { comparePaths, hasEnvelope, QuorumError } from "@quorumfs/core";
+import { readContents } from "./content.js";
+import { corruptError, Repository } from "./repository.js";
+import { chooseSnapshot } from "./restore.js";
+import type { BackupRun } from "./run.js";
+
+interface ExtractOptions {
+  /** The id of the snapshot. Default: the newest that has the bucket. */
+  readonly snapshot: string | undefined;
+  readonly bucket: string;
+  readonly path: string;
+  /** Gets the version that was current. The stream ends with a QuorumError `corrupt` if its bytes are damaged. */
+  readonly write: (content: AsyncIterable<Uint8Array>) => Promise<void>;
+}
+
+/** @throws QuorumError `not_found`, `corrupt`, or `precondition_failed` for an encrypted object */
+export async function extractFile(
+  run: BackupRun,
+  options: ExtractOptions,
+): Promise<{ snapshot: string; name: string; size: number }> {
+  const { bucket, path, write } = options;
+  const name = `${bucket}/${path}`;
+  const repository = await Repository.open(run.place);
+  const { id, snapshot } = await chooseSnapshot(repository, { snapshot: options.snapshot, part: { bucket } });
+  const page = snapshot.buckets
+    .find((saved) => saved.name === bucket)
+    ?.pages.find(({ first, last }) => comparePaths(first, path) <= 0 && comparePaths(path, last) <= 0);
+  const entry = page && (await repository.readPage(page)).findLast((version) => version.path === path);
+  const advice = "choose another with --snapshot";
+  if (!entry || entry.deleteMarker) {
+    throw new QuorumError({ code: "not_found", message: `snapshot ${id} has no file ${name}; ${advice}` });
+  }
+  if (entry.error !== undefined) throw corruptError(`${name} was unreadable when snapshot ${id} was made; ${advice}`);
+  if (hasEnvelope(entry)) {
+    const message = `${name} is encrypted, and no backup has its key; use \`quorumfs backup restore\``;
+    throw new QuorumError({ code: "precondition_failed", message });
+  }
+  run.progress.totalBytes = entry.size;
+  await readContents(run, [entry], { act: (_entry, content) => write(content) });
+  return { snapshot: id, name, size: entry.size };
+}
