@@ -94,7 +94,7 @@ async function makeArchive() {
   await stage(folder);
   rmSync(join(folder, "deploy/docker"), { recursive: true });
   // The manual and the files that it refers to, as in the npm package.
-  for (const path of ["README.md", ...manifest.files.filter((path) => /^(docs|deploy)\/|\.md$/.test(path))]) {
+  for (const path of ["README.md", ...manifest.files.filter((path) => /^docs$|^deploy\/|\.md$/.test(path))]) {
     cpSync(join(root, path), join(folder, path), { recursive: true });
   }
   cpSync(process.execPath, join(folder, "libexec/node"));

@@ -76,10 +76,10 @@ describe("deploy", () => {
   testWith("systemd-analyze")("systemd accepts the units", async () => {
     const directory = await temporaryDirectory("quorumfs-units-");
     try {
-      for (const unit of units) {
+      for (const unit of [...units, "quorumfs-backup.service", "quorumfs-backup.timer"]) {
         const path = join(directory.path, unit.replace("@", "@7001"));
         const text = readText(`deploy/systemd/${unit}`);
-        await writeFile(path, text.replace(/(?<=^ExecStart=).*/m, scriptOf(text)));
+        await writeFile(path, text.replaceAll(/(?<=^ExecStart=)quorumfs\S*/gm, process.execPath));
         const { status, stderr } = spawnSync("systemd-analyze", ["verify", path], { encoding: "utf8" });
         // systemd-analyze also checks this machine's own units, so ignore its complaints about those.
         expect(stderr.split("\n").filter((line) => line.includes("quorumfs"))).toEqual([]);

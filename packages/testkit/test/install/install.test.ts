@@ -8,6 +8,7 @@ import { describeInSoak, isSoak } from "@quorumfs/test-support/suite";
 import { Installation } from "./installation.js";
 import { unclaimedBlocks } from "./manual/blocks.js";
 import { describeOneMachine } from "./manual/one-machine.js";
+import { describeProduction } from "./manual/production.js";
 import "./manual/release-blocks.js";
 import { describeServerFlags } from "./manual/server-flags.js";
 import { describeServers } from "./manual/servers.js";
@@ -32,6 +33,7 @@ describe("installed", () => {
   } else {
     describeOneMachine(installation);
     describeTutorial(installation);
+    describeProduction(installation);
     describeSuperNodes(installation);
     describeServers(installation);
     describeServerFlags(installation);

@@ -80,6 +80,7 @@ describeIf(canRun, `${programs.join(", ")}, and a Node.js without shared librari
         unpackArchive.fill({ "/opt/quorumfs": `${home}/opt`, "/usr/local/bin": `${home}/bin` }).text,
         join(home, "release"),
       ).succeed();
+      await run("ls opt/docs/ONE-MACHINE.md opt/deploy/systemd/quorumfs-backup.timer", home).succeed();
       // A release has this version. It cannot make the archive here, because conda-forge's has shared libraries.
       await run(`ln -sf ${pathOf(`node@${imageNode}`)} opt/libexec/node`, home).succeed();
       expect(await run("bin/quorumfs --version", home).succeed()).toContain(version);

@@ -10,6 +10,7 @@ export const repository = fileURLToPath(new URL("../../../../../", import.meta.u
 const pages = [
   "README.md",
   "docs/TUTORIAL.md",
+  "docs/ONE-MACHINE.md",
   "docs/OPERATIONS.md",
   "docs/MONITORING.md",
   "docs/NODES.md",

@@ -53,18 +53,5 @@ export function describeServerFlags(installation): void {
       expect(await host(12).run(`${login("data/server")}; quorumfs node list`)).toContain("n1");
       await server.stop();
     });
-
-    step("docs/SECURITY.md", "--console-cert", "give the console a certificate that browsers know", async (block) => {
-      const live = "/etc/letsencrypt/live/console.example.com";
-      await host(11).run(`mkdir -p ${live}; cd ${live}
-        openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=console.example.com \\
-          -addext subjectAltName=DNS:console.example.com -keyout privkey.pem -out fullchain.pem`);
-      const server = await host(11).serve(block);
-      await host(12).run("cat > trusted.pem; echo 10.0.0.11 console.example.com >> /etc/hosts", {
-        input: await host(11).run(`cat ${live}/fullchain.pem`),
-      });
-      expect(await host(12).run("curl -fsS --cacert trusted.pem https://console.example.com:7080/")).toContain("<html");
-      await server.stop();
-    });
   });
 }
