@@ -44,11 +44,12 @@ const debianContainers = {
   podman: "podman",
   runc: "runc",
 };
-/** Only the soak suite starts a Kubernetes node, and the benchmark against NATS. */
+/** Only the soak suite starts a Kubernetes node, the recipes' applications, and the benchmark against NATS. */
 const debianSoak = {
   conntrack: "conntrack",
   containerd: "containerd",
   dnsmasq: "dnsmasq-base",
+  "docker-registry": "docker-registry",
   "host-local": "containernetworking-plugins",
   "nats-server": "nats-server",
 };
@@ -84,7 +85,10 @@ export const debianRoot = join(modules, ".cache/programs/debian.tar");
 /** Installs what it can, and reports what is still missing. It never fails. */
 export async function installTestPrograms({ isSoak = false } = {}) {
   const containers = { ...debianContainers, ...(isSoak && debianSoak) };
-  const fromConda = { ...condaForge, ...(isSoak && { kubectl: "kubernetes-client" }) };
+  const fromConda = {
+    ...condaForge,
+    ...(isSoak && { gitea: "gitea", kubectl: "kubernetes-client", litestream: "litestream" }),
+  };
   const fromDebian = async () => {
     await installFromDebian(debian);
     await installFromDebian(containers);

@@ -14,7 +14,7 @@ const masked =
 
 const dockerfile = `
 FROM ${baseImage}
-RUN apt-get update && apt-get install --yes --no-install-recommends systemd curl && systemctl mask ${masked}
+RUN apt-get update && apt-get install --yes --no-install-recommends systemd curl openssl && systemctl mask ${masked}
 RUN rm /usr/local/bin/node
 COPY *.tar.gz /root/
 WORKDIR /root
@@ -58,6 +58,21 @@ export function testSystemd(engine: Engine): void {
       expect(await run(`cat /proc/${pid}/status`)).toMatch(/^CapBnd:\s+0+$[^]*^NoNewPrivs:\s+1$/m);
       expect(await run(`stat -c %U /proc/${pid}`)).toBe("quorumfs\n");
       expect(await run(`awk '$5 == "/" { print $6 }' /proc/${pid}/mountinfo`)).toMatch(/^ro,/);
+    },
+    timeoutMs,
+  );
+
+  test(
+    "the nightly backup runs inside its sandbox, and shows as failed without its volume",
+    async () => {
+      await run(block("docs/ONE-MACHINE.md", "quorumfs-backup.timer").text);
+      await run("quorumfs backup get /mnt/backup/quorumfs files/a - | cmp - <(seq 1000000)");
+      expect(await run("systemctl list-timers")).toMatch(/04:00:00.*quorumfs-backup/);
+      await run(
+        "echo 'BACKUP_PING_URL=http://10.0.0.11:7090/healthz' >> /etc/quorumfs/backup.env; systemctl start quorumfs-backup",
+      );
+      await run("mv /mnt/backup /mnt/away; ! systemctl start quorumfs-backup");
+      expect(await run("systemctl --failed")).toContain("quorumfs-backup.service");
     },
     timeoutMs,
   );
