@@ -1388,6 +1388,15 @@ declare const adminObstacles: readonly [
   "unchanged",
 ];
 type AdminObstacle = (typeof adminObstacles)[number];
+/** Paths among which a listing may lack files. Those that it does show there are intact. */
+interface ListingGap {
+  /** Inclusive; empty at the start of the bucket. */
+  readonly from: string;
+  /** Inclusive, and equal to `from` for a single file. Absent if the gap reaches the end of the listing. */
+  readonly to?: string | undefined;
+  /** Only older versions are missing. */
+  readonly olderVersions: boolean;
+}
 /**
  * - `agreed`: the clocks of most machines agree. In all other states, nothing expires.
  * - `starting`: the clocks have not been compared yet, or the cluster is forming.
@@ -2227,6 +2236,11 @@ interface ListOptions extends OperationOptions {
   readonly after?: string;
   /** Entries per request, 1 to 10,000; default 1000. `timeoutMs` is per page. */
   readonly pageSize?: number;
+  /**
+   * Lets the listing step over files whose only records are lost, instead of failing with `corrupt`. It is called once
+   * for each gap, before any entry that follows a missing one. Do not take a file that is missing there for deleted.
+   */
+  readonly onGap?: ((gap: ListingGap) => void) | undefined;
 }
 interface ListVersionsOptions extends ListOptions {
   /**
@@ -2373,6 +2387,8 @@ interface WatchOptions extends Omit<WatchCursorOptions, "continues"> {
   readonly follow?: boolean | undefined;
   /** Also reports a file, as it is now, if only a lock or an older version has changed. Reports may then repeat. */
   readonly withHistory?: boolean | undefined;
+  /** Lets the watch step over changed files whose only records are lost, instead of failing with `corrupt`. */
+  readonly onGap?: ListOptions["onGap"];
   /** Called with each failure after which the watch tries again. */
   readonly onRetry?: ((error: QuorumError) => void) | undefined;
 }
@@ -3533,8 +3549,8 @@ interface Lifecycle {
   status(bucket: string, options?: OperationOptions): Promise<LifecycleStatus>;
   /**
    * Applies the bucket's rules now, with this client's rights, and records the result as the bucket's last pass. A rule
-   * that is removed or changed meanwhile stops applying. Removals that fail are counted, and the pass goes on.
-   * `timeoutMs` is per request.
+   * that is removed or changed meanwhile stops applying. Removals that fail are counted, and the pass goes on. So are
+   * the gaps that lost records leave. `timeoutMs` is per request.
    *
    * @throws QuorumError the same errors as `list`; `unavailable` without the SuperNode, or while the cluster is not
    *   sure of the time; `permission_denied` without the `admin` right, unless it is a dry run
@@ -3755,6 +3771,11 @@ interface DiffSnapshotOptions extends OperationOptions {
   readonly onlyDeleted?: boolean | undefined;
   /** The name of another snapshot to compare with, instead of the current files. */
   readonly to?: string | undefined;
+  /**
+   * Called for each place where damage has destroyed records. A file that the snapshot lacks there does not count
+   * as added. Without it, the loop throws `corrupt` after the last difference.
+   */
+  readonly onGap?: ((gap: ListingGap) => void) | undefined;
 }
 type SnapshotDifference = {
   readonly path: string;
@@ -3781,6 +3802,11 @@ interface RestoreSnapshotOptions extends OperationOptions {
   /** Called before the first change, which waits for it. The arguments are those of {@link SnapshotRestore}. */
   readonly onUndo?: (undo: SnapshotInfo, earlierUndos: readonly SnapshotInfo[]) => void | Promise<void>;
   readonly onFile?: (path: string, outcome: "restored" | "deleted" | "skipped") => void;
+  /**
+   * Called for each place where damage has destroyed files of the snapshot or the bucket. Nothing is deleted there.
+   * Without it, the call throws `corrupt` once it has restored the other files.
+   */
+  readonly onGap?: ((gap: ListingGap) => void) | undefined;
 }
 interface SnapshotRestore {
   /** The bucket just before this call changed it. Absent if nothing differed. */
@@ -5381,6 +5407,7 @@ export {
   type ListSnapshotsOptions,
   type ListUploadsOptions,
   type ListVersionsOptions,
+  type ListingGap,
   type LockOptions,
   Log,
   type Login,

@@ -6,7 +6,17 @@
  * batch. A state query would not do for the scan, since it may show a vote that never takes effect.
  */
 import { type BucketInfo, type FileInfo, isCursorExpired } from "@quorumfs/client";
-import { BackOff, bucketId, pause, QuorumError, type Semaphore } from "@quorumfs/core";
+import {
+  BackOff,
+  bucketId,
+  gapError,
+  type ListingGap,
+  ListingGaps,
+  pause,
+  QuorumError,
+  type Semaphore,
+} from "@quorumfs/core";
+import type { Query } from "./database.js";
 import { FileTable, type ListedRange } from "./file-table.js";
 import { retryBackOff, type Session } from "./session.js";
 
@@ -109,14 +119,15 @@ export class BucketSync {
     const endMs = clock.nowMs() + turnMs;
     let after = start;
     let files: FileInfo[] = [];
-    for await (const entry of fs.list(bucket.name, { after, pageSize: filesPerRange, signal })) {
+    const gaps = new ListingGaps();
+    for await (const entry of fs.list(bucket.name, { after, pageSize: filesPerRange, onGap: gaps.add, signal })) {
       if (entry.kind === "file") files.push(entry);
       if (files.length < filesPerRange) continue;
-      await this.#storeRange({ after, through: entry.path, files });
+      await this.#storeRange({ after, through: entry.path, files, gaps: gaps.all });
       if (clock.nowMs() >= endMs) return false;
       [after, files] = [entry.path, []];
     }
-    await this.#storeRange({ after, through: undefined, files });
+    await this.#storeRange({ after, through: undefined, files, gaps: gaps.all });
     log.info("catalog.scanned", { bucket: bucket.name });
     return true;
   }
@@ -125,6 +136,8 @@ export class BucketSync {
     const { bucket, database } = this.#options;
     await database.transaction(async (query) => {
       await this.#files.applyRange(query, range);
+      if (range.after === "") await query("UPDATE progress SET loss = NULL WHERE bucket_id = $1", [bucket.id]);
+      await this.#noteLoss(query, range.gaps);
       await query("UPDATE progress SET scan_after = $2 WHERE bucket_id = $1", [bucket.id, range.through]);
       if (range.through !== undefined) return;
       await this.#files.recount(query);
@@ -132,11 +145,20 @@ export class BucketSync {
     });
   }
 
+  /** The bucket does not count as caught up from now on, until a scan meets no gap. */
+  async #noteLoss(query: Query, gaps: readonly ListingGap[]): Promise<void> {
+    const { id, name } = this.#options.bucket;
+    if (gaps.length > 0)
+      await query("UPDATE progress SET loss = $2 WHERE bucket_id = $1", [id, gapError(name, gaps).message]);
+  }
+
   /** Applies changes from the feed until a scan is due. @returns whether the feed had caught up by then */
   async #follow(since: string, { isScanned }: { readonly isScanned: boolean }): Promise<boolean> {
     const { bucket, config, fs, database, signal, clock } = this.#options;
+    const gaps: ListingGap[] = [];
     const watch = fs.watch(bucket.name, {
       since,
+      onGap: (gap) => gaps.push(gap),
       follow: isScanned && !config.once,
       timeoutMs: outageTimeoutMs,
       signal,
@@ -145,9 +167,10 @@ export class BucketSync {
     for await (const { changes, cursor, caughtUp } of watch.batches()) {
       await database.transaction(async (query) => {
         await this.#files.applyChanges(query, changes);
+        await this.#noteLoss(query, gaps.splice(0));
         await query(
-          `UPDATE progress SET cursor = $2, error = NULL,
-             caught_up_at = CASE WHEN $3 AND scanned_at IS NOT NULL THEN now() ELSE caught_up_at END
+          `UPDATE progress SET cursor = $2, error = loss,
+             caught_up_at = CASE WHEN $3 AND scanned_at IS NOT NULL AND loss IS NULL THEN now() ELSE caught_up_at END
            WHERE bucket_id = $1`,
           [bucket.id, cursor, caughtUp],
         );

@@ -21,7 +21,7 @@ export class ClusterSync {
     this.#session = session;
   }
 
-  /** Brings everything up to date. @throws QuorumError at the first failure */
+  /** Brings everything up to date. @throws QuorumError at the first failure; at the end for lost files */
   async once(): Promise<void> {
     const { config, database, signal } = this.#session;
     const buckets = await this.#refresh();
@@ -31,6 +31,9 @@ export class ClusterSync {
       await storeUsage(database.query);
     }
     if (config.chunks) await fillChunks(this.#session);
+    const losses = await database.query<{ loss: string }>("SELECT loss FROM progress WHERE loss IS NOT NULL");
+    if (losses.length > 0)
+      throw new QuorumError({ code: "corrupt", message: losses.map(({ loss }) => loss).join("\n") });
   }
 
   /** Runs until the session ends. Never throws. */

@@ -3,7 +3,7 @@
  * replaces it, which also removes its chunks.
  */
 import type { FileChange, FileInfo } from "@quorumfs/client";
-import { type BucketId, inlineBytesMax, partitionOf } from "@quorumfs/core";
+import { type BucketId, inlineBytesMax, type ListingGap, partitionOf } from "@quorumfs/core";
 import type { Query } from "./database.js";
 
 /** All files of a bucket in a range of paths. */
@@ -12,6 +12,8 @@ export interface ListedRange {
   /** Inclusive; undefined means up to the end of the bucket. */
   readonly through: string | undefined;
   readonly files: readonly FileInfo[];
+  /** The rows of files that are missing here stay, since they may be all that names the lost files. */
+  readonly gaps: readonly ListingGap[];
 }
 
 export class FileTable {
@@ -29,8 +31,17 @@ export class FileTable {
     await this.#replace(query, files, "path = ANY($5)", [changes.map(({ path }) => path)]);
   }
 
-  async applyRange(query: Query, { after, through, files }: ListedRange): Promise<void> {
-    await this.#replace(query, files, "path > $5 AND ($6::text IS NULL OR path <= $6)", [after, through]);
+  async applyRange(query: Query, { after, through, files, gaps }: ListedRange): Promise<void> {
+    const scope = `path > $5 AND ($6::text IS NULL OR path <= $6) AND (
+      NOT EXISTS (SELECT FROM unnest($7::text[], $8::text[]) AS gap (first, last)
+                  WHERE path >= first AND (last IS NULL OR path <= last))
+      OR path = ANY($2::text[]))`;
+    await this.#replace(query, files, scope, [
+      after,
+      through,
+      gaps.map(({ from }) => from),
+      gaps.map(({ to }) => to ?? null),
+    ]);
   }
 
   /** Recomputes the totals, in case another program has changed the table. */
@@ -45,7 +56,7 @@ export class FileTable {
   /**
    * Makes `files` the only rows that match `scope`. Rows that are already correct are not touched.
    *
-   * @param scope an SQL condition, in which `values` are `$5` and up
+   * @param scope an SQL condition, in which `$2` has the paths of `files`, and `values` are `$5` and up
    */
   async #replace(query: Query, files: readonly FileInfo[], scope: string, values: readonly unknown[]): Promise<void> {
     // A cluster that was restored gives out version numbers again, so a number alone does not identify a version.

@@ -83,9 +83,12 @@ const createTablesSql = `
  * Columns that were added after the first release. Existing catalogs get them too. Older releases can still write to
  * such a catalog.
  */
-const addLaterColumnsSql = `
-  ALTER TABLE bucket ADD COLUMN scheme text NOT NULL DEFAULT 'default', ADD COLUMN cost double precision;
-  ALTER TABLE node ADD COLUMN shard_bytes bigint`;
+const laterColumns = [
+  { table: "bucket", column: "scheme", sql: "text NOT NULL DEFAULT 'default'" },
+  { table: "bucket", column: "cost", sql: "double precision" },
+  { table: "node", column: "shard_bytes", sql: "bigint" },
+  { table: "progress", column: "loss", sql: "text" },
+];
 
 /** Takes the advisory lock that allows only one writer per catalog. It lasts as long as the connection. */
 export async function tryLock(query: Query, schema: string): Promise<boolean> {
@@ -124,10 +127,13 @@ export async function openSchema(
     );
   if (catalog.schema_version !== schemaVersion)
     throw unusableSchemaError(`schema ${schema} was written by a newer release; upgrade quorumfs-catalog`);
-  const schemeColumns = await query(
-    "SELECT 1 FROM pg_attribute WHERE attrelid = 'bucket'::regclass AND attname = 'scheme'",
-  );
-  if (schemeColumns.length === 0) await query(addLaterColumnsSql);
+  for (const { table, column, sql } of laterColumns) {
+    const found = await query("SELECT 1 FROM pg_attribute WHERE attrelid = $1::regclass AND attname = $2", [
+      table,
+      column,
+    ]);
+    if (found.length === 0) await query(`ALTER TABLE ${table} ADD COLUMN ${column} ${sql}`);
+  }
 }
 
 function unusableSchemaError(message: string): QuorumError {

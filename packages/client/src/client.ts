@@ -52,7 +52,7 @@ import { entriesOf, type ListEntry } from "./model/list-entry.js";
 import { layoutOf } from "./admin/layout.js";
 import { Versions } from "./files/versions.js";
 import type { VersionEntry } from "./model/version.js";
-import { prefetchedPages } from "./files/listing.js";
+import { gapReports, prefetchedPages } from "./files/listing.js";
 import { AbortListeners } from "./operation/abort-listeners.js";
 import { CongestionWindow, Throughput } from "./operation/congestion-window.js";
 import { FileTurns } from "./operation/file-turns.js";
@@ -434,18 +434,17 @@ export class Client implements QuorumFs {
     const prefix = checkPrefix(options.prefix ?? "");
     const delimiter = checkPrefix(options.delimiter ?? "");
     const snapshot = this.#snapshotNames.mayBeSnapshot(bucket) && (await this.#snapshotNames.resolve(bucket));
+    const gaps = gapReports(options);
+    const query = { prefix, delimiter, limit, ...gaps.requestFields };
     const fetch = (after: string): Promise<ListResponse> => {
       this.#requireView();
       if (snapshot)
-        return this.#calls.listSnapshot(
-          { ...snapshot, prefix, delimiter, after, limit },
-          { timeoutMs, signal: options.signal },
-        );
+        return this.#calls.listSnapshot({ ...snapshot, ...query, after }, { timeoutMs, signal: options.signal });
       const listing = new Operation<ListResponse>(
         {
           verb: "list",
           name: `${bucket}/${prefix}`,
-          request: { $case: "list", value: { bucket, prefix, delimiter, after, limit, takesPackedFiles: true } },
+          request: { $case: "list", value: { bucket, ...query, after, takesPackedFiles: true } },
           replicas: [],
           timeoutMs,
           signal: options.signal,
@@ -456,6 +455,7 @@ export class Client implements QuorumFs {
       return listing.run();
     };
     for await (const page of prefetchedPages(fetch, checkPrefix(options.after ?? ""))) {
+      gaps.report(page);
       // `yield*` would wrap every entry in more promises.
       for (const entry of entriesOf(bucket, page)) yield entry;
     }

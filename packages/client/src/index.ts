@@ -16,6 +16,7 @@ export {
   type EventSeverity,
   type ObjectLockSettings,
   type LifecycleRule,
+  type ListingGap,
   type NotificationEvent,
   type NotificationRule,
   type OperationTrace,

@@ -2,6 +2,7 @@ import type {
   BucketEncryption,
   BucketVersioning,
   EventSeverity,
+  ListingGap,
   ObjectLockSettings,
   QuorumError,
 } from "@quorumfs/core";
@@ -376,6 +377,11 @@ export interface ListOptions extends OperationOptions {
   readonly after?: string;
   /** Entries per request, 1 to 10,000; default 1000. `timeoutMs` is per page. */
   readonly pageSize?: number;
+  /**
+   * Lets the listing step over files whose only records are lost, instead of failing with `corrupt`. It is called once
+   * for each gap, before any entry that follows a missing one. Do not take a file that is missing there for deleted.
+   */
+  readonly onGap?: ((gap: ListingGap) => void) | undefined;
 }
 
 export interface ListVersionsOptions extends ListOptions {
@@ -536,6 +542,8 @@ export interface WatchOptions extends Omit<WatchCursorOptions, "continues"> {
   readonly follow?: boolean | undefined;
   /** Also reports a file, as it is now, if only a lock or an older version has changed. Reports may then repeat. */
   readonly withHistory?: boolean | undefined;
+  /** Lets the watch step over changed files whose only records are lost, instead of failing with `corrupt`. */
+  readonly onGap?: ListOptions["onGap"];
   /** Called with each failure after which the watch tries again. */
   readonly onRetry?: ((error: QuorumError) => void) | undefined;
 }

@@ -113,6 +113,7 @@ export * from "./layout/recovery.js";
 export * from "./layout/shard-plan.js";
 export { shardSpread } from "./layout/shard-spread.js";
 export * from "./layout/shares.js";
+export { gapError, gapOfFile, gapsOverlap, gapText, gapWithin, type ListingGap, ListingGaps } from "./listing/gaps.js";
 export * from "./listing/list-assembly.js";
 export * from "./listing/range-merge.js";
 export * from "./placement/placement.js";

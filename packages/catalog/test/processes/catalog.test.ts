@@ -13,6 +13,7 @@ import {
   seededRandom,
   startCluster,
 } from "@quorumfs/test-support";
+import { destroyRecord } from "@quorumfs/test-support/disks";
 import { describeWith } from "@quorumfs/test-support/needs";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { checkConfig } from "../../src/config.js";
@@ -106,6 +107,24 @@ describeWith("initdb")("quorumfs-catalog", () => {
       const rows = await postgres.rows(targets[0].rawSql.replace("$__timeFilter(hour)", "hour <= now()"));
       expect(rows[0]?.[0]).toEqual(expect.anything());
     }
+  });
+
+  test("steps over lost files, and keeps their rows until the loss is accepted", async () => {
+    await using single = await startCluster({ nodes: 1, superNode: { partitions: 4 } });
+    const fs = await single.client();
+    for (let name = 10; name < 22; name += 1) await fs.put(`files/${name}`, "x".repeat(300));
+    const flags = ["-e", single.endpoints[0] ?? "", "--log-dir", single.dataDir, "--schema", "damaged"];
+    await using running = new Program(commandScript("quorumfs-catalog"), flags, { QUORUMFS_POSTGRES: postgres.url });
+    await running.said("catalog.scanned");
+    await destroyRecord(single, "files/13");
+    await postgres.execute("DELETE FROM damaged.file WHERE path = '21'");
+    await postgres.execute("UPDATE damaged.progress SET scanned_at = NULL, scan_after = ''");
+    const state = `SELECT error LIKE '%may be missing%', array(SELECT path FROM damaged.file WHERE path IN ('13', '21') ORDER BY path)
+                   FROM damaged.progress`;
+    await expectRows(state, [[true, ["13", "21"]]]);
+    await single.waitUntil("the status shows the loss", async () => !!(await fs.nodes())[0]?.load?.damage.lost);
+    await fs.recovery.finish();
+    await expectRows(state, [[null, ["21"]]]);
   });
 
   test("tracks odd names, attributes, appends, and the creation and deletion of buckets", async () => {

@@ -1,5 +1,5 @@
 import type { LifecycleAction, LifecyclePass, LifecycleRule } from "@quorumfs/client";
-import { dayMs, durationText, formatBytes, invalidArgument, parseBytes, type QuorumError } from "@quorumfs/core";
+import { dayMs, durationText, formatBytes, invalidArgument, parseBytes, QuorumError } from "@quorumfs/core";
 import { dayText, parseTimeMs } from "../adapters/parse-time.js";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
@@ -176,6 +176,8 @@ async function runPass(
   const options = { ...operationOptions(context), ...passOptions, signal: context.stopping, onAction };
   const pass = await (await context.cluster()).lifecycle.run(bucket, options);
   await rows.end({ value: { pass }, text: passText(pass, passOptions.dryRun ? "would remove" : "removed") });
+  // A gap in the listing is the only failure that has no action.
+  if (!failure && pass.error) printer.problem((failure = new QuorumError({ code: "corrupt", message: pass.error })));
   if (failure) throw new Reported(failure, partialSuccess);
 }
 

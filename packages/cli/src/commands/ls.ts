@@ -10,6 +10,7 @@ import {
   directoryOf,
   filesUnder,
   noFilesFound,
+  pastGaps,
   type SelectOptions,
   selectRemote,
   splitRemote,
@@ -82,7 +83,9 @@ async function* entriesOf(query: Query): AsyncGenerator<Entry> {
 
 async function* entriesMatching({ context, versions }: Query, bucket: string, glob: RemoteGlob): AsyncGenerator<Entry> {
   if (versions) {
-    for await (const entry of versionsUnder(context, bucket, { prefix: glob.prefix })) {
+    for await (const entry of pastGaps(bucket, (gaps) =>
+      versionsUnder(context, bucket, { prefix: glob.prefix, ...gaps }),
+    )) {
       if (glob.matches(entry.path)) yield entry;
     }
     return;
@@ -101,14 +104,14 @@ async function* entriesUnder(query: Query, bucket: string, path: string): AsyncG
   const listOptions = { prefix: directoryOf(path), ...(!recursive && { delimiter: "/" }) };
   if (query.versions) {
     if (mayBeFile) yield* versionsOf(context, `${bucket}/${path}`);
-    yield* versionsUnder(context, bucket, listOptions);
+    yield* pastGaps(bucket, (gaps) => versionsUnder(context, bucket, { ...listOptions, ...gaps }));
     return;
   }
   if (mayBeFile) {
     const file = await fileNamed(context, bucket, path);
     if (file) yield { kind: "file", ...file };
   }
-  yield* cluster.list(bucket, { ...options, ...listOptions });
+  yield* pastGaps(bucket, (gaps) => cluster.list(bucket, { ...options, ...listOptions, ...gaps }));
 }
 
 function lineOf(entry: Entry): string {

@@ -1,12 +1,13 @@
 import type { SnapshotDifference, SnapshotInfo } from "@quorumfs/client";
-import { countText, formatBytes, invalidArgument, QuorumError } from "@quorumfs/core";
+import { countText, formatBytes, gapError, invalidArgument, ListingGaps, noop, QuorumError } from "@quorumfs/core";
 import { command, group } from "../command.js";
 import { confirm } from "../confirm.js";
 import { type Context, operationOptions } from "../context.js";
 import { parseEnd } from "../options/moment.js";
 import { tableText } from "../output/table.js";
 import { printable, shellQuote, timeText } from "../output/wording.js";
-import { mayLackPath } from "../transfer/remote-files.js";
+import { partialSuccess, Reported } from "../transfer/for-each-file.js";
+import { mayLackPath, splitRemote } from "../transfer/remote-files.js";
 import { schedule } from "./snapshot-schedule.js";
 
 const lockOption = {
@@ -110,8 +111,11 @@ const diff = command({
     const rows = context.printer.rows<SnapshotDifference>({
       line: ({ kind, path }) => `${kind.padEnd(7)}  ${printable(path)}`,
     });
-    for await (const one of snapshots.diff(where, name, { ...operationOptions(context), to })) await rows.add(one);
+    const gaps = new ListingGaps();
+    const options = { ...operationOptions(context), to, onGap: gaps.add };
+    for await (const one of snapshots.diff(where, name, options)) await rows.add(one);
     await rows.end();
+    requireComplete(context, where, gaps);
   },
 });
 
@@ -141,15 +145,18 @@ const restore = command({
     const { snapshots } = await context.cluster();
     const counts = { restored: 0, deleted: 0, skipped: 0 };
     const countsText = () => `${countText(counts.restored, "file")} restored, ${counts.deleted} deleted`;
-    if (!values.yes && !onlyDeleted && !(await confirmChanges(context, { where, name }))) {
-      await noteIfEmpty(context, where);
-      return printer.one({ earlierUndos: [], ...counts }, countsText());
+    const gaps = new ListingGaps();
+    if (!values.yes && !onlyDeleted && !(await confirmChanges(context, { where, name }, gaps))) {
+      await noteIfEmpty(context, where, gaps);
+      await printer.one({ earlierUndos: [], ...counts }, countsText());
+      return requireComplete(context, where, gaps);
     }
     const endProgress = printer.progress(countsText);
     const result = await snapshots
       .restore(where, name, {
         ...operationOptions(context),
         onlyDeleted,
+        onGap: gaps.add,
         onUndo(undo, earlier) {
           printer.note(`to undo this: quorumfs snapshot restore ${shellQuote(where)} ${undo.name}`);
           if (earlier.length > 0)
@@ -161,8 +168,9 @@ const restore = command({
         },
       })
       .finally(endProgress);
-    if (!result.undo) await noteIfEmpty(context, where);
+    if (!result.undo) await noteIfEmpty(context, where, gaps);
     await printer.one(result, countsText());
+    requireComplete(context, where, gaps);
     if (result.skipped === 0) return;
     const message = `others changed ${countText(result.skipped, "file")} meanwhile; stop the writers and restore again`;
     throw new QuorumError({ code: "precondition_failed", message });
@@ -178,29 +186,48 @@ async function listChanges(
     line: ({ path, action }) => `would ${action} ${printable(path)}`,
   });
   let isEqual = true;
-  for await (const { kind, path } of snapshots.diff(where, name, { ...operationOptions(context), onlyDeleted })) {
+  const gaps = new ListingGaps();
+  const options = { ...operationOptions(context), onlyDeleted, onGap: gaps.add };
+  for await (const { kind, path } of snapshots.diff(where, name, options)) {
     isEqual = false;
     await rows.add({ path, action: kind === "added" ? "delete" : "restore", dryRun: true });
   }
   await rows.end();
   if (isEqual) context.printer.note("quorumfs: nothing to restore");
+  requireComplete(context, where, gaps);
+}
+
+function requireComplete({ printer }: Context, where: string, gaps: ListingGaps): void {
+  const errors = gaps.all.map((gap) => gapError(splitRemote(where).bucket, [gap]));
+  for (const error of errors) printer.problem(error);
+  if (errors[0]) throw new Reported(errors[0], partialSuccess);
 }
 
 /** A mistyped path equals its snapshot too. So does one that a restore has just deleted, so this is no error. */
-async function noteIfEmpty(context: Context, where: string): Promise<void> {
+async function noteIfEmpty(context: Context, where: string, gaps: ListingGaps): Promise<void> {
+  if (gaps.all.length > 0) return;
   const [bucket = ""] = where.split("/", 1);
   const prefix = where.slice(bucket.length + 1);
   const directory = prefix.replace(/[^/]$/, "$&/");
-  for await (const entry of (await context.cluster()).list(bucket, { ...operationOptions(context), prefix }))
+  for await (const entry of (await context.cluster()).list(bucket, {
+    ...operationOptions(context),
+    prefix,
+    onGap: noop,
+  }))
     if (entry.kind === "file" && (entry.path === prefix || entry.path.startsWith(directory))) return;
   context.printer.note(`quorumfs: ${where} has no files, neither now nor in the snapshot`);
 }
 
 /** @returns false if nothing differs @throws QuorumError unless the user agrees */
-async function confirmChanges(context: Context, { where, name }: Record<"where" | "name", string>): Promise<boolean> {
+async function confirmChanges(
+  context: Context,
+  { where, name }: Record<"where" | "name", string>,
+  gaps: ListingGaps,
+): Promise<boolean> {
   const { snapshots } = await context.cluster();
   const counts = { added: 0, changed: 0, deleted: 0 };
-  for await (const { kind } of snapshots.diff(where, name, operationOptions(context))) counts[kind] += 1;
+  for await (const { kind } of snapshots.diff(where, name, { ...operationOptions(context), onGap: gaps.add }))
+    counts[kind] += 1;
   const { added, changed, deleted } = counts;
   if (added + changed + deleted === 0) return false;
   const effect = `replaces ${countText(changed, "file")}, brings back ${deleted} and deletes ${added}`;

@@ -1,13 +1,20 @@
 /** Parses, validates and lists the two sides of `sync` and `diff`. Each is a place: a local directory or a prefix. */
 import { join } from "node:path";
 import type { FileInfo } from "@quorumfs/client";
-import { invalidArgument, plaintextSizeOf, QuorumError, withPlaintextSize } from "@quorumfs/core";
+import {
+  gapError,
+  invalidArgument,
+  ListingGaps,
+  plaintextSizeOf,
+  QuorumError,
+  withPlaintextSize,
+} from "@quorumfs/core";
 import { isDirectory, statOf } from "../adapters/find-local.js";
 import { walkLocal } from "../adapters/local-tree.js";
 import { type Context, operationOptions } from "../context.js";
 import type { Links } from "../transfer/local-file.js";
 import { isValidLocalPath, isDirectoryMarker, localPathBelow } from "../transfer/local-place.js";
-import { directoryOf, filesUnder, isLocalPath, noFilesFound, splitRemote } from "../transfer/remote-files.js";
+import { directoryOf, isLocalPath, noFilesFound, pastGaps, splitRemote } from "../transfer/remote-files.js";
 import type { Place, TreeEntry, TreeFile } from "./tree.js";
 import type { PathFilter } from "../transfer/path-filter.js";
 
@@ -53,7 +60,8 @@ export async function requireFiles(context: Context, place: Place): Promise<void
   if (place.kind === "local") return;
   const cluster = await context.cluster();
   const { bucket, prefix } = place;
-  for await (const _ of cluster.list(bucket, { ...operationOptions(context), prefix, pageSize: 1 })) return;
+  const options = { ...operationOptions(context), prefix, pageSize: 1 };
+  for await (const _ of pastGaps(bucket, (gaps) => cluster.list(bucket, { ...options, ...gaps }))) return;
   throw noFilesFound(`${bucket}/${prefix}`, false);
 }
 
@@ -80,12 +88,16 @@ export async function* filesOf(
   { links, filter }: { readonly links: Links; readonly filter: PathFilter },
 ): AsyncGenerator<TreeEntry, void, undefined> {
   if (place.kind === "remote") {
-    for await (const file of filesUnder(context, place.bucket, place.prefix)) {
+    const gaps = new ListingGaps();
+    const options = { ...operationOptions(context), prefix: place.prefix, onGap: gaps.add };
+    for await (const file of (await context.cluster()).list(place.bucket, options)) {
+      if (file.kind !== "file") continue;
       const relative = file.path.slice(place.prefix.length);
       // Skip the directory marker of the place itself.
       if (relative === "" && plaintextSizeOf(file) === 0) continue;
       if (filter.accepts(relative)) yield { kind: "file", file: remoteTreeFile(file, relative) };
     }
+    for (const gap of gaps.all) yield { kind: "problem", relative: undefined, problem: gapError(place.bucket, [gap]) };
     return;
   }
   if (!(await statOf(place.root))) return;

@@ -32,7 +32,7 @@ export type TreeFile = LocalTreeFile | RemoteTreeFile;
 
 export type TreeEntry =
   | { readonly kind: "file"; readonly file: TreeFile }
-  /** Not a regular file, or not accessible. `relative` is undefined if the name is not valid UTF-8. */
+  /** Not a regular file, or not accessible. `relative` is undefined if the name is unknown or not valid UTF-8. */
   | {
       readonly kind: "problem";
       readonly relative: string | undefined;

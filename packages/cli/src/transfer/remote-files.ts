@@ -1,6 +1,6 @@
 /** Resolves an operand such as `bucket/path`, `bucket/directory` or `bucket/*.log` to files in the cluster. */
-import { checkBucketName, parseFileName, plaintextSizeOf, QuorumError } from "@quorumfs/core";
-import type { FileInfo } from "@quorumfs/client";
+import { checkBucketName, ListingGaps, parseFileName, plaintextSizeOf, QuorumError } from "@quorumfs/core";
+import type { FileInfo, ListOptions } from "@quorumfs/client";
 import { type Context, operationOptions } from "../context.js";
 import { literalOf, type RemoteGlob, remoteGlob } from "./remote-glob.js";
 import type { PathFilter } from "./path-filter.js";
@@ -137,9 +137,21 @@ export function directoryOf(path: string): string {
   return path === "" || path.endsWith("/") ? path : `${path}/`;
 }
 
+/** Runs a listing to its end in spite of lost records. @throws QuorumError `corrupt` then, which names them */
+export async function* pastGaps<Entry>(
+  bucket: string,
+  list: (options: Pick<ListOptions, "onGap">) => AsyncIterable<Entry>,
+): AsyncGenerator<Entry> {
+  const gaps = new ListingGaps();
+  yield* list({ onGap: gaps.add });
+  gaps.requireNone(bucket);
+}
+
+/** @throws QuorumError as {@link pastGaps} */
 export async function* filesUnder(context: Context, bucket: string, prefix: string): AsyncGenerator<FileInfo> {
   const cluster = await context.cluster();
-  for await (const entry of cluster.list(bucket, { ...operationOptions(context), prefix })) {
+  const options = { ...operationOptions(context), prefix };
+  for await (const entry of pastGaps(bucket, (gaps) => cluster.list(bucket, { ...options, ...gaps }))) {
     if (entry.kind === "file") yield entry;
   }
 }

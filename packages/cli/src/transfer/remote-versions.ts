@@ -1,5 +1,5 @@
 /** Finds the versions that an argument refers to. Unlike `remote-files.ts`, this also finds deleted files. */
-import type { VersionEntry, VersionInfo } from "@quorumfs/client";
+import type { ListOptions, VersionEntry, VersionInfo } from "@quorumfs/client";
 import { invalidArgument, parseFileName, QuorumError } from "@quorumfs/core";
 import { type Context, operationOptions } from "../context.js";
 import type { VersionChoice } from "../options/version-options.js";
@@ -10,7 +10,7 @@ type FoundVersion = VersionInfo & Pick<RemoteFile, "relative">;
 export async function* versionsUnder(
   context: Context,
   bucket: string,
-  options: { readonly prefix: string; readonly delimiter?: string },
+  options: Pick<ListOptions, "prefix" | "delimiter" | "onGap">,
 ): AsyncGenerator<VersionEntry> {
   yield* (await context.cluster()).versions(bucket, { ...operationOptions(context), ...options });
 }

@@ -1,5 +1,5 @@
 import type { FileInfo } from "@quorumfs/client";
-import { QuorumError } from "@quorumfs/core";
+import { gapWithin, ListingGaps, QuorumError } from "@quorumfs/core";
 import { type Context, operationOptions } from "../context.js";
 import {
   directoryOf,
@@ -56,13 +56,18 @@ export async function* searchRemote(
  */
 export async function fileNamed(context: Context, bucket: string, path: string): Promise<FileInfo | undefined> {
   const cluster = await context.cluster();
+  const gaps = new ListingGaps();
+  const options = { ...operationOptions(context), prefix: path, pageSize: 1, onGap: gaps.add };
   try {
-    for await (const entry of cluster.list(bucket, { ...operationOptions(context), prefix: path, pageSize: 1 })) {
+    for await (const entry of cluster.list(bucket, options)) {
       // If the file exists, it is the first entry, since it sorts before all other paths with this prefix.
-      return entry.kind === "file" && entry.path === path ? entry : undefined;
+      if (entry.kind === "file" && entry.path === path) return entry;
+      break;
     }
   } catch (thrown) {
     if (QuorumError.from(thrown).code !== "permission_denied") throw thrown;
   }
+  // A gap that reaches into the directory of this name is reported after its files.
+  if (gaps.mayHide(path) && !gaps.all.some((gap) => gapWithin(gap, `${path}/`))) gaps.requireNone(bucket);
   return undefined;
 }

@@ -15,7 +15,7 @@ export interface FeedContext extends Pick<OperationDeps, "clock" | "random" | "d
   readonly closed: AbortSignal;
 }
 
-interface FeedCallOptions extends Pick<WatchOptions, "signal" | "onRetry" | "withHistory"> {
+interface FeedCallOptions extends Pick<WatchOptions, "signal" | "onRetry" | "withHistory" | "onGap"> {
   readonly bucket: string;
   readonly prefix: string;
   readonly continues?: FeedCursor | undefined;
@@ -94,7 +94,7 @@ export class FeedCalls {
     call: { readonly timeoutMs: number; readonly signal: AbortSignal },
   ): Promise<ReadChangesResponse> {
     const { control, dataNodes, clock, view } = this.#context;
-    const { bucket, prefix, continues, withHistory } = this.#options;
+    const { bucket, prefix, continues, withHistory, onGap } = this.#options;
     if (!request.cursor && view().buckets.find(({ name }) => name === bucket)?.feedKeepMs === undefined) {
       await control.ask(FeedServiceService.startFeed, { bucket, prefix }, call);
     }
@@ -105,7 +105,7 @@ export class FeedCalls {
     tried.push(target.id);
     return target.bulk.channel.unary(
       FeedServiceService.readChanges,
-      { bucket, prefix, continues, withHistory, ...request },
+      { bucket, prefix, continues, withHistory, ...(onGap && { takesGaps: true }), ...request },
       call,
     );
   }

@@ -35,7 +35,8 @@ async function* batchesOf(context: FeedContext, bucket: string, options: WatchOp
   let { since } = options;
   for (let waitMs = 0; ;) {
     const response = await calls.read(since === undefined ? undefined : parseCursor(since), waitMs);
-    const { caughtUp } = response;
+    const { caughtUp, gaps } = response;
+    for (const gap of gaps?.list ?? []) options.onGap?.(gap);
     const cursor = formatCursor(required(response.cursor, "cursor"));
     // Only the last change carries the new cursor; resuming from an earlier one repeats the batch.
     const changes = response.changes

@@ -337,9 +337,12 @@ export class FileCalls {
     query: Omit<ListVersionsRequest, "afterVersionId"> & SnapshotName,
     call: Pick<PutCall, "timeoutMs" | "signal">,
   ): Promise<ListResponse> {
-    const { versions, commonPrefixes, nextAfter } = await this.listVersions({ ...query, afterVersionId: "" }, call);
+    const { versions, commonPrefixes, nextAfter, gaps } = await this.listVersions(
+      { ...query, afterVersionId: "" },
+      call,
+    );
     const files = versions.map(({ file }) => ({ ...required(file, "file"), versionId: undefined }));
-    return { files, commonPrefixes, nextAfter };
+    return { files, commonPrefixes, nextAfter, gaps };
   }
 
   #locate(

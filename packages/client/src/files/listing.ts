@@ -1,5 +1,17 @@
-import { noop } from "@quorumfs/core";
+import { ListingGaps, noop } from "@quorumfs/core";
 import type { ListResponse } from "@quorumfs/proto";
+import type { ListOptions } from "../options.js";
+
+/** What a listing adds to its requests, and does with each page, so that `onGap` hears of each gap once. */
+export function gapReports({ onGap }: Pick<ListOptions, "onGap">) {
+  const seen = onGap && new ListingGaps(onGap);
+  return {
+    requestFields: seen && { takesGaps: true },
+    report({ gaps }: Pick<ListResponse, "gaps">): void {
+      for (const gap of gaps?.list ?? []) seen?.add(gap);
+    },
+  };
+}
 
 /**
  * Yields pages in order. From the second page on, the next one is prefetched: a caller that asks for a second page

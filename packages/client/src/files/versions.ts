@@ -24,6 +24,7 @@ import type {
   VersionOptions,
 } from "../options.js";
 import type { ChangedVersion, FileCalls } from "./file-calls.js";
+import { gapReports } from "./listing.js";
 import { attributesOf, checkPageSize, mutationOf, noRetention, retentionOf } from "./mutation-request.js";
 
 type ChangeOptions = MutationOptions &
@@ -54,11 +55,20 @@ export class Versions {
     const snapshot = options.snapshot
       ? { snapshot: options.snapshot }
       : snapshotNames.mayBeSnapshot(bucket) && (await snapshotNames.resolve(bucket));
-    const query = { bucket, prefix, delimiter, limit: checkPageSize(options.pageSize), ...snapshot };
+    const gaps = gapReports(options);
+    const query = {
+      bucket,
+      prefix,
+      delimiter,
+      limit: checkPageSize(options.pageSize),
+      ...snapshot,
+      ...gaps.requestFields,
+    };
     const call = { timeoutMs: checkTimeout(options.timeoutMs), signal };
     let position = { after, afterVersionId: snapshot ? "" : (afterVersionId ?? "") };
     do {
       const page: ListVersionsResponse = await this.#calls.listVersions({ ...query, ...position }, call);
+      gaps.report(page);
       for (const entry of versionEntriesOf(bucket, page)) yield entry;
       position = { after: page.nextAfter, afterVersionId: page.nextAfterVersionId };
     } while (position.after !== "");

@@ -1,5 +1,12 @@
 /** Finds what is due for removal under a bucket's lifecycle rules. Only the rules' prefixes are listed. */
-import { type Expiry, type LifecyclePolicy, type LifecycleRule, QuorumError, removesAllVersions } from "@quorumfs/core";
+import {
+  type Expiry,
+  type LifecyclePolicy,
+  type LifecycleRule,
+  type ListingGap,
+  QuorumError,
+  removesAllVersions,
+} from "@quorumfs/core";
 import type { LifecycleAction } from "../model/lifecycle.js";
 import type { VersionInfo } from "../model/version.js";
 import type { OperationOptions } from "../options.js";
@@ -23,6 +30,11 @@ interface Scan {
   readonly policy: () => LifecyclePolicy;
   readonly nowMs: number;
   readonly onExamined: () => void;
+  /**
+   * A lost version only makes the older ones look younger and fewer, so none is removed early. The DataNodes refuse to
+   * purge a current version whose successor may be lost.
+   */
+  readonly onGap: (gap: ListingGap) => void;
 }
 
 /** How often the removal of an older version is tried while its file keeps getting new ones. */
@@ -56,8 +68,8 @@ function dueRule({ nowMs, onExamined }: Scan, expiry: Expiry | undefined): Lifec
 }
 
 async function* dueFiles(scan: Scan, prefix: string): AsyncGenerator<Removal> {
-  const { fs, bucket, call, policy } = scan;
-  for await (const file of fs.list(bucket, { ...call, prefix, pageSize })) {
+  const { fs, bucket, call, policy, onGap } = scan;
+  for await (const file of fs.list(bucket, { ...call, prefix, pageSize, onGap })) {
     // Without a delimiter, every entry is a file. Stop if all rules have been withdrawn during the pass.
     if (file.kind !== "file" || policy().rules.length === 0) return;
     const { name, size, version: ifVersion } = file;
@@ -89,10 +101,10 @@ interface Recheck {
 }
 
 async function* dueVersions(scan: Scan, prefix: string): AsyncGenerator<Removal> {
-  const { fs, bucket, call, policy, nowMs } = scan;
+  const { fs, bucket, call, policy, nowMs, onGap } = scan;
   let fileHistory: FileHistory | undefined;
   const currentRemovalOf = (history?: FileHistory) => (history ? currentRemovals(scan, history) : []);
-  for await (const version of fs.versions(bucket, { ...call, prefix, pageSize })) {
+  for await (const version of fs.versions(bucket, { ...call, prefix, pageSize, onGap })) {
     if (version.kind !== "version" || policy().rules.length === 0) return;
     const { name, size, versionId: id } = version;
     if (version.isLatest) {

@@ -10,8 +10,10 @@ import {
   checkBucketName,
   checkLifecycleRules,
   type Clock,
+  gapError,
   LifecyclePolicy,
   type LifecycleRule,
+  ListingGaps,
   noop,
   QuorumError,
 } from "@quorumfs/core";
@@ -40,8 +42,8 @@ export interface Lifecycle {
 
   /**
    * Applies the bucket's rules now, with this client's rights, and records the result as the bucket's last pass. A rule
-   * that is removed or changed meanwhile stops applying. Removals that fail are counted, and the pass goes on.
-   * `timeoutMs` is per request.
+   * that is removed or changed meanwhile stops applying. Removals that fail are counted, and the pass goes on. So are
+   * the gaps that lost records leave. `timeoutMs` is per request.
    *
    * @throws QuorumError the same errors as `list`; `unavailable` without the SuperNode, or while the cluster is not
    *   sure of the time; `permission_denied` without the `admin` right, unless it is a dry run
@@ -123,12 +125,15 @@ async function run(deps: LifecycleDeps, name: string, options: RunLifecycleOptio
 
   try {
     const timeMs = agreedTimeMs ?? (await fs.time.now({ ...call, timeoutMs: optionalCallTimeoutMs })).getTime();
-    const scan = { fs, bucket: name, call, policy: () => policy, nowMs: timeMs };
+    const gaps = new ListingGaps();
+    const scan = { fs, bucket: name, call, policy: () => policy, nowMs: timeMs, onGap: gaps.add };
     const batch: Removal[] = [];
     for await (const removal of dueRemovals({ ...scan, onExamined: () => (pass.examined += 1) })) {
       if (batch.push(removal) === batchMax) await apply(batch.splice(0));
     }
     if (batch.length > 0) await apply(batch);
+    pass.failed += gaps.all.length;
+    if (gaps.all.length > 0) pass.error = gapError(name, gaps.all).message;
   } catch (thrown) {
     pass.error = QuorumError.from(thrown).message;
     if (!dryRun) await report({ timeoutMs: optionalCallTimeoutMs }).catch(noop);

@@ -1,4 +1,4 @@
-import { snapshotBucketName } from "@quorumfs/core";
+import { type ListingGap, snapshotBucketName } from "@quorumfs/core";
 import type { Snapshot } from "@quorumfs/proto";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import type { OperationOptions } from "../options.js";
@@ -81,6 +81,11 @@ export interface DiffSnapshotOptions extends OperationOptions {
   readonly onlyDeleted?: boolean | undefined;
   /** The name of another snapshot to compare with, instead of the current files. */
   readonly to?: string | undefined;
+  /**
+   * Called for each place where damage has destroyed records. A file that the snapshot lacks there does not count
+   * as added. Without it, the loop throws `corrupt` after the last difference.
+   */
+  readonly onGap?: ((gap: ListingGap) => void) | undefined;
 }
 
 export type SnapshotDifference = { readonly path: string } & (
@@ -97,6 +102,11 @@ export interface RestoreSnapshotOptions extends OperationOptions {
   /** Called before the first change, which waits for it. The arguments are those of {@link SnapshotRestore}. */
   readonly onUndo?: (undo: SnapshotInfo, earlierUndos: readonly SnapshotInfo[]) => void | Promise<void>;
   readonly onFile?: (path: string, outcome: "restored" | "deleted" | "skipped") => void;
+  /**
+   * Called for each place where damage has destroyed files of the snapshot or the bucket. Nothing is deleted there.
+   * Without it, the call throws `corrupt` once it has restored the other files.
+   */
+  readonly onGap?: ((gap: ListingGap) => void) | undefined;
 }
 
 export interface SnapshotRestore {

@@ -1,5 +1,13 @@
 import { isDeepStrictEqual } from "node:util";
-import { comparePaths, inlineBytesMax, QuorumError } from "@quorumfs/core";
+import {
+  comparePaths,
+  gapOfFile,
+  gapWithin,
+  inlineBytesMax,
+  type ListingGap,
+  ListingGaps,
+  QuorumError,
+} from "@quorumfs/core";
 import type { FileCalls } from "../files/file-calls.js";
 import type { FileInfo } from "../model/file.js";
 import type { DiffSnapshotOptions, SnapshotDifference } from "../model/snapshot.js";
@@ -21,7 +29,7 @@ export interface DiffDeps {
 export async function* diffSnapshot(
   { fs, calls }: DiffDeps,
   { where, name }: SnapshotPart,
-  { to, onlyDeleted, ...call }: DiffSnapshotOptions,
+  { to, onlyDeleted, onGap, ...call }: DiffSnapshotOptions,
 ): AsyncGenerator<SnapshotDifference, void, undefined> {
   const [bucket = ""] = where.split("/", 1);
   const { snapshots } = await fs.buckets.info(bucket, call);
@@ -30,29 +38,38 @@ export async function* diffSnapshot(
     if (snapshot) return snapshot.readAs;
     throw new QuorumError({ code: "not_found", message: `bucket ${bucket} has no snapshot ${wanted}` });
   };
-  const options = { ...call, prefix: where.slice(bucket.length + 1) };
+  const gaps = new ListingGaps(onGap);
+  const options = { ...call, prefix: where.slice(bucket.length + 1), onGap: gaps.add };
   const older = filesOf(fs, readAs(name), options);
   const newer = filesOf(fs, to === undefined ? bucket : readAs(to), options);
+  const isAdded = ({ path }: FileInfo) => !onlyDeleted && !gaps.mayHide(path);
   let after = (await newer.next()).value;
   for await (const before of older) {
     const { path } = before;
     for (; after && comparePaths(after.path, path) < 0; after = (await newer.next()).value)
-      if (!onlyDeleted) yield { kind: "added", path: after.path, after };
+      if (isAdded(after)) yield { kind: "added", path: after.path, after };
     if (after?.path === path) {
       if (!onlyDeleted && !(await areEqual(calls, [before, after], call)))
         yield { kind: "changed", path, before, after };
       after = (await newer.next()).value;
-    } else yield { kind: "deleted", path, before };
+    } else if (!gaps.has(gapOfFile(path))) {
+      // Both sides come from the same heads, so a lost range hides a file from both.
+      yield { kind: "deleted", path, before };
+    }
   }
-  if (onlyDeleted) return;
-  for (; after; after = (await newer.next()).value) yield { kind: "added", path: after.path, after };
+  for (; after && !onlyDeleted; after = (await newer.next()).value)
+    if (isAdded(after)) yield { kind: "added", path: after.path, after };
+  if (!onGap) gaps.requireNone(bucket);
 }
 
 async function* filesOf(fs: QuorumFs, bucket: string, options: ListOptions): AsyncGenerator<FileInfo, undefined> {
   const { prefix = "" } = options;
   // A restore of `site` must not touch `site2`.
   const directory = prefix.replace(/[^/]$/, "$&/");
-  for await (const entry of fs.list(bucket, options))
+  const onGap = (gap: ListingGap): void => {
+    if (gap.from === prefix || gapWithin(gap, directory)) options.onGap?.(gap);
+  };
+  for await (const entry of fs.list(bucket, { ...options, onGap }))
     if (entry.kind === "file" && (entry.path === prefix || entry.path.startsWith(directory))) yield entry;
 }
 

@@ -3,7 +3,7 @@
  * file is still as the latter shows it, so everything that a restore replaces can be brought back. For the same reason,
  * a second attempt takes a snapshot of its own.
  */
-import { QuorumError, siteWriteRefusal, snapshotBucketName } from "@quorumfs/core";
+import { gapOfFile, ListingGaps, QuorumError, siteWriteRefusal, snapshotBucketName } from "@quorumfs/core";
 import { sha256 } from "../files/content-hash.js";
 import type { Versions } from "../files/versions.js";
 import { toHex } from "../model/hex.js";
@@ -24,12 +24,23 @@ const undoNumberMax = 999;
 export async function restoreSnapshot(
   deps: RestoreDeps,
   part: SnapshotPart,
-  { undoName, onlyDeleted, onUndo, onFile, ...call }: RestoreSnapshotOptions,
+  options: RestoreSnapshotOptions,
+): Promise<SnapshotRestore> {
+  const gaps = new ListingGaps(options.onGap);
+  const result = await restoreIntact(deps, part, { ...options, onGap: gaps.add });
+  if (!options.onGap) gaps.requireNone(part.where.replace(/\/.*/s, ""));
+  return result;
+}
+
+async function restoreIntact(
+  deps: RestoreDeps,
+  part: SnapshotPart,
+  { undoName, onlyDeleted, onUndo, onFile, onGap, ...call }: RestoreSnapshotOptions,
 ): Promise<SnapshotRestore> {
   const { fs } = deps;
   const [bucket = ""] = part.where.split("/", 1);
   const counts = { restored: 0, deleted: 0, skipped: 0 };
-  const { done: isEqual } = await diffSnapshot(deps, part, { ...call, onlyDeleted }).next();
+  const { done: isEqual } = await diffSnapshot(deps, part, { ...call, onlyDeleted, onGap }).next();
   const { earlierUndos, nextName } = await undosOf(fs, { bucket, name: part.name }, call);
   if (isEqual) return { earlierUndos, ...counts };
   const refusal = siteWriteRefusal(await fs.buckets.info(bucket, call), undefined);
@@ -38,12 +49,16 @@ export async function restoreSnapshot(
   await onUndo?.(undo, earlierUndos);
 
   // The loops share this generator. One that fails closes it, which ends the others.
-  const differences = diffSnapshot(deps, part, { ...call, onlyDeleted, to: undo.name });
+  const differences = diffSnapshot(deps, part, { ...call, onlyDeleted, onGap, to: undo.name });
   const loops = Array.from({ length: changesAtOnce }, async () => {
     for await (const difference of differences) {
       const outcome = await revert(deps, difference, { bucket, snapshot: part.name, call });
-      counts[outcome] += 1;
-      onFile?.(difference.path, outcome);
+      const { path } = difference;
+      if (outcome === "lost") onGap?.(gapOfFile(path));
+      else {
+        counts[outcome] += 1;
+        onFile?.(path, outcome);
+      }
     }
   });
   await Promise.allSettled(loops);
@@ -73,7 +88,7 @@ async function revert(
   { fs, versions }: RestoreDeps,
   difference: SnapshotDifference,
   { bucket, snapshot, call }: { readonly bucket: string; readonly snapshot: string; readonly call: OperationOptions },
-): Promise<"restored" | "deleted" | "skipped"> {
+): Promise<"restored" | "deleted" | "skipped" | "lost"> {
   const name = `${bucket}/${difference.path}`;
   try {
     if (difference.kind === "added") {
@@ -85,6 +100,7 @@ async function revert(
     return "restored";
   } catch (thrown) {
     const { code } = QuorumError.from(thrown);
+    if (code === "corrupt") return "lost";
     if (code !== "precondition_failed" && code !== "not_found") throw thrown;
     // These codes have other causes too, such as a deleted snapshot. Only the file can tell.
     const version = await currentVersion(fs, name, call);

@@ -6,7 +6,9 @@
 import type { BucketInfo, QuorumFs } from "@quorumfs/client";
 import {
   comparePaths,
+  gapError,
   invalidArgument,
+  ListingGaps,
   QuorumError,
   s3EnvelopeAttribute,
   Semaphore,
@@ -76,8 +78,8 @@ interface Candidate {
 }
 
 /**
- * Creates a snapshot. A file that cannot be read is reported and counted in `unreadable`; after any other failure,
- * there is no snapshot.
+ * Creates a snapshot. A file that cannot be read, or a gap in a listing, is reported and counted in `unreadable`; after
+ * any other failure, there is no snapshot.
  */
 export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options: CreateOptions): Promise<CreateResult> {
   const { call, clock } = run;
@@ -115,8 +117,8 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
       } = info;
       const documents =
         settingsRevision === undefined ? undefined : (await cluster.buckets.settings(name, call)).settings;
-      const pages = await moments.read(info, (readAs) => copier.copyBucket(info, readAs));
-      buckets.push({ name, settings, ...(documents && { documents }), pages });
+      const index = await moments.read(info, (readAs) => copier.copyBucket(info, readAs));
+      buckets.push({ name, settings, ...(documents && { documents }), ...index });
     }
     const live = [...moments.live].map(([bucket, reason]) => ({ bucket, reason }));
     for (const reason of new Set(options.live ? [] : moments.live.values())) {
@@ -205,15 +207,17 @@ class Copier {
     this.writer = new PackWriter(deps.run, deps.packs);
   }
 
-  async copyBucket(info: BucketInfo, readAs: string | undefined): Promise<Page[]> {
+  async copyBucket(info: BucketInfo, readAs: string | undefined): Promise<Pick<SavedBucket, "pages" | "gaps">> {
     const bucket = info.name;
     const { run, cluster, repository, lock, indexes } = this.#deps;
     const earlierPages = indexes.get(bucket) ?? [];
     const pages: Page[] = [];
+    const found = new ListingGaps((gap) => run.reporter.problem(gapError(bucket, [gap])));
+    const options = { ...run.call, onGap: found.add };
     const histories =
       readAs === undefined
-        ? listHistories(cluster, info, run.call)
-        : listHistoriesAt(cluster, { ...info, readAs }, run.call);
+        ? listHistories(cluster, info, options)
+        : listHistoriesAt(cluster, { ...info, readAs }, options);
     for await (const batch of this.#batches(histories, earlierPages)) {
       lock.check();
       const copiedBefore = this.copied;
@@ -229,7 +233,9 @@ class Copier {
       this.#checkpointAtMs = run.clock.nowMs();
     }
     indexes.set(bucket, pages);
-    return pages;
+    const gaps = found.all;
+    this.unreadable += gaps.length;
+    return { pages, ...(gaps.length > 0 && { gaps }) };
   }
 
   async *#batches(

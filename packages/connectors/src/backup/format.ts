@@ -11,6 +11,7 @@ import type {
   BucketSettings as SettingsDocuments,
   ExportedAccessKey,
   GroupInfo,
+  ListingGap,
   NamedPolicy,
 } from "@quorumfs/client";
 
@@ -77,6 +78,8 @@ export interface SavedBucket extends BucketIndex {
   readonly settings: BucketSettings;
   /** Its policy, CORS rules and so on. Absent if it has never had any. */
   readonly documents?: SettingsDocuments;
+  /** Where the cluster had lost records, so that files may be missing. Absent if nowhere. */
+  readonly gaps?: readonly ListingGap[];
 }
 
 export type SavedKeys =
@@ -93,7 +96,7 @@ export interface Snapshot {
   readonly clusterId: string;
   /** The buckets that were requested; empty means all. */
   readonly selection: readonly string[];
-  /** The number of entries that have an `error`. */
+  /** The number of entries that have an `error`, plus that of the buckets' `gaps`. */
   readonly unreadable: number;
   readonly keys?: SavedKeys;
   /** Saved with the keys. Each is absent if there are none. */

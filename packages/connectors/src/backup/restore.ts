@@ -15,8 +15,12 @@ import {
   checkAttributes,
   comparePaths,
   envelopeOf,
+  gapText,
+  gapWithin,
   hasEnvelope,
   isInternalBucket,
+  type ListingGap,
+  ListingGaps,
   minioSettings,
   type KeyVersion,
   keyVersionText,
@@ -78,7 +82,7 @@ export interface RestoreResult {
   unchanged: number;
   /** Files that differ in the cluster, and were left as they are. */
   conflicts: number;
-  /** Files that are damaged or missing in the backup. */
+  /** Files that are damaged or missing in the backup. A gap counts as one. */
   damaged: number;
   /** Files that are not encrypted, while their bucket takes only encrypted content, or whose key is unneeded. */
   refused: number;
@@ -134,7 +138,7 @@ export async function restoreSnapshot(
     dryRun,
     tell: (text) => run.reporter.note(text),
   });
-  for (const { name, settings, documents = {}, pages } of buckets) {
+  for (const { name, settings, documents = {}, pages, gaps = [] } of buckets) {
     const bucket = part?.to ?? name;
     const before = await unlessMissing(cluster.buckets.info(bucket, run.call));
     const refusesPlaintext = needsNamedKey(cluster, before?.encryption);
@@ -162,6 +166,7 @@ export async function restoreSnapshot(
     const rules = mayChangeSettings && bucket === name ? documents.lifecycle : undefined;
     const originsFor = dryRun ? undefined : await restoredOrigins(run, cluster, { bucket, target, rules });
     await restorer.restoreFiles(pages, { target, originsFor, isAbsent: !before && dryRun, isNewerThanSnapshot });
+    if (options.files) restorer.reportGaps(gaps);
     if (dryRun) continue;
     await restoreProtection(run, cluster, { bucket, saved: settings, before, mayChangeSettings });
     await restoreRules(run, cluster, { from: name, bucket, mayChangeSettings, saved: documents });
@@ -170,7 +175,7 @@ export async function restoreSnapshot(
     // Last, since the bucket's policy may deny the steps above.
     await finishDocuments?.();
   }
-  if (path !== "" && options.files && run.progress.files === 0) {
+  if (path !== "" && options.files && run.progress.files + result.damaged === 0) {
     throw notFound(`snapshot ${id} has no file or directory ${part?.bucket}/${path}; choose another with --snapshot`);
   }
   const missingKeys = await namedKeys.missing();
@@ -206,7 +211,7 @@ type Target = Pick<BucketInfo, "versioning" | "objectLock">;
 interface FileWrites {
   entries: readonly Entry[];
   /** The version that the next write replaces; undefined means that the file is absent. */
-  version: number | undefined;
+  version: number | "lost" | undefined;
   readonly originOf: OriginOf | undefined;
 }
 
@@ -235,6 +240,8 @@ class BucketRestorer {
   readonly #deps: RestorerDeps;
   /** The entries that are in the cluster under a key that no gateway holds, and so are not unchanged. */
   readonly #unreadable = new WeakSet<Entry>();
+  /** Whether the path to restore has turned out to be a saved file. */
+  #hasNamedFile = false;
 
   constructor(deps: RestorerDeps) {
     this.#deps = deps;
@@ -387,14 +394,31 @@ class BucketRestorer {
     });
   }
 
+  /** Call it after the files. */
+  reportGaps(gaps: readonly ListingGap[]): void {
+    const { run, options, result, bucket } = this.#deps;
+    const path = options.part?.path ?? "";
+    const isWanted = (gap: ListingGap): boolean => {
+      // The intact neighbors of lost files are the bounds of their gap.
+      if (this.#hasNamedFile) return gap.olderVersions && gapWithin(gap, path)?.from === path;
+      return gapWithin(gap, path)?.from === path || gapWithin(gap, path.replace(/[^/]$/, "$&/")) !== undefined;
+    };
+    for (const gap of gaps.filter(isWanted)) {
+      const advice = "which the cluster had lost before the backup; restore an earlier --snapshot too";
+      run.reporter.problem(corruptError(`${bucket} may lack ${gapText(gap)}, ${advice}`));
+      result.damaged += 1;
+    }
+  }
+
   async restoreFiles(pages: readonly Page[], state: TargetState): Promise<void> {
     const { target, isAbsent } = state;
     const { run, cluster, repository, options, result, bucket } = this.#deps;
     const prefix = options.part?.path ?? "";
     const directory = prefix === "" || prefix.endsWith("/") ? prefix : `${prefix}/`;
+    const gaps = new ListingGaps();
     const listing = isAbsent
       ? undefined
-      : new Cursor(listHistories(cluster, { ...target, name: bucket }, { ...run.call, prefix }));
+      : new Cursor(listHistories(cluster, { ...target, name: bucket }, { ...run.call, prefix, onGap: gaps.add }));
     try {
       for (const page of pages) {
         const entries = await repository.readPage(page).catch(rethrowUnlessCorrupt);
@@ -411,7 +435,9 @@ class BucketRestorer {
         for await (const { path, versions: saved } of historiesOf(selectedEntries)) {
           const history = { saved, existing: (await listing?.find(path))?.versions ?? [] };
           await this.#restoreWrappings(history);
-          const file = this.#planHistory(history, state);
+          this.#hasNamedFile ||= path === prefix && path !== directory;
+          const isLost = history.existing.length === 0 && gaps.mayHide(path) && (await this.#isLost(path));
+          const file = isLost ? this.#planLost(saved) : this.#planHistory(history, state);
           if (file.entries.length > 0) files.push(file);
         }
         await this.#writeInOrder(files, target);
@@ -419,6 +445,27 @@ class BucketRestorer {
     } finally {
       await listing?.close();
     }
+  }
+
+  #isLost(path: string): Promise<boolean> {
+    const { run, cluster, bucket } = this.#deps;
+    return unlessMissing(cluster.stat(`${bucket}/${path}`, run.call))
+      .catch(rethrowUnlessCorrupt)
+      .then((found) => found instanceof QuorumError);
+  }
+
+  /** What the cluster has lost may be newer than the backup, and only a write without a condition replaces it. */
+  #planLost(saved: readonly Entry[]): FileWrites {
+    const { run, options } = this.#deps;
+    const entries = saved.filter((entry) => {
+      const isCurrent = entry === saved.at(-1) && !entry.deleteMarker;
+      if (isCurrent && options.overwrite && this.#shouldWrite(entry, undefined)) return true;
+      if (isCurrent && !options.overwrite)
+        this.#reportFailure(entry, conflict("the cluster has lost its record; --overwrite replaces it"));
+      countSkipped(run, entry.size);
+      return false;
+    });
+    return { entries, version: "lost", originOf: undefined };
   }
 
   /** Undoes a rewrap to a key that no gateway holds. It works in place, and so for older and locked versions too. */
@@ -531,7 +578,7 @@ class BucketRestorer {
   ): Promise<void> {
     const { version } = file;
     const { run, cluster, bucket } = this.#deps;
-    const condition = version === undefined ? { ifAbsent: true } : { ifVersion: version };
+    const condition = version === undefined ? { ifAbsent: true } : version !== "lost" && { ifVersion: version };
     const lock = target.objectLock && lockOf(entry, run);
     const name = `${bucket}/${entry.path}`;
     const origin = file.originOf?.(entry);

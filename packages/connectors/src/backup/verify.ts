@@ -1,5 +1,5 @@
 /** Reads and checks everything that snapshots need. Data that several snapshots share is read once, unless damaged. */
-import { countText, QuorumError } from "@quorumfs/core";
+import { countText, gapText, QuorumError } from "@quorumfs/core";
 import { openKeys } from "./access-keys.js";
 import { readContents } from "./content.js";
 import type { Page } from "./format.js";
@@ -81,10 +81,13 @@ export async function verifySnapshots(run: BackupRun, options: VerifyOptions): P
       await options.onDamage({ snapshot: name.id, message: snapshot.message });
       continue;
     }
-    if (snapshot.unreadable > 0) {
-      run.reporter.note(
-        `snapshot ${name.id} lacks ${countText(snapshot.unreadable, "file")} that the cluster could not deliver`,
-      );
+    const gaps = snapshot.buckets.flatMap((bucket) =>
+      (bucket.gaps ?? []).map((gap) => `${gapText(gap)} of bucket ${bucket.name}`),
+    );
+    for (const gap of gaps) run.reporter.note(`snapshot ${name.id} may lack ${gap}, which the cluster had lost`);
+    if (snapshot.unreadable > gaps.length) {
+      const files = countText(snapshot.unreadable - gaps.length, "file");
+      run.reporter.note(`snapshot ${name.id} lacks ${files} that the cluster could not deliver`);
     }
     if (secretsKey && snapshot.keys?.secrets === "encrypted") {
       openKeys(snapshot.keys, secretsKey);

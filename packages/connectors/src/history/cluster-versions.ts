@@ -1,5 +1,13 @@
 /** Lists and writes a bucket version by version, with ids, times and locks, for an import and for a second site. */
-import type { DeleteOptions, FileInfo, FileRetention, PutOptions, QuorumFs, VersionInfo } from "@quorumfs/client";
+import type {
+  DeleteOptions,
+  FileInfo,
+  FileRetention,
+  ListOptions,
+  PutOptions,
+  QuorumFs,
+  VersionInfo,
+} from "@quorumfs/client";
 import {
   plaintextSizeOf,
   type Random,
@@ -37,13 +45,14 @@ export class ClusterVersions<Options extends VersionsOptions = VersionsOptions> 
     this.options = options;
   }
 
-  async *versions(prefix = "", after = ""): AsyncGenerator<Copy> {
+  async *versions(prefix = "", after = "", onGap?: ListOptions["onGap"]): AsyncGenerator<Copy> {
     const { cluster, name, state, call } = this.options;
     if (state === "absent") return;
     for await (const entry of cluster.versions(name, {
       ...call,
       prefix,
       after,
+      onGap,
       ...(prefix !== "" && { pageSize: 50 }),
     }))
       if (entry.kind === "version") yield this.copyOf(entry);

@@ -1,4 +1,4 @@
-import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { invalidArgument, type ListingGap, QuorumError } from "@quorumfs/core";
 import type { PendingTask } from "./backlog.js";
 import type { StoredDowntimes } from "./downtimes.js";
 import type { Sides } from "./reconcile.js";
@@ -34,6 +34,8 @@ export interface Checkpoint {
   readonly seen?: string;
   /** Paths whose copies differ, and were left alone for lack of a proof. */
   readonly kept?: readonly string[];
+  /** Where the last pass found that the source has lost records. Any path there may differ. */
+  readonly gaps?: readonly ListingGap[];
   /** Absent until the first run has begun, and in the state files of release 0.2.0. */
   readonly downtimes?: StoredDowntimes;
   /** All changes before this time have been read from the feed. */

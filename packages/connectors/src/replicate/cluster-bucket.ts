@@ -1,4 +1,5 @@
 import type { FileInfo, OperationOptions, QuorumFs, ReadResult } from "@quorumfs/client";
+import { noop, type ListingGap } from "@quorumfs/core";
 import { unlessMissing } from "../unless-missing.js";
 
 export interface BucketPrefix {
@@ -35,9 +36,10 @@ export class ClusterBucket {
     return `${this.place.bucket}/${this.place.prefix}${path}`;
   }
 
-  async *list(after: string): AsyncGenerator<FileInfo> {
+  /** Steps over lost files; `stat` refuses them. @param onGap gets whole paths, not relative ones */
+  async *list(after: string, onGap: (gap: ListingGap) => void = noop): AsyncGenerator<FileInfo> {
     const { bucket, prefix } = this.place;
-    for await (const entry of this.client.list(bucket, { ...this.call, prefix, after: prefix + after })) {
+    for await (const entry of this.client.list(bucket, { ...this.call, prefix, after: prefix + after, onGap })) {
       if (entry.kind === "file") yield { ...entry, path: entry.path.slice(prefix.length) };
     }
   }

@@ -1,4 +1,4 @@
-import { isContentHash, QuorumError } from "@quorumfs/core";
+import { isContentHash, type ListingGaps, QuorumError } from "@quorumfs/core";
 import { hashStream, consuming } from "@quorumfs/platform";
 import { sideBySide } from "../side-by-side.js";
 import { unlessMissing } from "../unless-missing.js";
@@ -30,7 +30,8 @@ type CheckedSides = Sides & Evidence;
 export interface Copier {
   /** Whether it copies all versions of a path, and can set aside what only the copy has. */
   readonly copiesHistory?: true;
-  compare(after: string): AsyncIterable<ComparedPath>;
+  /** Adds what the source has lost to `gaps`, and leaves out the copies of that. */
+  compare(after: string, gaps: ListingGaps): AsyncIterable<ComparedPath>;
   reconcile(task: Task, evidence: Evidence): Promise<Outcome>;
 }
 
@@ -49,9 +50,10 @@ export interface Outcome {
 export function fileCopier(sides: Sides): Copier {
   const { source, target, deletes } = sides;
   return {
-    async *compare(after) {
-      const rows = sideBySide([source.list(after), target.list(after)], (one) => one.path);
+    async *compare(after, gaps) {
+      const rows = sideBySide([source.list(after, gaps.add), target.list(after)], (one) => one.path);
       for await (const [path, [file, copy]] of rows) {
+        if (!file && gaps.mayHide(source.place.prefix + path)) continue;
         // A process that was killed can leave scratch objects behind.
         const proof = path.startsWith(probePrefix) ? "deleted" : undefined;
         const isEqual = Boolean(file && copy && target.isCopyOf(copy, file));

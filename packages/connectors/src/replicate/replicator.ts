@@ -3,7 +3,7 @@
  * these paths. A producer advances only after its paths are in the backlog, so a checkpoint is valid at any moment.
  */
 import { isCursorExpired } from "@quorumfs/client";
-import { type Clock, pause, QuorumError } from "@quorumfs/core";
+import { type Clock, gapError, type ListingGap, ListingGaps, pause, QuorumError } from "@quorumfs/core";
 import type { Reporter } from "../reporter.js";
 import { Backlog, type BacklogEntry, backlogMax, type PendingTask } from "./backlog.js";
 import { type Checkpoint, completeUntilMs, type Pass, requireSameSource } from "./checkpoint.js";
@@ -27,7 +27,7 @@ export interface ReplicationStatus {
   readonly lagSeconds: number;
   /** Files that are known to need work; more may wait in the feed. */
   readonly pending: number;
-  /** Pending files whose last attempt failed. */
+  /** Pending files whose last attempt failed, and ranges of names that the source has lost. */
   readonly failing: number;
   /** Copies that differ from the source for no known reason, and were left alone; counted up to 1,000. */
   readonly kept: number;
@@ -58,6 +58,7 @@ export class Replicator {
   readonly #history: SourceHistory;
   readonly #downtimes: Downtimes;
   readonly #kept: Set<string>;
+  #gaps = new ListingGaps();
   readonly #totals = { copied: 0, deleted: 0, unchanged: 0, bytes: 0 };
   /** The replication counts as caught up with the feed until this time. */
   #feedIdleUntilMs = -Infinity;
@@ -66,7 +67,7 @@ export class Replicator {
   /** Paths that were given up on. They stay in the backlog, so the replication fails once they would fill it. */
   #abandonedCount = 0;
 
-  constructor(options: ReplicatorOptions, { pending, ...position }: Checkpoint) {
+  constructor(options: ReplicatorOptions, { pending, gaps = [], ...position }: Checkpoint) {
     this.#options = options;
     this.#position = position;
     this.#history = new SourceHistory(options, position.seen ?? position.cursor);
@@ -75,6 +76,7 @@ export class Replicator {
     this.#backlog = new Backlog({ ...options, signal: options.stop.signal, attempt: (entry) => this.#attempt(entry) });
     // Reading back must cover every copy, so start a pass from the first path.
     if (options.readsBack) position.pass = { ...position.pass, after: "" };
+    for (const gap of gaps) this.#gaps.add(gap);
     for (const task of pending) this.#backlog.add(task);
     this.#recheckKept();
   }
@@ -107,6 +109,7 @@ export class Replicator {
       seen: this.#history.seen,
       downtimes: this.#downtimes.stored,
       kept: [...this.#kept],
+      gaps: this.#gaps.condensed(),
       pending: this.#backlog.entries.map(({ path, sinceMs, proof, upload }) => ({ path, sinceMs, proof, upload })),
     };
   }
@@ -116,9 +119,10 @@ export class Replicator {
     return this.#caughtUpAtMs > timeMs && !this.#position.pass?.proof && this.#backlog.entries.length === 0;
   }
 
-  /** The last error of each path that is failing. */
+  /** The last error of each path that is failing, and one for each gap. */
   get errors(): readonly QuorumError[] {
-    return this.#backlog.entries.flatMap(({ error }) => error ?? []);
+    const ofGaps = this.#gaps.all.map((gap) => gapError(this.#options.source.place.bucket, [gap]));
+    return [...this.#backlog.entries.flatMap(({ error }) => error ?? []), ...ofGaps];
   }
 
   get status(): ReplicationStatus {
@@ -184,6 +188,7 @@ export class Replicator {
       prefix,
       since: this.#position.cursor,
       follow: !once,
+      onGap: (gap) => this.#onGap(gap),
       withHistory: this.#options.copier.copiesHistory,
     });
     let requestedAt = { wallMs: clock.wallMs(), nowMs: clock.nowMs() };
@@ -218,7 +223,9 @@ export class Replicator {
 
   async #compare(pass: Pass): Promise<void> {
     const { clock, readsBack, copier } = this.#options;
-    for await (const { isEqual, proof = pass.proof, ...task } of copier.compare(pass.after)) {
+    if (pass.after === "") this.#gaps = new ListingGaps();
+    const gaps = new ListingGaps((gap) => this.#onGap(gap));
+    for await (const { isEqual, proof = pass.proof, ...task } of copier.compare(pass.after, gaps)) {
       if (isEqual && !readsBack) this.#totals.unchanged += 1;
       else await this.#add({ ...task, proof, sinceMs: pass.sinceMs ?? clock.wallMs() });
       pass.after = task.path;
@@ -226,6 +233,19 @@ export class Replicator {
     // Clear only our own pass: an expired cursor may have started a new one in the meantime.
     if (this.#position.pass === pass) this.#position.pass = undefined;
     this.#position.lastPassMs = clock.wallMs();
+  }
+
+  /** A single lost file is retried like any that fails. A range stays lost until that is accepted, which ends the cursor. */
+  #onGap(gap: ListingGap): void {
+    const { source, copier, once, reporter, clock } = this.#options;
+    const path = gap.from.slice(source.place.prefix.length);
+    if (gap.from === gap.to && !gap.olderVersions && path !== "") {
+      // If the file is written again, the copy may have the only one of the lost version.
+      this.#backlog.add({ path, sinceMs: clock.wallMs(), proof: copier.copiesHistory && "forked" });
+      return;
+    }
+    if (!once && !this.#gaps.has(gap)) reporter.problem(gapError(source.place.bucket, [gap]));
+    this.#gaps.add(gap);
   }
 
   #recheckKept(): void {

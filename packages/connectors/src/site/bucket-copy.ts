@@ -201,7 +201,7 @@ export class BucketCopy {
   }
 
   async #firstCheckpoint({ bucket: source, cursor }: Source, target: SiteBucket): Promise<Checkpoint> {
-    const { done: isEmpty } = await target.versions("").next();
+    const { done: isEmpty } = await target.versions("", "", noop).next();
     return {
       format: 1,
       source: await source.identify(),

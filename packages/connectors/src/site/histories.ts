@@ -1,5 +1,5 @@
 /** Makes the copy's history of a key equal to the source's (PROTOCOL.md, "A second site"). */
-import { canKeepVersionId, type Clock, numberOfVersionId, QuorumError } from "@quorumfs/core";
+import { canKeepVersionId, type Clock, type ListingGaps, noop, numberOfVersionId, QuorumError } from "@quorumfs/core";
 import { consuming } from "@quorumfs/platform";
 import { type Expected, expectedOf } from "../history/cluster-versions.js";
 import {
@@ -28,6 +28,8 @@ interface Sides {
 interface Key extends Histories<Copy> {
   readonly proof: Task["proof"];
   readonly history: Evidence["history"];
+  /** The source may have lost versions, so that none of the copy's may be purged. */
+  readonly isIncomplete: boolean;
 }
 
 /** A round ends early if the source changes under it, or once it has made room. */
@@ -43,11 +45,16 @@ export class SiteHistories implements Copier {
     this.#sides = sides;
   }
 
-  async *compare(after: string): AsyncGenerator<ComparedPath> {
-    const rows = pairedHistories(this.#sides.source.versions("", after), this.#sides.target.versions("", after));
+  async *compare(after: string, gaps: ListingGaps): AsyncGenerator<ComparedPath> {
+    // What the copy has lost differs, and then fails on its own.
+    const rows = pairedHistories(
+      this.#sides.source.versions("", after, gaps.add),
+      this.#sides.target.versions("", after, noop),
+    );
     for await (const [path, listed] of rows) {
       await using source = listed[0];
       await using copies = listed[1];
+      if (!source && gaps.mayHide(path)) continue;
       const isSame = source && copies && (await differencesOf({ source, copies })).size === 0;
       yield { path, isEqual: isSame === true, isListed: copies !== undefined };
     }
@@ -57,10 +64,12 @@ export class SiteHistories implements Copier {
     // A later write does not explain why the source lacks an older version.
     if (wasKept && task.proof && this.#sides.target.isVersioned) task.proof = "forked";
     const { path, proof } = task;
-    const action = await alignKey<Copy, Outcome["action"]>(this.#sides, path, {
+    let isIncomplete = false;
+    const source = { history: (key: string) => this.#sides.source.history(key, () => (isIncomplete = true)) };
+    const action = await alignKey<Copy, Outcome["action"]>({ ...this.#sides, source }, path, {
       roundsMax,
       mayPass: ({ code }) => code === "not_found" || code === "precondition_failed",
-      align: (histories) => this.#align({ ...histories, proof, history }),
+      align: (histories) => this.#align({ ...histories, proof, history, isIncomplete }),
     });
     // A busy key stays in the backlog, and would have all its later versions set aside.
     if (proof === "forked" && action !== "kept") task.proof = "deleted";
@@ -81,7 +90,7 @@ export class SiteHistories implements Copier {
     for await (const match of matchesOf(key)) {
       if (match.kind === "both" && target.isVersioned && !isEqual(match)) await target.amend(match.copy, match.version);
       if (match.kind !== "extra" || (match.copy.id === "null" && hasNewNull)) continue;
-      if (this.#isRetained(match.copy) || (await source.has(match.copy))) action = "kept";
+      if (key.isIncomplete || this.#isRetained(match.copy) || (await source.has(match.copy))) action = "kept";
       else await target.purge(match.copy);
     }
     return action;
@@ -102,7 +111,7 @@ export class SiteHistories implements Copier {
       if (isInTheWay || (key.proof === "forked" && !isEqual(match))) await target.setAside(copy);
     }
     if (inTheWay.length === 0) return undefined;
-    if (inTheWay.some((copy) => this.#isRetained(copy))) return "kept";
+    if (key.isIncomplete || inTheWay.some((copy) => this.#isRetained(copy))) return "kept";
     for (const copy of inTheWay) await target.purge(copy);
     return "again";
   }

@@ -1,12 +1,13 @@
 /** A bucket at either site, version by version. Content and attributes travel as they are stored, also if encrypted. */
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import type { FileInfo, ReadResult, VersionInfo } from "@quorumfs/client";
+import type { FileInfo, ListOptions, ReadResult, VersionInfo } from "@quorumfs/client";
 import type { KeyRecord } from "@quorumfs/client/keys";
 import {
   canKeepVersionId,
   envelopeOf,
   isContentHash,
+  ListingGaps,
   numberOfVersionId,
   QuorumError,
   s3EnvelopeAttribute,
@@ -18,7 +19,7 @@ import {
 } from "@quorumfs/core";
 import { consuming } from "@quorumfs/platform";
 import { dateOf } from "../backup/adapters/host.js";
-import { History } from "../history/history.js";
+import { History, historyOf } from "../history/history.js";
 import { ClusterVersions, type Expected } from "../history/cluster-versions.js";
 import type { Copy } from "../history/version.js";
 import { ensureBucket } from "../stored-json.js";
@@ -53,9 +54,9 @@ export class SiteBucket extends ClusterVersions {
     this.#keys = keys;
   }
 
-  async *filesOf(snapshot: string): AsyncGenerator<Copy> {
+  async *filesOf(snapshot: string, onGap?: ListOptions["onGap"]): AsyncGenerator<Copy> {
     const { cluster, name, call } = this.options;
-    for await (const entry of cluster.versions(name, { ...call, snapshot }))
+    for await (const entry of cluster.versions(name, { ...call, snapshot, onGap }))
       if (entry.kind === "version") yield this.versionOf(entry);
   }
 
@@ -73,13 +74,30 @@ export class SiteBucket extends ClusterVersions {
     return found && this.versionOf(found.file);
   }
 
-  override async history(key: string): Promise<History<Copy>> {
-    if (this.isVersioned) return super.history(key);
+  /**
+   * @param onIncomplete called if earlier versions may be lost; without it, a gap among them throws too
+   * @throws QuorumError `corrupt` if the current version may be lost
+   */
+  override async history(key: string, onIncomplete?: () => void): Promise<History<Copy>> {
+    if (this.isVersioned) return this.#listedHistory(key, onIncomplete);
     // A listing asks every partition.
     const { cluster, name, call } = this.options;
     const found = await unlessMissing(cluster.stat(`${name}/${key}`, call));
     const history = new History<Copy>(key);
     if (found) await history.addOlder(this.versionOf(found.file));
+    return history;
+  }
+
+  async #listedHistory(key: string, onIncomplete: (() => void) | undefined): Promise<History<Copy>> {
+    const gaps = new ListingGaps();
+    const history = await historyOf(key, this.versions(key, "", gaps.add));
+    const [isInGap, mayLackOlder] = [gaps.mayHide(key), gaps.mayHide(key, { olderVersions: true })];
+    if ((isInGap && !history.newest) || (mayLackOlder && !onIncomplete)) {
+      await history.close();
+      gaps.requireNone(this.options.name);
+    }
+    // A current version within a gap may have replaced a lost one.
+    if (isInGap || mayLackOlder) onIncomplete?.();
     return history;
   }
 

@@ -3,6 +3,7 @@ import {
   backOffMs,
   type Clock,
   type CopiedSnapshots,
+  ListingGaps,
   noop,
   QuorumError,
   type Random,
@@ -116,7 +117,10 @@ export class SnapshotCopy {
   /** Throws unless the snapshot `name` here equals the original. @returns that with its present lock */
   async #check(original: SourceSnapshot, name: string): Promise<SourceSnapshot> {
     const { own, confirm } = this.#options;
-    const first = await this.#differences(original.name, [name]).next();
+    // One that has arrived may have the only copy of what the source has lost since. A new one can never change, so it
+    // waits until that loss is accepted.
+    const gaps = own.has(original) ? new ListingGaps() : undefined;
+    const first = await this.#differences(original.name, [name], gaps).next();
     // Files are read by the snapshot's name, which another one may have by now.
     const same = (await confirm()).list.find((one) => one.id === original.id && one.name === original.name);
     if (!same) throw new QuorumError({ code: "not_found", message: "it was deleted meanwhile" });
@@ -125,12 +129,14 @@ export class SnapshotCopy {
     throw new QuorumError({ code: "corrupt", message: `its copy differs in ${first.value[0]}, and is made again` });
   }
 
-  /** The paths in which the first of `copies` differs from the original. */
-  async *#differences(original: string, copies: readonly string[]) {
+  /** The paths in which the first of `copies` differs from the original. With `gaps`, not the lost ones. */
+  async *#differences(original: string, copies: readonly string[], gaps?: ListingGaps) {
     const { source, target } = this.#options;
-    const listings = [source.filesOf(original), ...copies.map((name) => target.filesOf(name))];
-    for await (const row of sideBySide<Copy[]>(listings, ({ key }) => key))
-      if (!isSame(row[1][0], row[1][1])) yield row;
+    const listings = [source.filesOf(original, gaps?.add), ...copies.map((name) => target.filesOf(name))];
+    for await (const row of sideBySide<Copy[]>(listings, ({ key }) => key)) {
+      const [path, [file, copy]] = row;
+      if (!isSame(file, copy) && (file || !gaps?.mayHide(path))) yield row;
+    }
   }
 }
 

@@ -11,7 +11,7 @@ import {
   isCursorExpired,
   type QuorumFs,
 } from "@quorumfs/client";
-import { type Clock, pause, QuorumError, ruleForChange } from "@quorumfs/core";
+import { type Clock, gapError, type ListingGap, pause, QuorumError, ruleForChange } from "@quorumfs/core";
 import type { Reporter } from "../reporter.js";
 import type { Webhook } from "./webhook.js";
 
@@ -118,8 +118,9 @@ export class Notifier {
     // Progress that was saved with another `start` belongs to earlier rules.
     const since = this.#progress[id]?.start === start ? this.#progress[id].cursor : start;
     reporter.note(`serving bucket ${name}`);
+    const onGap = (gap: ListingGap) => reporter.problem(gapError(name, [gap]));
     try {
-      for await (const { changes, cursor } of cluster.watch(name, { since, signal }).batches()) {
+      for await (const { changes, cursor } of cluster.watch(name, { since, onGap, signal }).batches()) {
         const info = await this.#latestSettings(bucket);
         if (this.#startCursorOf(info) !== start) return;
         await this.#deliver(changes, info);

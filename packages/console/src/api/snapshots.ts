@@ -41,6 +41,8 @@ export interface SnapshotDiff {
   readonly deleted: number;
   /** The first 100, by path. */
   readonly files: readonly { readonly kind: "added" | "changed" | "deleted"; readonly path: string }[];
+  /** Names the lost files that were stepped over, if any. */
+  readonly loss?: string;
 }
 
 export interface SnapshotRestoreView {
@@ -50,4 +52,6 @@ export interface SnapshotRestoreView {
   readonly deleted: number;
   /** Files that somebody changed during the restore. */
   readonly skipped: number;
+  /** Names the lost files that were stepped over, if any. */
+  readonly loss?: string;
 }

@@ -1,5 +1,5 @@
 import type { SnapshotInfo } from "@quorumfs/client";
-import type { Clock } from "@quorumfs/core";
+import { type Clock, gapError, ListingGaps } from "@quorumfs/core";
 import { wallDate } from "../adapters/wall-date.js";
 import type { SnapshotDiff, SnapshotList, SnapshotRestoreView, SnapshotSpace, SnapshotView } from "../api/index.js";
 import { readFields, required } from "./fields.js";
@@ -43,11 +43,13 @@ export const snapshotRoutes: Routes = {
     const [prefix, onlyDeleted] = [required(fields.text("prefix"), "prefix"), fields.flag("onlyDeleted")];
     const where = `${query.required("bucket")}/${prefix}`;
     const { snapshots } = await client();
+    const gaps = new ListingGaps();
     const { undo, restored, deleted, skipped } = await snapshots.restore(where, query.required("name"), {
       onlyDeleted,
+      onGap: gaps.add,
       signal,
     });
-    return { undo: undo?.name ?? null, restored, deleted, skipped };
+    return { undo: undo?.name ?? null, restored, deleted, skipped, ...lossOf(query.required("bucket"), gaps) };
   },
   "DELETE /api/snapshots": async ({ client, query, response, signal }) => {
     await (await client()).snapshots.delete(query.required("bucket"), query.required("name"), { signal });
@@ -60,11 +62,17 @@ async function diff({ client, query, signal }: RequestContext): Promise<Snapshot
   const { snapshots } = await client();
   const counts = { added: 0, changed: 0, deleted: 0 };
   const files = [];
-  for await (const { kind, path } of snapshots.diff(where, query.required("name"), { to: query.text("to"), signal })) {
+  const gaps = new ListingGaps();
+  const options = { to: query.text("to"), onGap: gaps.add, signal };
+  for await (const { kind, path } of snapshots.diff(where, query.required("name"), options)) {
     counts[kind] += 1;
     if (files.length < diffFilesMax) files.push({ kind, path });
   }
-  return { ...counts, files };
+  return { ...counts, files, ...lossOf(query.required("bucket"), gaps) };
+}
+
+function lossOf(bucket: string, { all }: ListingGaps): { readonly loss?: string } {
+  return all.length > 0 ? { loss: gapError(bucket, all).message } : {};
 }
 
 function snapshotView({ name, readAs, createdAt, lockedUntil, scheduled }: SnapshotInfo, clock: Clock): SnapshotView {

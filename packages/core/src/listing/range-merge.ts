@@ -16,6 +16,7 @@ import { type Electorate, hasQuorum } from "../quorum/electorate.js";
 import { type Ballot, compareBallots, sameBallot, zeroBallot } from "../register/ballot.js";
 import type { Value } from "../register/value.js";
 import { hasBlock } from "../versions/block.js";
+import type { ListingGap } from "./gaps.js";
 
 /** What one replica holds of one path. */
 export type RangeEntry =
@@ -42,6 +43,8 @@ export interface RangePage {
   readonly lastPath: string;
   /** The highest floor of any partition on the node: it may have erased votes up to this counter. */
   readonly floor: number;
+  /** Where the node has lost records, if it was asked to step over them. */
+  readonly gaps?: readonly ListingGap[] | undefined;
 }
 
 export type MergedEntry =

@@ -13,6 +13,7 @@ import {
   parseEntryPath,
   type Principal,
   QuorumError,
+  type Random,
 } from "@quorumfs/core";
 import { type FileLoss, LossKind } from "@quorumfs/proto";
 import { bucketLabel } from "../cluster/buckets.js";
@@ -21,6 +22,7 @@ import { asPromise } from "../content/files/current-file.js";
 import type { Jobs } from "../jobs/jobs.js";
 import type { EventOutbox } from "../observe/event-outbox.js";
 import type { ChunkStore } from "../store/chunks/chunk-store.js";
+import { revokeStamps } from "../store/feed/log-stamps.js";
 import { describeKey, type FileId, fileOfKey, recordKey } from "../store/records/record-key.js";
 import { partsIn, pathsOf } from "./lost-ranges.js";
 import type { Coordinator } from "../vote/coordinator/coordinator.js";
@@ -35,6 +37,7 @@ import { withRetries } from "../maintain/recovery/retries.js";
 
 export interface LostRecordsOptions extends ReinstateOptions {
   readonly disk: Disk;
+  readonly random: Random;
   readonly replica: LocalReplica;
   readonly coordinator: Coordinator;
   readonly chunks: ChunkStore;
@@ -104,6 +107,9 @@ export class LostRecords {
     const files = keys.flatMap((key) => (replica.repair.classify(key).kind === "stray" ? [] : (fileOfKey(key) ?? [])));
     const ranges = replica.repair.lostRanges.length;
     if (keys.length + ranges === 0) return;
+    // Readers of the feed would repeat what follows on their copies, which may be the last ones.
+    const buckets = this.#bucketsWithLoss(files);
+    await revokeStamps(this.#options, buckets);
     // Older versions first, so that none that is lost is made current.
     for (const file of files) if (isTwinBucketId(file.bucket)) await this.#giveUp(file, signal);
     for (const bucket of store.view.buckets.values()) {
@@ -112,6 +118,8 @@ export class LostRecords {
     }
     for (const file of files) await this.#giveUp(file, signal);
     await replica.repair.forgetLost(keys);
+    // A reader that has started over meanwhile has still met the gaps.
+    await revokeStamps(this.#options, buckets);
     await integrity.repairRecords();
     this.#options.cluster.sendHeartbeatNow();
     const fields = { files: keys.length, ranges, by: describePrincipal(by) };
@@ -119,6 +127,14 @@ export class LostRecords {
       ? `lost files: ${keys.length}, and ranges of names: ${ranges}, were given up`
       : `lost ranges of names: ${ranges}; they now hold what the other replicas have`;
     events.notice("loss.accepted", message, fields);
+  }
+
+  #bucketsWithLoss(files: readonly FileId[]): readonly number[] {
+    const { store, replica } = this.#options;
+    const withFiles = new Set(files.map(({ bucket }) => bucket));
+    return [...store.view.buckets.keys()]
+      .filter((id) => withFiles.has(id) || partsIn(replica.repair.lostRanges, id).length > 0)
+      .map((id) => (isTwinBucketId(id) ? bucketOfTwin(id) : id));
   }
 
   async *#lostKeys(signal: CancelSignal): AsyncGenerator<Buffer> {

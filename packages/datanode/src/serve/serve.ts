@@ -88,7 +88,7 @@ export class Serving {
       const keepsPast = versioning !== undefined || (snapshots !== undefined && snapshots.list.length > 0);
       return keepsPast ? versions.mutate(request, done) : coordinator.mutate(request, done);
     });
-    const snapshots = new SnapshotReads({ epochs, history, lister, refresh: follow });
+    const snapshots = new SnapshotReads({ store, epochs, history, lister, refresh: follow });
     const largePuts = new LargePuts({ coordinator, mutate, check, clock });
     const changes = new FileChanges({
       mutate,

@@ -11,6 +11,8 @@ import type { Snapshots, SnapshotsOptions } from "./snapshots.js";
 const settleTimeoutMs = 3_600_000;
 const pageTimeoutMs = 120_000;
 const retryAfterMs = 2000;
+/** A lost record waits for the operator, and its disk should be spared meanwhile. */
+const retryAfterLossMs = 60_000;
 /** Lets the writes of the last epoch end, and joins deletions that follow each other into one pass. */
 const releaseAfterMs = 1000;
 /** A pass also lists all older versions, and a schedule starts one after another. */
@@ -56,8 +58,9 @@ export class SnapshotUpkeep {
     this.#running.add(key);
     void work()
       .catch((thrown: unknown) => {
-        log.info("snapshot.upkeep-failed", { bucket: name, task, reason: QuorumError.from(thrown).message });
-        return pause(clock, retryAfterMs, stopping);
+        const { code, message: reason } = QuorumError.from(thrown);
+        log.info("snapshot.upkeep-failed", { bucket: name, task, reason });
+        return pause(clock, code === "corrupt" ? retryAfterLossMs : retryAfterMs, stopping);
       })
       .then(() => {
         this.#running.delete(key);
@@ -122,18 +125,19 @@ export async function reviewPreserved(
     throw failure;
   };
   let after = part?.after ?? "";
-  let message = "";
+  let firstError: QuorumError | undefined;
   do {
     if (releases && after !== "") await pause(clock, betweenPagesMs, signal);
     const page = await pageAfter(after);
     // One file must not hold up the rest.
-    message ||= page.failure;
+    const { failure: message, failureIsLoss } = page;
+    if (message) firstError ??= new QuorumError({ code: failureIsLoss ? "corrupt" : "unavailable", message });
     for (const [name, sum] of space) {
       sum.heldBytes += page.space.get(name)?.heldBytes ?? 0;
       sum.exclusiveBytes += page.space.get(name)?.exclusiveBytes ?? 0;
     }
     after = page.nextAfter;
   } while (after !== "" && clock.nowMs() < (part?.untilMs ?? Infinity));
-  if (message) throw new QuorumError({ code: "unavailable", message });
+  if (firstError) throw firstError;
   return { space, nextAfter: after };
 }

@@ -63,6 +63,8 @@ function isCheckpoint(value: unknown): value is Checkpoint {
     }) &&
     value["format"] === 1 &&
     (value["kept"] === undefined || Array.isArray(value["kept"])) &&
+    (value["gaps"] === undefined ||
+      (Array.isArray(value["gaps"]) && value["gaps"].every((gap) => hasFields(gap, { from: "string" })))) &&
     (value["downtimes"] === undefined ||
       (hasFields(value["downtimes"], { ranUntilMs: "number" }) && Array.isArray(value["downtimes"]["periods"]))) &&
     (value["pass"] === undefined || hasFields(value["pass"], { after: "string" })) &&

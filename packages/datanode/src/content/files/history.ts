@@ -213,7 +213,8 @@ export class VersionHistory {
       query,
       deadlineMs,
       skipsLost = false,
-    }: Pick<ListRequest, "bucket" | "deadlineMs" | "skipsLost"> & { readonly query: VersionQuery },
+      onGap,
+    }: Pick<ListRequest, "bucket" | "deadlineMs" | "skipsLost" | "onGap"> & { readonly query: VersionQuery },
     signal: CancelSignal,
   ): Promise<VersionPage & { readonly unfinished: readonly string[] }> {
     const { after: path, afterVersion, limit } = query;
@@ -223,7 +224,7 @@ export class VersionHistory {
       bucket.snapshots && ((value: Value) => blockOf(value).id !== 0 || blockOf(value).pending !== undefined);
     const [resumedFile, laterFiles] = await Promise.all([
       isWithinFile ? this.read({ bucket, path, deadlineMs }, { withContent: false, signal }) : undefined,
-      this.#page({ bucket, query, deadlineMs, withMarkers: true, skipsLost, shows }, signal),
+      this.#page({ bucket, query, deadlineMs, withMarkers: true, skipsLost, onGap, shows }, signal),
     ]);
     const head = resumedFile?.value;
     const resumedHeads: ListedFile[] = head ? [{ path, value: head }] : [];
@@ -241,7 +242,7 @@ export class VersionHistory {
       // No entry has the id 0, so its path comes after all of a file's entries.
       const until = entryPath(last.path, 0);
       entries = await this.#page(
-        { bucket: twinOf(bucket), query: { ...query, after }, until, deadlineMs, skipsLost },
+        { bucket: twinOf(bucket), query: { ...query, after }, until, deadlineMs, skipsLost, onGap },
         signal,
       );
     }

@@ -4,8 +4,10 @@
  */
 import {
   type Clock,
+  gapOfFile,
   ListAssembly,
   type ListedFile,
+  type ListingGap,
   type ListQuery,
   type MergedEntry,
   type MergedRange,
@@ -44,6 +46,8 @@ export interface ListRequest {
   readonly checksEpoch?: boolean;
   /** Leaves out the files whose only records are lost, instead of failing with `corrupt`. */
   readonly skipsLost?: boolean;
+  /** The same, and is told where they lay. Unlike with `skipsLost`, a replica of release 0.6.0 still fails. */
+  readonly onGap?: ((gap: ListingGap) => void) | undefined;
   /** The listing ends with this path. */
   readonly until?: string;
   /** The deadline, on the monotonic clock. */
@@ -161,7 +165,7 @@ export class Lister {
     { request, signal }: PageDraft,
     range: Pick<RangeQuery, "after" | "delimiter" | "keys">,
   ): Promise<MergedRange & Pick<RangeYield, "keysRead">> {
-    const { bucket, query, deadlineMs, withMarkers = false, skipsLost, shows, checksEpoch } = request;
+    const { bucket, query, deadlineMs, withMarkers = false, skipsLost, onGap, shows, checksEpoch } = request;
     const { store, ranges, clock } = this.#options;
     for (let pauseMs: number = layoutPauseMs.first; ; pauseMs = Math.min(2 * pauseMs, layoutPauseMs.longest)) {
       const { view } = store;
@@ -176,6 +180,7 @@ export class Lister {
           prefix,
           withMarkers,
           skipsLost,
+          onGap,
           epoch: checksEpoch ? view.buckets.get(bucket.id)?.snapshots?.epoch : undefined,
           deadlineMs,
           signal,
@@ -222,7 +227,7 @@ export class Lister {
 
   #read(
     path: string,
-    { bucket, deadlineMs, withMarkers = false, skipsLost, shows }: ListRequest,
+    { bucket, deadlineMs, withMarkers = false, skipsLost, onGap, shows }: ListRequest,
   ): Promise<ListedFile | undefined> {
     return new Promise((resolve, reject) => {
       const request = { bucket, path, deadlineMs, withContent: false, consistency: "linearizable" } as const;
@@ -230,11 +235,20 @@ export class Lister {
         const value = result?.value;
         if (value && shows?.(value) === false) resolve(undefined);
         else if (value) resolve(value.kind === "live" || hasBlock(value) ? { path, value } : undefined);
-        else if (error?.code === "not_found" || (skipsLost && error?.code === "corrupt")) resolve(undefined);
-        else reject(QuorumError.from(error));
+        else if (error?.code === "not_found") resolve(undefined);
+        else if (error?.code === "corrupt" && (skipsLost || onGap)) {
+          onGap?.(gapOfRecord(path));
+          resolve(undefined);
+        } else reject(QuorumError.from(error));
       });
     });
   }
+}
+
+/** @param path of a file, or of an older version, which goes on after a NUL */
+function gapOfRecord(path: string): ListingGap {
+  const [file = path, version] = path.split("\0");
+  return gapOfFile(file, { olderVersions: version !== undefined });
 }
 
 /** The range as if the bucket ended with `until`. */

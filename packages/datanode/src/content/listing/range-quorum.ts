@@ -11,8 +11,10 @@ import {
   type Channel,
   type Clock,
   type Electorate,
+  gapsOverlap,
   hasQuorum,
   LatencyEstimate,
+  type ListingGap,
   type NodeFailure,
   type NodeId,
   noop,
@@ -42,6 +44,8 @@ export interface RangeQuery {
   /** See `RangeRequest.withMarkers`. */
   readonly withMarkers: boolean;
   readonly skipsLost?: boolean | undefined;
+  /** See `ListRequest.onGap`. */
+  readonly onGap?: ((gap: ListingGap) => void) | undefined;
   /** See `RangeReadRequest.epoch`. */
   readonly epoch?: number | undefined;
   /** How many stored paths the range should span. Each node is asked for its share of them. */
@@ -205,9 +209,10 @@ class RangeRound {
   }
 
   async #pageOf(node: NodeId, takesSharedVotes: boolean): Promise<RangePage> {
-    const { bucket, prefix, after, delimiter, withMarkers, skipsLost, view, deadlineMs } = this.#query;
+    const { bucket, prefix, after, delimiter, withMarkers, skipsLost, onGap, view, deadlineMs } = this.#query;
     const limit = rowsToRequest(this.#shareOf(node), this.#query);
-    const range = { bucket: bucket.id, prefix, after, delimiter, withMarkers, limit, ...(skipsLost && { skipsLost }) };
+    const ifLost = { ...(skipsLost && { skipsLost }), ...(onGap && { takesGaps: true }) };
+    const range = { bucket: bucket.id, prefix, after, delimiter, withMarkers, limit, ...ifLost };
     const { scans, context, isLocal, peers, latency, clock } = this.#options;
     if (isLocal(node)) {
       await checkRangeLayout(context, view.layoutNumber);
@@ -254,8 +259,21 @@ class RangeRound {
     if (!allAnswered && !this.#hasHedged) return;
     const hasPage = (node: NodeId) => this.#pages.has(node);
     const votersWithoutQuorum = this.#voters.electorates.find((voters) => !hasQuorum(voters, "read", hasPage));
-    if (!votersWithoutQuorum) this.#finish(undefined, { pages: this.#pages, keysRead: this.#keysRead() });
-    else if (allAnswered) this.#finish(this.#shortfallError(votersWithoutQuorum), undefined);
+    if (!votersWithoutQuorum) {
+      this.#reportGaps();
+      this.#finish(undefined, { pages: this.#pages, keysRead: this.#keysRead() });
+    } else if (allAnswered) this.#finish(this.#shortfallError(votersWithoutQuorum), undefined);
+  }
+
+  /** What one node has lost is no gap in the listing if a read quorum of others has answered for it. */
+  #reportGaps(): void {
+    for (const { gaps = [] } of this.#pages.values()) {
+      for (const gap of gaps) {
+        const knows = (node: NodeId) =>
+          this.#pages.has(node) && !this.#pages.get(node)?.gaps?.some((other) => gapsOverlap(gap, other));
+        if (!this.#voters.electorates.every((voters) => hasQuorum(voters, "read", knows))) this.#query.onGap?.(gap);
+      }
+    }
   }
 
   #keysRead(): number {

@@ -28,6 +28,7 @@ import {
 } from "@quorumfs/core";
 import { type FileLoss, LossKind } from "@quorumfs/proto";
 import { decodeManifest } from "@quorumfs/rpc";
+import { unlessLost } from "../../vote/coordinator/outcome-errors.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import { wasGivenUp } from "../../cluster/given-up.js";
 import type { VersionQuery } from "../../content/files/history.js";
@@ -42,7 +43,7 @@ import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
 import type { Quarantine } from "./quarantine.js";
 import { entryPages, type ReinstateOptions } from "./reinstate.js";
-import { unlessLost, withRetries } from "./retries.js";
+import { withRetries } from "./retries.js";
 
 export interface LossReportOptions extends ReinstateOptions {
   readonly chunks: ChunkStore;

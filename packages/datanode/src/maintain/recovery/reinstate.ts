@@ -12,6 +12,7 @@ import {
   parseEntryPath,
   type VersionBlock,
 } from "@quorumfs/core";
+import { unlessLost } from "../../vote/coordinator/outcome-errors.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import { type BucketView, twinOf } from "../../cluster/cluster-view.js";
 import { asPromise } from "../../content/files/current-file.js";
@@ -19,7 +20,7 @@ import type { VersionHistory } from "../../content/files/history.js";
 import type { VersionedChanges } from "../../content/files/versioned-changes.js";
 import type { Lister, ListPage } from "../../content/listing/lister.js";
 import { type FileRequest, noRequestId } from "../../vote/coordinator/operations.js";
-import { unlessLost, withRetries } from "./retries.js";
+import { withRetries } from "./retries.js";
 
 export interface ReinstateOptions {
   readonly store: ClusterStore;

@@ -23,11 +23,3 @@ export async function withRetries<Result>(
     await pause(clock, pauseMs, signal);
   }
 }
-
-/** @returns undefined if the read meets a record that its only replica has lost. That replica reports it. */
-export function unlessLost<Result>(read: Promise<Result>): Promise<Result | undefined> {
-  return read.catch((thrown: unknown) => {
-    if (QuorumError.from(thrown).code === "corrupt") return undefined;
-    throw thrown;
-  });
-}

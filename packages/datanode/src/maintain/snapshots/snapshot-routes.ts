@@ -23,7 +23,7 @@ import { asPromise } from "../../content/files/current-file.js";
 import type { ListPage } from "../../content/listing/lister.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { byFile } from "../reconcile/grouping.js";
-import { unlessLost, withRetries } from "../recovery/retries.js";
+import { withRetries } from "../recovery/retries.js";
 import { settleBucket, type SettleOptions } from "./settle-bucket.js";
 
 interface SnapshotRoutesOptions extends SettleOptions, Pick<Content, "lister" | "versions" | "ownerWalks"> {
@@ -82,8 +82,9 @@ export function snapshotRoutes(options: SnapshotRoutesOptions): readonly Route[]
         slots.run(() => release(options, { bucket, path, entries: items }, signal)),
       );
       const failed = (await Promise.allSettled(releases)).find((outcome) => outcome.status === "rejected");
-      const failure = failed ? QuorumError.from(failed.reason).message : "";
-      return { space: spaceOf(entries, snapshots.list), nextAfter: pastVersions(nextAfter), failure };
+      const error = failed && QuorumError.from(failed.reason);
+      const failure = { failure: error?.message ?? "", failureIsLoss: error?.code === "corrupt" };
+      return { space: spaceOf(entries, snapshots.list), nextAfter: pastVersions(nextAfter), ...failure };
     }),
   ];
 }
@@ -114,7 +115,7 @@ async function release(
     needsNotice = false;
     await versions.removePreserved(file, { head, entry: entry.value }, signal);
   };
-  for (const entry of entries) await unlessLost(withRetries(clock, signal, (deadlineMs) => remove(entry, deadlineMs)));
+  for (const entry of entries) await withRetries(clock, signal, (deadlineMs) => remove(entry, deadlineMs));
 }
 
 function spaceOf(entries: readonly ListedFile[], snapshots: readonly Snapshot[]): Map<string, SnapshotSpace> {

@@ -16,7 +16,7 @@ export function breakInView(cursor: FeedCursor, view: ClusterView, bucket: Bucke
 export function breakInLogs(pages: LogPages): string | undefined {
   const nodes = [...pages].filter(([, page]) => page.wentBack).map(([node]) => node);
   if (nodes.length === 0) return undefined;
-  return `the cluster has gone back to an earlier state (restored DataNodes: ${nodes.sort((a, b) => a - b).join(", ")})`;
+  return `the cluster has gone back to an earlier state (DataNodes that were restored, or have given up lost files: ${nodes.sort((a, b) => a - b).join(", ")})`;
 }
 
 /** Whether a node has recognized its stamp. Nodes of release 0.2.0 neither check stamps nor return them. */

@@ -8,12 +8,15 @@ import {
   checkBucketName,
   checkPrefix,
   type Clock,
+  gapOfFile,
+  type ListingGap,
   type NodeFailure,
   pause,
   QuorumError,
   Semaphore,
 } from "@quorumfs/core";
 import { type FeedCursor, type FileChange, type ReadChangesRequest, ReadChangesResponse } from "@quorumfs/proto";
+import { gapsFor } from "../files/responses.js";
 import type { Buckets } from "../../cluster/buckets.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
@@ -131,11 +134,15 @@ export class FeedReader {
     await pause(clock, lingerMs, signal);
   }
 
-  async #nextChanges(bucket: BucketView, requestCursor: FeedCursor, filter: LogFilter): Promise<ReadChangesResponse> {
+  async #nextChanges(
+    bucket: BucketView,
+    requestCursor: FeedCursor,
+    request: ReadChangesRequest,
+  ): Promise<ReadChangesResponse> {
     const { view } = this.#options.store;
     const cursor = withoutFormerNodes(requestCursor, view);
     const scope = { view, bucket, cursor };
-    const { pages, failures } = await this.#readLogs(view, cursor, filter);
+    const { pages, failures } = await this.#readLogs(view, cursor, request);
     const broken = breakInLogs(pages);
     if (broken) return expired(broken, { wentBack: true });
     if (hasLostWrites(scope, pages)) {
@@ -145,7 +152,8 @@ export class FeedReader {
       const reason = "some of the changes since then are no longer kept, or were kept by DataNodes that have left";
       return tooOld(reason, cursor, pages);
     }
-    const changesByPath = await this.#readFiles(bucket, pages);
+    const { onGap, gapFields } = gapsFor(request);
+    const changesByPath = await this.#readFiles(bucket, pages, onGap);
     const next = advanceCursor(scope, pages, (path) => changesByPath.has(path));
     const hasMoved = [...next.cursor.positions].some(([node, position]) => position !== cursor.positions.get(node));
     if (!next.caughtUp && !hasMoved) throw tooFewLogs(failures);
@@ -154,6 +162,7 @@ export class FeedReader {
       cursor: { ...next.cursor, stamps: stampsAfter(cursor, pages) },
       changes: [...changesByPath.values()].filter((change) => change !== undefined),
       expired: "",
+      ...gapFields(),
     };
   }
 
@@ -169,7 +178,11 @@ export class FeedReader {
   }
 
   /** Reads as many of the logged files as fit into a response. */
-  async #readFiles(bucket: BucketView, pages: LogPages): Promise<ReadonlyMap<string, FileChange | undefined>> {
+  async #readFiles(
+    bucket: BucketView,
+    pages: LogPages,
+    onGap: ((gap: ListingGap) => void) | undefined,
+  ): Promise<ReadonlyMap<string, FileChange | undefined>> {
     const { coordinator, clock } = this.#options;
     const files = [...mergePages(pages)];
     const changesByPath = new Map<string, FileChange | undefined>();
@@ -178,7 +191,13 @@ export class FeedReader {
     while (changesByPath.size < files.length && bytes < responseBytesMax && clock.nowMs() < endMs) {
       const deadlineMs = clock.nowMs() + readTimeoutMs;
       const reads = files.slice(changesByPath.size, changesByPath.size + readBatchSize).map(async ([path, entries]) => {
-        return { path, change: await currentChange(coordinator, { bucket, path, deadlineMs }, entries) };
+        try {
+          return { path, change: await currentChange(coordinator, { bucket, path, deadlineMs }, entries) };
+        } catch (thrown) {
+          if (!onGap || QuorumError.from(thrown).code !== "corrupt") throw thrown;
+          onGap(gapOfFile(path));
+          return { path, change: undefined };
+        }
       });
       for (const { path, change } of await Promise.all(reads)) {
         changesByPath.set(path, change);

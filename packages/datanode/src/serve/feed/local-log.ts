@@ -31,7 +31,8 @@ export class LocalLog {
   /** @throws QuorumError `unavailable` */
   async read(request: ReadChangeLogRequest): Promise<ReadChangeLogResponse> {
     const { changeLog, stamps, replica, context, store } = this.#options;
-    if (request.stamp && !stamps.has(request.stamp)) return ReadChangeLogResponse.fromPartial({ wentBack: true });
+    const wentBack = () => request.stamp !== undefined && !stamps.has(request, request.stamp);
+    if (wentBack()) return ReadChangeLogResponse.fromPartial({ wentBack: true });
     // The feed may have been turned on a moment ago, so wait briefly for a view in which it is on.
     await context.newerLayout(() => this.#isLogging(request));
     this.#requireLogging(request);
@@ -42,7 +43,8 @@ export class LocalLog {
     const after = request.after ?? head;
     const page = await changeLog.page(request, { ...request, after, head });
     const unknownPosition = page.gap && changeLog.isUnknown(request, after);
-    return { ...page, stamp, wentBack: false, unknownPosition, layout: store.view.layoutNumber };
+    // The stamps may have been revoked meanwhile, and the new one would hide that.
+    return { ...page, stamp, wentBack: wentBack(), unknownPosition, layout: store.view.layoutNumber };
   }
 
   /** Resolves when there may be something new to read, or the time is up. @throws QuorumError `unavailable` */

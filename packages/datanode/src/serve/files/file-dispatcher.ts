@@ -33,7 +33,7 @@ import { Call, type CallOptions, type FileOperationMessage, type FileResult } fr
 import { type KeptTagsOptions, putKeepingTags } from "./kept-tags.js";
 import { contentFields, readUnlessKnown } from "./known-manifest.js";
 import { checkFile, consistencyOf, parseDelete, listQuery, parsePut } from "./requests.js";
-import { ciphertextRefusal, fileInfo, listResponse, voteOf, withRequestId } from "./responses.js";
+import { ciphertextRefusal, fileInfo, gapsFor, listResponse, voteOf, withRequestId } from "./responses.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 
 export interface FileDispatcherOptions extends AdmittedCallsOptions {
@@ -247,15 +247,16 @@ export class FileDispatcher {
 
   #list(request: ListRequest, call: Call, done: Done<FileResult>): CancelOperation {
     const query = listQuery(request);
+    const { onGap, gapFields } = gapsFor(request);
     const { deadlineMs } = call;
     const subject = { kind: "list", bucket: request.bucket } as const;
     return this.#calls.run(subject, call, done, (bucket, finish) =>
-      this.#options.lister.list({ bucket, query, deadlineMs }, (error, page) => {
+      this.#options.lister.list({ bucket, query, deadlineMs, onGap }, (error, page) => {
         if (!page) {
           finish(error, undefined);
           return;
         }
-        finish(undefined, { $case: "list", value: listResponse(page, request) });
+        finish(undefined, { $case: "list", value: { ...listResponse(page, request), ...gapFields() } });
       }),
     );
   }

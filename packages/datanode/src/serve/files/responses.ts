@@ -3,6 +3,7 @@ import {
   hasVersions,
   inlineBytesMax,
   keyNeededError,
+  ListingGaps,
   type NodeId,
   QuorumError,
   s3EnvelopeAttribute,
@@ -23,6 +24,7 @@ import type { BucketView, FilePlace } from "../../cluster/cluster-view.js";
 import { Hex } from "../../observe/hex.js";
 import type { ListPage } from "../../content/listing/lister.js";
 import { packFiles } from "../../content/listing/packed-files.js";
+import { gapsToWire } from "../../vote/replica/range-wire.js";
 
 /**
  * Converts a value to the form that clients see. If `bucket` is versioned, an older, unversioned file is a null
@@ -60,6 +62,12 @@ export function listResponse({ files, commonPrefixes, nextAfter }: ListPage, req
   const sharedFields = { commonPrefixes: [...commonPrefixes], nextAfter };
   if (request.takesPackedFiles === true) return { files: [], packedFiles: packFiles(files), ...sharedFields };
   return { files: files.map(({ path, value }) => fileInfo(path, value)), ...sharedFields };
+}
+
+/** Collects the gaps for a response. `onGap` is undefined unless the caller takes them, so that lost records fail it. */
+export function gapsFor({ takesGaps }: Pick<ListRequest, "takesGaps">) {
+  const gaps = takesGaps ? new ListingGaps() : undefined;
+  return { onGap: gaps?.add, gapFields: () => gapsToWire(gaps?.condensed()) };
 }
 
 const noAttributes = new Map<string, string>();

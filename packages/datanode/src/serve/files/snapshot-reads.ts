@@ -3,8 +3,8 @@ import {
   blockOf,
   type CancelSignal,
   comparePaths,
+  gapOfFile,
   ListAssembly,
-  type ListQuery,
   QuorumError,
   Semaphore,
   shownBy,
@@ -12,16 +12,18 @@ import {
   versionIdText,
 } from "@quorumfs/core";
 import type { FileInfo, Snapshot } from "@quorumfs/proto";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import { type Epochs, missingSnapshotError } from "../../cluster/epochs.js";
 import { asPromise } from "../../content/files/current-file.js";
 import type { ReadOptions, VersionHistory } from "../../content/files/history.js";
-import type { Lister, ListPage } from "../../content/listing/lister.js";
+import type { Lister, ListPage, ListRequest } from "../../content/listing/lister.js";
 import type { FileRequest, ReadResult } from "../../vote/coordinator/operations.js";
-import { errorOfOutcome } from "../../vote/coordinator/outcome-errors.js";
+import { errorOfOutcome, unlessLost } from "../../vote/coordinator/outcome-errors.js";
 import { fileInfo } from "./responses.js";
 
 interface SnapshotReadsOptions {
+  readonly store: Pick<ClusterStore, "view">;
   readonly epochs: Epochs;
   readonly history: VersionHistory;
   readonly lister: Pick<Lister, "list">;
@@ -62,16 +64,18 @@ export class SnapshotReads {
     const head = await this.#options.history.read(file, readOptions);
     this.#requireKept(file.bucket, snapshot);
     const shown = shownBy(snapshot.epoch, head?.value);
-    if (typeof shown === "number") return this.#preserved(file, { snapshot, id: shown }, readOptions);
-    return shown && head;
+    if (typeof shown !== "number") return shown && head;
+    const entry = await this.#preserved(file, { snapshot, id: shown }, readOptions);
+    if (entry) return entry;
+    throw lostEntryError(file, snapshot);
   }
 
   async list(
-    request: { readonly bucket: BucketView; readonly query: ListQuery; readonly deadlineMs: number },
+    request: Pick<ListRequest, "bucket" | "query" | "deadlineMs" | "onGap">,
     name: string,
     signal: CancelSignal,
   ): Promise<ListPage> {
-    const { bucket, query, deadlineMs } = request;
+    const { bucket, query, deadlineMs, onGap } = request;
     const snapshot = await this.find(bucket, name);
     const shows = (head: Value) => shownBy(snapshot.epoch, head) !== undefined;
     const heads = await asPromise<ListPage>(
@@ -83,30 +87,35 @@ export class SnapshotReads {
     const reads = heads.files.map(async ({ path, value }) => {
       const id = shownBy(snapshot.epoch, value);
       if (typeof id !== "number") return { path, value };
-      const read = () =>
-        this.#preserved({ bucket, path, deadlineMs }, { snapshot, id }, { withContent: false, signal });
-      return { path, value: (await slots.run(read)).value };
+      const file = { bucket, path, deadlineMs };
+      const read = slots.run(() => this.#preserved(file, { snapshot, id }, { withContent: false, signal }));
+      const entry = await (onGap ? unlessLost(read) : read);
+      if (entry) return { path, value: entry.value };
+      // Once the loss is accepted, a caller that takes no gaps gets the listing without the file.
+      if (onGap) onGap(gapOfFile(path));
+      else if (this.#options.store.view.isAtRisk(bucket, path)) throw lostEntryError(file, snapshot);
+      return undefined;
     });
     // Preserved files may have more attributes than their heads, and so fill the page sooner.
     const page = new ListAssembly(query);
-    for (const file of await Promise.all(reads)) page.add(file);
+    for (const file of await Promise.all(reads)) if (file) page.add(file);
     if (!page.done) return { ...heads, files: page.files };
     const { files, nextAfter } = page;
     return { files, nextAfter, commonPrefixes: heads.commonPrefixes.filter((one) => comparePaths(one, nextAfter) < 0) };
   }
 
+  /** @returns undefined if the entry has been given up, or has not survived a recovery */
   async #preserved(
     file: FileRequest,
     { snapshot, id }: { readonly snapshot: Snapshot; readonly id: number },
     readOptions: ReadOptions,
-  ): Promise<ReadResult> {
+  ): Promise<ReadResult | undefined> {
     const { history } = this.#options;
     const entry = await history.entry(file, id, readOptions);
     if (entry) return entry;
     await history.read(file, { ...readOptions, withContent: false });
     this.#requireKept(file.bucket, snapshot);
-    const message = `the record of ${file.bucket.name}/${file.path} in snapshot ${snapshot.name} is lost`;
-    throw new QuorumError({ code: "corrupt", message });
+    return undefined;
   }
 
   /** Call it after a read of heads. They forget a deleted snapshot, but only in an epoch that the read has taught us. */
@@ -117,6 +126,13 @@ export class SnapshotReads {
   #snapshotsOf(bucket: BucketView): readonly Snapshot[] {
     return this.#options.epochs.current(bucket).snapshots?.list ?? [];
   }
+}
+
+function lostEntryError({ bucket, path }: FileRequest, { name }: Snapshot): QuorumError {
+  return new QuorumError({
+    code: "corrupt",
+    message: `the record of ${bucket.name}/${path} in snapshot ${name} is lost`,
+  });
 }
 
 /** The same before and after the file is preserved. Locks change in place, so a snapshot shows none. */

@@ -46,7 +46,7 @@ import { type Call, type FileOperationMessage, type FileResult, timeoutMsDefault
 import type { FileChanges } from "./file-changes.js";
 import { contentFields, manifestTagOf } from "./known-manifest.js";
 import { checkFile, listQuery, type MutationParams, parseMutation, refuseDryRun } from "./requests.js";
-import { ciphertextRefusal, fileInfo, voteOf, withRequestId } from "./responses.js";
+import { ciphertextRefusal, fileInfo, gapsFor, voteOf, withRequestId } from "./responses.js";
 import { snapshotFileInfo, type SnapshotReads } from "./snapshot-reads.js";
 import { asPromise } from "../../content/files/current-file.js";
 import type { ReadOptions, VersionHistory } from "../../content/files/history.js";
@@ -201,13 +201,14 @@ export class VersionCalls {
     name: string,
     { bucket, call, signal }: CallScope,
   ): Promise<ListVersionsResponse> {
-    const listing = { bucket, query: listQuery(request), deadlineMs: call.deadlineMs };
+    const { onGap, gapFields } = gapsFor(request);
+    const listing = { bucket, query: listQuery(request), deadlineMs: call.deadlineMs, onGap };
     const { files, commonPrefixes, nextAfter } = await this.#options.snapshots.list(listing, name, signal);
     const versions = files.map(({ path, value }) => {
       const file = snapshotFileInfo(path, value);
       return { file, latest: true, deleteMarker: false, sequence: file.version };
     });
-    return { versions, commonPrefixes: [...commonPrefixes], nextAfter, nextAfterVersionId: "" };
+    return { versions, commonPrefixes: [...commonPrefixes], nextAfter, nextAfterVersionId: "", ...gapFields() };
   }
 
   async #list(request: ListVersionsRequest, { bucket, call, signal }: CallScope): Promise<ListVersionsResponse> {
@@ -216,8 +217,9 @@ export class VersionCalls {
     const afterVersion = afterVersionId === "" ? undefined : parseVersionId(afterVersionId);
     if (afterVersion !== undefined) checkPath(after);
     const query = { ...listQuery(request), afterVersion };
+    const { onGap, gapFields } = gapsFor(request);
     const { versions, commonPrefixes, next, unfinished } = await history.list(
-      { bucket, query, deadlineMs: call.deadlineMs },
+      { bucket, query, deadlineMs: call.deadlineMs, onGap },
       signal,
     );
     // The page does not depend on completing these changes, so they may delay it only briefly.
@@ -235,6 +237,7 @@ export class VersionCalls {
       commonPrefixes: [...commonPrefixes],
       nextAfter: next?.path ?? "",
       nextAfterVersionId: next?.id ? String(next.id) : "",
+      ...gapFields(),
     };
   }
 }

@@ -27,6 +27,8 @@ export interface RangeRequest {
   readonly withMarkers?: boolean | undefined;
   /** Passes over lost records instead of failing. */
   readonly skipsLost?: boolean | undefined;
+  /** The same, and the page names them. */
+  readonly takesGaps?: boolean | undefined;
   /** Maximum number of records, 1 to {@link rangeLimitMax}. */
   readonly limit: number;
 }

@@ -8,7 +8,11 @@ import {
   type BucketId,
   type Clock,
   commonPrefixOf,
+  gapText,
+  gapWithin,
   invalidArgument,
+  isTwinBucketId,
+  ListingGaps,
   type ListQuery,
   QuorumError,
   type Table,
@@ -73,6 +77,8 @@ interface PageDraft {
   readonly withMarkers: boolean;
   /** Whether a gap between two rows may hide lost records. */
   readonly checksGaps: boolean;
+  /** Collects those that do. Without it, the first one fails the page. */
+  readonly gaps: ListingGaps | undefined;
   readonly limit: number;
   readonly rows: RangeRows;
   /** Approximate size of the rows in a message. */
@@ -101,6 +107,7 @@ export class RangeReader {
       rollUp: { prefix, delimiter },
       withMarkers,
       checksGaps,
+      gaps: checksGaps && request.takesGaps ? new ListingGaps() : undefined,
       limit,
       rows,
       bytes: 0,
@@ -128,6 +135,7 @@ export class RangeReader {
     await this.#options.settled();
     // Read the floor last, so that it covers everything erased before the scan reached it.
     const floor = this.#options.highestFloor() ?? Number.MAX_SAFE_INTEGER;
+    const gaps = draft.gaps?.condensed() ?? [];
     return {
       rows,
       get entries() {
@@ -136,6 +144,8 @@ export class RangeReader {
       truncated: range !== undefined,
       lastPath: range ? rows.lastPath : "",
       floor,
+      // A lost record may have had any ballot, so this page must not confirm another replica's as the newest.
+      ...(gaps.length > 0 && { gaps, floor: Number.MAX_SAFE_INTEGER }),
     };
   }
 
@@ -190,7 +200,7 @@ export class RangeReader {
         if (skippedRows === skippedRowsMax) return rangeAfterSkip;
         continue;
       }
-      if (draft.checksGaps) this.#checkGap(bucket, gapStart, key);
+      if (draft.checksGaps) this.#checkGap(draft, gapStart, key);
       const record = this.#open(key, asBuffer(row.value));
       const mayRollUp =
         rollUp.delimiter !== "" && record && (!record.isTombstone || (withMarkers && record.isVersioned));
@@ -205,17 +215,23 @@ export class RangeReader {
       const mustFetch = isFetched ? rangeAfterSkip !== undefined : this.#options.records.prefetcher !== undefined;
       if (rows.count === stopAtCount || isFull(draft) || mustFetch) return rangeAfterSkip ?? rangeAfterKey(range, key);
     }
-    if (draft.checksGaps) this.#checkGap(bucket, gapStart, range.end);
+    if (draft.checksGaps) this.#checkGap(draft, gapStart, range.end);
     return undefined;
   }
 
-  #checkGap(bucket: BucketId, start: Buffer, end: Buffer | undefined): void {
-    const range = this.#options.lost?.overlapping(start, end);
-    if (!range) return;
-    const { from, to } = pathsOf(range, bucket);
-    const place = `from ${from === "" ? "the start" : JSON.stringify(from)} to ${to === undefined ? "the end" : JSON.stringify(to)}`;
-    const message = `damage has destroyed records ${place} of this bucket, so the listing would be incomplete; see quorumfs recover report`;
-    throw new QuorumError({ code: "corrupt", message });
+  #checkGap({ bucket, rollUp, gaps }: PageDraft, start: Buffer, end: Buffer | undefined): void {
+    const { lost } = this.#options;
+    for (let range = lost?.overlapping(start, end); range; range = range.end && lost?.overlapping(range.end, end)) {
+      // The caller may have no right to learn the names outside its prefix.
+      const whole = { ...pathsOf(range, bucket), olderVersions: isTwinBucketId(bucket) };
+      const prefix = rollUp.prefix.replace(/\0$/, "");
+      const gap = gapWithin(whole, prefix) ?? { ...whole, from: prefix, to: undefined };
+      if (!gaps) {
+        const message = `damage has destroyed records, so the listing could lack ${gapText(gap)}; see quorumfs recover report`;
+        throw new QuorumError({ code: "corrupt", message });
+      }
+      gaps.add(gap);
+    }
   }
 
   #toScannedEntry(key: Buffer, value: Buffer): ScannedEntry | undefined {

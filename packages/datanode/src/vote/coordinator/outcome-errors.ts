@@ -124,3 +124,11 @@ export function fileNotFound(file: string): QuorumError {
 function failure(code: QuorumError["code"], message: string, details: ErrorDetails = {}): QuorumError {
   return new QuorumError({ code, message, details });
 }
+
+/** @returns undefined if the read meets a record that its only replica has lost. That replica reports it. */
+export function unlessLost<Result>(read: Promise<Result>): Promise<Result | undefined> {
+  return read.catch((thrown: unknown) => {
+    if (QuorumError.from(thrown).code === "corrupt") return undefined;
+    throw thrown;
+  });
+}

@@ -3,11 +3,17 @@ import {
   checkPrefix,
   isTwinBucketId,
   comparePaths,
+  type ListingGap,
   type RangeEntry,
   type RangePage,
   type PartitionId,
 } from "@quorumfs/core";
-import type { RangeEntry as RangeEntryMessage, RangeReadRequest, RangeReadResponse } from "@quorumfs/proto";
+import type {
+  ListingGapList,
+  RangeEntry as RangeEntryMessage,
+  RangeReadRequest,
+  RangeReadResponse,
+} from "@quorumfs/proto";
 import { asBuffer } from "../../store/records/as-buffer.js";
 import type { RangeRequest, StoredPage } from "../../store/records/messages.js";
 import type { RangeRows } from "../../store/records/range-rows.js";
@@ -42,8 +48,13 @@ function rangeEntryFromWire(message: RangeEntryMessage): RangeEntry {
   };
 }
 
-export function rangePageToWire({ entries, lastPath, truncated, floor }: RangePage): RangeReadResponse {
-  return { entries: entries.map(rangeEntryToWire), lastPath, truncated, floor };
+/** The field `gaps` of any response. */
+export function gapsToWire(gaps: readonly ListingGap[] | undefined): { readonly gaps: ListingGapList } | undefined {
+  return gaps?.length ? { gaps: { list: [...gaps] } } : undefined;
+}
+
+export function rangePageToWire({ entries, lastPath, truncated, floor, gaps }: RangePage): RangeReadResponse {
+  return { entries: entries.map(rangeEntryToWire), lastPath, truncated, floor, ...gapsToWire(gaps) };
 }
 
 /**
@@ -53,11 +64,18 @@ export function rangePageToWire({ entries, lastPath, truncated, floor }: RangePa
  * @param caller.holds whether the caller holds a partition itself, and so needs no values for it
  */
 export function sharedPageToWire(
-  { rows, lastPath, truncated, floor }: StoredPage,
+  { rows, lastPath, truncated, floor, gaps }: StoredPage,
   caller: { readonly partitions: number; readonly holds: (partition: PartitionId) => boolean },
 ): RangeReadResponse {
   const { votes, entries } = rows.split(caller.partitions, caller.holds);
-  return { entries: entries.map(rangeEntryToWire), sharedVotes: votes, lastPath, truncated, floor };
+  return {
+    entries: entries.map(rangeEntryToWire),
+    sharedVotes: votes,
+    lastPath,
+    truncated,
+    floor,
+    ...gapsToWire(gaps),
+  };
 }
 
 /**
@@ -65,19 +83,20 @@ export function sharedPageToWire(
  * @throws QuorumError `invalid_argument`, if the message breaks any limit
  */
 export function rangePageFromWire(message: RangeReadResponse, localRows?: RangeRows): RangePage {
-  const { lastPath, truncated, floor, sharedVotes } = message;
+  const { lastPath, truncated, floor, sharedVotes, gaps } = message;
+  const extent = { lastPath, truncated, floor, ...(gaps && { gaps: gaps.list }) };
   const entries = message.entries.map(rangeEntryFromWire);
-  if (!sharedVotes) return { entries, lastPath, truncated, floor };
+  if (!sharedVotes) return { entries, ...extent };
   if (!localRows) throw malformed("a page has votes without values");
   const sharedEntries = localRows.entriesOfVotes(asBuffer(sharedVotes));
   const allEntries =
     entries.length === 0 ? sharedEntries : [...sharedEntries, ...entries].sort((a, b) => comparePaths(a.path, b.path));
-  return { entries: allEntries, lastPath, truncated, floor };
+  return { entries: allEntries, ...extent };
 }
 
 /** @throws QuorumError `invalid_argument` */
 export function rangeRequestFromWire(message: RangeReadRequest): RangeRequest {
-  const { bucket, prefix, after, delimiter, withMarkers, skipsLost, limit } = message;
+  const { bucket, prefix, after, delimiter, withMarkers, skipsLost, takesGaps, limit } = message;
   // In a twin bucket, the paths of a file's older versions start with the file's path and a NUL.
   checkPrefix(isTwinBucketId(bucket) && prefix.endsWith("\0") ? prefix.slice(0, -1) : prefix);
   return {
@@ -87,6 +106,7 @@ export function rangeRequestFromWire(message: RangeReadRequest): RangeRequest {
     delimiter: checkPrefix(delimiter),
     withMarkers,
     skipsLost,
+    takesGaps,
     limit,
   };
 }

@@ -2,8 +2,10 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { partitionOf } from "@quorumfs/core";
-import { LostRanges, planRebuild, recordKey } from "@quorumfs/test-support/datanode-internals";
+import { planRebuild, recordKey } from "@quorumfs/test-support/datanode-internals";
 import { all, large, play } from "../recovery/disaster.js";
+import { lose } from "./lose.js";
+import { walkStories } from "./walk-stories.js";
 
 const dataNode = { tombstoneGraceMs: 1000, uploadLeaseMs: 4000, retireAfterMs: 1000, quarantineMs: 2000 };
 const codeOf = (call: Promise<unknown>) => call.then(() => "ok").catch((error) => error.code);
@@ -21,18 +23,11 @@ function damagedStoreOn(volume, lost = {}) {
 /** Plays a story on a single node that has lost `box/lost`, and knows only that it lay between two other files. */
 function afterLoss(story): Promise<void> {
   return play({ nodes: 1, replicas: 1, partitions: 1, dataNode }, async (disaster) => {
-    const { id } = await disaster.fs.buckets.create("box");
+    await disaster.fs.buckets.create("box");
     for (const name of ["a", "z"]) await disaster.fs.put(`box/${name}`, name);
     const { file } = await disaster.fs.put("box/lost", large("lost"));
-    await disaster.world.sleep(2000);
-    await disaster.node(1).stop();
+    await lose(disaster, ["b", "y"]);
     const { volume } = disaster.node(1);
-    const keyOf = (path: string) => recordKey(id, path).bytes;
-    const disk = { table: (name) => ({ name, range: (range) => volume.rows(name).range(range) }) };
-    const writes = new LostRanges(disk).add([{ start: keyOf("b"), end: keyOf("y") }], [id]);
-    for (const { table, key, value } of [...writes, { table: { name: "records" }, key: keyOf("lost") }])
-      volume.rows(table.name).set(Buffer.from(key).toString("latin1"), value);
-    await disaster.restart(1);
     // A client that knows the lost version would itself ask for a higher one.
     await disaster.connect();
     await story({ disaster, fs: disaster.fs, volume, lostVersion: file.version });
@@ -106,6 +101,8 @@ function isReported(nodes: number, damageOf, kind = "missing"): Promise<void> {
 }
 
 export const stories = {
+  ...walkStories,
+
   "one of two replicas gets a damaged record back from the other": () =>
     pairAfterDamage({}, (content) => assert.equal(content, "a", "it is refused")),
 

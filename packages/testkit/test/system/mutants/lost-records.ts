@@ -1,6 +1,7 @@
 /** Mutation tests for PROTOCOL.md, "Lost records": each story fails without its rule. */
 import type { stories } from "../lost-records/stories.js";
-import type { Mutant } from "./mutant.js";
+import type { walkStories } from "../lost-records/walk-stories.js";
+import { byStory, type Mutant } from "./mutant.js";
 
 const records = "datanode/src/store/records";
 const replica = "datanode/src/vote/replica";
@@ -9,7 +10,10 @@ const electorate = "core/src/quorum/electorate.ts";
 const classify = "datanode/src/damage/classify.ts";
 const inRange = [classify, "evidence?.lost?.has(key.bytes)", "false"] as const;
 
-const patches: Record<keyof typeof stories, readonly [file: string, find: string, replace: string]> = {
+const patches: Record<
+  Exclude<keyof typeof stories, keyof typeof walkStories>,
+  readonly [file: string, find: string, replace: string]
+> = {
   "one of two replicas gets a damaged record back from the other": [electorate, ", promise: 0", ""],
   "one of two replicas is not trusted where the other may have voted alone": [electorate, " || pair.write !== 2", ""],
   "a file that both of two replicas have lost is not reported as absent": [
@@ -85,7 +89,7 @@ const patches: Record<keyof typeof stories, readonly [file: string, find: string
 
 const failure = /as absent|again|is gone|is refused|unreported/;
 
-export const mutants = Object.entries(patches).map(([story, [file, find, replace]]): Mutant => ({
+const ofRecords = Object.entries(patches).map(([story, [file, find, replace]]): Mutant => ({
   rule: story,
   story,
   file,
@@ -93,3 +97,12 @@ export const mutants = Object.entries(patches).map(([story, [file, find, replace
   replace,
   failure,
 }));
+
+const ofWalks = byStory({
+  "a listing names each gap once": [["a gap is named", `${records}/range-reader.ts`, "gaps.add(gap);", ""]],
+  "a restore brings back the rest of a snapshot": [
+    ["a gap deletes nothing", "client/src/snapshots/diff.ts", " && !gaps.mayHide(path)", ""],
+  ],
+});
+
+export const mutants = [...ofRecords, ...ofWalks];

@@ -9,6 +9,9 @@ const history = "connectors/src/replicate/source-history.ts";
 const replicator = "connectors/src/replicate/replicator.ts";
 
 export const mutants = byStory({
+  "a file is lost before the feed has reported it, and is given up": [
+    ["accepting a loss expires cursors", stamps, "buckets.length > 0", "false"],
+  ],
   "the restored logs catch up and are trimmed": [
     ["each process has its own run", stamps, "this.#random.bytes(numberBytes)", "Buffer.alloc(numberBytes)"],
     ["a store lacks the stamps above its count", stamps, "count <=", "0 <="],

@@ -14,6 +14,12 @@ const former = "supernode/src/sites/former-users.ts";
 const routes = "supernode/src/snapshots/snapshot-routes.ts";
 
 export const mutants = byStory({
+  "a version that replaces a lost one arrives, and the copy keeps both": [
+    ["a gap purges nothing", histories, "(isIncomplete = true)", "undefined"],
+  ],
+  "a snapshot that has arrived keeps a file that the source has lost since": [
+    ["a gap rejects no snapshot", "connectors/src/site/snapshots.ts", "gaps?.mayHide(path)", "false"],
+  ],
   "what the copy has taken or locked outlasts the source's deletions, and keeps its name": [
     ["an arriving snapshot takes no protected name", list, "one.own ?? isLocked(one)", "false"],
     ["a copy's own snapshots do not travel", routes, "({ own }) => !own", "() => true"],

@@ -10,6 +10,7 @@ import {
   Retries,
   startingPoint,
 } from "@quorumfs/test-support/connectors-internals";
+import { acceptLoss, lose } from "../lost-records/lose.js";
 import { play } from "../recovery/disaster.js";
 
 /** Replicates the bucket `box` to a map. */
@@ -126,9 +127,9 @@ const older = { a: "old" };
 const newer = { a: "new", b: "only copy" };
 
 /** Each story begins with `older` in a snapshot of the source and of the state file, and `newer` on both sides. */
-function story(tell) {
+function story(tell, nodes = 3) {
   return () =>
-    play({ nodes: 3, replicas: 3 }, async (disaster) => {
+    play({ nodes, replicas: nodes }, async (disaster) => {
       const mirror = new Mirror(disaster);
       await disaster.fs.buckets.create("box");
       // All nodes get to know the bucket. One that voted late would make the feed repeat the change.
@@ -143,6 +144,19 @@ function story(tell) {
 }
 
 export const stories = {
+  "the source loses a range of records": story(async (mirror, { disaster }) => {
+    await lose(disaster, ["aa", "c"]);
+    await mirror.write({ a: null, z: "behind the gap" });
+    await mirror.expect("failing", { b: newer.b, z: "behind the gap" });
+    assert.deepEqual([mirror.state.gaps.length, mirror.state.pending], [1, []]);
+  }, 1),
+  "a file is lost before the feed has reported it, and is given up": story(async (mirror, { disaster }) => {
+    await mirror.write({ b: "lost", z: "later" });
+    await lose(disaster, ["b", "c"], { keepsNames: true });
+    await mirror.expect("failing", { ...newer, z: "later" });
+    await acceptLoss(disaster);
+    await mirror.expect("went back", { ...newer, z: "later" });
+  }, 1),
   "a restart is no restore": story(async (mirror) => {
     await mirror.reboot();
     await mirror.write({ a: "third", b: null });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { dayMs, noop } from "@quorumfs/core";
+import { lossStories } from "./loss-stories.js";
 import { all, large } from "../recovery/disaster.js";
 import { protectionStories } from "./protection-stories.js";
 import { recoveryStories } from "./recovery-stories.js";
@@ -108,6 +109,7 @@ export const randomStories = {
 };
 
 export const stories = {
+  ...lossStories,
   ...snapshotStories,
   ...protectionStories,
   ...revocationStories,

@@ -74,10 +74,11 @@ export async function restoreSnapshot(snapshot: SnapshotName, path = ""): Promis
     submit: () => api.restoreSnapshot(snapshot, { prefix: prefix(), onlyDeleted: scope() === "deleted" }),
   });
   if (!result) return;
-  const { undo, restored, deleted, skipped } = result;
+  const { undo, restored, deleted, skipped, loss } = result;
   const counts = `Restored ${plural(restored, "file")} and deleted ${formatCount(deleted)}`;
   toast("good", undo === null ? "Nothing differed" : `${counts}. To undo that, restore ${undo}`);
   if (skipped > 0) toast("warning", `Kept ${plural(skipped, "file")} that changed in the meantime`);
+  if (loss) toast("warning", loss);
 }
 
 function differences(query: Parameters<typeof api.snapshotDiff>[0], show: (diff: SnapshotDiff) => Child): HTMLElement {
@@ -89,7 +90,7 @@ function differences(query: Parameters<typeof api.snapshotDiff>[0], show: (diff:
     errorNote(diff.errorText),
     keyed(diff.value, (value) =>
       value
-        ? h("div", { class: "stack" }, show(value))
+        ? h("div", { class: "stack" }, show(value), value.loss && h("p", {}, value.loss))
         : h("p", { class: "muted", hidden: () => diff.errorText() !== "" }, "Comparing …"),
     ),
   );

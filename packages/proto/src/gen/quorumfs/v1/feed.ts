@@ -18,7 +18,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { FileInfo } from "./file.js";
-import { Bucket } from "./types.js";
+import { Bucket, ListingGapList } from "./types.js";
 
 export interface StartFeedRequest {
   bucket: string;
@@ -93,7 +93,11 @@ export interface ReadChangesRequest {
     | FeedCursor
     | undefined;
   /** Also reports the files of which only a lock or an older version has changed. */
-  withHistory?: boolean | undefined;
+  withHistory?:
+    | boolean
+    | undefined;
+  /** Steps over lost records and names them in `gaps`, instead of failing with CORRUPT. */
+  takesGaps?: boolean | undefined;
 }
 
 export interface ReadChangesResponse {
@@ -107,7 +111,11 @@ export interface ReadChangesResponse {
   /** A human-readable reason why the cursor is no longer usable. If it is set, only `went_back` can be set too. */
   expired: string;
   /** Whether the bucket may have lost writes that it had when the cursor was taken. Absent if no node can tell. */
-  wentBack?: boolean | undefined;
+  wentBack?:
+    | boolean
+    | undefined;
+  /** Only with takes_gaps; absent if there are none. */
+  gaps?: ListingGapList | undefined;
 }
 
 export interface FileChange {
@@ -817,7 +825,15 @@ export const LogStamp: MessageFns<LogStamp> = {
 };
 
 function createBaseReadChangesRequest(): ReadChangesRequest {
-  return { bucket: "", prefix: "", cursor: undefined, waitMs: 0, continues: undefined, withHistory: undefined };
+  return {
+    bucket: "",
+    prefix: "",
+    cursor: undefined,
+    waitMs: 0,
+    continues: undefined,
+    withHistory: undefined,
+    takesGaps: undefined,
+  };
 }
 
 export const ReadChangesRequest: MessageFns<ReadChangesRequest> = {
@@ -839,6 +855,9 @@ export const ReadChangesRequest: MessageFns<ReadChangesRequest> = {
     }
     if (message.withHistory !== undefined) {
       writer.uint32(480).bool(message.withHistory);
+    }
+    if (message.takesGaps !== undefined) {
+      writer.uint32(96).bool(message.takesGaps);
     }
     return writer;
   },
@@ -904,6 +923,14 @@ export const ReadChangesRequest: MessageFns<ReadChangesRequest> = {
             message.withHistory = reader.bool();
             continue;
           }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.takesGaps = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -931,12 +958,13 @@ export const ReadChangesRequest: MessageFns<ReadChangesRequest> = {
       ? FeedCursor.fromPartial(object.continues)
       : undefined;
     message.withHistory = object.withHistory ?? undefined;
+    message.takesGaps = object.takesGaps ?? undefined;
     return message;
   },
 };
 
 function createBaseReadChangesResponse(): ReadChangesResponse {
-  return { changes: [], cursor: undefined, caughtUp: false, expired: "", wentBack: undefined };
+  return { changes: [], cursor: undefined, caughtUp: false, expired: "", wentBack: undefined, gaps: undefined };
 }
 
 export const ReadChangesResponse: MessageFns<ReadChangesResponse> = {
@@ -955,6 +983,9 @@ export const ReadChangesResponse: MessageFns<ReadChangesResponse> = {
     }
     if (message.wentBack !== undefined) {
       writer.uint32(640).bool(message.wentBack);
+    }
+    if (message.gaps !== undefined) {
+      ListingGapList.encode(message.gaps, writer.uint32(98).fork()).join();
     }
     return writer;
   },
@@ -1012,6 +1043,14 @@ export const ReadChangesResponse: MessageFns<ReadChangesResponse> = {
             message.wentBack = reader.bool();
             continue;
           }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.gaps = ListingGapList.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1036,6 +1075,9 @@ export const ReadChangesResponse: MessageFns<ReadChangesResponse> = {
     message.caughtUp = object.caughtUp ?? false;
     message.expired = object.expired ?? "";
     message.wentBack = object.wentBack ?? undefined;
+    message.gaps = (object.gaps !== undefined && object.gaps !== null)
+      ? ListingGapList.fromPartial(object.gaps)
+      : undefined;
     return message;
   },
 };

@@ -20,7 +20,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { ExplainRequest, ExplainResponse, OperationTrace } from "./explain.js";
-import { Durability, ErrorDetail, RetentionMode } from "./types.js";
+import { Durability, ErrorDetail, ListingGapList, RetentionMode } from "./types.js";
 
 export const Consistency = {
   /** CONSISTENCY_UNSPECIFIED - The default: linearizable. */
@@ -382,7 +382,11 @@ export interface ListRequest {
   /** Maximum number of entries and common prefixes, up to 10000; 0 means the default of 1000. */
   limit: number;
   /** The caller accepts packed_files, which are much cheaper to encode and decode. */
-  takesPackedFiles?: boolean | undefined;
+  takesPackedFiles?:
+    | boolean
+    | undefined;
+  /** Steps over lost records and names them in `gaps`, instead of failing with CORRUPT. */
+  takesGaps?: boolean | undefined;
 }
 
 export interface ListResponse {
@@ -396,7 +400,11 @@ export interface ListResponse {
    * version, f64 size, f64 modified_at_ms, 32 bytes of etag, u16 number of attributes, and for each attribute u16 bytes
    * of the name, u16 bytes of the value, the name, the value. Texts are UTF-8.
    */
-  packedFiles?: Uint8Array | undefined;
+  packedFiles?:
+    | Uint8Array
+    | undefined;
+  /** Only with takes_gaps; absent if there are none. */
+  gaps?: ListingGapList | undefined;
 }
 
 export interface ReadVersionRequest {
@@ -505,7 +513,11 @@ export interface ListVersionsRequest {
   /** Maximum number of versions and common prefixes, up to 10000; 0 means the default of 1000. */
   limit: number;
   /** Lists the files of this snapshot instead, each as its only version. */
-  snapshot?: string | undefined;
+  snapshot?:
+    | string
+    | undefined;
+  /** Steps over lost records and names them in `gaps`, instead of failing with CORRUPT. */
+  takesGaps?: boolean | undefined;
 }
 
 export interface ListVersionsResponse {
@@ -514,6 +526,8 @@ export interface ListVersionsResponse {
   /** Where the next page starts; empty on the last one. */
   nextAfter: string;
   nextAfterVersionId: string;
+  /** Only with takes_gaps; absent if there are none. */
+  gaps?: ListingGapList | undefined;
 }
 
 export interface ListedVersion {
@@ -2993,7 +3007,15 @@ export const DeleteResponse: MessageFns<DeleteResponse> = {
 };
 
 function createBaseListRequest(): ListRequest {
-  return { bucket: "", prefix: "", delimiter: "", after: "", limit: 0, takesPackedFiles: undefined };
+  return {
+    bucket: "",
+    prefix: "",
+    delimiter: "",
+    after: "",
+    limit: 0,
+    takesPackedFiles: undefined,
+    takesGaps: undefined,
+  };
 }
 
 export const ListRequest: MessageFns<ListRequest> = {
@@ -3015,6 +3037,9 @@ export const ListRequest: MessageFns<ListRequest> = {
     }
     if (message.takesPackedFiles !== undefined) {
       writer.uint32(48).bool(message.takesPackedFiles);
+    }
+    if (message.takesGaps !== undefined) {
+      writer.uint32(96).bool(message.takesGaps);
     }
     return writer;
   },
@@ -3080,6 +3105,14 @@ export const ListRequest: MessageFns<ListRequest> = {
             message.takesPackedFiles = reader.bool();
             continue;
           }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.takesGaps = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3103,12 +3136,13 @@ export const ListRequest: MessageFns<ListRequest> = {
     message.after = object.after ?? "";
     message.limit = object.limit ?? 0;
     message.takesPackedFiles = object.takesPackedFiles ?? undefined;
+    message.takesGaps = object.takesGaps ?? undefined;
     return message;
   },
 };
 
 function createBaseListResponse(): ListResponse {
-  return { files: [], commonPrefixes: [], nextAfter: "", packedFiles: undefined };
+  return { files: [], commonPrefixes: [], nextAfter: "", packedFiles: undefined, gaps: undefined };
 }
 
 export const ListResponse: MessageFns<ListResponse> = {
@@ -3124,6 +3158,9 @@ export const ListResponse: MessageFns<ListResponse> = {
     }
     if (message.packedFiles !== undefined) {
       writer.uint32(34).bytes(message.packedFiles);
+    }
+    if (message.gaps !== undefined) {
+      ListingGapList.encode(message.gaps, writer.uint32(98).fork()).join();
     }
     return writer;
   },
@@ -3173,6 +3210,14 @@ export const ListResponse: MessageFns<ListResponse> = {
             message.packedFiles = reader.bytes();
             continue;
           }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.gaps = ListingGapList.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3194,6 +3239,9 @@ export const ListResponse: MessageFns<ListResponse> = {
     message.commonPrefixes = object.commonPrefixes?.map((e) => e) || [];
     message.nextAfter = object.nextAfter ?? "";
     message.packedFiles = object.packedFiles ?? undefined;
+    message.gaps = (object.gaps !== undefined && object.gaps !== null)
+      ? ListingGapList.fromPartial(object.gaps)
+      : undefined;
     return message;
   },
 };
@@ -4028,7 +4076,16 @@ export const ChangeVersionResponse: MessageFns<ChangeVersionResponse> = {
 };
 
 function createBaseListVersionsRequest(): ListVersionsRequest {
-  return { bucket: "", prefix: "", delimiter: "", after: "", afterVersionId: "", limit: 0, snapshot: undefined };
+  return {
+    bucket: "",
+    prefix: "",
+    delimiter: "",
+    after: "",
+    afterVersionId: "",
+    limit: 0,
+    snapshot: undefined,
+    takesGaps: undefined,
+  };
 }
 
 export const ListVersionsRequest: MessageFns<ListVersionsRequest> = {
@@ -4053,6 +4110,9 @@ export const ListVersionsRequest: MessageFns<ListVersionsRequest> = {
     }
     if (message.snapshot !== undefined) {
       writer.uint32(58).string(message.snapshot);
+    }
+    if (message.takesGaps !== undefined) {
+      writer.uint32(96).bool(message.takesGaps);
     }
     return writer;
   },
@@ -4126,6 +4186,14 @@ export const ListVersionsRequest: MessageFns<ListVersionsRequest> = {
             message.snapshot = reader.string();
             continue;
           }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.takesGaps = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4150,12 +4218,13 @@ export const ListVersionsRequest: MessageFns<ListVersionsRequest> = {
     message.afterVersionId = object.afterVersionId ?? "";
     message.limit = object.limit ?? 0;
     message.snapshot = object.snapshot ?? undefined;
+    message.takesGaps = object.takesGaps ?? undefined;
     return message;
   },
 };
 
 function createBaseListVersionsResponse(): ListVersionsResponse {
-  return { versions: [], commonPrefixes: [], nextAfter: "", nextAfterVersionId: "" };
+  return { versions: [], commonPrefixes: [], nextAfter: "", nextAfterVersionId: "", gaps: undefined };
 }
 
 export const ListVersionsResponse: MessageFns<ListVersionsResponse> = {
@@ -4171,6 +4240,9 @@ export const ListVersionsResponse: MessageFns<ListVersionsResponse> = {
     }
     if (message.nextAfterVersionId !== "") {
       writer.uint32(34).string(message.nextAfterVersionId);
+    }
+    if (message.gaps !== undefined) {
+      ListingGapList.encode(message.gaps, writer.uint32(98).fork()).join();
     }
     return writer;
   },
@@ -4220,6 +4292,14 @@ export const ListVersionsResponse: MessageFns<ListVersionsResponse> = {
             message.nextAfterVersionId = reader.string();
             continue;
           }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.gaps = ListingGapList.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4241,6 +4321,9 @@ export const ListVersionsResponse: MessageFns<ListVersionsResponse> = {
     message.commonPrefixes = object.commonPrefixes?.map((e) => e) || [];
     message.nextAfter = object.nextAfter ?? "";
     message.nextAfterVersionId = object.nextAfterVersionId ?? "";
+    message.gaps = (object.gaps !== undefined && object.gaps !== null)
+      ? ListingGapList.fromPartial(object.gaps)
+      : undefined;
     return message;
   },
 };

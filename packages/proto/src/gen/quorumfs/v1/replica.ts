@@ -21,7 +21,7 @@ import {
 } from "@grpc/grpc-js";
 import { InspectRequest, InspectResponse } from "./explain.js";
 import { FileColumns } from "./state.js";
-import { Ballot, ErrorDetail, StorePosition, Value } from "./types.js";
+import { Ballot, ErrorDetail, ListingGapList, StorePosition, Value } from "./types.js";
 
 export const ScanPart = {
   /** SCAN_PART_UNSPECIFIED - Report nothing. */
@@ -234,7 +234,11 @@ export interface RangeReadRequest {
     | boolean
     | undefined;
   /** For the listing of a snapshot: a node that knows a later BucketSnapshots.epoch refuses. */
-  epoch?: number | undefined;
+  epoch?:
+    | number
+    | undefined;
+  /** Steps over lost records and names them in `gaps`, instead of failing with CORRUPT. */
+  takesGaps?: boolean | undefined;
 }
 
 export interface RangeReadResponse {
@@ -251,7 +255,11 @@ export interface RangeReadResponse {
    * Records that are not among the entries, in byte order of path, without their values. For each, little-endian: u16
    * bytes of the path, the path, and the accepted ballot as f64 counter, u32 node, u32 incarnation.
    */
-  sharedVotes?: Uint8Array | undefined;
+  sharedVotes?:
+    | Uint8Array
+    | undefined;
+  /** Only with takes_gaps; absent if there are none. */
+  gaps?: ListingGapList | undefined;
 }
 
 export interface RangeEntry {
@@ -1795,6 +1803,7 @@ function createBaseRangeReadRequest(): RangeReadRequest {
     withMarkers: undefined,
     skipsLost: undefined,
     epoch: undefined,
+    takesGaps: undefined,
   };
 }
 
@@ -1829,6 +1838,9 @@ export const RangeReadRequest: MessageFns<RangeReadRequest> = {
     }
     if (message.epoch !== undefined) {
       writer.uint32(88).uint64(message.epoch);
+    }
+    if (message.takesGaps !== undefined) {
+      writer.uint32(96).bool(message.takesGaps);
     }
     return writer;
   },
@@ -1926,6 +1938,14 @@ export const RangeReadRequest: MessageFns<RangeReadRequest> = {
             message.epoch = reader.safeUint64();
             continue;
           }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.takesGaps = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1953,12 +1973,13 @@ export const RangeReadRequest: MessageFns<RangeReadRequest> = {
     message.withMarkers = object.withMarkers ?? undefined;
     message.skipsLost = object.skipsLost ?? undefined;
     message.epoch = object.epoch ?? undefined;
+    message.takesGaps = object.takesGaps ?? undefined;
     return message;
   },
 };
 
 function createBaseRangeReadResponse(): RangeReadResponse {
-  return { entries: [], lastPath: "", truncated: false, floor: 0, sharedVotes: undefined };
+  return { entries: [], lastPath: "", truncated: false, floor: 0, sharedVotes: undefined, gaps: undefined };
 }
 
 export const RangeReadResponse: MessageFns<RangeReadResponse> = {
@@ -1977,6 +1998,9 @@ export const RangeReadResponse: MessageFns<RangeReadResponse> = {
     }
     if (message.sharedVotes !== undefined) {
       writer.uint32(42).bytes(message.sharedVotes);
+    }
+    if (message.gaps !== undefined) {
+      ListingGapList.encode(message.gaps, writer.uint32(98).fork()).join();
     }
     return writer;
   },
@@ -2034,6 +2058,14 @@ export const RangeReadResponse: MessageFns<RangeReadResponse> = {
             message.sharedVotes = reader.bytes();
             continue;
           }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.gaps = ListingGapList.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2056,6 +2088,9 @@ export const RangeReadResponse: MessageFns<RangeReadResponse> = {
     message.truncated = object.truncated ?? false;
     message.floor = object.floor ?? 0;
     message.sharedVotes = object.sharedVotes ?? undefined;
+    message.gaps = (object.gaps !== undefined && object.gaps !== null)
+      ? ListingGapList.fromPartial(object.gaps)
+      : undefined;
     return message;
   },
 };

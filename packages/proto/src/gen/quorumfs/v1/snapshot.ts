@@ -126,6 +126,8 @@ export interface ReviewPreservedResponse {
   nextAfter: string;
   /** Why a file of this page could not be released; empty if all were. */
   failure: string;
+  /** The failure is a lost record, and so lasts until the operator has acted. */
+  failureIsLoss?: boolean | undefined;
 }
 
 export interface ReviewPreservedResponse_SpaceEntry {
@@ -1206,7 +1208,7 @@ export const ReviewPreservedRequest: MessageFns<ReviewPreservedRequest> = {
 };
 
 function createBaseReviewPreservedResponse(): ReviewPreservedResponse {
-  return { space: new Map(), nextAfter: "", failure: "" };
+  return { space: new Map(), nextAfter: "", failure: "", failureIsLoss: undefined };
 }
 
 export const ReviewPreservedResponse: MessageFns<ReviewPreservedResponse> = {
@@ -1219,6 +1221,9 @@ export const ReviewPreservedResponse: MessageFns<ReviewPreservedResponse> = {
     }
     if (message.failure !== "") {
       writer.uint32(26).string(message.failure);
+    }
+    if (message.failureIsLoss !== undefined) {
+      writer.uint32(96).bool(message.failureIsLoss);
     }
     return writer;
   },
@@ -1263,6 +1268,14 @@ export const ReviewPreservedResponse: MessageFns<ReviewPreservedResponse> = {
             message.failure = reader.string();
             continue;
           }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.failureIsLoss = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1291,6 +1304,7 @@ export const ReviewPreservedResponse: MessageFns<ReviewPreservedResponse> = {
     })();
     message.nextAfter = object.nextAfter ?? "";
     message.failure = object.failure ?? "";
+    message.failureIsLoss = object.failureIsLoss ?? undefined;
     return message;
   },
 };

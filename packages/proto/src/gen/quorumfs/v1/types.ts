@@ -530,6 +530,23 @@ export interface CopySchedule {
   lock?: string | undefined;
 }
 
+/** Paths among which a listing may lack files, because damage has destroyed their only records. */
+export interface ListingGap {
+  /** Inclusive; empty at the start of the bucket. */
+  from: string;
+  /** Inclusive. Absent if the gap reaches the end of the listing. */
+  to?:
+    | string
+    | undefined;
+  /** Only older versions are missing. */
+  olderVersions: boolean;
+}
+
+/** They may overlap, reach beyond their page, and come again on the next. */
+export interface ListingGapList {
+  list: ListingGap[];
+}
+
 function createBaseBallot(): Ballot {
   return { counter: 0, node: 0, incarnation: 0 };
 }
@@ -3311,6 +3328,140 @@ export const CopySchedule: MessageFns<CopySchedule> = {
     message.every = object.every ?? "";
     message.keep = object.keep ?? 0;
     message.lock = object.lock ?? undefined;
+    return message;
+  },
+};
+
+function createBaseListingGap(): ListingGap {
+  return { from: "", to: undefined, olderVersions: false };
+}
+
+export const ListingGap: MessageFns<ListingGap> = {
+  encode(message: ListingGap, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.from !== "") {
+      writer.uint32(10).string(message.from);
+    }
+    if (message.to !== undefined) {
+      writer.uint32(18).string(message.to);
+    }
+    if (message.olderVersions !== false) {
+      writer.uint32(24).bool(message.olderVersions);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListingGap {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListingGap();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.from = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.to = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.olderVersions = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ListingGap>): ListingGap {
+    return ListingGap.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ListingGap>): ListingGap {
+    const message = createBaseListingGap();
+    message.from = object.from ?? "";
+    message.to = object.to ?? undefined;
+    message.olderVersions = object.olderVersions ?? false;
+    return message;
+  },
+};
+
+function createBaseListingGapList(): ListingGapList {
+  return { list: [] };
+}
+
+export const ListingGapList: MessageFns<ListingGapList> = {
+  encode(message: ListingGapList, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.list) {
+      ListingGap.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListingGapList {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListingGapList();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.list.push(ListingGap.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ListingGapList>): ListingGapList {
+    return ListingGapList.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ListingGapList>): ListingGapList {
+    const message = createBaseListingGapList();
+    message.list = object.list?.map((e) => ListingGap.fromPartial(e)) || [];
     return message;
   },
 };

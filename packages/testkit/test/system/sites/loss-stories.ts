@@ -1,0 +1,41 @@
+/** The source loses records, of which the copy may then have the only versions. */
+import assert from "node:assert/strict";
+import { acceptLoss, lose } from "../lost-records/lose.js";
+import { story } from "./site.js";
+
+export const lossStories = {
+  "a comparison steps over what the source has lost, and the copy keeps that": story({}, async (a, b, world) => {
+    await lose(a, ["n", "p"]);
+    const heal = a.cutFrom(b);
+    await a.write({ z: "behind the gap" });
+    await a.fs.buckets.setSettings("box", { versioning: "enabled" });
+    heal();
+    await b.until(({ problem }) => /files from "n" to "p" may be missing/.test(problem));
+    await world.sleep(2000);
+    assert.deepEqual(await b.files(), { old: "old", z: "behind the gap" });
+    await acceptLoss(a);
+    await b.until(({ problem }) => /is left alone/.test(problem));
+    assert.equal(await b.read("box/old"), "old");
+  }),
+
+  "a version that replaces a lost one arrives, and the copy keeps both": story(
+    { bucket: { versioning: "enabled" } },
+    async (a, b, world) => {
+      await lose(a, ["n", "p"]);
+      await a.write({ old: "again" });
+      await world.sleep(10_000);
+      assert.deepEqual([await b.read("box/old"), (await b.versions()).length], ["again", 2]);
+    },
+  ),
+
+  "a snapshot that has arrived keeps a file that the source has lost since": story({}, async (a, b) => {
+    await a.snapshot("one");
+    await a.write({ old: "new" });
+    await b.equals(a);
+    await lose(a, ["n", "p"], { inTwin: true });
+    await acceptLoss(a);
+    await b.fs.sites.follow("box");
+    await b.caughtUp();
+    assert.deepEqual(await b.files("box--one"), { old: "old" });
+  }),
+};
