@@ -32,6 +32,7 @@ import { type BucketView, twinOf } from "../../cluster/cluster-view.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { FileRequest, MutateResult, ReadResult } from "../../vote/coordinator/operations.js";
 import { errorOfOutcome } from "../../vote/coordinator/outcome-errors.js";
+import { type AliasHint, AliasHints } from "./alias-hints.js";
 import { asPromise } from "./current-file.js";
 import type { Lister, ListPage, ListRequest } from "../listing/lister.js";
 
@@ -54,6 +55,7 @@ const entriesPerPage = 1000;
 export class VersionHistory {
   readonly #coordinator: Pick<Coordinator, "read">;
   readonly #lister: Pick<Lister, "list">;
+  readonly #aliases = new AliasHints();
 
   constructor(options: { readonly coordinator: Pick<Coordinator, "read">; readonly lister: Pick<Lister, "list"> }) {
     this.#coordinator = options.coordinator;
@@ -91,26 +93,56 @@ export class VersionHistory {
     return value && { ...found, value };
   }
 
-  /**
-   * The id of the version that a name stands for in the history that `head` describes; 0 if there can be none. The
-   * alias of an older version takes a listing of the file's entries.
-   */
-  async idOf(
+  /** The older version that a name stands for in the history that `head` describes. */
+  async olderNamed(
     file: FileRequest,
-    { head, name }: { readonly head: VersionBlock; readonly name: VersionName },
+    { head, name }: NamedVersion,
+    readOptions: ReadOptions,
+  ): Promise<ReadResult | undefined> {
+    const ownId = versionIdOf(name, head);
+    if (ownId !== "older") return this.older(file, { head, id: ownId }, readOptions);
+    if (!file.bucket.versioning) return undefined;
+    const alias = String(name);
+    const read = async (id = 0) => {
+      const found = await this.older(file, { head, id }, readOptions);
+      return found && blockOf(found.value).alias === alias ? found : undefined;
+    };
+    const search = (hint?: AliasHint) => this.#searchAlias(file, { head, alias, hint }, readOptions.signal);
+    const hint = this.#aliases.get(file, alias);
+    const guess = hint ? await search(hint) : typeof name === "string" ? counterOfVersionId(name) : undefined;
+    return (await read(guess)) ?? read(await search());
+  }
+
+  /** Lists the versions that `hint` does not cover, up to the page with the alias, and keeps hints for them all. */
+  async #searchAlias(
+    file: FileRequest,
+    {
+      head,
+      alias,
+      hint,
+    }: { readonly head: VersionBlock; readonly alias: string; readonly hint?: AliasHint | undefined },
     signal: CancelSignal,
-  ): Promise<number> {
-    const id = versionIdOf(name, head);
-    if (id !== "older") return id;
-    if (!file.bucket.versioning) return 0;
-    const guess = (typeof name === "string" && counterOfVersionId(name)) || 0;
-    const guessed = await this.older(file, { head, id: guess }, { withContent: false, signal });
-    if (guessed && blockOf(guessed.value).alias === name) return guess;
-    for await (const entry of this.allOlder(file, head, { deadlineMs: () => file.deadlineMs, signal })) {
-      const block = blockOf(entry);
-      if (block.alias === String(name)) return block.id;
+  ): Promise<number | undefined> {
+    if (hint && hint.headId >= head.id) return hint.id;
+    const ids = new Map<string, number>();
+    const options = { deadlineMs: () => file.deadlineMs, signal, oldestId: hint?.headId };
+    for await (const page of this.#olderPages(file, head, options)) {
+      for (const { id, alias: listed } of page.map(blockOf)) {
+        if (listed === undefined || ids.has(listed)) continue;
+        ids.set(listed, id);
+        this.#aliases.set(file, listed, { id, headId: head.id });
+      }
+      if (ids.has(alias)) return ids.get(alias);
     }
-    return 0;
+    if (hint) this.#aliases.set(file, alias, { id: hint.id, headId: head.id });
+    return hint?.id;
+  }
+
+  /** @returns 0 if the name can stand for no version */
+  async #idOf(file: FileRequest, version: NamedVersion, signal: CancelSignal): Promise<number> {
+    const id = versionIdOf(version.name, version.head);
+    if (id !== "older") return id;
+    return blockOf((await this.olderNamed(file, version, { withContent: false, signal }))?.value).id;
   }
 
   /**
@@ -141,31 +173,33 @@ export class VersionHistory {
     const found = await this.read(file, readOptions);
     checkVersioningIsKnown(file.bucket, file.path, found?.value);
     const head = blockOf(found?.value);
-    const id = await this.idOf(file, { head, name }, readOptions.signal);
+    const id = versionIdOf(name, head);
     const isEntry = id === 0 || id !== head.id;
-    const version = isEntry ? await this.older(file, { head, id }, readOptions) : found;
+    const version = isEntry ? await this.olderNamed(file, { head, name }, readOptions) : found;
     return version && { ...version, isEntry };
   }
 
-  /**
-   * The older versions of a file, newest first and without content.
-   *
-   * @param deadlineMs gives the deadline of each page
-   */
+  /** The older versions of a file, newest first and without content. */
   async *allOlder(
+    file: Omit<FileRequest, "deadlineMs">,
+    head: VersionBlock,
+    options: WalkOptions,
+  ): AsyncGenerator<Value> {
+    for await (const page of this.#olderPages(file, head, options)) yield* page;
+  }
+
+  async *#olderPages(
     { bucket, path }: Omit<FileRequest, "deadlineMs">,
     head: VersionBlock,
-    { deadlineMs, signal }: { readonly deadlineMs: () => number; readonly signal: CancelSignal },
-  ): AsyncGenerator<Value> {
+    { deadlineMs, signal, oldestId }: WalkOptions & { readonly oldestId?: number | undefined },
+  ): AsyncGenerator<readonly Value[]> {
     if (head.id === 0 || head.isPlain) return;
     // Start with a small page, since callers often need only the first version.
     let query = { prefix: entryPrefix(path), delimiter: "", after: entryPath(path, head.id), limit: 8 };
+    const end = oldestId === undefined ? {} : { until: entryPath(path, oldestId) };
     while (query.after !== "") {
-      const page = await this.#page({ bucket: twinOf(bucket), query, deadlineMs: deadlineMs() }, signal);
-      for (const { value } of page.files) {
-        const version = visibleEntry(head, value);
-        if (version) yield version;
-      }
+      const page = await this.#page({ bucket: twinOf(bucket), query, ...end, deadlineMs: deadlineMs() }, signal);
+      yield page.files.flatMap(({ value }) => visibleEntry(head, value) ?? []);
       query = { ...query, after: page.nextAfter, limit: entriesPerPage };
     }
   }
@@ -190,7 +224,7 @@ export class VersionHistory {
   async *largeEntries(
     file: Omit<FileRequest, "deadlineMs">,
     head: Value | undefined,
-    options: { readonly deadlineMs: () => number; readonly signal: CancelSignal },
+    options: WalkOptions,
   ): AsyncGenerator<Value> {
     if (!hasBlock(head)) return;
     const { deadlineMs, signal } = options;
@@ -230,7 +264,7 @@ export class VersionHistory {
     const resumedHeads: ListedFile[] = head ? [{ path, value: head }] : [];
     // If `afterVersion` stands for no version (0), the highest id is used, so that all versions of the file follow.
     const id = isWithinFile
-      ? (await this.idOf({ bucket, path, deadlineMs }, { head: blockOf(head), name: afterVersion }, signal)) ||
+      ? (await this.#idOf({ bucket, path, deadlineMs }, { head: blockOf(head), name: afterVersion }, signal)) ||
         Number.MAX_SAFE_INTEGER
       : 0;
     const heads = { ...laterFiles, files: [...resumedHeads, ...laterFiles.files] };
@@ -263,6 +297,17 @@ export class VersionHistory {
 export function checkVersioningIsKnown(bucket: BucketView, path: string, head: Value | undefined): void {
   if (bucket.versioning || !hasVersions(head)) return;
   throw errorOfOutcome({ kind: "outdated", counter: 0, mayHaveRun: false }, `${bucket.name}/${path}`);
+}
+
+interface WalkOptions {
+  /** Gives the deadline of each page. */
+  readonly deadlineMs: () => number;
+  readonly signal: CancelSignal;
+}
+
+interface NamedVersion {
+  readonly head: VersionBlock;
+  readonly name: VersionName;
 }
 
 interface OlderVersion {

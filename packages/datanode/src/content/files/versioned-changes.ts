@@ -34,6 +34,7 @@ import {
   type Update,
   type Value,
   type VersionChange,
+  versionIdOf,
   type VersionLock,
   visibleEntry,
   withPreservation,
@@ -326,11 +327,12 @@ export class VersionedChanges {
     const { history, clock } = this.#options;
     const { change, bucket, origin, signal } = run;
     const block = blockOf(head);
-    const id = "version" in change ? await history.idOf(run, { head: block, name: change.version }, signal) : 0;
-    const isCurrent = id !== 0 && id === block.id;
+    const name = "version" in change ? change.version : undefined;
+    const isCurrent = name !== undefined && block.id !== 0 && versionIdOf(name, block) === block.id;
     const isRestore = change.kind === "restore";
     const readOptions = { withContent: isRestore, signal };
-    const version = isCurrent ? head : (await history.older(run, { head: block, id }, readOptions))?.value;
+    const older = name === undefined ? undefined : await history.olderNamed(run, { head: block, name }, readOptions);
+    const version = isCurrent ? head : older?.value;
     const target = run.snapshot ? await this.#shownBy(run.snapshot, run, head) : version;
     const successor = isCurrent && change.kind === "purge" ? await this.#newestOlder(run, head) : undefined;
     const nowMs = Math.trunc(run.modifiedAtMs ?? clock.wallMs());
