@@ -111,10 +111,9 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
     const { clock, budget, hedgeBudget } = this.#deps;
     const hasQueued = this.#cancelPause !== undefined;
     if (hasQueued) {
-      this.spec.tracer?.recordWait(
-        clock.nowMs() - this.#startedAtMs,
-        "because this client has many operations in progress",
-      );
+      const waitMs = clock.nowMs() - this.#startedAtMs;
+      this.#policy.onQueued(waitMs);
+      this.spec.tracer?.recordWait(waitMs, "because this client has many operations in progress");
     }
     this.#endPause();
     budget.deposit();

@@ -49,6 +49,7 @@ export class RetryPolicy {
   readonly #options: RetryPolicyOptions;
   #mayHaveRun: boolean;
   #attempts = 0;
+  #queuedMs = 0;
   #unknownAnswers = 0;
   #suspectAnswers = 0;
   /** The last error returned by a coordinator, which is more informative than a connection failure. */
@@ -65,6 +66,11 @@ export class RetryPolicy {
   /** The flag to send with the next attempt. */
   get mayHaveRun(): boolean {
     return this.#mayHaveRun;
+  }
+
+  /** The operation has waited in this client's queues before its first attempt. */
+  onQueued(waitMs: number): void {
+    this.#queuedMs = waitMs;
   }
 
   /** The coordinator answered the last attempt with an error. */
@@ -157,7 +163,9 @@ export class RetryPolicy {
   /** The error for the caller at the deadline. */
   deadlineError(elapsedMs: number): QuorumError {
     const error = this.#lastErrorAnswer ?? this.#lastTransportError ?? this.#notStartedError();
-    if (this.#mayHaveRun) return this.#unknownOutcomeError(error);
+    // A node that had only the rest of the timeout is not to blame.
+    const isCutShort = this.#queuedMs > elapsedMs / 2;
+    if (this.#mayHaveRun) return this.#unknownOutcomeError(isCutShort ? this.#cutShortError(error) : error);
     const attemptsText = `gave up after ${this.#attempts} ${this.#attempts === 1 ? "attempt" : "attempts"} in ${Math.round(elapsedMs)} ms`;
     const { code, details } = this.#withRequestId(error);
     return new QuorumError({ code, message: `${error.message}; ${attemptsText}`, details, cause: error });
@@ -178,6 +186,11 @@ export class RetryPolicy {
       message: `${title} ${waitText}: the cluster is overloaded; start fewer operations at once, or allow more time`,
       details: requestId === undefined ? details : { ...details, requestId },
     });
+  }
+
+  #cutShortError(cause: QuorumError): QuorumError {
+    const message = `it waited ${Math.round(this.#queuedMs)} ms for its turn in this client, and then: ${cause.message}`;
+    return new QuorumError({ code: "resource_exhausted", message, details: cause.details, cause });
   }
 
   #notStartedError(): QuorumError {

@@ -50,6 +50,17 @@ describe("overload", () => {
     expect(asked[3]?.atMs).toBeLessThanOrEqual(1200);
   });
 
+  it("blames overload for an unknown outcome if the write has spent most of its timeout in a queue", async () => {
+    const cluster = new FakeCluster();
+    const fs = await open(cluster);
+    const startedAtMs = cluster.clock.nowMs();
+    const afterMs = () => (cluster.clock.nowMs() - startedAtMs < 600 ? 100 : 5000);
+    cluster.react = (_node, request) => ({ afterMs: afterMs(), result: resultOf(request) });
+    const puts = Array.from({ length: 60 }, () => fs.put("files/x", "1", { timeoutMs: 1000 }).catch((error) => error));
+    const unknown = (await cluster.clock.settle(Promise.all(puts))).filter(({ code }) => code === "unknown_outcome");
+    expect(new Set(unknown.map(({ cause }) => cause.code))).toEqual(new Set(["resource_exhausted"]));
+  });
+
   it("adds jitter to retry-after hints, so that refused clients do not all retry at once", () => {
     const fractions = [0, 0.5, 0.999];
     const waits = fractions.map((fraction) =>

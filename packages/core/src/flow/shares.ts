@@ -26,8 +26,8 @@ export class Shares {
     this.#refusal = refusal;
   }
 
-  /** @returns the function that gives the unit back, to be called once; undefined if this user gets none now */
-  tryTake({ user, isOperator }: Sharer): (() => void) | undefined {
+  /** @returns the function that gives the units back, to be called once; undefined if this user gets none now */
+  tryTake({ user, isOperator }: Sharer, units = 1): (() => void) | undefined {
     const held = this.#heldByUser.get(user) ?? 0;
     const excess = this.#taken - this.#unitsMax;
     if (excess >= 0) {
@@ -35,8 +35,8 @@ export class Shares {
       const isWithinShare = excess < reserve && held < this.#unitsMax / 32;
       if (!isWithinShare && !(excess < 2 * reserve && held < this.#unitsMax && isOperator())) return undefined;
     }
-    this.#count(user, 1);
-    return () => this.#count(user, -1);
+    this.#count(user, units);
+    return () => this.#count(user, -units);
   }
 
   /** Runs a task with one unit. @throws QuorumError `resource_exhausted`; what the task throws */

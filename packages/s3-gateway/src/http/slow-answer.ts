@@ -23,15 +23,18 @@ interface Result {
   readonly body: string;
 }
 
-export async function slowAnswer(call: Call, work: () => Promise<Result>): Promise<Answer> {
-  const { clock, buckets } = call.context;
-  const pendingResult = work();
-  const earlyResult = await withTimeout(
-    clock,
-    buckets.find(call.bucket)?.versioning ? silentIfVersionedMs : silentMs,
-    pendingResult,
-  );
+/** @param work can ask whether the status 200 has been sent */
+export async function slowAnswer(
+  call: Call,
+  work: (hasStarted: () => boolean) => Promise<Result>,
+  startAfterMs = call.context.buckets.find(call.bucket)?.versioning ? silentIfVersionedMs : silentMs,
+): Promise<Answer> {
+  const { clock } = call.context;
+  let hasStarted = false;
+  const pendingResult = work(() => hasStarted);
+  const earlyResult = await withTimeout(clock, startAfterMs, pendingResult);
   if (earlyResult !== undefined) return { status: 200, ...earlyResult };
+  hasStarted = true;
   // Catch here, because nothing awaits this promise if the client disconnects.
   const finalBody = pendingResult.then(
     ({ body }) => body,

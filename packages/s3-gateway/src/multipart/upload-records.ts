@@ -7,6 +7,7 @@ import type { FileInfo, GetResult, ListEntry, QuorumFs, UploadedPart } from "@qu
 import type { Checksum, ChecksumAlgorithm } from "@quorumfs/platform";
 import { isoDateOf } from "../http/adapters/http-date.js";
 import { classAttributeOf, storageClassOf } from "../objects/storage-class.js";
+import { FanOuts } from "../operations/fan-outs.js";
 import { S3Error } from "../s3-error.js";
 
 const { bucket: uploadsBucket, uploadsFolder, partsFolder, pathOf } = s3UploadRecords;
@@ -46,10 +47,12 @@ export interface StoredPart {
 
 export class UploadRecords {
   readonly #fs: QuorumFs;
+  readonly #fanOuts: FanOuts;
   #bucket: Promise<void> | undefined;
 
-  constructor(fs: QuorumFs) {
+  constructor(fs: QuorumFs, fanOuts = new FanOuts()) {
     this.#fs = fs;
+    this.#fanOuts = fanOuts;
   }
 
   async open(target: S3UploadTarget, upload: OpenUpload): Promise<void> {
@@ -164,9 +167,8 @@ export class UploadRecords {
   /** Removes an upload's records, the main one first, so that no client continues an upload that has parts missing. */
   async close(target: S3UploadTarget, uploadId: string): Promise<void> {
     await this.#remove(nameOf(target, uploadId));
-    const removals: Promise<void>[] = [];
-    for await (const { number } of this.parts(uploadId)) removals.push(this.#remove(partName(uploadId, number)));
-    await Promise.all(removals);
+    const removePart = ({ number }: StoredPart) => this.#remove(partName(uploadId, number));
+    await this.#fanOuts.run({ user: uploadsBucket }, this.parts(uploadId), removePart);
   }
 
   async closeAll(bucketId: number): Promise<void> {

@@ -37,7 +37,7 @@ export interface Removal {
 }
 
 /** The version that was purged, or the delete marker that was created. */
-type RemovalResult = Pick<DeleteResult, "versionId" | "deleteMarker">;
+export type RemovalResult = Pick<DeleteResult, "versionId" | "deleteMarker">;
 
 /** Also succeeds if the object does not exist, unless `ifMatch` requires it. */
 export async function removeObject(call: Call, removal: Removal): Promise<RemovalResult> {

@@ -4,7 +4,7 @@
  * them.
  */
 import { posix } from "node:path";
-import { inlineBytesMax, KeyedQueue, checkPath } from "@quorumfs/core";
+import { inlineBytesMax, KeyedQueue, checkPath, sharerOf } from "@quorumfs/core";
 import { objectKeyBytes } from "@quorumfs/platform";
 import { factsOfHeaders } from "../auth/authorize.js";
 import { latin1OfUtf8 } from "../auth/hoisted-headers.js";
@@ -17,7 +17,6 @@ import { checkKey } from "../http/address.js";
 import type { Answer } from "../http/answer.js";
 import type { RequestHead } from "../http/request-head.js";
 import type { Call } from "../operations/call.js";
-import { inParallel } from "../operations/in-parallel.js";
 import { checkHeaders, extractOperation, withoutEmptyHeaders } from "../operations/request-headers.js";
 import { S3Error } from "../s3-error.js";
 import { checksumHeaders } from "./object-headers.js";
@@ -27,7 +26,6 @@ import { attributesOfRequest, storeObject } from "./store-object.js";
 
 /** S3's limit for one PUT. It holds before and after decompression. */
 const archiveBytesMax = 5 * 1024 ** 3;
-const smallFilesAtOnce = 16;
 const optionPrefix = "x-amz-meta-minio-snowball-";
 const recordPrefix = "minio.metadata.";
 /** Headers of the request that are meant for its files. Others, such as `Content-Type`, describe the archive. */
@@ -61,7 +59,7 @@ export async function extractArchive(call: Call): Promise<Answer> {
       yield* allowedObjects(call, tarEntries((await fs.read(name, { signal, customerKey })).body, archiveBytesMax));
     };
     for await (const _checked of objects());
-    await inParallel(writesOf(call, objects()), smallFilesAtOnce, (write) => write());
+    await call.context.fanOuts.run(sharerOf(call.identity), writesOf(call, objects()), (write) => write());
     return { status: 200, headers: { ETag: `"${etag}"`, ...checksumHeaders(checksum) } };
   });
 }

@@ -1,15 +1,13 @@
 /** MinIO's forced delete (`mc rm --purge --force`): an object and all below its name, with every version. */
-import { pathBytesMax } from "@quorumfs/core";
+import { pathBytesMax, sharerOf } from "@quorumfs/core";
 import { onVersionId } from "../auth/authorize.js";
 import { isPresignedV2 } from "../auth/signature-v2.js";
 import { type Answer, noContent } from "../http/answer.js";
 import type { Call } from "../operations/call.js";
-import { inParallel } from "../operations/in-parallel.js";
 import { S3Error } from "../s3-error.js";
 import { removeObject } from "./delete-object.js";
 import { requireNoSlashedPath } from "./leading-slash.js";
 
-const deletesAtOnce = 64;
 const conditionHeaders = ["if-match", "x-amz-if-match-size", "x-amz-if-match-last-modified-time"];
 
 interface Doomed {
@@ -44,7 +42,7 @@ export async function purgeTree(call: Call): Promise<Answer> {
     await removeObject(call, { ...doomed, ifMatch: undefined, size: undefined, lastModified: undefined, mutation });
   };
   const forEach = (visit: (doomed: Doomed) => Promise<void>) =>
-    inParallel(treeOf(call, isVersioned), deletesAtOnce, visit);
+    call.context.fanOuts.run(sharerOf(call.identity), treeOf(call, isVersioned), visit);
   await forEach(requireRight);
   // Older versions go first, so that none becomes current if the request ends early.
   if (isVersioned) await forEach(async (one) => (one.isLatest ? undefined : remove(one)));

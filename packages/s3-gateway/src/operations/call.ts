@@ -13,11 +13,13 @@ import type { AllowedPost } from "../auth/post-policy.js";
 import type { PostForm } from "../body/form.js";
 import type { BodyOptions, RequestBody } from "../body/request-body.js";
 import type { UploadRecords } from "../multipart/upload-records.js";
+import type { FanOuts } from "./fan-outs.js";
 
 /** What all requests share. */
 export interface GatewayContext extends AccessContext {
   readonly region: string | undefined;
   readonly uploads: UploadRecords;
+  readonly fanOuts: FanOuts;
   /** The named keys, if the gateway has any. Its calls throw S3 errors. */
   readonly kms?: GatewayKeyService | undefined;
   readonly encryptsByDefault?: boolean | undefined;
