@@ -2594,6 +2594,7 @@ interface AccessKeys {
   /**
    * For gateways: the times of the revocations that DataNodes have received, by key name. {@link watch} lacks those
    * that were made while no SuperNode was up. Asks three DataNodes at random, and leaves out those that do not answer.
+   * While no SuperNode is in reach, this client also takes their view of the buckets and the layout, if that is later.
    */
   revocations(options?: RevocationsOptions): Promise<ReadonlyMap<string, number>>;
   /**

@@ -270,7 +270,8 @@ export class Client implements QuorumFs {
     this.workloadReports = workloadReportsOf(this.#control);
     this.audit = auditOf({ control: this.#control, nodes });
     const position = () => this.#clusterWatch.view?.position;
-    this.keys = accessKeysOf({ control: this.#control, nodes, position, clock, random });
+    const adoptView = this.#clusterWatch.adopt.bind(this.#clusterWatch);
+    this.keys = accessKeysOf({ control: this.#control, nodes, position, adoptView, clock, random });
     this.access = accessOf({ control: this.#control, nodes, clock, random });
     this.gateways = gatewaysOf(this.#control);
     const clusterId = () => this.#clusterWatch.view?.clusterId ?? "";

@@ -11,7 +11,6 @@ import {
 import { AccessServiceService, type KeyIdentityChange, type NameChange, type ViewPosition } from "@quorumfs/proto";
 import { AccessKeyStream } from "@quorumfs/security";
 import { isWallDate, type WallDate } from "../adapters/wall-date.js";
-import type { NodeChannels } from "../cluster/ask-nodes.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { resumedStream, type ResumedStreamOptions } from "../cluster/resumed-stream.js";
 import {
@@ -32,6 +31,7 @@ import { requirePolicySupport } from "./access.js";
 import {
   confirmKeys,
   listRevocations,
+  type ListRevocationsDeps,
   type RevocationsOptions,
   revoke,
   type UnconfirmedServers,
@@ -145,6 +145,7 @@ export interface AccessKeys {
   /**
    * For gateways: the times of the revocations that DataNodes have received, by key name. {@link watch} lacks those
    * that were made while no SuperNode was up. Asks three DataNodes at random, and leaves out those that do not answer.
+   * While no SuperNode is in reach, this client also takes their view of the buckets and the layout, if that is later.
    */
   revocations(options?: RevocationsOptions): Promise<ReadonlyMap<string, number>>;
   /**
@@ -189,7 +190,7 @@ type AccessKeyWatch = Pick<ResumedStreamOptions<never>, "control" | "clock" | "r
   readonly position: () => ViewPosition | undefined;
 };
 
-export function accessKeysOf(watch: AccessKeyWatch & { readonly nodes: NodeChannels }): AccessKeys {
+export function accessKeysOf(watch: AccessKeyWatch & ListRevocationsDeps): AccessKeys {
   const { control } = watch;
   return {
     create: (name, options) => create(control, name, options),

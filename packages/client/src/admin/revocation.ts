@@ -1,6 +1,6 @@
 /** Brings revocations and other changes of keys to and from the DataNodes, which stand in for a SuperNode out of reach. */
 import { type Clock, type KeyRights, QuorumError, type Random, restTickMs } from "@quorumfs/core";
-import { AccessServiceService } from "@quorumfs/proto";
+import { AccessServiceService, type Cluster, type ViewPosition } from "@quorumfs/proto";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { toCallOptions } from "../operation/call-options.js";
@@ -11,6 +11,11 @@ export interface RevocationDeps {
   readonly nodes: NodeChannels;
   readonly clock: Clock;
   readonly random: Random;
+}
+
+export interface ListRevocationsDeps extends RevocationDeps {
+  readonly position: () => ViewPosition | undefined;
+  readonly adoptView: (cluster: Cluster) => void;
 }
 
 /** The servers that may still go by earlier keys, groups and policies. */
@@ -88,26 +93,31 @@ export async function confirmKeys(
 }
 
 export async function listRevocations(
-  { control, nodes, random }: RevocationDeps,
+  { control, nodes, position, adoptView, random }: ListRevocationsDeps,
   { known, cache, ...options }: RevocationsOptions,
 ): Promise<ReadonlyMap<string, number>> {
   const ids = [...nodes().keys()];
   const first = Math.floor(random.fraction() * ids.length);
   const asked = [...ids.slice(first), ...ids.slice(0, first)].slice(0, nodesAskedMax);
   // Only a cluster's single DataNode rests.
-  const request = known && ids.length === 1 ? { known: { revokedAtMs: new Map(known) } } : {};
+  const request = {
+    ...(known && ids.length === 1 && { known: { revokedAtMs: new Map(known) } }),
+    position: position(),
+  };
   const waitMs = request.known ? restTickMs : 0;
   const answers = await askNodes(nodes, { ...options, nodes: asked }, (channel, call) =>
     channel.unary(AccessServiceService.listRevocations, request, { ...call, timeoutMs: call.timeoutMs + waitMs }),
   );
   const ahead = answers.filter(({ answer }) => cache && (answer?.rightsRevision ?? 0) > cache.rightsRevision);
-  if (cache && ahead.length > 0 && !(await control.channel.reachesLeader())) {
+  const laterViews = answers.flatMap(({ answer }) => answer?.cluster ?? []);
+  if (ahead.length + laterViews.length > 0 && !(await control.channel.reachesLeader())) {
+    for (const cluster of laterViews) adoptView(cluster);
     const members = ahead.flatMap(({ node }) => (nodes().has(node) ? node : []));
     // After a failure, the cache is still behind at the next call.
     await askNodes(nodes, { ...options, nodes: members }, async (channel, call) => {
       const wanted = { offered: undefined, isWanted: true };
       const { rights } = await channel.unary(AccessServiceService.exchangeKeyRights, wanted, call);
-      if (rights) await cache.adopt(rights);
+      if (rights) await cache?.adopt(rights);
     });
   }
   // Of two times for one name, the later one stays.

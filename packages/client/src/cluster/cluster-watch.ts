@@ -1,4 +1,13 @@
-import { type CancelTimer, type Clock, type Log, positionOf, noop, QuorumError, type Random } from "@quorumfs/core";
+import {
+  type CancelTimer,
+  type Clock,
+  continues,
+  type Log,
+  positionOf,
+  noop,
+  QuorumError,
+  type Random,
+} from "@quorumfs/core";
 import { type Cluster, ClusterServiceService, LoadDetail, type Loads, type WatchLayoutResponse } from "@quorumfs/proto";
 import { backoffMs } from "../retry/backoff.js";
 import type { Relay } from "../routing/node-route.js";
@@ -88,6 +97,18 @@ export class ClusterWatch {
     // The SuperNode is reachable, and a retry would be refused too.
     if (this.#lastError?.code === "permission_denied") throw this.#lastError;
     throw noSuperNodeError(this.#options.endpoints, this.#lastError);
+  }
+
+  /** Takes a later view from a DataNode, while no SuperNode is in reach. */
+  adopt(cluster: Cluster): void {
+    const { control, cache, log } = this.#options;
+    const own = this.#view?.position;
+    const isLater = cluster.clusterId === own?.clusterId && cluster.revision > own.revision && continues(cluster, own);
+    if (!isLater || this.#abort.signal.aborted) return;
+    log.info("cluster.followed-neighbour", { revision: cluster.revision });
+    control.channel.learn({ superNodes: cluster.superNodes });
+    this.#install(new ClusterView(cluster));
+    cache?.save(cluster);
   }
 
   async #run(): Promise<void> {

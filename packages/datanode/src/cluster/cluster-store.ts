@@ -8,7 +8,7 @@ import {
   QuorumError,
   type TableWrite,
 } from "@quorumfs/core";
-import { Cluster } from "@quorumfs/proto";
+import { Cluster, type ViewPosition } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { ClusterView } from "./cluster-view.js";
 import { givenUpError, wasGivenUp } from "./given-up.js";
@@ -78,6 +78,13 @@ export class ClusterStore {
   get cluster(): Cluster | undefined {
     const stored = this.#table.get(clusterKey);
     return stored && Cluster.decode(stored);
+  }
+
+  /** For a server that may reach no SuperNode. @returns undefined unless this view descends from that server's */
+  clusterAfter(theirs: ViewPosition): Cluster | undefined {
+    const { clusterId, revision, isOverruled } = this.#view;
+    const isLater = clusterId === theirs.clusterId && revision > theirs.revision && !isOverruled;
+    return isLater && continues({ ...this.#newest, clusterId }, theirs) ? this.cluster : undefined;
   }
 
   /**

@@ -16,6 +16,17 @@ const layout = (number: number) => ({
 const open = (disk: MemoryDisk) => new ClusterStore({ disk, log: silentLog });
 
 describe("cluster store", () => {
+  it("passes its view on only to a server whose view it descends from", async () => {
+    const store = open(new MemoryDisk());
+    const lineage = { epoch: 7, ended: [], baseRevision: 0 };
+    await store.install({ ...cluster(4), lineage });
+    const after = (theirs) => store.clusterAfter({ ...store.view.position, revision: 3, ...theirs })?.revision;
+    expect(after({})).toBe(4);
+    for (const theirs of [{ revision: 4 }, { epoch: 8 }, { clusterId: "other" }]) expect(after(theirs)).toBeUndefined();
+    await store.install({ ...cluster(5), lineage, overruled: true });
+    expect(after({})).toBeUndefined();
+  });
+
   it("restores the last revision after a restart", async () => {
     const disk = new MemoryDisk();
     await open(disk).install({ ...cluster(4), layout: layout(2) });

@@ -1,4 +1,4 @@
-/** While no SuperNode is up, or none is in reach of this gateway, only the DataNodes can tell it of changed keys. */
+/** While this gateway reaches no SuperNode, only the DataNodes can tell it of changed keys and buckets. */
 import type { QuorumFs } from "@quorumfs/client";
 import { alignedMs, type Clock, pause } from "@quorumfs/core";
 import type { CachedAccessKeys } from "@quorumfs/service/access";

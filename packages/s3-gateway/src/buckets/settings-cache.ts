@@ -3,8 +3,8 @@
  * the settings are fetched from the SuperNode. They are also saved to a file, so that a gateway can restart while the
  * SuperNode is down.
  *
- * A gateway that is cut off from the SuperNode has a stale view, but can still reach files, since DataNodes look up
- * buckets by name. A revoked policy, or the policy of a deleted bucket, could then expose files that are now private.
+ * A gateway that is cut off from the SuperNode gets its view late, but can still reach files, since DataNodes look
+ * up buckets by name. A revoked policy, or the policy of a deleted bucket, could then expose files that are now private.
  * So cached settings grant access only if the DataNodes have confirmed the bucket and its revision within the last
  * second.
  */

@@ -93,6 +93,7 @@ export class NodeAccess {
       revoke: (name, atMs) => this.#revoke(name, atMs),
       forward: (name, atMs) => this.#forward(name, atMs),
       rightsRevision: () => this.#rights.revision,
+      clusterAfter: (position) => store.clusterAfter(position),
       clock,
       log,
     });
@@ -195,16 +196,18 @@ export class NodeAccess {
     }
   }
 
-  /** Catches up on revocations and changes of keys that were forwarded while this node was away. */
+  /** Catches up on the revocations, and the changes of keys and buckets, that this node has missed. */
   #fetchRevocations(signal: CancelSignal): void {
-    const { peers, random } = this.#options;
+    const { peers, store, superNode, random } = this.#options;
     const others = [...peers.all()];
     const channel = others[Math.floor(random.fraction() * others.length)]?.bulk;
+    const { position } = store.view;
     channel
-      ?.unary(AccessServiceService.listRevocations, {}, { timeoutMs: forwardTimeoutMs, signal })
-      .then(async ({ revokedAtMs, rightsRevision = 0 }) => {
+      ?.unary(AccessServiceService.listRevocations, { position }, { timeoutMs: forwardTimeoutMs, signal })
+      .then(async ({ revokedAtMs, rightsRevision = 0, cluster }) => {
         await Promise.all([...revokedAtMs].map(([name, atMs]) => this.#revocations.accept(name, atMs)));
         await this.#rights.catchUp(channel, rightsRevision);
+        if (cluster && !(await superNode.isInReach())) await store.install(cluster);
       })
       .catch(noop);
   }

@@ -18,7 +18,7 @@ import {
   unaryRoute,
 } from "@quorumfs/core";
 import type { PrivateFile } from "@quorumfs/platform";
-import { AccessServiceService, type RevokeAccessKeyRequest } from "@quorumfs/proto";
+import { AccessServiceService, type Cluster, type RevokeAccessKeyRequest, type ViewPosition } from "@quorumfs/proto";
 
 export interface RevocationsOptions {
   readonly file: PrivateFile;
@@ -30,6 +30,8 @@ export interface RevocationsOptions {
   readonly forward: (name: string, atMs: number) => void;
   /** Told to those who ask for revocations, so that they notice other changes of keys too. */
   readonly rightsRevision: () => number | undefined;
+  /** Likewise for changes of buckets, such as a new policy. */
+  readonly clusterAfter: (position: ViewPosition) => Cluster | undefined;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -69,11 +71,13 @@ export class Revocations {
         await this.accept(request.name, this.#timeOf(request));
         return {};
       }),
-      unaryRoute(AccessServiceService.listRevocations, async ({ known }, { signal }) => {
-        const { pace } = this.#options.clock;
+      unaryRoute(AccessServiceService.listRevocations, async ({ known, position }, { signal }) => {
+        const { clock, rightsRevision, clusterAfter } = this.#options;
+        const { pace } = clock;
         // A revocation ends the rest, and so this wait. The caller need not ask every second.
         if (known && pace?.isResting && this.#hasOnly(known.revokedAtMs)) await pause(pace, 0, signal);
-        return { revokedAtMs: new Map(this.#revokedAtMs), rightsRevision: this.#options.rightsRevision() };
+        const cluster = position && clusterAfter(position);
+        return { revokedAtMs: new Map(this.#revokedAtMs), rightsRevision: rightsRevision(), cluster };
       }),
     ];
   }

@@ -21,6 +21,7 @@ const mutants = [
     "have come back",
   ],
   ["a SuperNode in reach counts for more", client, "!(await control.channel.reachesLeader())", "true", "has overruled"],
+  ["a later view comes the same way", client, "adoptView(cluster);", ";", "the Deny is known"],
   ["the command offers the rights", client, "if (!rights) return", "return", "the deleted key is refused"],
   [
     "DataNodes offer them to each other",
@@ -43,7 +44,7 @@ const load = mutantLoader(
   mutants.map(({ patches }) => patches),
 );
 
-test("changes of keys reach a gateway through the DataNodes", () => play());
+test("changes of keys and buckets reach a gateway through the DataNodes", () => play());
 
 test.each(mutants)("they go wrong without this rule: $rule", async ({ patches, harm }) => {
   await expect((await load(patches)).play()).rejects.toThrow(harm);

@@ -23,7 +23,7 @@ async function story(bed: ControlBed): Promise<void> {
   await access.setPolicy("work", policyFor("s3:*"));
   for (const name of ["kept", "deleted", "disabled", "replaced"])
     await keys.create(name, { policies: ["work"], pair: pairOf(name) });
-  const { cache, process } = await startGateway(bed);
+  const { cache, process, client } = await startGateway(bed);
   assert.deepEqual(await keys.confirm(), { nodes: [], gateways: [] });
   const earlier = cache.rights;
   assert(!inflateSync(earlier.packed).includes("secret-of"), "a secret is passed on");
@@ -46,6 +46,10 @@ async function story(bed: ControlBed): Promise<void> {
   assert.match(cache.directory.identities.textOf(cache.find("kept")), /s3:GetObject/);
   await cache.adopt(earlier);
   assert(!cache.find("disabled"), "earlier rights have come back");
+
+  const Statement = { Effect: "Deny", Principal: "*", Action: "s3:DeleteObject", Resource: "arn:aws:s3:::files/*" };
+  await operator.client.buckets.setSettings("files", { policy: JSON.stringify({ Statement }) });
+  await bed.until("the Deny is known", () => client.buckets.known().some(({ policy }) => policy?.denies), 15_000);
 
   // A DataNode has a revision that the SuperNode has never had, as after a restore.
   for (const { machine } of bed.allParties) {
@@ -80,5 +84,5 @@ async function startGateway({ cluster, world }: ControlBed) {
   void repeat(() => client.gateways.report(report).catch(noop));
   void repeat(() => client.keys.revocations({ cache, timeoutMs: 2000 }));
   await cache.ready;
-  return { cache, process };
+  return { cache, process, client };
 }

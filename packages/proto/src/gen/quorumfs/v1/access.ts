@@ -19,7 +19,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { ViewPosition } from "./cluster.js";
+import { Cluster, ViewPosition } from "./cluster.js";
 import { AccessDocument, KeyIdentity, KeyIdentityChange } from "./identity.js";
 
 /** A key without its secrets. */
@@ -194,14 +194,22 @@ export interface ListRevocationsRequest {
    * What the caller has got so far. A DataNode that rests and knows no more answers when its rest is interrupted, or
    * after four seconds at most.
    */
-  known?: ListRevocationsResponse | undefined;
+  known?:
+    | ListRevocationsResponse
+    | undefined;
+  /** The caller's view, if it wants a later one. */
+  position?: ViewPosition | undefined;
 }
 
 export interface ListRevocationsResponse {
   /** By the name of the key. */
   revokedAtMs: Map<string, number>;
   /** As in ExchangeKeyRightsResponse. */
-  rightsRevision?: number | undefined;
+  rightsRevision?:
+    | number
+    | undefined;
+  /** The DataNode's view, if that is later than `position`, and descends from it. */
+  cluster?: Cluster | undefined;
 }
 
 export interface ListRevocationsResponse_RevokedAtMsEntry {
@@ -2115,13 +2123,16 @@ export const RevokeAccessKeyResponse: MessageFns<RevokeAccessKeyResponse> = {
 };
 
 function createBaseListRevocationsRequest(): ListRevocationsRequest {
-  return { known: undefined };
+  return { known: undefined, position: undefined };
 }
 
 export const ListRevocationsRequest: MessageFns<ListRevocationsRequest> = {
   encode(message: ListRevocationsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
     if (message.known !== undefined) {
       ListRevocationsResponse.encode(message.known, writer.uint32(10).fork()).join();
+    }
+    if (message.position !== undefined) {
+      ViewPosition.encode(message.position, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -2147,6 +2158,14 @@ export const ListRevocationsRequest: MessageFns<ListRevocationsRequest> = {
             message.known = ListRevocationsResponse.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.position = ViewPosition.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2167,12 +2186,15 @@ export const ListRevocationsRequest: MessageFns<ListRevocationsRequest> = {
     message.known = (object.known !== undefined && object.known !== null)
       ? ListRevocationsResponse.fromPartial(object.known)
       : undefined;
+    message.position = (object.position !== undefined && object.position !== null)
+      ? ViewPosition.fromPartial(object.position)
+      : undefined;
     return message;
   },
 };
 
 function createBaseListRevocationsResponse(): ListRevocationsResponse {
-  return { revokedAtMs: new Map(), rightsRevision: undefined };
+  return { revokedAtMs: new Map(), rightsRevision: undefined, cluster: undefined };
 }
 
 export const ListRevocationsResponse: MessageFns<ListRevocationsResponse> = {
@@ -2182,6 +2204,9 @@ export const ListRevocationsResponse: MessageFns<ListRevocationsResponse> = {
     });
     if (message.rightsRevision !== undefined) {
       writer.uint32(16).uint64(message.rightsRevision);
+    }
+    if (message.cluster !== undefined) {
+      Cluster.encode(message.cluster, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -2218,6 +2243,14 @@ export const ListRevocationsResponse: MessageFns<ListRevocationsResponse> = {
             message.rightsRevision = reader.safeUint64();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.cluster = Cluster.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2245,6 +2278,9 @@ export const ListRevocationsResponse: MessageFns<ListRevocationsResponse> = {
       return m;
     })();
     message.rightsRevision = object.rightsRevision ?? undefined;
+    message.cluster = (object.cluster !== undefined && object.cluster !== null)
+      ? Cluster.fromPartial(object.cluster)
+      : undefined;
     return message;
   },
 };
