@@ -4,8 +4,10 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, test } from "@jest/globals";
 import { publicAccessBlock } from "@quorumfs/core";
+import { parseXml } from "@rgrove/parse-xml";
 import { policyAdmittingOnly } from "../src/import/policies.js";
 import { SettingsStore } from "../src/import/settings-store.js";
+import { pageOf } from "../src/import/source-listing.js";
 import { readSourceSettings } from "../src/import/source-settings.js";
 
 /** @param answers by the name in the query: a document, or the status of an error */
@@ -63,6 +65,25 @@ test("a lifecycle rule keeps its expiry without its transition, and one bad rule
     'lifecycle rule "cold" moves files to another tier, which is not carried over',
     'lifecycle rule "odd" is not carried over: the element Weeks is not supported',
   ]);
+});
+
+test("rules that are too large together are named in the plan", async () => {
+  const tags = Array.from({ length: 5 }, (_, key) => xml("Tag", xml("Key", `${key}`), xml("Value", "值".repeat(256))));
+  const rest = [xml("Status", "Enabled"), xml("Filter/And", ...tags), xml("Expiration/Days", "1")];
+  const rules = Array.from({ length: 550 }, (_, id) => xml("Rule", xml("ID", `${id}`), ...rest));
+  const { said } = await read({ lifecycle: xml("LifecycleConfiguration", ...rules) });
+  expect(said).toEqual([
+    expect.stringMatching(/^lifecycle not carried over: .* bucket logs can have at most 2048 KiB/),
+  ]);
+});
+
+test("MinIO's listing shows an object with more metadata entries than fit", () => {
+  const faultWith = (length: number) => {
+    const entries = Array.from({ length }, (_, at) => xml(`X-Amz-Meta-A${at}`, "a"));
+    const listing = xml("ListVersionsResult/Version", xml("Key", "a"), xml("UserMetadata", ...entries));
+    return pageOf(parseXml(listing).root, { isMinio: true }).versions[0].extras.metadataFault;
+  };
+  expect([faultWith(126), faultWith(130)]).toEqual([undefined, expect.stringContaining("4 more metadata entries")]);
 });
 
 test("notifications keep the targets and the events that we have", async () => {

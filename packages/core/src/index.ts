@@ -59,6 +59,7 @@ export * from "./policy/minio-bucket-policy.js";
 export * from "./policy/minio-policies.js";
 export { compilePolicy, compileStoredPolicy } from "./policy/policy.js";
 export * from "./policy/question.js";
+export { bucketsMax, notificationTargetsMax } from "./bucket-rules/cluster-limits.js";
 export * from "./bucket-rules/lifecycle.js";
 export * from "./bucket-rules/notifications.js";
 export * from "./bucket-rules/snapshot-schedule.js";

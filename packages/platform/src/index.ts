@@ -91,6 +91,7 @@ export {
 export { contentTypeOfName } from "./s3/content-type.js";
 export { metaPrefix, parseObjectHeaders, standardHeaderSet, unfitForHeader } from "./s3/object-headers.js";
 export { type RunningChecksum, runningChecksum } from "./s3/running-checksum.js";
+export { storedTagsOf } from "./s3/stored-tags.js";
 export { loadChecksum } from "./s3/wasm-checksums.js";
 export { consuming, hashStream } from "./streams.js";
 export { type StreamingHash, streamingHash } from "./adapters/hash-threads.js";

@@ -7,6 +7,9 @@ import type { Step } from "../declare/step.js";
 /** Loaded on demand, so that other commands do not wait for the YAML library. */
 const loadDeclarationModule = () => import("../declare/declaration.js");
 
+/** The lifecycle rules of one bucket may take 2 MiB. */
+const fileBytesMax = 16 * 1024 * 1024;
+
 export const apply = command({
   names: ["apply"],
   operands: "<file>",
@@ -32,7 +35,10 @@ export const apply = command({
   ],
   async run({ operands: [file = ""], values: { "dry-run": dryRun, prune } }, context) {
     const { plan, readDeclaration } = await loadDeclarationModule();
-    const declaration = await readDeclaration(await readText(file, context.terminal), { ...context, file });
+    const declaration = await readDeclaration(await readText(file, context.terminal, fileBytesMax), {
+      ...context,
+      file,
+    });
     const steps = await plan(declaration, { fs: await context.cluster(), options: operationOptions(context), prune });
     const rows = context.printer.rows<Outcome>({ line: (outcome) => outcomeText(outcome, dryRun) });
     try {

@@ -110,7 +110,8 @@ async function run(deps: LifecycleDeps, name: string, options: RunLifecycleOptio
     if (!dryRun) {
       // Drop the rules that have been changed or removed since; all of them if the bucket has been recreated.
       const latest = await fetchRules(deps, request, call);
-      const isStored = (rule: LifecycleRule) => latest.rules.some((other) => isDeepStrictEqual(rule, other));
+      const storedById = new Map(latest.rules.map((rule) => [rule.id, rule]));
+      const isStored = (rule: LifecycleRule) => isDeepStrictEqual(rule, storedById.get(rule.id));
       policy = new LifecyclePolicy(latest.bucketId === bucketId ? policy.rules.filter(isStored) : [], dayMs);
     }
     const stillDue = batch.filter(({ rule }) => policy.rules.includes(rule));

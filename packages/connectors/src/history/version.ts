@@ -3,6 +3,7 @@
  * is written in one step with its time and id, so the cluster's listing says what is done.
  */
 import { canKeepVersionId, parseS3Tags, retentionMsMax, type VersionLock, counterOfVersionId } from "@quorumfs/core";
+import { storedTagsOf } from "@quorumfs/platform";
 import { systemClock } from "@quorumfs/platform";
 import type { History } from "./history.js";
 
@@ -29,6 +30,8 @@ export interface SourceVersion extends Version {
         readonly tags: string;
         readonly lock: VersionLock;
         readonly encryption: "none" | "by the store" | "by the client's key";
+        /** Why the cluster cannot store its metadata. */
+        readonly metadataFault?: string | undefined;
       }
     | undefined;
 }
@@ -109,7 +112,7 @@ export function sortedTags(text: string | undefined): string {
   if (!text) return "";
   const tags = new URLSearchParams(parseS3Tags(text).map(([...pair]) => pair));
   tags.sort();
-  return tags.toString();
+  return storedTagsOf(tags);
 }
 
 /** How far the clocks of the DataNodes may be behind ours. */

@@ -7,7 +7,10 @@ import {
   anonymousName,
   type BucketSettings,
   type BucketSettingsChange,
+  bucketsMax,
+  changeSettings,
   compileStoredPolicy,
+  notificationTargetsMax,
   parseAccessRule,
   QuorumError,
   settingKindsIn,
@@ -19,7 +22,7 @@ import { unlessMissing } from "../unless-missing.js";
 import type { Destination } from "../stored-json.js";
 import { isSame, type Item, type Ledger } from "./ledger.js";
 import { policyAdmittingOnly } from "./policies.js";
-import type { Say } from "./remark.js";
+import { reasonOf, type Say } from "./remark.js";
 import type { SourceSettings } from "./source-settings.js";
 
 export interface SourceBucket {
@@ -178,9 +181,40 @@ export async function requireNoLeadingSlash(destination: ClusterCall, bucket: st
   throw new QuorumError({ code: "precondition_failed", message });
 }
 
+/** @throws QuorumError `precondition_failed` if the cluster would have too many buckets or notification targets */
+export async function requireRoom({ cluster, call }: ClusterCall, buckets: readonly SourceBucket[]): Promise<void> {
+  const check = (what: string, names: readonly string[], countMax: number): void => {
+    const { size } = new Set(names);
+    if (size <= countMax) return;
+    const message = `the cluster would have ${size} ${what}, and can have ${countMax}; import fewer buckets`;
+    throw new QuorumError({ code: "precondition_failed", message });
+  };
+  const all = [...(await cluster.buckets.list({ ...call, internal: true })), ...buckets].map(({ name }) => name);
+  check("buckets", all, bucketsMax);
+  const targets = buckets.flatMap(({ final }) => final.notifications ?? []).map(({ target }) => target);
+  check(
+    "notification targets",
+    [...(await cluster.notificationTargets.list(call)), ...targets],
+    notificationTargetsMax,
+  );
+}
+
 export function sayKept(items: readonly SettingItem[], say: Say): void {
   const kept = items.filter(({ verdict }) => verdict === "keep").map(({ kind }) => settingTable[kind].title);
   if (kept.length > 0) say(`what was set in this cluster stays, and differs from the source: ${kept.join(", ")}`);
+}
+
+/** Writes nothing. @throws QuorumError `precondition_failed` if the bucket's own settings rule {@link writeSettings} out */
+export function checkSettings({ info: { name }, settings }: PresentBucket, items: readonly SettingItem[]): void {
+  try {
+    changesOf(settings, items).reduce<BucketSettings>(
+      (before, change) => changeSettings(before, change, name),
+      settings,
+    );
+  } catch (cause) {
+    const message = `bucket ${name} cannot get the source's settings: ${reasonOf(cause)}; change that, or leave the bucket out of the import`;
+    throw new QuorumError({ code: "precondition_failed", message, cause });
+  }
 }
 
 /** Writes the items with the verdict `write`. @throws QuorumError `precondition_failed` if the bucket has changed since */
@@ -189,17 +223,24 @@ export async function writeSettings(
   { info: { name }, revision, settings }: PresentBucket,
   items: readonly SettingItem[],
 ): Promise<void> {
+  for (const [index, change] of changesOf(settings, items).entries()) {
+    for (const { target } of change.notifications ?? []) await cluster.notificationTargets.add(target, call);
+    await cluster.buckets.setSettings(name, change, index === 0 ? { ...call, ifRevision: revision } : call);
+  }
+}
+
+function changesOf(settings: BucketSettings, items: readonly SettingItem[]): BucketSettingsChange[] {
   const writes = items.filter(({ verdict }) => verdict === "write");
-  if (writes.length === 0) return;
+  if (writes.length === 0) return [];
   const change: BucketSettingsChange = Object.fromEntries(writes.map(({ kind, wanted }) => [kind, wanted ?? null]));
-  for (const { target } of change.notifications ?? []) await cluster.notificationTargets.add(target, call);
   const block = change.publicAccessBlock === undefined ? settings.publicAccessBlock : change.publicAccessBlock;
   const isBlockKept = items.some(({ kind, verdict }) => kind === "publicAccessBlock" && verdict === "keep");
   // The source's block may be newer than its public policy or ACL, and would refuse them.
-  const isLifted = block && !isBlockKept && (change.policy || change.acl);
-  const lifted = isLifted ? { publicAccessBlock: unblocked({ publicAccessBlock: block }) ?? null } : {};
-  await cluster.buckets.setSettings(name, { ...change, ...lifted }, { ...call, ifRevision: revision });
-  if (isLifted) await cluster.buckets.setSettings(name, { publicAccessBlock: block }, call);
+  if (!block || isBlockKept || !(change.policy || change.acl)) return [change];
+  return [
+    { ...change, publicAccessBlock: unblocked({ publicAccessBlock: block }) ?? null },
+    { publicAccessBlock: block },
+  ];
 }
 
 /** These two flags only refuse new settings, so nothing becomes public without them. */

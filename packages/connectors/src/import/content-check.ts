@@ -64,12 +64,12 @@ export class ContentCheck {
 
   /** The checksums of the parts are known only once all content has passed. */
   facts(): ContentFacts {
-    const { checksum, partSizes } = this.#description;
+    const { checksum, partSizes, attributes } = this.#description;
     return {
       etag: this.#version.etag,
       checksum,
       parts: partSizes && partRunsOf(partSizes),
-      partSums: partSizes && checksum && partSumsOf(this.#sums),
+      partSums: partSizes && checksum && partSumsOf(this.#sums, attributes),
     };
   }
 

@@ -7,6 +7,7 @@ import {
   checkBucketName,
   isInternalBucket,
   type KeyService,
+  QuorumError,
   type SettingKind,
   settingTable,
 } from "@quorumfs/core";
@@ -15,6 +16,7 @@ import { inParallel } from "../in-parallel.js";
 import { type AccountChanges, planAccounts } from "./access.js";
 import {
   admit,
+  checkSettings,
   claim,
   type PresentBucket,
   type SettingItem,
@@ -23,6 +25,7 @@ import {
   interimSettings,
   itemsOf,
   presentBucket,
+  requireRoom,
   sayKept,
   type SourceBucket,
   type Stage,
@@ -190,7 +193,7 @@ export class SettingsImport {
     const bucketItems = changes.flatMap(({ items }) => items.filter(({ verdict }) => verdict !== "keep"));
     await ledger.change([...bucketItems, ...accountItems], async () => {
       // Buckets first, so that their policies hold from the moment that the keys work.
-      for (const { present, items } of changes) await writeSettings(destination, present, items);
+      await writeAll(destination, changes);
       for (const { write } of accountWrites) await write();
     });
     return this.#unsaid(remarks);
@@ -200,6 +203,7 @@ export class SettingsImport {
   async #judge(reading: Reading) {
     const { store, ledger } = reading;
     const { consent, versions } = this.#options;
+    await requireRoom(this.#options, reading.buckets);
     const found = [];
     const settings: Item[] = [];
     for (const bucket of reading.buckets) {
@@ -207,6 +211,7 @@ export class SettingsImport {
       found.push({ bucket, present });
       if (!present) continue;
       await admit({ ...this.#options, ledger }, bucket, present);
+      checkSettings(present, itemsOf(ledger, present, bucket.final));
       // MinIO cannot lose this one, so it must not make its losses look smaller.
       const { leadingSlash: _, ...stored } = bucket.final;
       // A setting that is only postponed or stands in for the final one is not the source's doing.
@@ -301,6 +306,26 @@ export class SettingsImport {
   #unsaid(remarks: readonly Remark[]): Remark[] {
     return remarks.filter(({ subject, message }) => this.#said.size < this.#said.add(`${subject}: ${message}`).size);
   }
+}
+
+/** A bucket that refuses its settings does not keep the others from theirs. @throws QuorumError that names each such bucket */
+async function writeAll(
+  destination: Destination,
+  changes: readonly { readonly present: PresentBucket; readonly items: readonly SettingItem[] }[],
+): Promise<void> {
+  const reasons: string[] = [];
+  let cause: QuorumError | undefined;
+  for (const { present, items } of changes) {
+    try {
+      await writeSettings(destination, present, items);
+    } catch (thrown) {
+      cause = QuorumError.from(thrown);
+      reasons.push(`cannot write the settings of bucket ${present.info.name}: ${cause.message}`);
+      // Without the cluster, each further bucket would only wait for its timeout.
+      if (["unavailable", "cancelled"].includes(cause.code)) break;
+    }
+  }
+  if (cause) throw new QuorumError({ code: cause.code, message: reasons.join("; "), details: cause.details, cause });
 }
 
 function tallyOf(what: string, items: readonly Item[], ledger: Ledger): Tally {

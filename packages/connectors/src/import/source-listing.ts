@@ -1,5 +1,6 @@
 /** Reads the listings of an S3 store. */
-import { checkPath, comparePaths, invalidArgument, QuorumError, type VersionLock } from "@quorumfs/core";
+import { attributesMax, checkPath, comparePaths, invalidArgument, QuorumError, type VersionLock } from "@quorumfs/core";
+import { parseObjectHeaders } from "@quorumfs/platform";
 import { XmlElement } from "@rgrove/parse-xml";
 import { dateOf } from "../backup/adapters/host.js";
 import { childrenOf, type S3Connection, textOf } from "../s3/adapters/s3-connection.js";
@@ -98,8 +99,10 @@ function extrasOf(element: XmlElement): SourceVersion["extras"] {
   const entries = metadata.children.filter((child) => child instanceof XmlElement);
   const value = (name: string): string => entries.find((entry) => entry.name.toLowerCase() === name)?.text ?? "";
   const byStore = value("x-amz-server-side-encryption") === "" ? "none" : "by the store";
+  const tags = sortedTags(textOf(element, "UserTags"));
   return {
-    tags: sortedTags(textOf(element, "UserTags")),
+    tags,
+    metadataFault: metadataFaultOf(entries, { tags, isEncrypted: byStore !== "none" }),
     lock: lockOf({
       mode: value("x-amz-object-lock-mode"),
       until: value("x-amz-object-lock-retain-until-date"),
@@ -107,6 +110,19 @@ function extrasOf(element: XmlElement): SourceVersion["extras"] {
     }),
     encryption: value("x-amz-server-side-encryption-customer-algorithm") === "" ? byStore : "by the client's key",
   };
+}
+
+function metadataFaultOf(
+  entries: readonly XmlElement[],
+  { tags, isEncrypted }: { readonly tags: string; readonly isEncrypted: boolean },
+): string | undefined {
+  const { attributes } = parseObjectHeaders(
+    Object.fromEntries(entries.map(({ name, text }) => [name.toLowerCase(), text])),
+  );
+  // The copy also gets the import's mark and its ETag; if it is encrypted, up to three attributes for that.
+  const count = Object.keys(attributes).length + Number(tags !== "") + (isEncrypted ? 5 : 2);
+  if (count <= attributesMax) return undefined;
+  return `it has ${count - attributesMax} more metadata entries than the cluster can store; remove some in the source`;
 }
 
 /** Some stores list a page's markers apart from its versions. Then only the times tell their order. */

@@ -9,7 +9,7 @@ import {
   s3TagsAttribute,
   type VersionLock,
 } from "@quorumfs/core";
-import { type Checksum, checksumAlgorithms, parseObjectHeaders } from "@quorumfs/platform";
+import { type Checksum, checksumAlgorithms, parseObjectHeaders, partRunsOf } from "@quorumfs/platform";
 import { dateOf } from "../backup/adapters/host.js";
 import { childrenOf, S3Refusal, type S3Stream, textOf } from "../s3/adapters/s3-connection.js";
 import type { WantedEncryption } from "./encryption.js";
@@ -111,6 +111,7 @@ async function describe(source: SourceBucket, version: SourceVersion, headers: H
   const partsCount = Number(/-(\d+)$/.exec(version.etag)?.[1] ?? 0);
   const partSizes = partsCount > 0 ? await partSizesOf(source, version, partsCount) : undefined;
   if (partsCount > 1 && !partSizes) losses.push("without the sizes of the parts, which the source does not tell");
+  if (partSizes && !partRunsOf(partSizes)) losses.push("without the sizes of the parts, which change too often");
   const lock = await retentionAndHoldOf(source, version, headers);
   if (isRetainedTooLong(lock)) losses.push(longRetentionRemark);
   return { attributes, lock, checksum: checksumOf(headers), partSizes, losses, encryption: encryptionOf(headers) };

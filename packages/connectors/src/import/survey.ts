@@ -51,6 +51,7 @@ export async function surveyBucket(
       if (version.extras?.encryption === "by the client's key") await pass.fail(version, clientKeyMessage);
       else if (isForeign) await pass.fail(version, conflictMessage);
       else if (match.kind === "passed") await pass.fail(version, passedMessage);
+      else if (version.extras?.metadataFault) await pass.fail(version, version.extras.metadataFault);
       else if (/^(GLACIER|DEEP_ARCHIVE)$/.test(version.storageClass))
         pass.remark("in an archive class, to be restored in the source before the import can read them");
       if (isForeign || match.kind === "passed" || version.extras?.encryption === "by the client's key") continue;

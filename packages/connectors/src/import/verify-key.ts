@@ -65,7 +65,7 @@ function differencesOf(pass: VerifyPass, version: SourceVersion, copy: Copy): Pr
     const [wanted, facts] = [check.facts(), await pass.target.factsOf(copy)];
     if (!isDeepStrictEqual(wanted.checksum, facts.checksum)) differences.push("checksum");
     if (!isDeepStrictEqual(wanted.parts, facts.parts)) differences.push("part sizes");
-    if (pass.readsContent && wanted.partSums !== facts.partSums) differences.push("part checksums");
+    if (pass.readsContent && wanted.partSums && wanted.partSums !== facts.partSums) differences.push("part checksums");
     return differences;
   });
 }

@@ -31,6 +31,8 @@ const localAttribute = /^s3:(content|acl|class|encryption|import)$/;
 const standardHeader = /^(cache-control|content-(disposition|encoding|language|type)|expires)$/;
 const headerName = /^[\w!#$%&'*+.^`|~-]+$/;
 const metadataBytesMax = 2048;
+/** A store may refuse the whole request for a longer header. */
+const taggingLengthMax = 16 * 1024;
 // HTTP cannot carry control characters or leading and trailing spaces, and stores disagree on how to sign other white
 // space.
 const invalidInHeader = /\p{Cc}|[^\S ]|^ | $/u;
@@ -93,6 +95,10 @@ export function alteredHeaders(sent: S3Headers, { header }: S3Head): readonly st
 
 /** Encodes a standard header. Browsers read these and do not decode RFC 2047; for file names they use RFC 6266. */
 async function standardValue(name: string, text: string, keepsHeader: KeepsHeader): Promise<string | undefined> {
+  if (name === "s3:tags" && /\P{ASCII}/u.test(text)) {
+    const escaped = new URLSearchParams(text).toString();
+    return escaped.length <= taggingLengthMax ? escaped : undefined;
+  }
   // The store is probed with `content-disposition` only, and the result is assumed to hold for all standard headers.
   const fits = (value: string) => arrivesIntact("content-disposition", value, keepsHeader);
   if (await fits(text)) return text;

@@ -1,5 +1,5 @@
 /** Imports bucket settings and accounts into a cluster with TLS: from a real MinIO, and from a gateway as any S3 store. */
-import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { type KeyPair, publicAccessBlock } from "@quorumfs/core";
 import { startCluster, waitUntil } from "@quorumfs/test-support";
@@ -268,6 +268,35 @@ describe("from another S3 store", () => {
     for (const name of names) await fs.put(`${name}/a`, "copied");
     await Promise.all(names.map((name) => fromStore().finish([name])));
     for (const name of names) expect(await settingsOf(name)).toMatchObject({ lifecycle });
+  });
+
+  async function createInSource(names, settings) {
+    for (const name of names) {
+      await source.buckets.create(name);
+      await source.buckets.setSettings(name, settings);
+    }
+    const isKnown = async () => (await fromStore().plan(names.slice(-1))).buckets[0]?.settings.length > 0;
+    await waitUntil("the gateway has the settings", isKnown);
+  }
+
+  test("a bucket that refuses its settings is named, and the next one gets its own", async () => {
+    const tags = { team: "finance" };
+    await createInSource(["refusing", "willing"], { tags });
+    jest.spyOn(fs.buckets, "setSettings").mockRejectedValueOnce(new Error("too large"));
+    await expect(fromStore().finish(["refusing", "willing"])).rejects.toThrow(/bucket refusing: .*too large$/);
+    expect(await settingsOf("willing")).toEqual({ tags });
+  });
+
+  test("a dry run finds a setting that the cluster's bucket would refuse", async () => {
+    await createInSource(["blocked"], { acl: "public-read" });
+    await fs.buckets.create("blocked");
+    await fs.buckets.setSettings("blocked", { publicAccessBlock: publicAccessBlock(true) });
+    await expect(fromStore().check(["blocked"])).rejects.toThrow(/^bucket blocked .* forbids a public ACL/);
+  });
+
+  test("a dry run finds that the cluster has no room for a further bucket", async () => {
+    jest.spyOn(fs.buckets, "list").mockResolvedValueOnce(Array.from({ length: 10_000 }, (_, name) => ({ name })));
+    await expect(fromStore().check(["files"])).rejects.toThrow("would have 10001 buckets");
   });
 
   test("the files that a bucket has already do not become public", async () => {

@@ -12,6 +12,12 @@ it("maps attributes to S3 headers, and names those that do not fit", async () =>
   });
 });
 
+it("escapes tags that are stored unescaped, and names those that no header can carry", async () => {
+  const withTags = (tags: string) => headersOf("a", fileWith({ "s3:tags": tags }), async () => true);
+  expect((await withTags("a=é")).headers["x-amz-tagging"]).toBe("a=%C3%A9");
+  expect((await withTags(`a=${"值".repeat(2000)}`)).dropped).toEqual(["s3:tags"]);
+});
+
 it("sends text unencoded to a store that preserves it, unless HTTP would alter it", async () => {
   const { headers } = await headersOf("a", fileWith({ ...text, lines: "a\nb", padded: " a" }), async () => true);
   expect(headers).toMatchObject({

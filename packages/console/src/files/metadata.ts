@@ -1,5 +1,6 @@
 /** A file's attributes as people see them: metadata, S3 tags, and the S3 gateway's own, which stay hidden. */
 import { invalidArgument, s3TagsAttribute } from "@quorumfs/core";
+import { storedTagsOf } from "@quorumfs/platform";
 import type { Pair } from "../api/index.js";
 
 type Attributes = Readonly<Record<string, string>>;
@@ -31,7 +32,7 @@ export function withMetadata(attributes: Attributes, { metadata, tags }: ReturnT
   const gatewayAttributes = Object.entries(attributes).filter(
     ([name]) => name.startsWith(gatewayPrefix) && name !== s3TagsAttribute,
   );
-  const tagging = new URLSearchParams(entriesOf(tags)).toString();
+  const tagging = storedTagsOf(new URLSearchParams(entriesOf(tags)));
   return {
     ...Object.fromEntries([...gatewayAttributes, ...entriesOf(metadata)]),
     ...(tagging && { [s3TagsAttribute]: tagging }),

@@ -8,6 +8,7 @@ import { checkNotificationRules, type NotificationRule } from "../bucket-rules/n
 import { checkSnapshotSchedule, type SnapshotSchedule } from "../bucket-rules/snapshot-schedule.js";
 import { checkWebsite, type WebsiteSettings } from "../bucket-rules/website.js";
 import { QuorumError } from "../errors.js";
+import { utf8Length } from "../file/utf8.js";
 import { type Action, actionNeeds } from "../policy/actions.js";
 import { compilePolicy } from "../policy/policy.js";
 import {
@@ -102,10 +103,12 @@ export function publicAccessBlock(isOn: boolean): PublicAccessBlock {
 }
 
 /**
- * The settings must stay small: the SuperNodes replicate them for up to 10,000 buckets, and gateways keep them in
- * memory.
+ * Of one setting as JSON. The SuperNodes replicate the settings, gateways keep them in memory, and all those of a bucket
+ * must fit into one message. Each has a limit of its own, so that a valid one never fails because of another.
  */
-const settingsLengthMax = 64 * 1024;
+const settingBytesMax = 256 * 1024;
+/** Room for 1,000 rules with the longest id and prefix. */
+const lifecycleBytesMax = 2 * 1024 * 1024;
 const corsMethods = ["GET", "HEAD", "PUT", "POST", "DELETE"];
 
 export type SettingKind = keyof BucketSettings;
@@ -274,8 +277,12 @@ function checkCorsRule(rule: unknown): void {
 /** @throws QuorumError `invalid_argument` */
 export function checkSettingsChange(change: unknown, bucket: string): BucketSettingsChange {
   ensure(hasOnly(change, settingKinds), `the settings of a bucket are ${settingKinds.join(", ")}`);
-  for (const [kind, { check }] of Object.entries(settingTable)) {
-    if (change[kind] !== undefined && change[kind] !== null) check(change[kind], bucket);
+  for (const [kind, { check, title }] of Object.entries(settingTable)) {
+    if (change[kind] === undefined || change[kind] === null) continue;
+    check(change[kind], bucket);
+    const bytesMax = kind === "lifecycle" ? lifecycleBytesMax : settingBytesMax;
+    const fits = utf8Length(JSON.stringify(change[kind])) <= bytesMax;
+    ensure(fits, `the ${title} configuration of bucket ${bucket} can have at most ${bytesMax / 1024} KiB as JSON`);
   }
   return change;
 }
@@ -284,8 +291,8 @@ export function checkSettingsChange(change: unknown, bucket: string): BucketSett
  * Applies a change to a bucket's settings.
  *
  * @param change has passed {@link checkSettingsChange}
- * @throws QuorumError `permission_denied` if the public access block forbids it; `invalid_argument` if the settings get
- *   too large; `precondition_failed` if versioning or Object Lock cannot change in this way
+ * @throws QuorumError `permission_denied` if the public access block forbids it; `precondition_failed` if versioning or
+ *   Object Lock cannot change in this way
  */
 export function changeSettings(before: BucketSettings, change: BucketSettingsChange, bucket: string): BucketSettings {
   const documents = Object.entries({ ...before, ...change }).filter(([, document]) => document !== null);
@@ -297,7 +304,6 @@ export function changeSettings(before: BucketSettings, change: BucketSettingsCha
     const message = `the public access block of bucket ${bucket} forbids a public ${isPolicyBlocked ? "policy" : "ACL"}`;
     throw new QuorumError({ code: "permission_denied", message });
   }
-  ensure(JSON.stringify(after).length <= settingsLengthMax, "the settings of a bucket can have at most 64 KiB");
   return after;
 }
 

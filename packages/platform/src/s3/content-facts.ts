@@ -3,7 +3,7 @@
  * together with the cluster's content hash, and ignored if that no longer matches, because an append keeps a file's
  * attributes.
  */
-import { isS3Token, s3FactsAttribute, s3FactsBoundDigits, s3FactsOf } from "@quorumfs/core";
+import { attributesBytesMax, isS3Token, s3FactsAttribute, s3FactsBoundDigits, s3FactsOf } from "@quorumfs/core";
 import { checksumAlgorithms, type ChecksumAlgorithm } from "./checksum-algorithm.js";
 
 /** Attributes with this prefix are reserved for the gateway. Clients cannot read or set them as metadata. */
@@ -89,8 +89,13 @@ export function partRunsOf(sizes: readonly number[]): readonly PartRun[] | undef
   return runs.length <= runsMax ? runs : undefined;
 }
 
-/** @param sums in base64, all of the same length */
-export function partSumsOf(sums: readonly string[]): string | undefined {
+/**
+ * @param sums in base64, all of the same length
+ * @param attributes the object's metadata and tags, which come first if room is short
+ * @returns undefined if they are not stored; the gateway then computes them from the content when it is asked
+ */
+export function partSumsOf(sums: readonly string[], attributes: Readonly<Record<string, string>>): string | undefined {
   const text = Buffer.concat(sums.map((sum) => Buffer.from(sum, "base64"))).toString("base64");
-  return text.length <= sumsLengthMax ? text : undefined;
+  const hasRoom = Buffer.byteLength(JSON.stringify(attributes)) <= attributesBytesMax / 2;
+  return hasRoom && text.length <= sumsLengthMax ? text : undefined;
 }

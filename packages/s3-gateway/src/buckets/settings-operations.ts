@@ -27,7 +27,9 @@ import type { Call } from "../operations/call.js";
 import { S3Error, type S3ErrorCode } from "../s3-error.js";
 import type { ChangeOptions } from "./settings-cache.js";
 
-export const documentBytesMax = 64 * 1024;
+/** Room for 50 tags, or 100 notification rules, of the greatest length. */
+export const documentBytesMax = 512 * 1024;
+const lifecycleBytesMax = 4 * 1024 * 1024;
 
 interface Translation<Document> {
   /** `null` removes the setting. */
@@ -60,7 +62,7 @@ export function operationsFor<Kind extends keyof BucketSettings>(
     },
     put: async (call: Call): Promise<Answer> => {
       await call.bucketInfo();
-      const body = await call.readDocument({ bytesMax: documentBytesMax });
+      const body = await call.readDocument({ bytesMax: kind === "lifecycle" ? lifecycleBytesMax : documentBytesMax });
       const change = { [kind]: await parse(body, call) };
       checkChange(call, change, invalid);
       await changeSettings(call, change, optionsOf?.(body));

@@ -202,7 +202,12 @@ async function factsOfParts(call: Call, upload: OpenUpload, parts: readonly Stor
     etag: etagOfParts(parts.map(({ md5 }) => md5)),
     checksum,
     parts: partRunsOf(parts.map((part) => part.size)),
-    partSums: checksum && partSumsOf(parts.map((part) => part.checksum?.value ?? "")),
+    partSums:
+      checksum &&
+      partSumsOf(
+        parts.map((part) => part.checksum?.value ?? ""),
+        upload.attributes,
+      ),
     upload: upload.uploadId,
   };
 }

@@ -1,4 +1,4 @@
-import { attributeOfEnvelope } from "@quorumfs/core";
+import { attributeOfEnvelope, checkAttributes, s3FactsAttribute, s3SealedAttribute } from "@quorumfs/core";
 import { type Checksum, type ChecksumAlgorithm, checksumAlgorithms, partsKeyOf } from "@quorumfs/platform";
 import { ObjectKey } from "../encryption/object-key.js";
 import { requestedKey } from "../encryption/requested.js";
@@ -19,6 +19,9 @@ export async function createMultipartUpload(call: Call): Promise<Answer> {
   const wrapping = requestedKey(call);
   const objectKey = wrapping && (await ObjectKey.wrap(call, wrapping));
   const attributes = { ...requested, ...(objectKey && attributeOfEnvelope(objectKey.envelope)) };
+  // Refuse too much metadata now, and not after the last part. The completion adds these attributes.
+  const added = { [s3FactsAttribute]: "", ...(objectKey && { [s3SealedAttribute]: "" }) };
+  checkAttributes(new Map(Object.entries({ ...attributes, ...added })));
   // A new id for each attempt, as in S3: parts of two uploads must never mix, and an empty upload costs nothing.
   // The storage class in `attributes` is encoded in the id, which is how the DataNodes learn it.
   const uploadId = uploadIdFor({ attributes }, call.requestId);

@@ -1,7 +1,6 @@
 /** GetObjectAttributes: returns selected HEAD information as XML. */
-import type { FileInfo } from "@quorumfs/client";
 import { plaintextSizeOf } from "@quorumfs/core";
-import { type ContentFacts, factsOf } from "@quorumfs/platform";
+import { factsOf } from "@quorumfs/platform";
 import { onVersionId } from "../auth/authorize.js";
 import { customerKeyOf } from "../encryption/headers.js";
 import { keyOfObject } from "../encryption/object-key.js";
@@ -14,8 +13,11 @@ import { checksumXml } from "./copy-object.js";
 import { storageClassOf } from "./storage-class.js";
 import { partsCountOf, locatePart } from "./object-parts.js";
 import { requestedVersion, statVersion, versionHeaders } from "./object-version.js";
+import { type FoundObject, withChecksum } from "./part-checksums.js";
 
 const partsMax = 1000;
+/** A page whose checksums have to be computed ends after this time. The least patient SDKs wait for 30 seconds. */
+const pageMsMax = 20_000;
 const attributeNames = ["ETag", "Checksum", "ObjectParts", "StorageClass", "ObjectSize"];
 const partsInMinio = {
   ofObject: ["s3:GetObjectAttributes"],
@@ -41,14 +43,16 @@ export async function getObjectAttributes(call: Call): Promise<Answer> {
     "GetObjectAttributesResponse",
     requestedNames.has("ETag") ? text("ETag", etag) : "",
     requestedNames.has("Checksum") && checksum ? element("Checksum", checksumXml(checksum)) : "",
-    requestedNames.has("ObjectParts") ? partsXml(call, file, facts) : "",
+    requestedNames.has("ObjectParts") ? await partsXml(call, { version, file, facts }) : "",
     requestedNames.has("StorageClass") ? text("StorageClass", storageClassOf(file)) : "",
     requestedNames.has("ObjectSize") ? text("ObjectSize", plaintextSizeOf(file)) : "",
   );
   return { status: 200, headers: { "Last-Modified": file.modifiedAt.toUTCString(), ...versionHeaders(file) }, body };
 }
 
-function partsXml(call: Call, file: FileInfo, facts: ContentFacts): string {
+async function partsXml(call: Call, object: FoundObject): Promise<string> {
+  const { clock } = call.context;
+  const { file, facts } = object;
   const count = partsCountOf(facts);
   if (count === undefined) return "";
   const after = Number(call.header("x-amz-part-number-marker") ?? 0);
@@ -56,13 +60,15 @@ function partsXml(call: Call, file: FileInfo, facts: ContentFacts): string {
   if (!Number.isInteger(after) || !Number.isInteger(limit) || after < 0 || limit < 0) {
     throw new S3Error("InvalidArgument", "x-amz-max-parts and x-amz-part-number-marker must be whole numbers.");
   }
-  const last = Math.min(count, after + limit);
-  const parts = Array.from({ length: Math.max(0, last - after) }, (_, index) => {
-    const number = after + index + 1;
-    const { length, checksum } = locatePart(number, file, facts);
+  const deadlineMs = clock.nowMs() + pageMsMax;
+  const parts: string[] = [];
+  let last = Math.min(count, after);
+  while (last < Math.min(count, after + limit) && clock.nowMs() < deadlineMs) {
+    last += 1;
+    const { length, checksum } = await withChecksum(call, object, locatePart(last, file, facts));
     const sum = checksum && text(`Checksum${checksum.algorithm}`, checksum.value);
-    return element("Part", text("PartNumber", number), text("Size", length), sum);
-  });
+    parts.push(element("Part", text("PartNumber", last), text("Size", length), sum));
+  }
   return element(
     "ObjectParts",
     text("PartsCount", count),

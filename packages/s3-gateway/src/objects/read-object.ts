@@ -12,11 +12,14 @@ import { checkReadConditions, satisfiesIfRange } from "./conditions.js";
 import { checksumHeaders, objectHeaders } from "./object-headers.js";
 import { partNumberOf, type PartLocation, locatePart } from "./object-parts.js";
 import { type ObjectVersion, requestedVersion, statVersion } from "./object-version.js";
+import { type FoundObject, withChecksum } from "./part-checksums.js";
 import { type ByteRange, rangeOfHeader } from "./range.js";
 import { cancelDownload, type ObjectContent, readContent } from "./read-content.js";
 
 /** If the object changes this many times between the stat and the read of a range, the client is told to retry. */
 const attemptsMax = 5;
+/** The checksum is a header, so the client hears nothing while a part is read for it. */
+const summedPartBytesMax = 256 * 1024 * 1024;
 
 const overridableHeaders = [
   "cache-control",
@@ -36,7 +39,7 @@ export async function headObject(call: Call): Promise<Answer> {
   // Only the checksum needs the key service.
   const key = wantsChecksum(call) ? await keyOfObject(call, file, customerKey) : undefined;
   const facts = key?.factsOf(file) ?? factsOf(file);
-  const partOrRange = await requestedRange(call, file, facts);
+  const partOrRange = await requestedRangeWithChecksum(call, { version, file, facts });
   const headers = { ...objectHeaders(call, file, facts), ...overrideHeaders(call) };
   if (!partOrRange)
     return {
@@ -93,15 +96,17 @@ async function readRangeAfterStat(call: Call, version: ObjectVersion): Promise<A
   for (let attempt = 1; ; attempt += 1) {
     const file = await statVersion(call, version);
     checkConditions(call, file);
-    const partOrRange = await requestedRange(call, file, factsOf(file));
+    const needsKey = wantsChecksum(call) && call.parameter("partNumber") !== undefined;
+    const key = needsKey ? await keyOfObject(call, file, customerKeyOf(call)) : undefined;
+    const facts = key?.factsOf(file) ?? factsOf(file);
+    const partOrRange = await requestedRangeWithChecksum(call, { version, file, facts });
     if (!partOrRange) return readWholeObject(call, version);
     const found = await read(call, version, partOrRange).catch((thrown: unknown) => {
       // The SDK refuses an offset past the end, so the object has been replaced by a smaller one since the stat.
       if (QuorumError.from(thrown).code === "invalid_argument") return undefined;
       throw thrown;
     });
-    if (found?.download.file.version === file.version)
-      return rangeAnswer(call, found.download, await requestedRange(call, file, found.facts));
+    if (found?.download.file.version === file.version) return rangeAnswer(call, found.download, partOrRange);
     if (found) await cancelDownload(found.download);
     if (attempt === attemptsMax) throw new S3Error("SlowDown", "The object changes too fast to be read.");
   }
@@ -134,6 +139,14 @@ function rangeAnswer(call: Call, download: ReadResult, part: Partial<PartLocatio
     ...rangeHeaders(call, file, { ...part, offset, length }),
   };
   return { status: 206, headers, body: download.content ?? download };
+}
+
+/** SDKs ask for checksums by default. A part is read twice for one only if the object has none of its whole content. */
+async function requestedRangeWithChecksum(call: Call, object: FoundObject): Promise<PartLocation | undefined> {
+  const range = await requestedRange(call, object.file, object.facts);
+  if (range?.partsCount === undefined || !wantsChecksum(call)) return range;
+  const isWorthReading = object.facts.checksum?.type === "COMPOSITE" && range.length <= summedPartBytesMax;
+  return isWorthReading ? withChecksum(call, object, range) : range;
 }
 
 /** Resolves the requested part or range. @throws S3Error `InvalidRange`, `InvalidPart` */

@@ -1,6 +1,7 @@
 /** Object tags: up to ten pairs, stored in one attribute in the header format. */
 import type { FileInfo } from "@quorumfs/client";
 import { s3TagsAttribute as attribute } from "@quorumfs/core";
+import { storedTagsOf } from "@quorumfs/platform";
 import { element, text, xmlDocument } from "../http/xml.js";
 import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
 import { S3Error } from "../s3-error.js";
@@ -40,7 +41,7 @@ export function tagsToXml(tags: Tags): string {
 
 /** Returns no attribute if there are no tags. */
 export function tagsAttribute(tags: Tags): Record<string, string> {
-  return tags.length === 0 ? {} : { [attribute]: tagsToHeader(tags) };
+  return tags.length === 0 ? {} : { [attribute]: storedTagsOf(new URLSearchParams(tags.map(([...pair]) => pair))) };
 }
 
 export function tagsToHeader(tags: Tags): string {

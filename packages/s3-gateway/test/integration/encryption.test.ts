@@ -200,6 +200,19 @@ test.each([
   }
 });
 
+test("a part whose checksum has no room beside long tags gets that of its plaintext", async () => {
+  const object = { Bucket, Key: "long-tags" };
+  const Tagging = Array.from({ length: 10 }, (_, key) => `${key}${"%2F".repeat(127)}=${"%2F".repeat(256)}`).join("&");
+  const options = [{ ...customer, Tagging }, customer];
+  const upload = await uploadParts(object, options, ["plain"], { ChecksumAlgorithm: "SHA256" });
+  await s3("CompleteMultipartUpload", { ...upload, ...customer });
+  const part = await s3("GetObject", { ...object, ...customer, PartNumber: 1, ChecksumMode: "ENABLED" });
+  expect([part.ChecksumSHA256, await part.Body.transformToString()]).toEqual([
+    hash("sha256", "plain", "base64"),
+    "plain",
+  ]);
+});
+
 test("a copy onto itself changes the customer's key without rewriting the content", async () => {
   const Key = "rekeyed";
   await s3("PutObject", { Key, Body: "abc", ...customer });

@@ -3,12 +3,11 @@
  * the status, which names a bucket again for each of its schemes. A bucket takes at most 220 bytes there, and each of
  * its storage classes 110.
  */
-import { isInternalBucket, mayInCluster, type Principal, QuorumError } from "@quorumfs/core";
+import { bucketsMax, isInternalBucket, mayInCluster, type Principal, QuorumError } from "@quorumfs/core";
 import type { BucketStore } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { nodesWithout } from "../cluster/member.js";
 
-const bucketsMax = 10_000;
 const classesMax = 8000;
 /** Kept for operators and for the cluster's own buckets, since any user with `s3:CreateBucket` could take all. */
 const bucketsReserved = 100;

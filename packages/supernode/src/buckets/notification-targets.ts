@@ -7,6 +7,7 @@ import {
   invalidArgument,
   type Log,
   type NotificationRule,
+  notificationTargetsMax,
   QuorumError,
   type Route,
   type Semaphore,
@@ -25,8 +26,6 @@ export interface NotificationTargetsOptions {
   readonly disk: Disk;
   readonly log: Log;
 }
-
-const targetsMax = 100;
 
 export class NotificationTargets {
   readonly #options: NotificationTargetsOptions;
@@ -82,7 +81,8 @@ export class NotificationTargets {
     checkTargetName(name);
     const names = this.#names;
     if (names.includes(name) === shouldExist) return;
-    if (shouldExist && names.length >= targetsMax) throw invalidArgument(`there can be at most ${targetsMax} targets`);
+    if (shouldExist && names.length >= notificationTargetsMax)
+      throw invalidArgument(`there can be at most ${notificationTargetsMax} targets`);
     const bucketUsingTarget = state.buckets.find((bucket) =>
       settingsOf(bucket).notifications?.some(({ target }) => target === name),
     );

@@ -44,6 +44,9 @@ import { publishedSettings, withSettings } from "./published-settings.js";
 import { applyQuota, type QuotasOptions } from "./quotas.js";
 import { prepareUpgradeCheck, type UpgradeGateOptions } from "./upgrade-gate.js";
 
+/** Room for any policy. Lifecycle rules may take megabytes. */
+const loggedLengthMax = 64 * 1024;
+
 export interface SettingsOptions extends UpgradeGateOptions, QuotasOptions {
   readonly requests: RequestLog;
   readonly targets: NotificationTargets;
@@ -275,7 +278,7 @@ function recordChange(
   const what = Object.entries(change)
     .map(([kind, document]) => `${kind} (${document === null ? "removed" : (details[kind] ?? "set")})`)
     .join(", ");
-  log.info("bucket.settings-changed", { bucket, change: JSON.stringify(change), by });
+  log.info("bucket.settings-changed", { bucket, change: JSON.stringify(change).slice(0, loggedLengthMax), by });
   notice("bucket.settings-changed", `the settings of bucket ${bucket} were changed by ${by}: ${what}`, {
     fields: { bucket, what, by },
   });
