@@ -63,7 +63,7 @@ export async function create(
   await context.printer.one(
     result,
     `snapshot ${id}: ${countText(files, "file")} (${formatBytes(bytes)}) in ${countText(result.buckets.length, "bucket")}; ` +
-      `${copied} copied, ${formatBytes(addedBytes)} added${unreadable > 0 ? `; ${unreadable} could not be read` : ""}`,
+      `${copied} copied, ${formatBytes(addedBytes)} added${unreadable > 0 ? `; ${unreadable} ${unreadable === 1 ? "file or range" : "files or ranges"} could not be read` : ""}`,
   );
   if (unreadable > 0) throw reportedError("corrupt", partialSuccess);
 }

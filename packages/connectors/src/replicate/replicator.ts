@@ -235,7 +235,7 @@ export class Replicator {
     this.#position.lastPassMs = clock.wallMs();
   }
 
-  /** A single lost file is retried like any that fails. A range stays lost until that is accepted, which ends the cursor. */
+  /** A single lost file is retried like any that fails. A range stays until its acceptance ends the cursor. */
   #onGap(gap: ListingGap): void {
     const { source, copier, once, reporter, clock } = this.#options;
     const path = gap.from.slice(source.place.prefix.length);

@@ -64,7 +64,7 @@ export function listResponse({ files, commonPrefixes, nextAfter }: ListPage, req
   return { files: files.map(({ path, value }) => fileInfo(path, value)), ...sharedFields };
 }
 
-/** Collects the gaps for a response. `onGap` is undefined unless the caller takes them, so that lost records fail it. */
+/** Collects the gaps for a response. Unless the caller takes them, there is no `onGap`, and lost records fail it. */
 export function gapsFor({ takesGaps }: Pick<ListRequest, "takesGaps">) {
   const gaps = takesGaps ? new ListingGaps() : undefined;
   return { onGap: gaps?.add, gapFields: () => gapsToWire(gaps?.condensed()) };

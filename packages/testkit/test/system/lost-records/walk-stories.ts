@@ -58,6 +58,15 @@ export const walkStories = {
       2,
     ),
 
+  "only what both of two replicas have lost is a gap": () =>
+    play({ nodes: 2, replicas: 2, partitions: 4, dataNode }, async (it) => {
+      await it.fs.buckets.create("box", { readQuorum: 1, writeQuorum: 2 });
+      for (const path of paths) await it.fs.put(`box/${path}`, "old");
+      await lose(it, ["n", "p"]);
+      for (const node of [1, 2]) await lose(it, ["d", "f"], { node });
+      assert.deepEqual(await walk((options) => it.fs.list("box", options)), ["acmz", 'files from "d" to "f"']);
+    }),
+
   "a listing of versions tells lost older ones from lost files": () =>
     withBox({ versioning: "enabled" }, async (it, writeAll) => {
       await writeAll("new");
