@@ -98,9 +98,13 @@ const patterns = {
   // Asks the npm registry.
   install: ["/packages/testkit/test/install/"],
   // Real processes, other people's programs, and what the releases promised.
-  processes: ["/test/processes/", "/compat/test/", "/packages/console/test/server/(binaries|identity|stream|workload)"],
+  processes: [
+    "/test/processes/",
+    "/compat/test/",
+    "/packages/console/test/(browser/|server/(binaries|identity|stream|workload))",
+  ],
   // These watch how a cluster reacts in real time, so nothing may compete with them for the processors.
-  faults: ["/test/faults/", "/packages/console/test/browser/", "/packages/testkit/test/nemesis/run"],
+  faults: ["/test/faults/", "/packages/testkit/test/nemesis/run"],
   alone: ["/test/alone/"],
   integration: [...mainFeatures, "/test/smoke/"],
   // All other whole clusters in the test's own process.

@@ -2,8 +2,7 @@
 // line counts them all: each test of Jest, and each other step as one.
 //
 // Tests of whole clusters wait most of the time. Steps that only compute therefore run beside them, in the background and at the
-// lowest priority: they use the idle processors, and take none from a test that has deadlines. A third worker for clusters
-// would starve them on two cores.
+// lowest priority: they use the idle processors, and take none from a test that has deadlines.
 import { spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, constants, cpus, setPriority, tmpdir } from "node:os";
@@ -25,12 +24,22 @@ const allCores = availableParallelism();
 const memoryLimit = "--workerIdleMemoryLimit=800MB";
 // Much of their time goes into collecting garbage. The compiler and lint's typed rules are written in Go.
 const check = (title, script) => ({ title, script, background: true, environment: { GOGC: "300" } });
+// Each full collection walks all the code that a worker has loaded, so they should be rare.
+const heapFlags = [
+  "--initial-old-space-size=512",
+  "--min-semi-space-size=64",
+  "--max-semi-space-size=64",
+  "--no-flush-bytecode",
+];
 const computing = {
   workers: allCores,
   background: true,
   flags: [memoryLimit],
-  nodeFlags: ["--min-semi-space-size=64", "--max-semi-space-size=64", "--no-flush-bytecode", "--single-threaded-gc"],
+  nodeFlags: [...heapFlags, "--single-threaded-gc"],
 };
+const unit = { workers: allCores, flags: [memoryLimit], nodeFlags: heapFlags };
+const clusters = { workers: 2, nodeFlags: heapFlags };
+const processes = { workers: 5, flags: ["--reporters=./scripts/test-admission.mjs", "--reporters=default"] };
 
 /**
  * A step runs a script of package.json, or the project of jest.config.ts that has its name. A step that `joins` another shares
@@ -47,35 +56,35 @@ const suites = {
   short: {
     simulation: { title: "simulations of the vote", ...computing, joins: "virtual" },
     virtual: { title: "unit tests that only compute", ...computing },
-    integration: { title: "integration tests of the main features", workers: 2 },
-    unit: { title: "other unit tests", workers: allCores, flags: [memoryLimit] },
+    integration: { title: "integration tests of the main features", ...clusters },
+    unit: { title: "other unit tests", ...unit },
   },
   long: {
     mutants: { title: "mutation tests, and simulations of whole clusters", ...computing },
-    costly: { title: "costly unit tests", workers: allCores, flags: [memoryLimit], joins: "unit" },
-    clusters: { title: "other integration tests", workers: 2, joins: "integration" },
+    costly: { title: "costly unit tests", ...unit, joins: "unit" },
+    clusters: { title: "other integration tests", ...clusters, joins: "integration" },
     alone: { title: "tests that need the machine for themselves", workers: 1 },
-    faults: { title: "faults, overload and the browser", workers: 1 },
+    faults: { title: "faults and overload", workers: 1 },
     install: { title: "the installed package and its manual", workers: 1, joins: "processes" },
-    processes: { title: "tests of processes and other programs", workers: 2 },
+    processes: { title: "tests of processes and other programs", ...processes },
   },
   soak: {
-    simulation: { title: "all other histories", workers: allCores, background: true },
-    mutants: { title: "all other seeds of whole clusters", workers: allCores, background: true },
-    virtual: { title: "unit tests that only compute, with all seeds", workers: allCores },
-    unit: { title: "other unit tests with all seeds", workers: allCores },
-    costly: { title: "costly unit tests with all seeds", workers: allCores, joins: "unit" },
-    integration: { title: "all variants of the main features", workers: 2 },
-    clusters: { title: "all variants of other integration tests", workers: 2, joins: "integration" },
+    simulation: { title: "all other histories", ...computing },
+    mutants: { title: "all other seeds of whole clusters", ...computing },
+    virtual: { title: "unit tests that only compute, with all seeds", ...computing },
+    unit: { title: "other unit tests with all seeds", ...unit },
+    costly: { title: "costly unit tests with all seeds", ...unit, joins: "unit" },
+    integration: { title: "all variants of the main features", ...clusters },
+    clusters: { title: "all variants of other integration tests", ...clusters, joins: "integration" },
     soak: { title: "minutes of load and of faults", workers: 1 },
     alone: { title: "all variants of tests that need the machine for themselves", workers: 1 },
-    faults: { title: "all variants of faults and of the browser", workers: 1 },
+    faults: { title: "all variants of faults", workers: 1 },
     install: {
       title: "separate services, and the package on other versions of Node.js",
       workers: 1,
       joins: "processes",
     },
-    processes: { title: "all variants of tests of processes and other programs", workers: 2 },
+    processes: { title: "all variants of tests of processes and other programs", ...processes },
   },
 };
 // In one run, the background steps of all suites can use all the time that their other steps spend waiting.

@@ -1,4 +1,5 @@
 export { filesOfParts, soakFiles, soakParts } from "../../../scripts/soak-parts.mjs";
+export { default as Admission } from "../../../scripts/test-admission.mjs";
 export { countsOf, resultOf, summaryOf } from "../../../scripts/test-results.mjs";
 export { skipping, soakOnly } from "../../../scripts/test-skips.mjs";
 export { debianRoot, imageNode, isInstalled, pathOf } from "../../../scripts/test-programs.mjs";

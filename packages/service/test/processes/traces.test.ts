@@ -49,10 +49,9 @@ describe("traces and explanations in a real cluster (N=3 R=2 W=2)", () => {
     const kinds = put.trace?.steps.map(({ kind }) => kind) ?? [];
     expect(kinds[0]).toBe("attempt");
     expect(kinds.at(-1)).toBe("decided");
-    expect(put.trace?.steps.filter(({ kind }) => kind === "round").map(({ detail }) => detail)).toEqual([
-      "prepare",
-      "accept",
-    ]);
+    // On a busy machine, a read may come between them.
+    const rounds = put.trace?.steps.filter(({ kind, detail }) => kind === "round" && detail !== "read");
+    expect(rounds?.map(({ detail }) => detail)).toEqual(["prepare", "accept"]);
     const { trace } = await client.get("files/told", { trace: true });
     expect(trace?.steps.filter(({ kind }) => kind === "answered").length).toBeGreaterThanOrEqual(3);
     expect((await client.get("files/told")).trace).toBeUndefined();

@@ -1,0 +1,21 @@
+import { expect, jest, test } from "@jest/globals";
+import { Admission } from "@quorumfs/test-support";
+
+test("two test files always run, and further ones start one by one while processor time is spare", async () => {
+  jest.useFakeTimers();
+  const times = { spareMs: 0, usedMs: 0 };
+  const admission = new Admission({}, { readTimes: () => ({ ...times }) });
+  let started = 0;
+  for (let file = 0; file < 6; file += 1) void admission.onTestFileStart().then(() => (started += 1));
+  const startedAfter = async (kind: keyof typeof times) => {
+    times[kind] += 3000;
+    await jest.advanceTimersByTimeAsync(1500);
+    return started;
+  };
+  expect(await startedAfter("usedMs")).toBe(2);
+  expect(await startedAfter("spareMs")).toBe(3);
+  admission.onTestFileResult();
+  expect(await startedAfter("usedMs")).toBe(3);
+  admission.onTestFileResult();
+  expect(await startedAfter("usedMs")).toBe(4);
+});
