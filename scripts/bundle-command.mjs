@@ -2,7 +2,7 @@
 // runs from a bundle that includes its libraries. So do the other commands; it saves each server about 25 MiB.
 import { readdirSync, readFileSync } from "node:fs";
 import { join, posix } from "node:path";
-import { build } from "esbuild";
+import { build, transform } from "esbuild";
 import { sourceLines } from "./source-lines.mjs";
 
 // yargs lays out help with cliui, whose ES module breaks lines in the middle of words. Its CommonJS build does not.
@@ -25,15 +25,17 @@ const optionalTracing = {
   },
 };
 
-// To import one of its own modules, Node.js reads all its exports. Since version 22, those of node:http include WebSocket,
-// which loads all of fetch. `require` leaves them alone.
-const requiredHttp = {
-  name: "required-http",
+// These are cheaper to require than to import. To import one of its own modules, Node.js reads all its exports, and since
+// version 22, those of node:http load all of fetch. To import CommonJS, it first compiles a parser from WebAssembly.
+const required = {
+  name: "required",
   setup({ onResolve, onLoad }) {
-    onResolve({ filter: /^node:http$/ }, ({ path, kind }) =>
+    onResolve({ filter: /^(node:http|@node-rs\/crc32)$/ }, ({ path, kind }) =>
       kind === "import-statement" ? { path, namespace: "required" } : undefined,
     );
-    onLoad({ filter: /^/, namespace: "required" }, () => ({ contents: 'module.exports = require("node:http");' }));
+    onLoad({ filter: /^/, namespace: "required" }, ({ path }) => ({
+      contents: `module.exports = require("${path}");`,
+    }));
   },
 };
 
@@ -51,9 +53,12 @@ export const unbundled = [
 /** A module of its own, because it has to run before Node.js compiles the others. */
 const compileCache = { "compile-cache": "../../platform/dist/adapters/compile-cache.js" };
 
-/** `forks`: the modules that a command starts as processes, or instead of itself. It looks for them beside its own code. */
+/**
+ * - `forks`: the modules that a command starts as processes, or instead of itself. It looks for them beside its own code.
+ * - `isCommonJs`: it starts faster that way, and Node.js 20 can cache no other bytecode.
+ */
 const commands = [
-  { name: "quorumfs", home: "packages/cli", forks: { mc: "mc.js", ...compileCache } },
+  { name: "quorumfs", home: "packages/cli", isCommonJs: true, forks: { mc: "mc.js", ...compileCache } },
   { name: "quorumfs-catalog", home: "packages/catalog", isServer: true },
   { name: "quorumfs-local", home: "packages/local-cluster" },
   {
@@ -72,12 +77,17 @@ const commands = [
   { name: "quorumfs-workload", home: "packages/workload-generator", forks: { worker: "adapters/worker.js" } },
 ];
 
+const ownRequire = 'const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);';
+
+// Identifiers are not minified, to keep stack traces readable.
+const compact = { minifyWhitespace: true, minifySyntax: true, lineLimit: 200 };
+
 /** Bundles the compiled commands. @returns the files to write, each with `path` and `contents` */
 export async function bundleCommands(root) {
   return (await Promise.all(commands.map((command) => bundleCommand(root, command)))).flat();
 }
 
-async function bundleCommand(root, { name, home, isServer = false, forks = {} }) {
+async function bundleCommand(root, { name, home, isServer = false, isCommonJs = false, forks = {} }) {
   // As deep as platform/dist/adapters, whose code finds the root of the installation relative to itself.
   const folder = `${home}/dist/bundle`;
   const { outputFiles, metafile } = await build({
@@ -94,19 +104,21 @@ async function bundleCommand(root, { name, home, isServer = false, forks = {} })
     format: "esm",
     external: unbundled,
     // The CommonJS libraries require Node's own modules.
-    banner: { js: 'const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);' },
-    // Identifiers are not minified, to keep stack traces readable.
-    minifyWhitespace: true,
-    minifySyntax: true,
-    lineLimit: 200,
+    banner: { js: isCommonJs ? "" : ownRequire },
+    ...compact,
     sourcemap: isServer && "external",
     sourcesContent: false,
-    plugins: [wrapAtWords, optionalTracing, requiredHttp],
+    plugins: [wrapAtWords, optionalTracing, required],
     legalComments: "none",
     logLevel: "warning",
     metafile: true,
     write: false,
   });
+  const notices = { path: join(root, folder, "LICENSES.txt"), contents: licenses(root, Object.keys(metafile.inputs)) };
+  if (isCommonJs) {
+    const manifest = { path: join(root, folder, "package.json"), contents: '{ "type": "commonjs" }\n' };
+    return [...(await Promise.all(outputFiles.map(asCommonJs))), manifest, notices];
+  }
   const ownPath = (source) =>
     source.includes("node_modules/") ? undefined : posix.join(folder, source).replace("/dist/", "/src/");
   return [
@@ -115,8 +127,21 @@ async function bundleCommand(root, { name, home, isServer = false, forks = {} })
       const contents = sourceLines(JSON.parse(file.text), ownPath);
       return contents ? { path: file.path.replace(/map$/, "lines"), contents } : [];
     }),
-    { path: join(root, folder, "LICENSES.txt"), contents: licenses(root, Object.keys(metafile.inputs)) },
+    notices,
   ];
+}
+
+/** A second pass, because esbuild splits only ES modules. */
+async function asCommonJs({ path, contents }) {
+  const { code } = await transform(contents, {
+    ...compact,
+    format: "cjs",
+    target: "node20",
+    supported: { "dynamic-import": false },
+    define: { "import.meta.url": "importMetaUrl" },
+    banner: '"use strict"; const importMetaUrl = require("node:url").pathToFileURL(__filename).href;',
+  });
+  return { path, contents: code };
 }
 
 export function licenses(root, inputs) {

@@ -19,7 +19,8 @@ const { runMain } = Module;
 Module.runMain = (main) => {
   // An installed command is a link.
   const path = /\/bin\/quorumfs[\w-]*$/.test(main) ? realpathSync(main) : main;
-  const isBundled = path?.startsWith(packages) && /\/bin\/quorumfs(?!-catalog)[\w-]*\.js$/.test(path);
+  // `quorumfs` has a cache of its own.
+  const isBundled = path?.startsWith(packages) && /\/bin\/quorumfs-(?!catalog)\w+\.js$/.test(path);
   // Only Node.js itself can load what a test has asked for with --import.
   if (isBundled && !process.env.NODE_OPTIONS?.includes("--import")) void run(moduleFor(pathToFileURL(path).href));
   else runMain(main);

@@ -19,7 +19,7 @@ node -p 'Object.entries(require("./package.json").bin).join("\n")' | while IFS=,
   # The server and its roles share their files. It loads theirs only when it starts them.
   mkdir -p bytecode/quorumfs bytecode/quorumfs-server
   [ -e "bytecode/$command" ] || ln -s quorumfs-server "bytecode/$command"
-  NODE_OPTIONS=--require=/opt/quorumfs/deploy/docker/bytecode.cjs "$script" --version
+  NODE_OPTIONS=--require=/opt/quorumfs/deploy/docker/bytecode.cjs "$script" --help > /dev/null
 done
 # Not a command, so the loop leaves it out. It loads the roles from the same files.
 ln -s quorumfs-server bytecode/quorumfs-storage

@@ -5,7 +5,7 @@ import { commandArguments } from "./adapters/mount-process.js";
 import { processTerminal } from "./adapters/terminal.js";
 import { textArguments } from "./adapters/text-arguments.js";
 import { uploadCheckpoints } from "./adapters/upload-checkpoints.js";
-import { commands } from "./commands/index.js";
+import { commandsFor } from "./commands/needed.js";
 import { runCommandLine } from "./run.js";
 
 // Most operations in flight finish within this time, which avoids an unknown outcome.
@@ -38,26 +38,31 @@ for (const [signal, code] of [
 // The clock's timers are unref'd, so Node.js would exit while a command is waiting for one.
 setInterval(() => undefined, 2 ** 31 - 1);
 
-const version = installedVersion();
-let tracing: Tracing | undefined;
+// The bundle is CommonJS, which has no top-level await.
+void main(commandArguments(textArguments()));
 
-const exitCode = await runCommandLine({
-  version,
-  commands,
-  args: commandArguments(textArguments()),
-  environment: process.env,
-  terminal: processTerminal(),
-  clock: systemClock(),
-  checkpoints: uploadCheckpoints(process.env),
-  filesMax: openFilesMax(),
-  connectTo: async (options) => {
-    tracing ??= await openTracing({ environment: process.env, serviceName: "quorumfs", version });
-    return connect({ ...options, tracer: tracing.tracer });
-  },
-  stopping: stopping.signal,
-  signal: interrupt.signal,
-  delayExit: () => (isExitDelayed = true),
-});
-await tracing?.close();
-// Handles that are still open, such as a pipe on standard input, must not keep the process alive.
-process.exit(exitCode === 130 ? signalExitCode : exitCode);
+async function main(args: readonly string[]): Promise<void> {
+  const version = installedVersion();
+  let tracing: Tracing | undefined;
+
+  const exitCode = await runCommandLine({
+    version,
+    commands: await commandsFor(args),
+    args,
+    environment: process.env,
+    terminal: processTerminal(),
+    clock: systemClock(),
+    checkpoints: uploadCheckpoints(process.env),
+    filesMax: openFilesMax(),
+    connectTo: async (options) => {
+      tracing ??= await openTracing({ environment: process.env, serviceName: "quorumfs", version });
+      return connect({ ...options, tracer: tracing.tracer });
+    },
+    stopping: stopping.signal,
+    signal: interrupt.signal,
+    delayExit: () => (isExitDelayed = true),
+  });
+  await tracing?.close();
+  // Handles that are still open, such as a pipe on standard input, must not keep the process alive.
+  process.exit(exitCode === 130 ? signalExitCode : exitCode);
+}

@@ -1,4 +1,4 @@
 /** `quorumfs mc`, which is the image's `mc`. */
 import { runMc } from "@quorumfs/connectors/mc";
 
-process.exit(await runMc(process.argv.slice(3), process.env));
+void runMc(process.argv.slice(3), process.env).then((code) => process.exit(code));

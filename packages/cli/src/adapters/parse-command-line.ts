@@ -191,7 +191,8 @@ function parserFor(
     .locale("en")
     .strict()
     .exitProcess(false);
-  for (const command of commands) command.register({ parser, under: "quorumfs", ...callbacks });
+  const named = commands.find(({ names }) => names.includes(args[0] ?? ""));
+  for (const command of named ? [named] : commands) command.register({ parser, under: "quorumfs", ...callbacks });
   if (!beforeDoubleDash(args).includes("--print-config")) parser.demandCommand(1, "missing command");
   return parser.wrap(Math.min(110, parser.terminalWidth()));
 }

@@ -2,9 +2,10 @@
  * Importing this makes Node.js 22 and later cache the bytecode of what is loaded afterwards. The scripts in `bin/` do so first.
  *
  * The cache is code, so it lies in the installation. In Node.js's default place, /tmp, another user could supply it. For
- * the same reason, and to leave no files that the owner cannot delete, only the installation's owner uses it.
+ * the same reason, and to leave no files that the owner cannot delete, only the installation's owner writes to it.
  */
-const { statSync } = process.getBuiltinModule("node:fs");
+const fs = process.getBuiltinModule("node:fs");
+const { createRequire } = process.getBuiltinModule("node:module");
 const { fileURLToPath } = process.getBuiltinModule("node:url");
 
 interface CompileCache {
@@ -18,9 +19,57 @@ const flushAfterMs = 10_000;
 
 const cache = process.getBuiltinModule("node:module") as CompileCache;
 const root = new URL("../../../../", import.meta.url);
+const folder = fileURLToPath(new URL("node_modules/.cache/quorumfs-bytecode", root));
+const isOwner = fs.statSync(root).uid === process.getuid?.();
 
 // The image brings a cache of its own, and NODE_COMPILE_CACHE may name one.
-if (cache.enableCompileCache && !cache.getCompileCacheDir?.() && statSync(root).uid === process.getuid?.()) {
-  cache.enableCompileCache(fileURLToPath(new URL("node_modules/.cache/quorumfs-bytecode", root)));
+if (cache.enableCompileCache && !cache.getCompileCacheDir?.() && isOwner) {
+  cache.enableCompileCache(folder);
   setTimeout(() => cache.flushCompileCache?.(), flushAfterMs).unref();
+}
+
+const modules = new Map<string, { exports: unknown }>();
+const requireUncached = createRequire(import.meta.url);
+
+/** A `require` that caches bytecode on Node.js 20 too, for the files beside this one in a CommonJS bundle. */
+export function requireCached(name: string): unknown {
+  if (cache.enableCompileCache || !name.startsWith("./")) return requireUncached(name);
+  let module = modules.get(name);
+  if (!module) {
+    modules.set(name, (module = { exports: {} }));
+    const path = fileURLToPath(new URL(name, import.meta.url));
+    const script = compile(path);
+    (script.runInThisContext() as (...args: unknown[]) => void)(module, requireCached, path);
+  }
+  return module.exports;
+}
+
+function compile(filename: string) {
+  const { Script } = process.getBuiltinModule("node:vm");
+  const v8 = process.getBuiltinModule("node:v8");
+  const bytes = fs.readFileSync(filename);
+  const source = `(function (module, require, __filename) {${bytes.toString()}\n})`;
+  // V8 itself compares only the length of the source.
+  const digest = process.getBuiltinModule("node:crypto").hash("sha1", bytes);
+  const path = `${folder}/${digest}-${v8.cachedDataVersionTag()}`;
+  const draft = `${path}.${process.pid}`;
+  try {
+    if (fs.existsSync(path) || !isOwner) return new Script(source, { filename, cachedData: fs.readFileSync(path) });
+    fs.mkdirSync(folder, { recursive: true, mode: 0o755 });
+    fs.accessSync(folder, fs.constants.W_OK);
+    // V8 would leave each function uncompiled until its first call, and so out of the cache.
+    v8.setFlagsFromString("--no-lazy");
+    const script = new Script(source, { filename });
+    v8.setFlagsFromString("--lazy");
+    try {
+      fs.writeFileSync(draft, script.createCachedData(), { mode: 0o644, flush: true });
+      fs.renameSync(draft, path);
+    } finally {
+      fs.rmSync(draft, { force: true });
+    }
+    return script;
+  } catch {
+    // Without the cache, the command only starts more slowly.
+    return new Script(source, { filename });
+  }
 }

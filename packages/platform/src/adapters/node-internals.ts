@@ -5,10 +5,11 @@
  * Three items are tested there but cannot be here:
  *
  * - The options with which servers start: `serverRuntime` and `frugalRuntime` in installation.ts.
- * - Two of the flags below, which cli/bin/quorumfs.js sets before it loads anything.
+ * - Two of the flags below, which cli/bin/quorumfs.js sets for all its commands.
  * - That V8 aligns certain buffers to pages: `alignedBuffer` in buffer-pool.ts.
  *
  * The image also relies on the folders of Node.js's compile cache (deploy/docker/bytecode.cjs), which its own test checks.
+ * On Node.js 20 alone, compile-cache.ts sets `--no-lazy`; cli/test/processes/start-cost.test.ts checks that.
  */
 import { Socket, type SocketConstructorOpts } from "node:net";
 
