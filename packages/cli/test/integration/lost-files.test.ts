@@ -47,6 +47,7 @@ test("a backup has all other files, names the gap, and does not displace a compl
   expect(await run("backup", "verify", local("backup"))).toMatchObject({ ...incomplete, code: 0 });
   expect(await run("backup", "restore", local("backup"), "docs", "--to", "restored")).toMatchObject(incomplete);
   expect(await readableIn("restored/dir")).toEqual(intact);
+  expect(await run("backup", "get", local("backup"), "docs/dir/13", local("13"))).toMatchObject({ code: 7 });
   const restoreOne = (name: string) => run("backup", "restore", local("backup"), `docs/dir/${name}`, "--to", "one");
   expect(await restoreOne("13")).toMatchObject({ ...incomplete, code: 7 });
   expect(await restoreOne(intact.find((name) => name > "13"))).toMatchObject({ code: 0 });

@@ -1,5 +1,5 @@
 /** Reads one file from a backup, without a cluster. */
-import { comparePaths, hasEnvelope, QuorumError } from "@quorumfs/core";
+import { comparePaths, gapOfFile, gapsOverlap, hasEnvelope, QuorumError } from "@quorumfs/core";
 import { readContents } from "./content.js";
 import { corruptError, Repository } from "./repository.js";
 import { chooseSnapshot } from "./restore.js";
@@ -23,11 +23,12 @@ export async function extractFile(
   const name = `${bucket}/${path}`;
   const repository = await Repository.open(run.place);
   const { id, snapshot } = await chooseSnapshot(repository, { snapshot: options.snapshot, part: { bucket } });
-  const page = snapshot.buckets
-    .find((saved) => saved.name === bucket)
-    ?.pages.find(({ first, last }) => comparePaths(first, path) <= 0 && comparePaths(path, last) <= 0);
+  const saved = snapshot.buckets.find((one) => one.name === bucket);
+  const page = saved?.pages.find(({ first, last }) => comparePaths(first, path) <= 0 && comparePaths(path, last) <= 0);
   const entry = page && (await repository.readPage(page)).findLast((version) => version.path === path);
   const advice = "choose another with --snapshot";
+  if (!entry && saved?.gaps?.some((gap) => gapsOverlap(gap, gapOfFile(path))))
+    throw corruptError(`${name} may have been lost before snapshot ${id} was made; ${advice}`);
   if (!entry || entry.deleteMarker) {
     throw new QuorumError({ code: "not_found", message: `snapshot ${id} has no file ${name}; ${advice}` });
   }
