@@ -40,6 +40,8 @@ interface ChannelContext {
   readonly local?: LocalSockets | undefined;
   /** The certificate with which a server in this process is called directly. */
   readonly inProcessAs?: TlsSource | undefined;
+  /** For each of its connections. Default: `callsPerConnectionMax`. */
+  readonly callsMax?: number;
 }
 
 interface StreamOptions extends CallOptions {
@@ -67,7 +69,7 @@ export class GrpcChannel implements Channel {
   readonly #inProcess: InProcessClient | undefined;
   readonly #headers: OutgoingHttpHeaders;
 
-  constructor(options: ConnectOptions, { clock, neighbors, contexts, local, inProcessAs }: ChannelContext) {
+  constructor(options: ConnectOptions, { clock, neighbors, contexts, local, inProcessAs, callsMax }: ChannelContext) {
     assert(!options.server || contexts !== undefined, "a connection over TLS needs an authority");
     this.address = options.address;
     this.#options = options;
@@ -75,7 +77,7 @@ export class GrpcChannel implements Channel {
     this.#contexts = options.server && contexts;
     const dialer = (this.#dialer = new Dialer(options, clock, this.#contexts));
     const onSilence = (): void => this.#bulk.dropSuspects();
-    const connection = { peer: options, dialer, contexts: this.#contexts, clock, neighbors, onSilence };
+    const connection = { peer: options, dialer, contexts: this.#contexts, clock, neighbors, callsMax, onSilence };
     this.#ordinary = new Connection({ ...connection, transport: GrpcJsTransport, handshakeGraceMs });
     this.#direct = new Connection({ ...connection, transport: Http2Transport });
     this.#duplexes = new Connection({

@@ -4,7 +4,7 @@ import { assert, type CancelSignal, type CancelTimer, type Clock, type ConnectOp
 import type { TlsContexts } from "@quorumfs/platform";
 import type { Dialer } from "./dialer.js";
 import { afterListening, KeepAlive } from "./keep-alive.js";
-import { answerTimeoutMs } from "./limits.js";
+import { answerTimeoutMs, callsPerConnectionMax, resetsPerConnectionMax } from "./limits.js";
 
 /** Speaks gRPC on one socket. Its session decides when that is pinged, and when it is given up. */
 export interface Transport {
@@ -28,7 +28,7 @@ export interface TransportOptions {
   readonly onUnpingable: () => void;
   readonly onCall: () => void;
   readonly onAnswer: () => void;
-  readonly onCallEnd: () => void;
+  readonly onCallEnd: (end: { readonly wasReset: boolean }) => void;
 }
 
 interface ConnectionOptions<Carrier> {
@@ -42,6 +42,8 @@ interface ConnectionOptions<Carrier> {
   readonly handshakeGraceMs?: number;
   /** How long running streams outlast a ping without an answer. Default: `answerTimeoutMs`. */
   readonly silenceMsMax?: number;
+  /** Default: `callsPerConnectionMax`. */
+  readonly callsMax?: number | undefined;
   /** Called when a ping has gone unanswered for `answerTimeoutMs`. */
   readonly onSilence?: () => void;
 }
@@ -101,9 +103,18 @@ export class Session<Carrier extends Transport> {
   #state: "connecting" | "open" | "retired" | "ended" = "connecting";
   #keepAlive: KeepAlive | undefined;
   #streams = 0;
+  #calls = 0;
+  #resets = 0;
 
   constructor(options: ConnectionOptions<Carrier>, onEnd: () => void) {
-    const { peer, dialer, contexts, clock, handshakeGraceMs } = (this.#options = options);
+    const {
+      peer,
+      dialer,
+      contexts,
+      clock,
+      handshakeGraceMs,
+      callsMax = callsPerConnectionMax,
+    } = (this.#options = options);
     this.#onEnd = onEnd;
     this.context = contexts?.context;
     this.transport = new options.transport({
@@ -120,10 +131,12 @@ export class Session<Carrier extends Transport> {
         this.#streams += 1;
         this.#onUseChanged();
         this.keepAlive?.noteCall();
+        if ((this.#calls += 1) === callsMax) this.retire();
       },
       onAnswer: () => this.keepAlive?.noteAnswer(),
-      onCallEnd: () => {
+      onCallEnd: ({ wasReset }) => {
         this.#streams -= 1;
+        if (wasReset && (this.#resets += 1) === resetsPerConnectionMax) this.retire();
         this.#onUseChanged();
       },
     });

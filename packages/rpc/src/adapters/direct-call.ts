@@ -148,8 +148,7 @@ export class DirectCalls {
 
   /**
    * The kept stream goes too, or a late answer would be taken for that of the next call. Any other is left to end by
-   * itself: most writes give up on their slowest replica, and Node.js closes a connection that keeps resetting more than
-   * 33 streams a second.
+   * itself: most writes give up on their slowest replica, and resets use a connection up.
    */
   #fail(stream: CallStream, error: Error): void {
     stream.call?.reject(error);

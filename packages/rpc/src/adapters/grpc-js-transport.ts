@@ -1,6 +1,13 @@
 import { once } from "node:events";
 import type { Socket } from "node:net";
-import { type Client, type ClientUnaryCall, connectivityState, Metadata, type ServiceError } from "@grpc/grpc-js";
+import {
+  type Client,
+  type ClientUnaryCall,
+  connectivityState,
+  Metadata,
+  type ServiceError,
+  status as Status,
+} from "@grpc/grpc-js";
 import { type CallOptions, type Method, noop, QuorumError } from "@quorumfs/core";
 import type { Transport, TransportOptions } from "./connection.js";
 import { grpcJsClient } from "./grpc-js-client.js";
@@ -187,10 +194,10 @@ export class GrpcJsTransport implements Transport {
     signal?.addEventListener("abort", cancel);
     this.#calls += 1;
     onCall();
-    running.on("metadata", onAnswer).on("status", () => {
+    running.on("metadata", onAnswer).on("status", ({ code }) => {
       signal?.removeEventListener("abort", cancel);
       this.#calls -= 1;
-      onCallEnd();
+      onCallEnd({ wasReset: code === Status.CANCELLED || code === Status.DEADLINE_EXCEEDED });
     });
   }
 

@@ -1,4 +1,10 @@
-import { type ClientHttp2Session, type ClientHttp2Stream, connect, type OutgoingHttpHeaders } from "node:http2";
+import {
+  type ClientHttp2Session,
+  type ClientHttp2Stream,
+  connect,
+  constants,
+  type OutgoingHttpHeaders,
+} from "node:http2";
 import type { Socket } from "node:net";
 import { noop } from "@quorumfs/core";
 import type { Transport, TransportOptions } from "./connection.js";
@@ -45,7 +51,9 @@ export class Http2Transport implements Transport {
     const { onCall, onAnswer, onCallEnd } = this.#options;
     const stream = this.#http2.request(headers);
     onCall();
-    return stream.once("response", onAnswer).once("close", onCallEnd);
+    const onClose = (): void =>
+      onCallEnd({ wasReset: stream.aborted || stream.rstCode !== constants.NGHTTP2_NO_ERROR });
+    return stream.once("response", onAnswer).once("close", onClose);
   }
 
   ping(onAnswer: () => void): void {

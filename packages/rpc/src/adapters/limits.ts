@@ -21,6 +21,13 @@ export const connectionWindowBytes = 8 * 1024 * 1024;
 export const sessionMemoryMbMax = 64;
 /** Concurrent calls on one connection. The SDK and peers need a dozen; the limit also applies to other gRPC clients. */
 export const concurrentStreamsMax = 256;
+/** Calls after which a client takes a new connection. HTTP/2 has ids for twice as many, and pings need some too. */
+export const callsPerConnectionMax = 2 ** 29;
+/**
+ * The same for calls that the client gives up. Node.js takes more than 1,000 resets, plus 33 a second, for an attack, and
+ * closes the connection. The calls that are still running may be reset too.
+ */
+export const resetsPerConnectionMax = 500;
 /**
  * The advertised limit on one call's decoded header names and values; identity takes about 200 bytes. Node enforces 64
  * KiB.

@@ -8,10 +8,14 @@ const descriptions = new Map([
   ["ENOTFOUND", "unknown host name"],
 ]);
 
+const expiredCertificate =
+  "a certificate has expired; check the clocks, or renew the authority (docs/SECURITY.md) and log in again";
+
 /**
  * Extracts the OS error from a library's message and puts it in plain words. For display only; no logic depends on it.
  */
 export function describeSystemError(details: string): string {
+  if (details.includes("certificate has expired")) return expiredCertificate;
   const name = /\bE[A-Z]{3,}\b/.exec(details)?.[0];
   return (name === undefined ? undefined : descriptions.get(name)) ?? details;
 }

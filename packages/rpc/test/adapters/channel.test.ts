@@ -17,6 +17,7 @@ import { ChunkServiceService, MaintenanceServiceService } from "@quorumfs/proto"
 import { turnUntil, VirtualClock } from "@quorumfs/test-support/fakes";
 import { GrpcChannel } from "../../src/adapters/channel.js";
 import { GrpcJsTransport } from "../../src/adapters/grpc-js-transport.js";
+import { resetsPerConnectionMax } from "../../src/adapters/limits.js";
 import { grpcNetwork } from "../../src/index.js";
 import { deferred } from "../support/deferred.js";
 import { count, echo } from "../support/echo.js";
@@ -39,8 +40,8 @@ let clock: VirtualClock;
 let listener: Listener;
 let channel: GrpcChannel;
 
-const channelTo = (address: string) =>
-  new GrpcChannel({ address, purpose: "bulk", identity: new Map() }, { clock, neighbors: new Set() });
+const channelTo = (address: string, limits = {}) =>
+  new GrpcChannel({ address, purpose: "bulk", identity: new Map() }, { clock, neighbors: new Set(), ...limits });
 const ask = (options = {}) => channel.unary(echo, { text: "hello" }, options);
 const poll = () => channel.unary(checkHealth, {}, {});
 
@@ -230,4 +231,48 @@ test("closing does not leave a socket behind whose data can no longer be sent", 
   channel.close();
   await Promise.all([...calls, once(socket, "close")]);
   expect(socket.destroyed).toBe(true);
+});
+
+/** Resolves when the server has the call, which it answers only on `answer`. */
+async function heldCall(options = {}) {
+  const [arrived, mayAnswer] = [deferred<void>(), deferred<void>()];
+  onEcho = () => ((onEcho = noop), arrived.resolve(), mayAnswer.promise);
+  const response = ask(options);
+  await Promise.race([arrived.promise, response]);
+  return { response, answer: mayAnswer.resolve };
+}
+
+const connectionsMade = () => sockets.length / 2;
+
+test("a connection is replaced before its stream ids run out, and its calls finish", async () => {
+  channel.close();
+  channel = channelTo(channel.address, { callsMax: 2 });
+  const held = await heldCall();
+  for (let call = 0; call < 3; call += 1) await Promise.all([ask(), poll()]);
+  expect(connectionsMade()).toBe(4);
+  held.answer();
+  expect(await held.response).toEqual({ text: "hello" });
+});
+
+test("a connection is replaced before Node.js would close it for its cancelled calls", async () => {
+  const held = await heldCall();
+  for (let call = 0; call <= resetsPerConnectionMax; call += 1) {
+    const cancel = new AbortController();
+    const { response } = await heldCall({ signal: cancel.signal });
+    cancel.abort();
+    await expect(response).rejects.toMatchObject({ code: "cancelled" });
+  }
+  await ask();
+  expect(connectionsMade()).toBe(2);
+  held.answer();
+  expect(await held.response).toEqual({ text: "hello" });
+});
+
+test("so is a connection for its cancelled streams", async () => {
+  for (let call = 0; call < resetsPerConnectionMax + 10; call += 1) {
+    const stream = channel.duplex(ChunkServiceService.writeChunk, { timeoutMs: 60_000 });
+    stream.cancel();
+    await new Promise((resolve) => stream.onEnd(resolve));
+  }
+  await turnUntil(() => connectionsMade() === 2);
 });
