@@ -1,6 +1,6 @@
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
+import { afterEach, beforeEach, describe, expect, jest, test } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
 import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
 import { createLog } from "../../src/log/adapters/process-log.js";
@@ -48,6 +48,17 @@ describe("process log", () => {
       id: 2,
       component: "datanode",
     });
+  });
+
+  test("a quiet process keeps the lines of weeks", async () => {
+    using now = jest.spyOn(Date, "now");
+    for (let day = 1; day <= 21; day += 1) {
+      now.mockReturnValue(new Date(2030, 0, day, 12).getTime());
+      const log = open("info");
+      log.info("tick");
+      await log.close();
+    }
+    expect(await lines()).toHaveLength(21);
   });
 
   test("drops events below the log level", async () => {

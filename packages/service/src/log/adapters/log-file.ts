@@ -12,6 +12,8 @@ import DailyRotateFile from "winston-daily-rotate-file";
 // A busy node logs a few MiB a day at level info. These limits keep weeks of logs, and cap an error storm.
 const fileBytesMax = "20m";
 const filesMax = 5;
+/** Each date begins a new file, so with days in it the files would hold five days at most. */
+const datePattern = "YYYY-MM";
 
 /** A file whose write has failed is opened again with the first line after this time. */
 const reopenAfterMs = 5000;
@@ -76,6 +78,7 @@ export class LogFile extends Writable {
     const file = new DailyRotateFile({
       dirname: directory,
       filename: `${name}.%DATE%`,
+      datePattern,
       extension: ".log",
       createSymlink: true,
       symlinkName: `${name}.log`,
