@@ -14,6 +14,11 @@ export type Priority = "repair" | "upkeep";
 const itemBytesMin = 32 * 1024;
 const floorBytesPerSecond = 16 * 2 ** 20;
 
+/** The time that an item may take at the lowest rate. */
+export function msAtFloorRate(bytes: number): number {
+  return (1000 * Math.max(bytes, itemBytesMin)) / floorBytesPerSecond;
+}
+
 /** On a node that is never idle, background work keeps this share of what it would do alone. */
 export const shareWhenBusy = 1 / 5;
 

@@ -17,7 +17,7 @@ import {
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
-import { shareWhenBusy } from "../../jobs/throttle.js";
+import { msAtFloorRate, shareWhenBusy } from "../../jobs/throttle.js";
 import { FileTakeover, type FileTakeoverOptions, type TakeoverResult } from "./file-takeover.js";
 import {
   type FileName,
@@ -127,14 +127,25 @@ export class RecordTakeover {
 
   async #takeAll({ files, respondents, isBusy }: RecordWindow, signal: AbortSignal): Promise<void> {
     const { jobs, onFileCopied, clock } = this.#options;
+    const workersMin = isBusy && !jobs.throttle.isFixed ? filesAtOnceWhenBusy : filesAtOnce;
+    const isCopyMissing = [...this.#remaining.values()].some(({ sources }) =>
+      sources.some((node) => !respondents.has(node)),
+    );
+    // Few files at once are slow over a long link. So a rebuild adds workers while it is behind the throttle's floor.
+    let dueAtMs = clock.nowMs();
+    const workersWanted = (): number => (isCopyMissing && clock.nowMs() > dueAtMs ? filesAtOnce : workersMin);
+    const runs: Promise<void>[] = [];
+    let workers = 0;
     let nextIndex = 0;
     const runWorker = async (): Promise<void> => {
+      workers += 1;
       let heldFiles = 0;
       for (let file = files[nextIndex++]; file && !signal.aborted; file = files[nextIndex++]) {
         const partition = this.#remaining.get(file.partition);
         if (!partition) continue;
         try {
           const bytes = await this.#take(file, partition, respondents, signal);
+          dueAtMs += msAtFloorRate(bytes === "held" ? 0 : bytes);
           if (bytes !== "held") {
             onFileCopied(bytes);
             await jobs.get("takeover").spend(bytes, signal);
@@ -145,10 +156,13 @@ export class RecordTakeover {
           const { message } = QuorumError.from(thrown);
           this.#block(file.partition, `${this.#nameOf(file)}: ${message}`);
         }
+        if (workers > workersWanted()) break;
+        if (workers < workersWanted()) runs.push(runWorker());
       }
+      workers -= 1;
     };
-    const workers = isBusy && !jobs.throttle.isFixed ? filesAtOnceWhenBusy : filesAtOnce;
-    await Promise.all(Array.from({ length: workers }, runWorker));
+    runs.push(...Array.from({ length: workersMin }, runWorker));
+    while (runs.length > 0) await Promise.all(runs.splice(0));
   }
 
   async #take(

@@ -47,6 +47,8 @@ const clientsGoneMs = 5000;
 
 /** A takeover asks only once for thousands of files, and one quiet second must not bring it back to full speed. */
 const busyMemoryMs = 10_000;
+/** Nor must a single lag, as from a garbage collection, slow all those files down. */
+const busySamplesMin = 3;
 
 /** For a node with a metadata directory: reports the store's volume as that, and the chunks' volume as its disk. */
 export function withMetadataApart(load: Load, content: Pick<ContentFiles, "space">): Load {
@@ -74,7 +76,8 @@ export class LoadMeter {
   #samples = 0;
   #records = 0;
   #isLagging = false;
-  #busyAtMs = -Infinity;
+  /** The times of the last samples that found the node busy, newest first. */
+  #busyAtMs: readonly number[] = [];
   #clientWork = { count: 0, atMs: -Infinity };
 
   constructor(options: LoadMeterOptions) {
@@ -87,9 +90,10 @@ export class LoadMeter {
     return this.#options.admission.inFlight >= busyOperations || this.#isLagging;
   }
 
-  /** Whether the node is busy, or was so a few seconds ago. */
+  /** Whether the node has been busy repeatedly in the last few seconds. */
   get wasBusy(): boolean {
-    return this.isBusy || this.#options.clock.nowMs() - this.#busyAtMs < busyMemoryMs;
+    const sinceMs = this.#busyAtMs[busySamplesMin - 1];
+    return sinceMs !== undefined && this.#options.clock.nowMs() - sinceMs < busyMemoryMs;
   }
 
   /** The load since the previous sample. */
@@ -103,7 +107,7 @@ export class LoadMeter {
     const count = admission.finished + admission.inFlight + transfers.bytesRead + transfers.bytesWritten;
     if (count !== this.#clientWork.count) this.#clientWork = { count, atMs: nowMs };
     this.#isLagging = eventLoopDelayMs >= busyDelayMs && nowMs - this.#clientWork.atMs < clientsGoneMs;
-    if (this.isBusy) this.#busyAtMs = nowMs;
+    if (this.isBusy) this.#busyAtMs = [nowMs, ...this.#busyAtMs].slice(0, busySamplesMin);
     const elapsedS = Math.max(0.001, (nowMs - this.#sampledAtMs) / 1000);
     const operationsPerSecond = (admission.finished - this.#finishedAtLastSample) / elapsedS;
     this.#sampledAtMs = nowMs;

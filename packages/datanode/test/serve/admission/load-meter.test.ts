@@ -69,11 +69,14 @@ test("the node is busy when the last sample showed event loop lag", () => {
   expect(meter.isBusy).toBe(false);
 });
 
-test("the node remembers for ten seconds that it was busy", async () => {
+test("the node remembers for ten seconds that it was busy, unless that was a single lag", async () => {
   const { meter, process, transfers, clock } = subject();
   expect(meter.wasBusy).toBe(false);
   process.eventLoopDelayMs = 25;
   transfers.bytesRead = 1;
+  meter.sample();
+  expect(meter.wasBusy).toBe(false);
+  meter.sample();
   meter.sample();
   process.eventLoopDelayMs = 3;
   await clock.advance(9000);
