@@ -3926,6 +3926,8 @@ interface ClusterStatus {
   readonly replicas: number;
   /** `off`: anyone who can reach a port has full access. `optional`: callers without TLS have full access. */
   readonly tls: "off" | "optional" | "required";
+  /** When the cluster's certificate authority ends. Absent without TLS, and if the SuperNode runs an earlier release. */
+  readonly authorityExpiresAt?: Date;
   /** Number of the layout; absent while the cluster is forming. */
   readonly layout: number | undefined;
   /** The layout change in progress, if any. */

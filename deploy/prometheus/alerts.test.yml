@@ -351,6 +351,20 @@ tests:
         exp_samples:
           - value: 2
 
+  - name: AuthorityEnding fires with 80 days left, but not with 100
+    interval: 1m
+    input_series:
+      - series: quorumfs_supernode_authority_expiry_time_seconds{instance="a"}
+        values: 6912000x10
+      - series: quorumfs_supernode_authority_expiry_time_seconds{instance="b"}
+        values: 8640000x10
+    promql_expr_test:
+      - expr: ALERTS{alertname="QuorumFSAuthorityEnding", alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: ALERTS{alertname="QuorumFSAuthorityEnding", alertstate="firing", instance="a", severity="warning"}
+            value: 1
+
   - name: DataInQuarantine fires unless the node takes everything back soon
     interval: 1m
     input_series:

@@ -227,6 +227,16 @@ export const alerts: readonly Alert[] = [
     todo: "Run `quorumfs doctor`, which says [how to go on](NODES.md#when-expiry-pauses).",
   },
   {
+    name: "AuthorityEnding",
+    severity: "warning",
+    expr: "quorumfs_supernode_authority_expiry_time_seconds - time() < 90 * 86400",
+    forAtLeast: "5m",
+    summary: "The cluster's certificate authority ends in {{ $value | humanizeDuration }}",
+    description: "After that, no node or client can connect.",
+    meaning: "The cluster's certificate authority ends within 90 days. After that, no node or client can connect.",
+    todo: "[Renew the authority](SECURITY.md#renew-the-authority).",
+  },
+  {
     name: "NodeFull",
     severity: "critical",
     expr: "quorumfs_datanode_full > 0 or increase(quorumfs_datanode_full_refusals_total[5m]) > 0",

@@ -2,6 +2,7 @@
 import { dataNodeMetrics } from "@quorumfs/datanode";
 import { gatewayMetrics } from "@quorumfs/s3-gateway";
 import {
+  declareAuthority,
   declareGroup,
   declareReadings,
   declareGateways,
@@ -33,6 +34,7 @@ function superNodeRegistry(): Registry {
   declareGroup(metrics, () => undefined);
   declareGateways(metrics, { lackingKeys: 0 });
   declareSchedules(metrics, { failing: [] });
+  declareAuthority(metrics, undefined);
   declareSites(metrics, { status: [] });
   declareReadings(metrics, {
     state: {

@@ -55,6 +55,12 @@ export const supernode: Dashboard = {
         gauge("Replicated buckets with a problem", "site_buckets_failing", "short", "buckets"),
         gauge("Gateways that lack a named key", "gateways_lacking_keys", "short", "gateways"),
         gauge("Failing snapshot schedules", "snapshot_schedules_failing", "short", "buckets"),
+        {
+          title: "Time until the authority ends",
+          kind: "lines",
+          unit: "s",
+          queries: [{ expr: `${metric("authority_expiry_time_seconds")} - time()`, legend: "left" }],
+        },
         gauge("Partitions", "partitions", "short", "{{state}}"),
         {
           title: "Partitions missing replicas",

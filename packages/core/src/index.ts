@@ -32,6 +32,7 @@ export {
   supportingActions,
   withoutPublicFolder,
 } from "./access/public-folders.js";
+export { authorityEnding } from "./access/authority-ending.js";
 export * from "./access/certificate-name.js";
 export { isRecord } from "./access/document-checks.js";
 export * from "./access/identities.js";

@@ -1,7 +1,7 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { type OwnCertificate, silentLog } from "@quorumfs/core";
 import { turnUntil, VirtualClock } from "@quorumfs/test-support/fakes";
 import { createAuthority } from "@quorumfs/test-support/supernode-internals";
@@ -48,6 +48,19 @@ describe("certificate from files", () => {
     expect([changes, source.own]).toEqual([1, second]);
     source.close();
     expect(clock.timers).toBe(0);
+  });
+
+  test("warns once a day when its end is near", async () => {
+    await write(first);
+    const [clock, warn] = [new VirtualClock(), jest.fn()];
+    const source = await certificateFromFiles({ certificateFile, keyFile, clock, log: { ...silentLog, warn } });
+    await pollOnce(clock);
+    expect(warn).not.toHaveBeenCalled();
+    jest.spyOn(clock, "wallMs").mockReturnValue(Date.now() + 3600 * 86_400_000);
+    await pollOnce(clock);
+    await pollOnce(clock);
+    expect(warn.mock.calls).toMatchObject([["tls.certificate-ending", { file: certificateFile }]]);
+    source.close();
   });
 
   test("trusts only its own certificate, not others from the same authority", async () => {

@@ -11,6 +11,7 @@ export {
 } from "./audit/audit-chain.js";
 export { RefusalAudit } from "./audit/refusal-audit.js";
 export { RefusalLimit } from "./audit/refusal-limit.js";
+export { validityOf } from "./adapters/validity.js";
 export { certificateFiles } from "./adapters/certificate-files.js";
 export { answerProof, proveAuthority, type ProvedAuthority } from "./certificates/authority-proof.js";
 export {

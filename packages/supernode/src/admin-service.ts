@@ -38,6 +38,7 @@ export interface AdminServiceOptions {
   readonly initialNodes: number;
   readonly version: string;
   readonly startedAtMs: number;
+  readonly authorityExpiresAtMs: number | undefined;
   /** Facts about this process and its host, including its wall clock. */
   readonly process: () => ProcessFacts;
 }
@@ -155,6 +156,7 @@ class AdminService {
       caller: callerKeyOf(principal, state.buckets),
       schemes: this.#schemes(principal),
       predatesSnapshots: state.predatesSnapshots || undefined,
+      authorityExpiresAtMs: this.#options.authorityExpiresAtMs,
       failingSchedules: problems.size > 0 ? { problems } : undefined,
     };
   }

@@ -1,6 +1,7 @@
 export type { KeyHolder } from "./access/data-key-routes.js";
 export { type SuperNodeConfig, superNodeConfig } from "./config.js";
 export {
+  declareAuthority,
   declareGateways,
   declareGroup,
   declareReadings,

@@ -77,11 +77,12 @@ import { Heartbeats } from "./membership/heartbeats.js";
 import { Joins } from "./membership/joins.js";
 import type { ReportedClock } from "./membership/reported-clock.js";
 import {
+  declareAuthority,
   declareGateways,
   declareReadings,
   declareSchedules,
-  type SuperNodeInstruments,
   declareSites,
+  type SuperNodeInstruments,
 } from "./metrics.js";
 import { relayedNodes } from "./cluster/relay.js";
 import { Reseeder } from "./reseed/reseeder.js";
@@ -307,6 +308,8 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   declareSites(gauges, sites);
   const scheduler = new SnapshotScheduler({ ...snapshotOptions, snapshots, settingsOf, sites });
   declareSchedules(gauges, scheduler);
+  const authorityExpiresAtMs = tlsMode === "off" ? undefined : authority?.expiresAtMs;
+  declareAuthority(gauges, authorityExpiresAtMs);
   const confirmations = new KeyConfirmations({ clock, log });
   const relaysTo = () => relayedNodes(state, { address: address(), hostName: options.hostName });
   const routes = [
@@ -332,6 +335,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       initialNodes,
       version,
       startedAtMs: clock.wallMs(),
+      authorityExpiresAtMs,
       process: () => ({ wallMs: clock.machine.wallMs(), ...(options.processFacts?.() ?? noProcessFacts) }),
     }),
     ...settingsRoutes(settings),

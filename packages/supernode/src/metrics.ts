@@ -171,6 +171,14 @@ export function declareSchedules(metrics: Gauges, scheduler: { readonly failing:
   });
 }
 
+export function declareAuthority(metrics: Gauges, expiresAtMs: number | undefined): void {
+  metrics.gauge({
+    name: "quorumfs_supernode_authority_expiry_time_seconds",
+    help: "When the cluster's certificate authority ends, in seconds since 1970.",
+    read: () => (expiresAtMs === undefined ? undefined : expiresAtMs / 1000),
+  });
+}
+
 function declareNodes(metrics: Gauges, { state, heartbeats }: SuperNodeReadings): void {
   metrics.gauge({
     name: "quorumfs_supernode_nodes",

@@ -172,6 +172,15 @@ groups:
           summary: DataNode {{ $labels.node }} is not sure of the time
           description: No majority of machines agrees on the time, or the clock of the only machine has leapt.
           runbook_url: docs/ALERTS.md#quorumfsexpirypaused
+      - alert: QuorumFSAuthorityEnding
+        expr: quorumfs_supernode_authority_expiry_time_seconds - time() < 90 * 86400
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The cluster's certificate authority ends in {{ $value | humanizeDuration }}
+          description: After that, no node or client can connect.
+          runbook_url: docs/ALERTS.md#quorumfsauthorityending
       - alert: QuorumFSNodeFull
         expr: quorumfs_datanode_full > 0 or increase(quorumfs_datanode_full_refusals_total[5m]) > 0
         for: 1m

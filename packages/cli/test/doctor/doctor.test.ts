@@ -18,6 +18,9 @@ import { MemoryCluster } from "../fakes/memory-cluster.js";
 
 const gib = 1024 ** 3;
 const nowMs = 1_000_000_000;
+const authorityFor = ({ days }) => ({
+  status: { tls: "required", authorityExpiresAt: new Date(nowMs + days * 86_400_000) },
+});
 const allButPayroll = { Effect: "Allow", Action: "s3:*", NotResource: "arn:aws:s3:::payroll/*" };
 
 const sync: SyncInfo = {
@@ -311,6 +314,8 @@ describe("doctor: checks", () => {
       "warning",
       /than they would in MinIO: policy old$/,
     ],
+    ["an authority with months left", authorityFor({ days: 80 }), "tls", "warning", /expires within 80 days/],
+    ["an authority with hours left", authorityFor({ days: 0.1 }), "tls", "error", /expires within 1 day,/],
     ["plaintext not used any more", { status: { tls: "optional" } }, "tls", "warning", /nobody uses it/],
     [
       "node down",

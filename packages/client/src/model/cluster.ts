@@ -25,6 +25,8 @@ export interface ClusterStatus {
   readonly replicas: number;
   /** `off`: anyone who can reach a port has full access. `optional`: callers without TLS have full access. */
   readonly tls: "off" | "optional" | "required";
+  /** When the cluster's certificate authority ends. Absent without TLS, and if the SuperNode runs an earlier release. */
+  readonly authorityExpiresAt?: Date;
   /** Number of the layout; absent while the cluster is forming. */
   readonly layout: number | undefined;
   /** The layout change in progress, if any. */
@@ -67,6 +69,7 @@ export function toClusterStatus(response: GetStatusResponse): ClusterStatus {
     }),
     replicas: cluster.replicas,
     tls: tlsModes[cluster.tls] ?? "required",
+    ...(response.authorityExpiresAtMs !== undefined && { authorityExpiresAt: wallDate(response.authorityExpiresAtMs) }),
     layout: cluster.layout?.number,
     change: response.change && toLayoutChange(response.change),
     nodes: cluster.nodes.map(toNodeInfo).sort((a, b) => a.id - b.id),

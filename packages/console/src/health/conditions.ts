@@ -1,6 +1,6 @@
 /** The state of machines and of the cluster, in sentences. */
 import type { ClusterStatus } from "@quorumfs/client";
-import { countText, durationText } from "@quorumfs/core";
+import { authorityEnding, countText, durationText } from "@quorumfs/core";
 import { deadMachines } from "@quorumfs/diagnostics";
 import type { ClusterView, Condition, ConditionLevel } from "../api/index.js";
 import type { Machine } from "./machines.js";
@@ -17,10 +17,11 @@ export function clusterConditions(facts: {
   readonly machines: readonly Machine[];
   readonly availability: Availability;
   readonly services: Services;
+  readonly wallMs: number;
 }): Pick<ClusterView, "headline" | "conditions"> {
   const { status, availability, services } = facts;
   const obstacles = (status.change?.obstacles ?? []).map((text): Condition => ({ level: "warning", text }));
-  const problems = worstFirst([...processProblems(facts), ...obstacles]);
+  const problems = worstFirst([...processProblems(facts), ...obstacles, ...endingAuthority(status, facts.wallMs)]);
   if (availability.headline) {
     return { headline: availability.headline, conditions: worstFirst([...availability.conditions, ...problems]) };
   }
@@ -31,6 +32,14 @@ export function clusterConditions(facts: {
   const moreText = problems.length > 1 ? ` ${countText(problems.length - 1, "more problem")}.` : "";
   const text = `${worst.text}${moreText} All ${status.ready ? "" : "your "}buckets work.`;
   return { headline: { level: "warning", text }, conditions };
+}
+
+function endingAuthority({ authorityExpiresAt }: ClusterStatus, wallMs: number): readonly Condition[] {
+  const ending = authorityExpiresAt && authorityEnding({ expiresAtMs: authorityExpiresAt.getTime(), wallMs });
+  if (!ending) return [];
+  return [
+    { level: ending.stage === "near" ? "warning" : "error", text: toSentence(`${ending.message}; ${ending.advice}`) },
+  ];
 }
 
 /** A machine that has failed as a whole gets one message, instead of one for each of its processes. */

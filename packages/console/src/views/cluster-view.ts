@@ -27,7 +27,7 @@ export function clusterView(facts: {
     ready: status.ready,
     replicas: status.replicas,
     layout: status.layout ?? null,
-    ...clusterConditions({ status, machines, availability, services }),
+    ...clusterConditions({ status, machines, availability, services, wallMs: nowMs }),
     nodes: status.nodes.map(nodeView),
     machines: machines.map((machine) => ({ ...machine.view, summary: machineSummary(machine) })),
     outages: availability.outages,

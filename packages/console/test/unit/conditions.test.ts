@@ -5,14 +5,15 @@ import { NodeTrends } from "../../src/health/node-trends.js";
 import { availabilityOf } from "../../src/health/outages.js";
 
 /** Three machines with two DataNodes, a SuperNode and a gateway each. @param down the addresses of what is down */
-function messages(down: RegExp, condition: string): readonly string[] {
+function messages(down: RegExp, condition: string, authorityExpiresAt?: Date): readonly string[] {
   const hosts = ["n1", "n2", "n3"];
   const at = (address: string) => ({ address, state: down.test(address) ? "down" : "up" });
   const nodes = hosts
     .flatMap((host) => [7001, 7002].map((port) => ({ ...at(`${host}.lan:${port}`), machine: host })))
     .map((node, index) => ({ ...node, id: index + 1, role: "active", stateSince: new Date(0) }));
   const { conditions } = clusterConditions({
-    status: { ready: true, layout: 1, condition, nodes },
+    status: { ready: true, layout: 1, condition, nodes, authorityExpiresAt },
+    wallMs: 0,
     machines: machinesOf(nodes, { partitions: [], trends: new NodeTrends(), nowMs: 0 }),
     availability: {},
     services: {
@@ -49,4 +50,10 @@ test("a bucket at its quota is not said to work", () => {
     level: "warning",
     text: "Bucket logs cannot be written: the quota is reached. The other bucket works.",
   });
+});
+
+test("the end of the authority is announced 90 days ahead", () => {
+  const withDaysLeft = (days: number) => messages(/^$/, "ready", new Date(days * 86_400_000));
+  expect(withDaysLeft(91)).toEqual([]);
+  expect(withDaysLeft(90)).toEqual([expect.stringContaining("The certificate authority expires within 90 days")]);
 });

@@ -1,10 +1,10 @@
-/** Warns if anyone who can reach the cluster may use it without authenticating. */
-import { isLoopback } from "@quorumfs/core";
+/** Warns if anyone who can reach the cluster may use it without authenticating, or if its authority ends soon. */
+import { authorityEnding, isLoopback } from "@quorumfs/core";
 import { activeNodes, type Facts } from "./facts.js";
-import { type CheckResult, faultsOrOk, ok, warning } from "./finding.js";
+import { type CheckResult, error, faultsOrOk, ok, warning } from "./finding.js";
 
 export function checkTls(facts: Facts): readonly CheckResult[] {
-  const { status, endpoints, plaintextCallers } = facts;
+  const { status, endpoints } = facts;
   switch (status.tls) {
     case "off": {
       const addresses = [...endpoints, ...activeNodes(facts).map(({ address }) => address)];
@@ -16,23 +16,25 @@ export function checkTls(facts: Facts): readonly CheckResult[] {
         ),
       ];
     }
-    case "optional": {
-      const callers = [...new Set(plaintextCallers.map(({ address, node }) => callerText(address, node)))];
-      if (callers.length === 0) {
-        return [
-          warning("plaintext is still accepted, but nobody uses it", "restart the SuperNode with --tls required"),
-        ];
-      }
-      return callers.map((caller) =>
-        warning(
-          `${caller} does not use TLS yet`,
-          "log in there with `quorumfs login`, or restart the node with --join",
-        ),
-      );
-    }
+    case "optional":
+      return [...endingAuthority(facts), ...plaintextUse(facts)];
     case "required":
-      return faultsOrOk(plainGateways(facts), "required");
+      return faultsOrOk([...endingAuthority(facts), ...plainGateways(facts)], "required");
   }
+}
+
+function endingAuthority({ status: { authorityExpiresAt }, nowMs }: Facts): readonly CheckResult[] {
+  const ending = authorityExpiresAt && authorityEnding({ expiresAtMs: authorityExpiresAt.getTime(), wallMs: nowMs });
+  return ending ? [(ending.stage === "near" ? warning : error)(ending.message, ending.advice)] : [];
+}
+
+function plaintextUse({ plaintextCallers }: Facts): readonly CheckResult[] {
+  const callers = [...new Set(plaintextCallers.map(({ address, node }) => callerText(address, node)))];
+  if (callers.length === 0) {
+    return [warning("plaintext is still accepted, but nobody uses it", "restart the SuperNode with --tls required")];
+  }
+  const advice = "log in there with `quorumfs login`, or restart the node with --join";
+  return callers.map((caller) => warning(`${caller} does not use TLS yet`, advice));
 }
 
 function plainGateways({ gateways = [] }: Facts): readonly CheckResult[] {

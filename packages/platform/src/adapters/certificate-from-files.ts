@@ -31,6 +31,9 @@ export interface CertificateFromFiles extends TlsSource {
  * watcher may miss.
  */
 const pollEveryMs = 10_000;
+/** The last part of a certificate's life. Tools that renew it do so well before. */
+const warnedFraction = 1 / 10;
+const warnEveryMs = 24 * 60 * 60 * 1000;
 
 /**
  * Loads a certificate, such as a publicly trusted one, and reloads it soon after the files change.
@@ -44,7 +47,16 @@ export async function certificateFromFiles(options: CertificateFromFilesOptions)
   let lastLoggedReason = "";
   let isClosed = false;
   let cancel: CancelTimer;
+  let warnedAtMs = -Infinity;
+  const warnOfEnd = (): void => {
+    const { validFrom, validTo } = new X509Certificate(currentPair.chain);
+    const [fromMs, toMs] = [Date.parse(validFrom), Date.parse(validTo)];
+    if (toMs - clock.wallMs() > (toMs - fromMs) * warnedFraction || clock.nowMs() - warnedAtMs < warnEveryMs) return;
+    warnedAtMs = clock.nowMs();
+    log.warn("tls.certificate-ending", { file: certificateFile, reason: `it is valid until ${validTo}; replace it` });
+  };
   const poll = async (): Promise<void> => {
+    warnOfEnd();
     try {
       const loadedPair = await readPair(options);
       lastLoggedReason = "";

@@ -1,15 +1,15 @@
 /** What happens to `quorumfs-server` on a home server: its clock steps, and its drive is a pool of disks. */
-import { execFileSync } from "node:child_process";
-import { randomBytes } from "node:crypto";
+import { execFileSync, execSync } from "node:child_process";
+import { randomBytes, X509Certificate } from "node:crypto";
 import { existsSync } from "node:fs";
-import { mkdir, mkdtemp, rename, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeAll, beforeEach, expect, jest } from "@jest/globals";
 import { GetObjectCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { binary, buildOnce, buildTimeoutMs, isInstalled, Program, waitUpTo } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, connectAs, isInstalled, Program, waitUpTo } from "@quorumfs/test-support";
 import { testIf } from "@quorumfs/test-support/needs";
 
 jest.setTimeout(600_000);
@@ -55,20 +55,25 @@ async function mountPool(options: string): Promise<Disposable> {
   return { [Symbol.dispose]: () => void execFileSync("umount", ["--lazy", pathOf("drive")]) };
 }
 
+const setClock = (offset: string) =>
+  writeFile(pathOf("next"), offset).then(() => rename(pathOf("next"), pathOf("clock")));
+
+async function launchAt(offset: string): Promise<Program> {
+  await setClock(offset);
+  return launch({
+    LD_PRELOAD: execFileSync("faketime", ["-m", "-f", "+0", "printenv", "LD_PRELOAD"], { encoding: "utf8" }).trim(),
+    FAKETIME_TIMESTAMP_FILE: pathOf("clock"),
+    FAKETIME_CACHE_DURATION: "1",
+    FAKETIME_DONT_FAKE_MONOTONIC: "1",
+    FAKETIME_FORCE_MONOTONIC_FIX: "0",
+    NO_FAKE_STAT: "1",
+  });
+}
+
 clockTest(
   "a server whose clock steps 40 days forward renews its certificates, and serves without a restart",
   async () => {
-    const setClock = (offset: string) =>
-      writeFile(pathOf("next"), offset).then(() => rename(pathOf("next"), pathOf("clock")));
-    await setClock("-40d");
-    await using server = launch({
-      LD_PRELOAD: execFileSync("faketime", ["-m", "-f", "+0", "printenv", "LD_PRELOAD"], { encoding: "utf8" }).trim(),
-      FAKETIME_TIMESTAMP_FILE: pathOf("clock"),
-      FAKETIME_CACHE_DURATION: "1",
-      FAKETIME_DONT_FAKE_MONOTONIC: "1",
-      FAKETIME_FORCE_MONOTONIC_FIX: "0",
-      NO_FAKE_STAT: "1",
-    });
+    await using server = await launchAt("-40d");
     await server.said(/^ready /m);
     await setClock("+0");
     for (const role of ["datanode", "s3"])
@@ -79,6 +84,30 @@ clockTest(
     expect(server.stderr).not.toContain("process-exited");
   },
 );
+
+clockTest("after ten years, a server says that its authority has ended, and serves once that is renewed", async () => {
+  {
+    await using first = await launchAt("-3700d");
+    await first.said(/^ready /m);
+  }
+  {
+    await using refused = launch();
+    await refused.said("the certificate authority has expired; renew it");
+  }
+  const cwd = pathOf("drive/_quorumfs/supernode/authority");
+  execSync("openssl x509 -in certificate.pem -signkey private-key.pem -days 60 -out new; cp new certificate.pem", {
+    cwd,
+  });
+  await using server = launch();
+  await expectToServe();
+  expect(server.stderr).toContain("the certificate authority expires within 60 days");
+
+  const expiresAtMs = Date.parse(new X509Certificate(await readFile(join(cwd, "new"))).validTo);
+  await using admin = await connectAs(`127.0.0.1:${port}`, { accessKey: "minioadmin", secretKey: "minioadmin" });
+  expect((await admin.status()).authorityExpiresAt?.getTime()).toBe(expiresAtMs);
+  const metrics = await (await fetch(`http://127.0.0.1:${port + 80}/metrics`)).text();
+  expect(metrics).toContain(`quorumfs_supernode_authority_expiry_time_seconds ${expiresAtMs / 1000}`);
+});
 
 poolTest("on mergerfs without shared mappings, the server names the option with which it then serves", async () => {
   {

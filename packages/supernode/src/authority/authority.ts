@@ -12,6 +12,7 @@ import {
   type IssuedCertificate,
   makeJoinToken,
   type TokenKind,
+  validityOf,
 } from "@quorumfs/security";
 
 export interface AuthorityOptions {
@@ -50,6 +51,11 @@ export class Authority {
   /** The authority's certificate, in PEM. */
   get certificate(): string {
     return this.#options.own.chain;
+  }
+
+  /** No certificate that it issues outlasts this. */
+  get expiresAtMs(): number {
+    return validityOf(this.certificate).toMs;
   }
 
   async issue({ role, id, hosts, publicKey, days = nodeCertificateDays }: IssueOptions): Promise<IssuedCertificate> {

@@ -1,4 +1,12 @@
-import { type Clock, type Log, type OwnCertificate, QuorumError, type Random, type TlsSource } from "@quorumfs/core";
+import {
+  authorityEnding,
+  type Clock,
+  type Log,
+  type OwnCertificate,
+  QuorumError,
+  type Random,
+  type TlsSource,
+} from "@quorumfs/core";
 import { CertificateKeeper, newCertificateKeys } from "@quorumfs/security";
 import { Authority } from "./authority.js";
 
@@ -78,7 +86,11 @@ export class SuperNodeTls implements TlsSource {
     const { files, hosts, random, log } = this.#options;
     const own = await this.#authorityFor(clusterId);
     const authority = new Authority({ own, clusterId, clock, random });
-    const renew = (publicKey: Uint8Array) => authority.issue({ role: "supernode", hosts, publicKey });
+    const renew = (publicKey: Uint8Array) => {
+      const ending = authorityEnding({ expiresAtMs: authority.expiresAtMs, wallMs: clock.wallMs() });
+      if (ending) log.warn("tls.authority-ending", { reason: `${ending.message}; ${ending.advice}` });
+      return authority.issue({ role: "supernode", hosts, publicKey });
+    };
     const { privateKey, publicKey } = newCertificateKeys();
     const certificate = { ...(await renew(publicKey)), privateKey };
     // A new certificate is issued at each start, so there is nothing to store.

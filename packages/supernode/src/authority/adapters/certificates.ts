@@ -25,7 +25,7 @@ import { type CertificateName, certificateLeewayMs, formatCertificateName, type 
 const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 const dayMs = 24 * 60 * 60 * 1000;
 const authorityDays = 3650;
-/** An authority cannot be replaced, so it must be valid even if the clock was ahead when it was created. */
+/** An authority is hard to replace, so it must be valid even if the clock was ahead when it was created. */
 const authorityFromMs = Date.UTC(2020, 0);
 
 /** Creates a self-signed certificate authority for a cluster. */

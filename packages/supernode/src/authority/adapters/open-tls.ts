@@ -1,12 +1,20 @@
 import { hostname } from "node:os";
 import { join } from "node:path";
-import { addressOf, type Clock, invalidArgument, type Log, type Random } from "@quorumfs/core";
+import {
+  addressOf,
+  authorityEnding,
+  type Clock,
+  invalidArgument,
+  type Log,
+  QuorumError,
+  type Random,
+} from "@quorumfs/core";
 import { doubledFile, privateFile } from "@quorumfs/platform";
 import { grpcNetwork } from "@quorumfs/rpc";
-import { certificateHosts, fetchSharedAuthority, formatLogin, type Login } from "@quorumfs/security";
+import { certificateHosts, fetchSharedAuthority, formatLogin, type Login, validityOf } from "@quorumfs/security";
 import { isLoopback } from "@quorumfs/service/http";
 import type { SuperNode } from "../../supernode.js";
-import { SuperNodeTls } from "../supernode-tls.js";
+import { type AuthorityFiles, SuperNodeTls } from "../supernode-tls.js";
 import { type TlsSetting, tlsSettingFor, type TlsSettings } from "../tls-setting.js";
 import { authorityFiles } from "./authority-files.js";
 
@@ -70,9 +78,19 @@ export async function openTls(options: {
         "then add the others with a token from `quorumfs supernode token`",
     );
   }
+  if (tlsMode === "required") await refuseEndedAuthority(files, clock.wallMs());
   if (remembered !== tlsMode) await modeFile.write(`${tlsMode}\n`);
   const hosts = certificateHosts([host, advertise.replace(/:\d+$/, ""), ...names]);
   return { tlsMode, tls: new SuperNodeTls({ files, hosts, clock, random, log }) };
+}
+
+/** Nobody could connect. The error is a temporary one, because the clock may be wrong. */
+async function refuseEndedAuthority(files: AuthorityFiles, wallMs: number): Promise<void> {
+  const stored = await files.read();
+  const ending = stored && authorityEnding({ expiresAtMs: validityOf(stored.own.chain).toMs, wallMs });
+  if (ending?.stage !== "ended") return;
+  const message = `${files.directory}: ${ending.message}; ${ending.advice}, or correct this machine's clock`;
+  throw new QuorumError({ code: "unavailable", message });
 }
 
 /** Writes the first administrator's login to a file that only its owner can read. */

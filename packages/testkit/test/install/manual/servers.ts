@@ -140,6 +140,17 @@ export function describeServers(installation: Installation): void {
       expect(await admin("quorumfs status")).toContain("N = 3");
     });
 
+    step("docs/SECURITY.md", "-out renewed.pem", "renew the authority's certificate", admin);
+
+    step("docs/SECURITY.md", "cp renewed.pem", "start with it, while the old login keeps working", async (block) => {
+      const [machines, input] = [[host(11), host(12), host(13)], await host(11).run("cat renewed.pem")];
+      await Promise.all(machines.map((one) => one.run("cat > renewed.pem; systemctl stop quorumfs-server", { input })));
+      await Promise.all(machines.map((one) => one.run(block).then(() => ready(one))));
+      await expectServing(host(13));
+      await admin("quorumfs login 10.0.0.11 --secret-file secret");
+      expect(await admin("cat .config/quorumfs/logins/10.0.0.11* | jq -r .authority")).toContain(input.trim());
+    });
+
     notRun("docs/NODES.md", "--disks /mnt", "needs disks; processes/disks.test.ts runs it on directories");
     notRun("docs/NODES.md", "quorumfs token > /mnt", "needs disks; processes/disks.test.ts runs it on directories");
 

@@ -447,7 +447,11 @@ export interface GetStatusResponse {
     | FailingSchedules
     | undefined;
   /** The cluster is from a release without snapshots, and its first one would end the way back to that release. */
-  predatesSnapshots?: boolean | undefined;
+  predatesSnapshots?:
+    | boolean
+    | undefined;
+  /** When the certificate of the cluster's authority ends. Absent while TLS is off. */
+  authorityExpiresAtMs?: number | undefined;
 }
 
 /** The snapshot schedules whose last attempt has failed. */
@@ -4424,6 +4428,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     outdated: undefined,
     failingSchedules: undefined,
     predatesSnapshots: undefined,
+    authorityExpiresAtMs: undefined,
   };
 }
 
@@ -4467,6 +4472,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.predatesSnapshots !== undefined) {
       writer.uint32(336).bool(message.predatesSnapshots);
+    }
+    if (message.authorityExpiresAtMs !== undefined) {
+      writer.uint32(480).uint64(message.authorityExpiresAtMs);
     }
     return writer;
   },
@@ -4588,6 +4596,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             message.predatesSnapshots = reader.bool();
             continue;
           }
+          case 60: {
+            if (tag !== 480) {
+              break;
+            }
+
+            message.authorityExpiresAtMs = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4630,6 +4646,7 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
       ? FailingSchedules.fromPartial(object.failingSchedules)
       : undefined;
     message.predatesSnapshots = object.predatesSnapshots ?? undefined;
+    message.authorityExpiresAtMs = object.authorityExpiresAtMs ?? undefined;
     return message;
   },
 };
