@@ -15,9 +15,14 @@ interface ProcessResult {
   readonly stderr: string;
 }
 
-export function run(args: string, signalOnOutput?: { readonly text: string; readonly signal: NodeJS.Signals }) {
+export function run(
+  args: string,
+  signalOnOutput?: { readonly text: string; readonly signal: NodeJS.Signals },
+  launcher: readonly string[] = [],
+) {
   return new Promise<ProcessResult>((resolve, reject) => {
-    const child = spawn(process.execPath, [program, ...args.split(" ")], { stdio: ["ignore", "pipe", "pipe"] });
+    const [command, ...rest] = [...launcher, process.execPath, program, ...args.split(" ")];
+    const child = spawn(command, rest, { stdio: ["ignore", "pipe", "pipe"] });
     let [stdout, stderr] = ["", ""];
     let signalled = false;
     child.stdout.setEncoding("utf8").on("data", (text: string) => (stdout += text));
@@ -55,8 +60,8 @@ export async function survive(flags: string): Promise<NemesisReport> {
 }
 
 /** Runs `daily` or `network`. @returns the names of the steps that have passed */
-export async function passedIn(command: string): Promise<readonly string[]> {
-  const { code, stdout, stderr } = await run(`${command} --seed ${seed}`);
+export async function passedIn(command: string, launcher: readonly string[] = []): Promise<readonly string[]> {
+  const { code, stdout, stderr } = await run(`${command} --seed ${seed}`, undefined, launcher);
   if (code !== 0) throw new Error(`nemesis exited with ${code}:\n${stderr}`);
   return Object.keys(JSON.parse(stdout).passed);
 }

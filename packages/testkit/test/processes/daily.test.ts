@@ -14,11 +14,13 @@ const runs = isSoak
     ]
   : [["one machine", "--brief --without rest"]];
 
+const withFewFiles = ["prlimit", "--nofile=1024"];
+
 testOnVolume.each(runs)(
   `in daily use of %s, answers match the model, df adds up, and doctor tells the truth (seed ${seed})`,
   async (_, flags) => {
     const names = [...operations, ...(flags.includes("--second-site") ? siteOperations : [])].map(({ name }) => name);
-    expect(await passedIn(`daily ${flags}`)).toEqual(expect.arrayContaining([...names, "delete-all"]));
+    expect(await passedIn(`daily ${flags}`, withFewFiles)).toEqual(expect.arrayContaining([...names, "delete-all"]));
   },
   1_200_000,
 );
