@@ -20,6 +20,8 @@ test(
     const cluster = await startCluster({ nodes: 3, zones: ["a", "b", "c"], console: {} });
     try {
       const client = await cluster.client();
+      // The page counts what is stored when it opens, and on a busy machine only rarely after that.
+      for (let index = 0; index < 50; index++) await client.put(`files/builds/${index}.tar`, Buffer.alloc(4096));
       const { page, problems } = await openPage(browser, { viewport: { width: 1280, height: 480 } });
       await page.goto(`${cluster.consoleUrl}/#/overview`);
       await page.getByText("1 min", { exact: true }).click();
