@@ -71,6 +71,7 @@ const commands = [
       "quorumfs-supernode": "supernode/bin.js",
       "quorumfs-datanode": "../../datanode/dist/bin.js",
       "quorumfs-s3": "../../s3-gateway/dist/bin.js",
+      "quorumfs-s3-thread": "../../s3-gateway/dist/threads/adapters/bin.js",
       ...compileCache,
     },
   },

@@ -468,6 +468,8 @@ declare class Histogram implements HistogramCounts {
   get count(): number;
   /** @param value in the metric's base unit; NaN is ignored */
   observe(value: number): void;
+  /** Adds what another histogram with the same bounds has counted. */
+  add({ counts, sum }: HistogramCounts): void;
 }
 type Labels<Name extends string = string> = Readonly<Record<Name, string>>;
 /** The arguments that select a series: none if the metric has no labels, otherwise a value for each label. */

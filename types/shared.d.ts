@@ -2757,12 +2757,14 @@ interface GatewayInfo {
   readonly settings?: Readonly<Record<string, string>> | undefined;
   /** Whether it listens on all addresses of its machine. Present together with `settings`. */
   readonly listensEverywhere?: boolean | undefined;
+  /** Cores that it leaves unused because its Node.js cannot move connections between threads; absent if none. */
+  readonly idleCores?: number | undefined;
   /** If it has not reported to the present leader: when that took over. */
   readonly lastSeenAt: WallDate;
 }
 interface GatewayReport extends Pick<
   GatewayInfo,
-  "address" | "url" | "version" | "fault" | "keyServiceFault" | "settings" | "listensEverywhere"
+  "address" | "url" | "version" | "fault" | "keyServiceFault" | "settings" | "listensEverywhere" | "idleCores"
 > {
   /** The names of the access keys that were used since the last report. */
   readonly usedKeys: readonly string[];

@@ -9,7 +9,7 @@ const { enableCompileCache, getCompileCacheDir } = process.getBuiltinModule("nod
 const { basename, join } = process.getBuiltinModule("node:path");
 const { isMainThread } = process.getBuiltinModule("node:worker_threads");
 
-// A thread does not know its script yet. Only one kind has much code.
+// A thread does not know its script yet. Those with much code all load the server's files.
 const command = !isMainThread ? "quorumfs-storage" : basename(process.argv[1] ?? "none", ".js");
 const cached = join(__dirname, "../../bytecode", command);
 

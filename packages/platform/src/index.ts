@@ -27,7 +27,14 @@ export {
 export { parseKeyText, readKey, readKeyFile } from "./adapters/key-source.js";
 export { isInTheWay, isMissing, isNodeError, localError } from "./adapters/local-error.js";
 export { isMemoryScarce, memoryLimitBytes, withinMemoryLimit } from "./adapters/memory-limit.js";
-export { compactHeap, deviceSocket, garbageCollector, setOnRead, setV8Flag } from "./adapters/node-internals.js";
+export {
+  canTransferSockets,
+  compactHeap,
+  deviceSocket,
+  garbageCollector,
+  setOnRead,
+  setV8Flag,
+} from "./adapters/node-internals.js";
 export { outerAddress } from "./adapters/outer-address.js";
 export { requireOwnData } from "./adapters/own-data.js";
 export { LocalSockets } from "./adapters/local-sockets.js";

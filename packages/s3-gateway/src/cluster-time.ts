@@ -8,13 +8,14 @@ const askSoonMs = 10_000;
 /**
  * A clock that follows the cluster's time until `signal` aborts, so that a gateway on a machine with a wrong clock does
  * not refuse every signature, or honor expired ones. While the cluster's time is unknown, it shows the machine's.
+ * `asked` resolves when the first question has been answered, or has failed.
  */
 export function followClusterTime(options: {
   readonly time: Pick<QuorumFs["time"], "now">;
   readonly machine: Clock;
   readonly log: Log;
   readonly signal: AbortSignal;
-}): Clock {
+}): Clock & { readonly asked: Promise<unknown> } {
   const { time, machine, log, signal } = options;
   const clock = new ClusterClock(machine, clockToleranceMs);
   let wasWrong = false;
@@ -33,12 +34,14 @@ export function followClusterTime(options: {
       return QuorumError.from(thrown).code === "permission_denied" ? askEveryMs : askSoonMs;
     }
   };
+  const asked = ask();
   const follow = async (): Promise<void> => {
-    while (!signal.aborted) {
+    for (let asking = asked; ; asking = ask()) {
       const wait = watchForStep(machine);
-      await wait(await ask(), signal);
+      await wait(await asking, signal);
+      if (signal.aborted) return;
     }
   };
   void follow();
-  return clock;
+  return Object.assign(clock, { asked });
 }

@@ -1,6 +1,7 @@
 import { resolve } from "node:path";
 import type { ChunkCacheOptions } from "@quorumfs/client";
 import { invalidArgument, type KmsSettings, parseBytes, parseDuration, parseIpRange } from "@quorumfs/core";
+import { canTransferSockets } from "@quorumfs/platform";
 import { parseJoin, parseTlsNames } from "@quorumfs/security";
 import {
   type FlagValues,
@@ -115,6 +116,7 @@ function checkDomain(domain: string): string {
 
 const superNodeDefault = "127.0.0.1:7000";
 const processesMax = 64;
+const threadsMax = 64;
 /** Not 9100, which node_exporter uses on most machines and would be scraped instead. */
 const metricsPortDefault = 7180;
 
@@ -171,7 +173,12 @@ export const flags = {
     defaultDescription: "none",
     describe: "URL or :PORT of the console, to which a browser that opens the S3 port is sent",
   },
-  processes: { type: "number", default: 1, describe: "Number of processes that share the port; one uses one core" },
+  processes: { type: "number", default: 1, describe: "Processes that share the port, in place of --s3-threads" },
+  "s3-threads": {
+    type: "string",
+    default: "auto",
+    describe: "Threads that serve S3; auto follows the load, within the cores and memory. Above 1 needs Node.js 26",
+  },
   domain: {
     type: "string",
     array: true,
@@ -268,6 +275,7 @@ export interface BinaryConfig extends LogConfig {
   readonly endpoints: readonly string[];
   readonly tls: GatewayTlsSettings;
   readonly processes: number;
+  readonly threads: number | "auto";
   readonly pinWrites: boolean;
   readonly chunkCache: ChunkCacheOptions | undefined;
   /** `anyPortDoes` is set if the port is only the default; a free port is then used if it is taken. */
@@ -313,6 +321,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
       names: parseTlsNames(values["tls-name"]),
     },
     processes,
+    threads: threadsOf(values["s3-threads"], processes),
     pinWrites: values["pin-writes"],
     chunkCache: chunkCacheOf(values),
     metrics: metricsPort === undefined ? undefined : { host: values["metrics-host"], port: metricsPort, anyPortDoes },
@@ -320,6 +329,23 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
     socketDirectory: values["socket-dir"] ? resolve(values["socket-dir"]) : undefined,
     ...logConfigOf(values),
   };
+}
+
+/** @throws QuorumError `invalid_argument` */
+export function threadsOf(text: string, processes: number): number | "auto" {
+  if (text === "auto") return text;
+  const threads = Number(text);
+  if (!Number.isInteger(threads) || threads < 1 || threads > threadsMax) {
+    throw invalidArgument(`--s3-threads must be auto or a whole number from 1 to ${threadsMax}, got ${text}`);
+  }
+  if (threads > 1 && processes > 1) throw invalidArgument("--s3-threads cannot be combined with several S3 processes");
+  if (threads > 1 && !canTransferSockets()) {
+    throw invalidArgument(
+      "this Node.js cannot move connections between threads, as --s3-threads needs; " +
+        "use the latest Node.js 26, or --s3-processes (quorumfs-s3: --processes)",
+    );
+  }
+  return threads;
 }
 
 /** A join token also contains a SuperNode's address. */

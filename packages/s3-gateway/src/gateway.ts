@@ -1,7 +1,6 @@
-/** Assembles a gateway from a cluster connection, the access keys and an HTTP server. */
+/** Assembles a gateway from a cluster connection, the access keys and its ports. */
 import { setMaxListeners } from "node:events";
-import { hostname } from "node:os";
-import { addressOf, type Clock, type Log, parseIpRange, type Random, type TlsSource } from "@quorumfs/core";
+import { addressOf, type Clock, type Log, type Random, type TlsSource } from "@quorumfs/core";
 import type { QuorumFs } from "@quorumfs/client";
 import { AcceptedKeys, KeyRecord } from "@quorumfs/client/keys";
 import type { PrivateFile } from "@quorumfs/platform";
@@ -10,22 +9,17 @@ import { Metrics } from "@quorumfs/service/metrics";
 import type { MetricsPage } from "./admin/metrics-page.js";
 import type { MetricsScope } from "./admin/metrics-request.js";
 import type { Credentials } from "./auth/identity.js";
-import { refusalLogOf } from "./auth/refusal-log.js";
-import { BucketNames } from "./buckets/bucket-names.js";
-import { SettingsCache } from "./buckets/settings-cache.js";
 import type { S3GatewayConfig } from "./config.js";
 import { KeyWatch } from "./encryption/key-watch.js";
 import { Health } from "./health.js";
-import { openS3Server, type S3Server } from "./http/adapters/s3-server.js";
-import { gatewayMetrics, type GatewayReadings } from "./metrics.js";
-import { UploadRecords } from "./multipart/upload-records.js";
+import { openS3Port } from "./http/adapters/s3-port.js";
+import type { PortKind, Traffic } from "./http/adapters/s3-server.js";
+import { gatewayMetrics, type GatewayReadings, totalInProgress } from "./metrics.js";
 import { UploadUpkeep } from "./multipart/upload-upkeep.js";
-import { withS3Errors } from "./named-keys.js";
-import { FailureLog } from "./operations/failure-log.js";
-import { FanOuts } from "./operations/fan-outs.js";
-import { RequestHandler } from "./operations/request-handler.js";
 import { gatewayIdentity, Reports } from "./reports.js";
-import { SiteHosts } from "./website/site-hosts.js";
+import { servingOf, type SharedParts } from "./serving.js";
+import { applyNotes, mainApiOf } from "./threads/adapters/shared-parts.js";
+import type { ThreadGroup } from "./threads/adapters/thread-group.js";
 
 export interface S3GatewayOptions {
   readonly config: S3GatewayConfig;
@@ -46,6 +40,10 @@ export interface S3GatewayOptions {
   readonly log: Log;
   /** The registry for the gateway's metrics. By default they are not exposed. */
   readonly metrics?: Metrics;
+  /** Further threads, which the gateway runs and closes. Default: none. */
+  readonly threads?: ThreadGroup | undefined;
+  /** For `doctor`: cores that further threads would use, if this Node.js could give them connections. */
+  readonly idleCores?: number | undefined;
 }
 
 /** A running gateway. */
@@ -58,25 +56,20 @@ export interface S3Gateway {
 
 /** @throws QuorumError `unavailable` if the port is taken */
 export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gateway> {
-  const { config, fs, credentials, tls, clock, random, log, metrics = new Metrics() } = options;
-  const { host, port, websitePort, region, encryptsByDefault } = config;
-  const buckets = new BucketNames(fs, clock);
-  const fanOuts = new FanOuts();
-  const uploads = new UploadRecords(fs, fanOuts);
-  const honorsAcls = config.publicAcls === "honor";
-  const settings = new SettingsCache({ fs, honorsAcls, file: options.settingsFile, clock, log });
-  const parts = { fs, buckets, settings, uploads, fanOuts, clock, random, log };
+  const { config, fs, credentials, tls, threads, clock, random, log, metrics = new Metrics() } = options;
+  const { host, port, websitePort } = config;
+  const parts = { fs, clock, random, log };
   const closing = new AbortController();
   setMaxListeners(0, closing.signal);
   const record = new KeyRecord({ cluster: fs, clock, call: { signal: closing.signal } });
   const service = config.kms && (await openKeyService(config.kms, parts));
   const accepted = service && new AcceptedKeys(service, record);
-  const kms = accepted && withS3Errors(accepted);
-  const context = { ...parts, kms, encryptsByDefault, region, refusalReasons: new FailureLog(parts) };
   // Replaced below, once the server that they come from is listening.
   let readings: () => GatewayReadings | undefined = () => undefined;
   const instruments = gatewayMetrics(metrics, () => readings());
-  if (clock.pace) clock.pace.mayRest = () => instruments.inProgress.requests === 0 && fs.layout.hasSingleNode();
+  if (clock.pace)
+    clock.pace.mayRest = () =>
+      totalInProgress("requests", instruments.inProgress, { threads }) === 0 && fs.layout.hasSingleNode();
   const refusals = new RefusalAudit({
     send: (entries, call) => fs.audit.recordRefusals(entries, call),
     isAudited: (bucket) => buckets.isAudited(bucket),
@@ -90,71 +83,85 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   const metricsPage = async (scope: MetricsScope): Promise<string> => {
     const sources = { fs, health, instruments, readings, clock, server: identity.address };
     page ??= import("./admin/metrics-page.js").then(({ MetricsPage }) => new MetricsPage(sources));
+    await threads?.collect();
     return (await page).text(scope);
   };
-  const proxies = (config.trustedProxies ?? []).flatMap((range) => parseIpRange(range) ?? []);
-  const handler = new RequestHandler({
-    context,
-    proxies,
-    refusals: refusalLogOf(refusals, new FailureLog(context), proxies),
+  const shared: SharedParts = {
+    refusals,
     reports,
     health,
-    credentials,
     tokens: new TokenVerifier({ file: options.issuerKeysFile, clock, log }),
-    config,
-    needsTls: tls !== undefined && !config.allowsHttp,
-    instruments,
+    namedKeys: accepted,
     metricsPage,
+    spread: async (change) => {
+      if (threads?.isEmpty === false) await Promise.all([buckets.untilSeen(change), threads.untilSeen(change)]);
+    },
+  };
+  const { server, buckets, settings, uploads } = servingOf({
+    ...options,
+    shared,
+    instruments,
+    limitCounts: threads && ((limit) => threads.limits.countsOf(limit, 0)),
   });
   await settings.load();
-  const sites = new SiteHosts(config, [hostname(), ...(options.tlsNames ?? [])]);
+  const totals = { connections: 0, connectionsRefused: 0, bytesReceived: 0, bytesSent: 0 };
+  const addTraffic = ({ bytesReceived, bytesSent }: Traffic): void => {
+    totals.bytesReceived += bytesReceived;
+    totals.bytesSent += bytesSent;
+  };
+  const openPort = (kind: PortKind, where: { readonly port: number; readonly flag?: string }) =>
+    openS3Port({
+      ...where,
+      host,
+      log,
+      onRefused: () => (totals.connectionsRefused += 1),
+      serve: async (socket) => {
+        totals.connections += 1;
+        await (threads?.serve(socket, kind) ?? server.serve(socket, kind));
+        totals.connections -= 1;
+      },
+    });
+  const sitePort =
+    websitePort === undefined ? undefined : await openPort("website", { port: websitePort, flag: "--website-port" });
   // The S3 port opens last, because it tells others that the gateway has started.
-  const siteServer =
-    websitePort === undefined
-      ? undefined
-      : await openS3Server({
-          host,
-          port: websitePort,
-          flag: "--website-port",
-          tls,
-          log,
-          handle: (exchange) => handler.handle(exchange, sites.onWebsitePort(exchange.request.headers.host)),
-        });
-  const server = await openS3Server({
-    host,
-    port,
-    tls,
-    log,
-    handle: (exchange) => handler.handle(exchange, sites.onS3Port(exchange.request.headers.host)),
-  }).catch(async (thrown: unknown) => {
-    await siteServer?.close();
+  const s3Port = await openPort("s3", { port }).catch(async (thrown: unknown) => {
+    sitePort?.close();
+    await server.close();
     throw thrown;
   });
-  const total = (count: (one: S3Server) => number) => count(server) + (siteServer ? count(siteServer) : 0);
   settings.start();
-  readings = () => ({
-    connections: total((one) => one.connections),
-    connectionsRefused: total((one) => one.connectionsRefused),
-    bytesReceived: total((one) => one.traffic.bytesReceived),
-    bytesSent: total((one) => one.traffic.bytesSent),
-    keysUnconfirmedMs: credentials.unconfirmedMs,
-    health: health.last,
+  readings = () => {
+    addTraffic(server.takeTraffic());
+    return { ...totals, threads, keysUnconfirmedMs: credentials.unconfirmedMs, health: health.last };
+  };
+  void threads?.run({
+    server,
+    api: mainApiOf(shared, log),
+    defaultKeyName: accepted?.defaultKeyName,
+    onNews: (news) => {
+      if ([...news.requests.operations.keys()].some((operation) => operation !== "Health")) clock.pace?.use();
+      instruments.add(news.requests);
+      addTraffic(news.traffic);
+      applyNotes(shared, news);
+    },
   });
   const abandonedAfterMs = config.uploadsAbandonedAfterMs;
   const upkeep = new UploadUpkeep({ fs, buckets, uploads, abandonedAfterMs, clock, random, log });
-  const address = addressOf(host, server.port);
-  const listener = { port: server.port, hasTls: tls !== undefined, names: options.tlsNames ?? [] };
+  const address = addressOf(host, s3Port.port);
+  const listener = { port: s3Port.port, hasTls: tls !== undefined, names: options.tlsNames ?? [] };
   const identity = gatewayIdentity(config, listener);
   if (accepted) accepted.ownAddress = identity.address;
-  await reports.start(identity);
+  await reports.start({ ...identity, idleCores: options.idleCores });
   log.info("s3.started", { address });
   return {
     address,
     close: async () => {
-      await Promise.all([server.close(), siteServer?.close()]);
+      s3Port.close();
+      sitePort?.close();
+      await Promise.all([server.close(), threads?.close()]);
       health.close();
       closing.abort();
-      kms?.close();
+      accepted?.close();
       await reports.close();
       await settings.close();
       await refusals.close();

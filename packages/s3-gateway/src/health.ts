@@ -52,6 +52,26 @@ export interface Verdict {
   readonly writes?: Fault | undefined;
 }
 
+/** A failed request that counts as evidence. */
+export interface Outage {
+  readonly operation: string;
+  readonly bucket: BucketInfo;
+  readonly path: string;
+  readonly code: ErrorCode;
+}
+
+/** @returns undefined if the failure says nothing about the gateway's health */
+export function outageOf(
+  operation: string,
+  object: Pick<Outage, "bucket" | "path">,
+  failure: S3Error,
+): Outage | undefined {
+  const { cause } = failure;
+  if (failure instanceof KeyServiceError || !(cause instanceof QuorumError) || isLackOfSpace(cause)) return undefined;
+  const { code } = cause;
+  return code === "resource_exhausted" || outageCodes.includes(code) ? { operation, code, ...object } : undefined;
+}
+
 export interface HealthOptions {
   readonly fs: Pick<QuorumFs, "buckets" | "checkup" | "layout" | "list">;
   readonly clock: Clock;
@@ -103,18 +123,14 @@ export class Health {
     if (this.#failedWrites && provingWrites.has(operation)) this.#failedWrites = undefined;
   }
 
-  noteFailure(operation: string, object: { bucket: BucketInfo; path: string }, failure: S3Error): void {
-    const { cause } = failure;
-    if (failure instanceof KeyServiceError || !(cause instanceof QuorumError) || isLackOfSpace(cause)) return;
-    const isOverload = cause.code === "resource_exhausted";
-    if (!isOverload && !outageCodes.includes(cause.code)) return;
+  noteOutage({ operation, code, ...object }: Outage): void {
     const nowMs = this.#options.clock.nowMs();
-    if (reads.has(operation) && !isOverload) this.#readFailedAtMs = nowMs;
+    if (reads.has(operation) && code !== "resource_exhausted") this.#readFailedAtMs = nowMs;
     if (!writes.has(operation) || this.#isStricterThanAnother(object.bucket)) return;
     const failed = (this.#failedWrites ??= { objects: new Set(), sinceMs: nowMs, lastMs: nowMs, detail: "" });
     if (failed.objects.size < failedObjectsMin) failed.objects.add(`${object.bucket.name}/${object.path}`);
     failed.lastMs = nowMs;
-    failed.detail = cause.code;
+    failed.detail = code;
   }
 
   /** Ends the probes that are running. Idempotent. */

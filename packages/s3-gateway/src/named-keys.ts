@@ -17,7 +17,7 @@ const s3CodeOf: Partial<Record<ErrorCode, S3ErrorCode>> = {
 
 export type GatewayKeyService = KeyService & Pick<AcceptedKeys, "renew">;
 
-export function withS3Errors(keys: AcceptedKeys): GatewayKeyService {
+export function withS3Errors(keys: GatewayKeyService): GatewayKeyService {
   return {
     defaultKeyName: keys.defaultKeyName,
     wrap: (dataKey, use) => keys.wrap(dataKey, use).catch(rethrow),

@@ -2,7 +2,7 @@ import { expect, test } from "@jest/globals";
 import type { BucketInfo } from "@quorumfs/client";
 import { type ErrorCode, pause, QuorumError, silentLog } from "@quorumfs/core";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
-import { Health } from "../src/health.js";
+import { Health, outageOf } from "../src/health.js";
 import { S3Error } from "../src/s3-error.js";
 
 const errorOf = (code: ErrorCode, more = {}) => new QuorumError({ code, message: code, ...more });
@@ -38,7 +38,8 @@ function gateway({ hasSingleNode = false } = {}) {
     bucket = usual,
   ): Promise<void> => {
     for (let second = 0; second < 7; second += 1) {
-      health.noteFailure(
+      noteFailure(
+        health,
         "PutObject",
         { bucket, path: pathOf(second) },
         S3Error.from(typeof error === "string" ? errorOf(error) : error),
@@ -81,7 +82,7 @@ test("a single DataNode is asked for a listing only after a read has failed", as
   const { cluster, health, codes } = gateway({ hasSingleNode: true });
   cluster.listingFails = "unavailable";
   expect(await codes()).toEqual(healthy);
-  health.noteFailure("GetObject", { bucket: usual, path: "a" }, S3Error.from(errorOf("unavailable")));
+  noteFailure(health, "GetObject", { bucket: usual, path: "a" }, S3Error.from(errorOf("unavailable")));
   expect(await codes()).toEqual(["reads_fail", "reads_fail"]);
 });
 
@@ -121,3 +122,8 @@ test.each([
   await failWrites(code, pathOf, bucket);
   expect(await codes()).toEqual(healthy);
 });
+
+function noteFailure(health: Health, ...failed: Parameters<typeof outageOf>) {
+  const outage = outageOf(...failed);
+  if (outage) health.noteOutage(outage);
+}

@@ -2,6 +2,7 @@ import { isIP } from "node:net";
 import { join, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { addressOf, checkBucketName, checkKeyPair, invalidArgument } from "@quorumfs/core";
+import { threadsOf } from "@quorumfs/s3-gateway/config";
 import { isContainerId, parseTlsNames } from "@quorumfs/security";
 import {
   type FlagValues,
@@ -156,6 +157,9 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
       "--one-process cannot be combined with several drives, --disks, --processes or --s3-processes",
     );
   }
+  const s3Threads = threadsOf((values["s3-threads"] as string | undefined) ?? "auto", values["s3-processes"]);
+  if (values["one-process"] && s3Threads !== "auto" && s3Threads > 1)
+    throw invalidArgument("--one-process runs all roles on one thread, and cannot be combined with --s3-threads");
   const s3Port = checkPort("--s3-port", values["s3-port"], 0);
   // The gateway's own default has the scheme https, and the host name, which nobody knows of a container.
   const publicUrl =

@@ -31,7 +31,7 @@ export const ownFlags = {
   },
   port: { type: "number", default: 7000, describe: "First port; the ports up to 180 above it move with it" },
   "s3-port": { type: "number", default: 9000, describe: "Port for S3 clients" },
-  "s3-processes": { type: "number", default: 1, describe: "Number of processes that serve S3; one uses one core" },
+  "s3-processes": { type: "number", default: 1, describe: "Processes that serve S3, in place of --s3-threads" },
   "one-process": {
     type: "boolean",
     defaultDescription: "on a single machine without --disks, --processes and --s3-processes",

@@ -56,6 +56,7 @@ export function dataNodeSettings(config: ServerConfig): Partial<FlagValues<typeo
 export function gatewaySettings(config: ServerConfig): Partial<FlagValues<typeof gatewayFlags>> {
   const { self, listen, minio } = config;
   return {
+    ...(config.oneProcess && { "s3-threads": "1" }),
     ...sharedSettings("s3", config),
     host: minio?.s3Host ?? listen,
     port: config.s3Port,

@@ -9,6 +9,13 @@ export interface Sharer {
   readonly isOperator: () => boolean;
 }
 
+/** The units that are taken. */
+export interface ShareCounts {
+  total(): number;
+  heldBy(user: string): number;
+  add(user: string, units: number): void;
+}
+
 /**
  * A limit that no user can use up for the others. A fixed share would waste most of it where one application does all
  * the work, so anybody may take all `unitsMax`. Beyond that, an eighth more is kept for users who hold less than a 32nd,
@@ -17,26 +24,33 @@ export interface Sharer {
 export class Shares {
   readonly #unitsMax: number;
   readonly #refusal: Pick<QuorumErrorOptions, "message" | "details">;
-  readonly #heldByUser = new TransientMap<string, number>();
-  #taken = 0;
+  readonly #counts: ShareCounts;
 
-  /** @param refusal of the `resource_exhausted` error that {@link run} throws */
-  constructor(unitsMax: number, refusal: Pick<QuorumErrorOptions, "message" | "details"> = { message: "too busy" }) {
+  /**
+   * @param refusal of the `resource_exhausted` error that {@link run} throws
+   * @param counts for a limit that several threads share. Each of them may take the last unit
+   */
+  constructor(
+    unitsMax: number,
+    refusal: Pick<QuorumErrorOptions, "message" | "details"> = { message: "too busy" },
+    counts = ownCounts(),
+  ) {
+    this.#counts = counts;
     this.#unitsMax = unitsMax;
     this.#refusal = refusal;
   }
 
   /** @returns the function that gives the units back, to be called once; undefined if this user gets none now */
   tryTake({ user, isOperator }: Sharer, units = 1): (() => void) | undefined {
-    const held = this.#heldByUser.get(user) ?? 0;
-    const excess = this.#taken - this.#unitsMax;
+    const excess = this.#counts.total() - this.#unitsMax;
     if (excess >= 0) {
+      const held = this.#counts.heldBy(user);
       const reserve = Math.ceil(this.#unitsMax / 8);
       const isWithinShare = excess < reserve && held < this.#unitsMax / 32;
       if (!isWithinShare && !(excess < 2 * reserve && held < this.#unitsMax && isOperator())) return undefined;
     }
-    this.#count(user, units);
-    return () => this.#count(user, -units);
+    this.#counts.add(user, units);
+    return () => this.#counts.add(user, -units);
   }
 
   /** Runs a task with one unit. @throws QuorumError `resource_exhausted`; what the task throws */
@@ -49,13 +63,22 @@ export class Shares {
       release();
     }
   }
+}
 
-  #count(user: string, units: number): void {
-    const held = (this.#heldByUser.get(user) ?? 0) + units;
-    if (held === 0) this.#heldByUser.delete(user);
-    else this.#heldByUser.set(user, held);
-    this.#taken += units;
-  }
+function ownCounts(): ShareCounts {
+  const heldByUser = new TransientMap<string, number>();
+  const heldBy = (user: string) => heldByUser.get(user) ?? 0;
+  let total = 0;
+  return {
+    total: () => total,
+    heldBy,
+    add: (user, units) => {
+      const held = heldBy(user) + units;
+      if (held === 0) heldByUser.delete(user);
+      else heldByUser.set(user, held);
+      total += units;
+    },
+  };
 }
 
 /** For a caller that has not shown who it is. */

@@ -126,10 +126,17 @@ export function checkGateways({ gateways = [] }: Facts): readonly CheckResult[] 
       "check its log: it has crashed, hangs, or is cut off or locked out; one that is gone is forgotten after an hour";
     return state === "down" ? [warning(`${name} does not report`, advice)] : [];
   });
-  return faultsOrOk(
-    [...faults, ...differingSettings(gateways)],
-    `${countText(gateways.length, "S3 gateway")}, all serving`,
-  );
+  const summary = `${countText(gateways.length, "S3 gateway")}, all serving`;
+  return [...faultsOrOk([...faults, ...differingSettings(gateways)], summary), ...idleCoresOf(gateways)];
+}
+
+/** No warning, since most gateways never need a second core. */
+function idleCoresOf(gateways: NonNullable<Facts["gateways"]>): readonly CheckResult[] {
+  const places = gateways.flatMap(({ address, idleCores }) => (idleCores ? `${idleCores} at ${address}` : []));
+  if (places.length === 0) return [];
+  return [
+    ok(`cores lie idle (${places.join(", ")}); S3 uses them with Node.js 26, which the image and the archive have`),
+  ];
 }
 
 /** Clients would otherwise find out when their usual gateway fails. */

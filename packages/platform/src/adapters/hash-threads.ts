@@ -7,7 +7,7 @@
 import { createHash } from "node:crypto";
 import { Worker } from "node:worker_threads";
 import { assert, noop, QuorumError } from "@quorumfs/core";
-import { isMemoryScarce } from "./memory-limit.js";
+import { isMemoryScarce, isOneOfSeveral } from "./memory-limit.js";
 import { copyInto, sharedBuffers } from "./shared-buffers.js";
 import { usableCores } from "./system-limits.js";
 
@@ -26,7 +26,7 @@ export interface StreamingHash extends Disposable {
 /** Below this, waking another thread costs more than it saves. */
 const threadedBytesMin = 256 * 1024;
 /** The main thread cannot feed more than four. Each takes about 10 MiB. */
-const threadsMax = isMemoryScarce || cores === 1 ? 0 : Math.min(4, cores);
+const threadsMax = isMemoryScarce || isOneOfSeveral || cores === 1 ? 0 : Math.min(4, cores);
 /** Bounds the copies that wait for a thread. What it reads in place is bounded by its owners. */
 const copiedBytesMax = 4 * 2 ** 20;
 /** A smaller copy counts as this much, or a body in tiny pieces would queue millions of jobs. */

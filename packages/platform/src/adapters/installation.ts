@@ -11,6 +11,7 @@ const commands = {
   "quorumfs-datanode": "datanode",
   "quorumfs-local": "local-cluster",
   "quorumfs-s3": "s3-gateway",
+  "quorumfs-s3-thread": "server",
   "quorumfs-server": "server",
   "quorumfs-storage": "server",
   "quorumfs-supernode": "server",

@@ -1,4 +1,5 @@
 /** Lets buffers and heaps follow the memory limit of a container, a systemd unit or a small machine. */
+import { workerData } from "node:worker_threads";
 import { usableMemoryBytes } from "./system-limits.js";
 
 /** The budgets in the code are made for all of a machine's processes within this limit, or without one. */
@@ -10,7 +11,12 @@ export const memoryLimitBytes = usableMemoryBytes();
 
 export const isMemoryScarce = memoryLimitBytes < ampleBytes;
 
+/** Whether this is one of a gateway's further threads, which divide its requests among them. */
+export const isOneOfSeveral = (workerData as { readonly isOneOfSeveral?: unknown } | null)?.isOneOfSeveral === true;
+/** With less, a single transfer would no longer overlap its steps. */
+const shareMax = isOneOfSeveral ? 1 / 2 : 1;
+
 /** A budget, in any unit, scaled down to the limit. */
 export function withinMemoryLimit(budget: number): number {
-  return Math.ceil(budget * Math.min(1, Math.max(shareMin, memoryLimitBytes / ampleBytes)));
+  return Math.ceil(budget * Math.min(shareMax, Math.max(shareMin, memoryLimitBytes / ampleBytes)));
 }

@@ -45,6 +45,11 @@ export async function compactHeap(): Promise<void> {
   }
 }
 
+/** Whether `postMessage` can move an accepted connection to another thread. Node.js has no public way to ask. */
+export function canTransferSockets(): boolean {
+  return Object.getOwnPropertySymbols(Socket.prototype).some((one) => one.description === "messaging_transfer_symbol");
+}
+
 /**
  * Gives an accepted socket the option `onread`, which Node.js offers only in `net.connect`, by setting the same private fields.
  *

@@ -18,8 +18,15 @@ const connectionsMin = 8;
  * Limits a server's connections to `wantedMax`, or to fewer if the process may open few files. Opening one takes no key,
  * so at the limit an eighth more is admitted from addresses that hold few. Call it after all other listeners for
  * `connection` are in place.
+ *
+ * @param serve gets each admitted connection, and resolves at its end, which may come on another thread
  */
-export function shareConnections(server: Server, wantedMax: number, onRefused: () => void = noop): void {
+export function shareConnections(
+  server: Server,
+  wantedMax: number,
+  onRefused: () => void = noop,
+  serve = untilClosed,
+): void {
   const connectionsMax = withinFileLimit(wantedMax, onePort);
   const firstReserved = withinFileLimit(Infinity, allPorts);
   const shares = new Shares(connectionsMax);
@@ -34,9 +41,13 @@ export function shareConnections(server: Server, wantedMax: number, onRefused: (
       return onRefused();
     }
     connections += 1;
-    socket.once("close", () => {
+    void serve(socket).finally(() => {
       connections -= 1;
       release();
     });
   });
+}
+
+function untilClosed(socket: Socket): Promise<void> {
+  return new Promise((resolve) => socket.once("close", () => resolve()));
 }

@@ -1,9 +1,8 @@
 import { hostname } from "node:os";
 import { join } from "node:path";
-import type { ConnectOptions } from "@quorumfs/client";
 import { addressOf, invalidArgument, type Log, type TlsSource } from "@quorumfs/core";
 import { certificateFromFiles, systemClock, systemRandom } from "@quorumfs/platform";
-import { grpcNetwork, type GrpcNetworkOptions } from "@quorumfs/rpc";
+import { grpcNetwork } from "@quorumfs/rpc";
 import { certificateFiles, certificateHosts, type CertificateKeeper, nodeCertificate } from "@quorumfs/security";
 import type { Secret } from "@quorumfs/service/settings";
 
@@ -16,8 +15,8 @@ export interface GatewayTlsSettings {
 }
 
 export interface GatewayTls {
-  /** How the gateway connects and authenticates to the cluster. */
-  readonly connection: Pick<ConnectOptions, "network" | "login">;
+  /** The certificate presented to the cluster; undefined if that has no TLS. */
+  readonly forCluster: CertificateKeeper | undefined;
   /** The certificate presented to S3 clients; undefined for plain HTTP only. */
   readonly forClients: TlsSource | undefined;
   /** The certificate presented to Prometheus, which trusts the cluster's CA here as for all other processes. */
@@ -37,9 +36,6 @@ export async function openGatewayTls(
     readonly tls: GatewayTlsSettings;
     readonly endpoints: readonly string[];
     readonly dataDirectory: string;
-    readonly socketDirectory?: string | undefined;
-    /** Whether a DataNode may run in this process. */
-    readonly inProcess?: boolean;
     readonly gateway: {
       readonly host: string;
       readonly port: number;
@@ -50,7 +46,7 @@ export async function openGatewayTls(
   },
   log: Log,
 ): Promise<GatewayTls> {
-  const { tls, endpoints, dataDirectory, socketDirectory, inProcess = false, gateway, metrics } = config;
+  const { tls, endpoints, dataDirectory, gateway, metrics } = config;
   const { certificateFile, keyFile } = tls;
   if ((certificateFile === "") !== (keyFile === "")) throw invalidArgument("--tls-cert and --tls-key belong together");
   const clock = systemClock();
@@ -76,10 +72,7 @@ export async function openGatewayTls(
   const fileCertificate =
     certificateFile === "" ? undefined : await certificateFromFiles({ certificateFile, keyFile, clock, log });
   return {
-    // Ignore the login of the user who started the gateway: it would not permit checking signatures.
-    connection: clusterCertificate
-      ? connectionOf(clusterCertificate, { endpoints, socketDirectory, inProcess, log })
-      : { login: false },
+    forCluster: clusterCertificate,
     forClients: fileCertificate ?? clusterCertificate,
     forMetrics: clusterCertificate ?? fileCertificate,
     renewAt: (currentSuperNodes) => (superNodes = currentSuperNodes),
@@ -87,16 +80,5 @@ export async function openGatewayTls(
       fileCertificate?.close();
       await clusterCertificate?.close();
     },
-  };
-}
-
-function connectionOf(
-  clusterCertificate: CertificateKeeper,
-  { endpoints, ...network }: GrpcNetworkOptions & { readonly endpoints: readonly string[] },
-): GatewayTls["connection"] {
-  const { authority, clusterId } = clusterCertificate;
-  return {
-    network: grpcNetwork({ ...network, tls: clusterCertificate }),
-    login: { endpoints, clusterId, authority },
   };
 }

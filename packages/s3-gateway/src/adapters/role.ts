@@ -1,8 +1,14 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { connect } from "@quorumfs/client";
-import { addressOf, type TlsSource } from "@quorumfs/core";
-import { installedVersion, processClock, systemRandom } from "@quorumfs/platform";
+import { addressOf, assert, type TlsSource } from "@quorumfs/core";
+import {
+  canTransferSockets,
+  installedVersion,
+  memoryLimitBytes,
+  processClock,
+  systemRandom,
+  usableCores,
+} from "@quorumfs/platform";
 import { CachedAccessKeys, privateFile } from "@quorumfs/service/access";
 import {
   allowsPlaintextDefault,
@@ -18,12 +24,15 @@ import { Metrics, metricsText, processMetrics } from "@quorumfs/service/metrics"
 import { type Binary, closeTimeoutMsFor, type Host, keepHeapHeadroom, type Running } from "@quorumfs/service/process";
 import { openTracing } from "@quorumfs/service/tracing";
 import { answerMetricsRequests, isWorker, startWorkers, type WorkerProcesses } from "./worker-processes.js";
-import { actsFor } from "../auth/acting-for.js";
+import { connectToCluster } from "./cluster-client.js";
 import { openGatewayTls } from "./gateway-tls.js";
 import { followRevocations } from "../auth/revocations.js";
 import { followClusterTime } from "../cluster-time.js";
 import { type BinaryConfig, binaryConfigOf, flags } from "../config.js";
 import { startS3Gateway } from "../gateway.js";
+import { planThreads } from "../threads/scaling.js";
+import type { Certificate } from "../threads/adapters/contract.js";
+import { ThreadGroup } from "../threads/adapters/thread-group.js";
 
 const version = installedVersion();
 
@@ -34,7 +43,7 @@ export const gatewayRole: Binary<typeof flags, BinaryConfig> = {
   settings: flags,
   examples: [
     ["$0", "Serve the cluster of this machine at http://127.0.0.1:9000"],
-    ["$0 -e s1:7000 --host 0.0.0.0 --processes 4", "Serve other machines, on four cores"],
+    ["$0 -e s1:7000 --host 0.0.0.0", "Serve other machines too"],
   ],
   configOf: binaryConfigOf,
   start: async (config, mayServe, host) => {
@@ -86,17 +95,20 @@ async function serveWithWorkers(
 async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<void>, host: Host): Promise<Running> {
   const { cleanup } = host;
   cleanup.defer(() => log.close());
-  const { dataDirectory, endpoints, pinWrites, chunkCache } = config;
+  const { dataDirectory, socketDirectory, endpoints, pinWrites, chunkCache } = config;
   mkdirSync(dataDirectory, { recursive: true, mode: 0o700 });
   const tracing = await openTracing({ environment: process.env, serviceName: "quorumfs-s3", version, log });
   cleanup.defer(() => tracing.close());
   const metrics = new Metrics({ log });
   processMetrics(metrics, { process: "quorumfs-s3", version });
-  const text = (): Promise<string> => metricsText([metrics]);
+  const started: { port?: number; threads?: ThreadGroup } = {};
+  const text = async (): Promise<string> => {
+    await started.threads?.collect();
+    return metricsText([metrics]);
+  };
   if (isWorker) answerMetricsRequests(text);
   let status: "starting" | "serving" | "closing" = "starting";
-  const started: { port?: number } = {};
-  const tls = await openGatewayTls({ ...config, inProcess: host.isShared }, log);
+  const tls = await openGatewayTls(config, log);
   cleanup.defer(() => tls.close());
   const page = isWorker
     ? undefined
@@ -108,22 +120,18 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
       });
   cleanup.defer(() => page?.close());
   const cacheFile = join(dataDirectory, "cluster.json");
-  const fs = await connect({
-    ...tls.connection,
+  const certificate = tls.forCluster;
+  const clusterId = certificate?.clusterId;
+  const cluster = {
     endpoints,
-    log,
-    tracer: tracing.tracer,
-    cacheFile,
-    actsFor,
+    clusterId,
+    dataDirectory,
+    socketDirectory,
+    inProcess: host.isShared,
     pinWrites,
-    writeShards: true,
-    hashOnThreads: true,
-    readsFirst: true,
-    useNamedKeys: false,
     chunkCache,
-    // The temporary directory may be in memory.
-    spillDirectory: dataDirectory,
-  });
+  };
+  const fs = await connectToCluster(cluster, { certificate, tracer: tracing.tracer, cacheFile, log });
   cleanup.defer(() => fs.close());
   tls.renewAt(() => fs.superNodes.known());
   // The keys are fetched after this, so they include those that the parent has created.
@@ -132,8 +140,17 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
   cleanup.defer(() => closing.abort());
   const clock = followClusterTime({ time: fs.time, machine: host.clock, log, signal: closing.signal });
   const random = systemRandom();
+  let sharing: Promise<void> | undefined;
+  const shareSecrets = () => void (sharing = started.threads?.shareSecrets());
   const keys = new CachedAccessKeys({
-    watch: (signal) => fs.keys.watch({ signal, confirms: true }),
+    async *watch(signal) {
+      for await (const set of fs.keys.watch({ signal, confirms: true })) {
+        yield set;
+        // Asking for the next set confirms this one, so every thread must have it first.
+        await sharing;
+      }
+    },
+    onChange: shareSecrets,
     file: privateFile(join(dataDirectory, "access-keys")),
     clock,
     random,
@@ -143,7 +160,32 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
   await keys.ready;
   const revocations = await followRevocations({ fs, keys, clock });
   cleanup.defer(() => revocations.close());
+  const machine = { cores: usableCores(), memoryBytes: memoryLimitBytes, canTransferSockets: canTransferSockets() };
+  const { range, idleCores } = planThreads(config.processes > 1 ? 1 : config.threads, machine);
+  if (range.max > 1) {
+    started.threads = new ThreadGroup({
+      range,
+      settings: () => ({
+        config: { ...config.gateway, kms: undefined },
+        cluster: { ...cluster, endpoints: fs.superNodes.known() },
+        tlsNames: config.tls.names,
+        logLevel: config.logLevel,
+      }),
+      secrets: () => {
+        assert(keys.set !== undefined, "a gateway starts only once it has keys");
+        const { revokedAtMs } = revocations;
+        return { keys: keys.set, revokedAtMs, forCluster: copyOf(certificate), forClients: copyOf(tls.forClients) };
+      },
+      clock,
+      random,
+      log,
+    });
+    for (const source of new Set([certificate, tls.forClients]))
+      if (source) cleanup.defer(source.onChange(shareSecrets));
+  }
   const gateway = await startS3Gateway({
+    threads: started.threads,
+    idleCores,
     config: config.gateway,
     fs,
     credentials: keys,
@@ -163,6 +205,11 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
   // The setting is for the whole process, so a DataNode beside the gateway makes it.
   if (!host.isShared) keepHeapHeadroom();
   return { ready: gateway.address, log, close: cleanup.run };
+}
+
+function copyOf(source: TlsSource | undefined): Certificate | undefined {
+  const own = source?.own;
+  return source && { authority: source.authority, own: own && { chain: own.chain, privateKey: own.privateKey } };
 }
 
 async function openMetricsPage(

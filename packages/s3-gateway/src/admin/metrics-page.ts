@@ -7,7 +7,8 @@ import { type Clock, isInternalBucket } from "@quorumfs/core";
 import { SharedCheck } from "@quorumfs/service/http";
 import { isWorker } from "../adapters/worker-processes.js";
 import type { Health } from "../health.js";
-import type { GatewayInstruments, GatewayReadings, OperationTotals } from "../metrics.js";
+import { type GatewayReadings, totalInProgress } from "../metrics.js";
+import type { GatewayInstruments, OperationTotals } from "../request-counts.js";
 import { machineOf, type Totals, totalsOf } from "./cluster.js";
 import type { MetricsScope } from "./metrics-request.js";
 
@@ -109,7 +110,7 @@ export class MetricsPage {
         "s3_requests_inflight_total",
         "gauge",
         "Requests being served.",
-        Math.max(0, instruments.inProgress.requests - 1),
+        Math.max(0, totalInProgress("requests", instruments.inProgress, traffic) - 1),
       ],
       ["s3_requests_ttfb_seconds_distribution", "gauge", "Requests by the time to their first byte.", firstBytes],
       ["s3_traffic_received_bytes", "counter", "Bytes received from clients.", traffic?.bytesReceived],

@@ -18,7 +18,7 @@ interface Refused {
 
 export type RefusalLog = ReturnType<typeof refusalLogOf>;
 
-export function refusalLogOf(audit: RefusalAudit, log: FailureLog, proxies: readonly IpRange[]) {
+export function refusalLogOf(audit: Pick<RefusalAudit, "record">, log: FailureLog, proxies: readonly IpRange[]) {
   const clientOf = ({ request }: Exchange) => new RequestOrigin(request, proxies).address;
   return {
     audit({ exchange, requestId }: Refused, attempt: Attempt, reason = "AccessDenied"): void {

@@ -11,14 +11,15 @@ export async function followRevocations(options: {
   readonly fs: Pick<QuorumFs, "keys">;
   readonly keys: Pick<CachedAccessKeys, "revoke" | "rightsRevision" | "adopt">;
   readonly clock: Clock;
-}): Promise<{ close(): Promise<void> }> {
+}): Promise<{ readonly revokedAtMs: ReadonlyMap<string, number>; close(): Promise<void> }> {
   const { fs, keys, clock } = options;
   const closing = new AbortController();
   const { signal } = closing;
   let known: ReadonlyMap<string, number> | undefined;
+  const revokedAtMs = new Map<string, number>();
   const ask = async (): Promise<void> => {
     known = await fs.keys.revocations({ timeoutMs, signal, cache: keys, ...(known && { known }) });
-    for (const [name, atMs] of known) keys.revoke(name, atMs);
+    for (const [name, atMs] of known) if (keys.revoke(name, atMs)) revokedAtMs.set(name, atMs);
   };
   const repeat = async (): Promise<void> => {
     for (;;) {
@@ -30,6 +31,7 @@ export async function followRevocations(options: {
   await ask();
   const repeating = repeat();
   return {
+    revokedAtMs,
     close: () => {
       closing.abort();
       return repeating;

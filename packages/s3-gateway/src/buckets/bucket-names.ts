@@ -7,7 +7,15 @@ import { S3Error } from "../s3-error.js";
 const propagationMsMax = 5_000;
 const pollEveryMs = 10;
 
+/** A bucket exists with at least this revision of its settings, or is gone. */
+export interface BucketChange {
+  readonly name: string;
+  readonly settingsRevision: number | "gone";
+}
+
 export class BucketNames {
+  /** Waits for the gateway's other threads, to any of which the client's next request may go. */
+  readonly spread: (change: BucketChange) => Promise<void>;
   readonly #fs: Pick<QuorumFs, "buckets">;
   readonly #clock: Clock;
   /** The list that was last indexed. The client returns the same array until something changes. */
@@ -16,7 +24,8 @@ export class BucketNames {
   #areAudited = false;
   readonly #lookups = new Map<string, Promise<BucketInfo | undefined>>();
 
-  constructor(fs: Pick<QuorumFs, "buckets">, clock: Clock) {
+  constructor(fs: Pick<QuorumFs, "buckets">, clock: Clock, spread: BucketNames["spread"] = async () => undefined) {
+    this.spread = spread;
     this.#fs = fs;
     this.#clock = clock;
   }
@@ -101,27 +110,30 @@ export class BucketNames {
       if (code === "not_found" || code === "invalid_argument") return undefined;
       throw thrown;
     }
-    await this.untilKnown(name);
+    await this.untilSeen({ name, settingsRevision: 0 });
     return this.find(name);
   }
 
-  /** Waits until the cached view contains the bucket, with at least this settings revision. */
+  /** Waits until every thread's view contains the bucket, with at least this settings revision. */
   async untilKnown(name: string, settingsRevision = 0): Promise<void> {
-    await this.#until(() => {
-      const bucket = this.find(name);
-      return bucket !== undefined && (bucket.settingsRevision ?? 0) >= settingsRevision;
-    });
+    const change = { name, settingsRevision };
+    await Promise.all([this.untilSeen(change), this.spread(change)]);
   }
 
-  /** Waits until the cached view no longer contains the bucket. */
+  /** Waits until no thread's view contains the bucket. */
   async untilGone(name: string): Promise<void> {
-    await this.#until(() => this.find(name) === undefined);
+    const change = { name, settingsRevision: "gone" } as const;
+    await Promise.all([this.untilSeen(change), this.spread(change)]);
   }
 
-  /** Gives up after `propagationMsMax`, without an error. */
-  async #until(condition: () => boolean): Promise<void> {
+  /** Waits for this thread's view. Gives up after `propagationMsMax`, without an error. */
+  async untilSeen({ name, settingsRevision }: BucketChange): Promise<void> {
+    const isSeen = (bucket: BucketInfo | undefined): boolean =>
+      settingsRevision === "gone"
+        ? !bucket
+        : bucket !== undefined && (bucket.settingsRevision ?? 0) >= settingsRevision;
     const deadlineMs = this.#clock.nowMs() + propagationMsMax;
-    while (!condition() && this.#clock.nowMs() < deadlineMs) {
+    while (!isSeen(this.find(name)) && this.#clock.nowMs() < deadlineMs) {
       await new Promise<void>((resolve) => void this.#clock.after(pollEveryMs, resolve));
     }
   }

@@ -103,6 +103,7 @@ export async function changeSettings(
     if (isRemoval && (await fs.buckets.info(bucket.name)).settingsRevision === undefined) return;
     await checkMayChange(call, change);
     await context.settings.change(bucket, change, { actsFor: auditNameOf(identity), ...options });
+    await context.buckets.spread({ name: bucket.name, settingsRevision: context.settings.peek(bucket).revision });
   } catch (thrown) {
     const code = thrown instanceof QuorumError && s3CodeOf[thrown.code];
     throw code ? new S3Error(code, messageAsSentence(thrown), { cause: thrown }) : thrown;

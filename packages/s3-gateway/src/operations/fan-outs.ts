@@ -3,7 +3,7 @@
  * queue, and every other request would wait behind them. So they share a few slots, for which they wait without a
  * deadline. Users take turns, and so do the requests of one user.
  */
-import { KeyedQueue, Semaphore, type Sharer, Shares } from "@quorumfs/core";
+import { KeyedQueue, Semaphore, type ShareCounts, type Sharer, Shares } from "@quorumfs/core";
 import { S3Error } from "../s3-error.js";
 
 /** Enough to fill the DataNodes' commits. Another request waits behind at most this many changes. */
@@ -15,7 +15,12 @@ export class FanOuts {
   readonly #slots = new Semaphore({ unitsMax: changesAtOnce });
   /** Lets only one change of each user wait for a slot. */
   readonly #queueByUser = new KeyedQueue();
-  readonly #admittedKeys = new Shares(admittedKeysMax);
+  readonly #admittedKeys: Shares;
+
+  /** @param admitted set if other threads share the limit on keys. Each has its own SDK, and so its own slots */
+  constructor(admitted?: ShareCounts) {
+    this.#admittedKeys = new Shares(admittedKeysMax, undefined, admitted);
+  }
 
   /**
    * For a request that holds all its keys in memory.

@@ -34,10 +34,10 @@ export interface Incoming extends Pick<CallOptions, "checkFile"> {
 export interface ResponderOptions {
   readonly context: GatewayContext;
   readonly credentials: Credentials;
-  readonly tokens: TokenVerifier;
+  readonly tokens: Pick<TokenVerifier, "verify">;
   readonly refusals: RefusalLog;
   readonly reports: Pick<Reports, "keyUsed">;
-  readonly health: Health;
+  readonly health: Pick<Health, "check" | "noteSuccess" | "noteOutage">;
   readonly config: Pick<S3GatewayConfig, "domains" | "consoleUrl" | "corsOrigins" | "transfersMax" | "minioMetrics">;
   readonly proxies: readonly IpRange[];
 }

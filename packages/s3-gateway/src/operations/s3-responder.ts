@@ -1,5 +1,5 @@
 /** Answers an S3 request: authenticates it, finds its operation, checks the permission, and runs it. */
-import { type ActionRequest, auditNameOf, sharerOf, Shares } from "@quorumfs/core";
+import { type ActionRequest, auditNameOf, type ShareCounts, sharerOf, Shares } from "@quorumfs/core";
 import { isEncrypted } from "@quorumfs/service/http";
 import { actingFor } from "../auth/acting-for.js";
 import { attemptOf, operationNeeding } from "../auth/attempt.js";
@@ -14,22 +14,26 @@ import { RunningRequests } from "../auth/running-requests.js";
 import { readForm } from "../body/form.js";
 import { openBody } from "../body/request-body.js";
 import { listenersMax, listenToBucket } from "../buckets/listen.js";
+import { outageOf } from "../health.js";
 import type { Address } from "../http/address.js";
 import type { Answer } from "../http/answer.js";
 import type { RequestHead } from "../http/request-head.js";
-import type { GatewayInstruments } from "../metrics.js";
+import type { GatewayInstruments } from "../request-counts.js";
 import { hasLeadingSlash, KeptSlashes, withStoredKeys } from "../objects/leading-slash.js";
 import { S3Error } from "../s3-error.js";
+import type { Limit } from "../threads/limit-table.js";
 import { Call } from "./call.js";
 import { type Operation, operationOf } from "./operations.js";
 import { checkHeaders, withoutEmptyHeaders } from "./request-headers.js";
 import { checkParameters } from "./request-parameters.js";
 import type { Incoming, Responder, ResponderOptions } from "./responder.js";
 
-type Transfer = "uploads" | "downloads" | "listeners";
+type Transfer = Exclude<Limit, "batchKeys">;
 
 export interface S3ResponderOptions extends ResponderOptions {
   readonly instruments: GatewayInstruments;
+  /** Set if other threads share the limits. */
+  readonly limitCounts?: ((limit: Limit) => ShareCounts) | undefined;
 }
 
 interface Shared extends S3ResponderOptions {
@@ -42,15 +46,16 @@ interface Shared extends S3ResponderOptions {
 /** @returns a maker of responders that share the limits on transfers */
 export function s3Responders(options: S3ResponderOptions): (incoming: Incoming, address: Address) => Responder {
   const { transfersMax } = options.config;
+  const sharesOf = (transfer: Transfer, max: number) => new Shares(max, undefined, options.limitCounts?.(transfer));
   const shared = {
     ...options,
     running: new RunningRequests(options),
     keptSlashes: new KeptSlashes(),
     proxyWarnings: new ProxyWarnings(options.context),
     transfers: {
-      uploads: new Shares(transfersMax),
-      downloads: new Shares(transfersMax),
-      listeners: new Shares(listenersMax),
+      uploads: sharesOf("uploads", transfersMax),
+      downloads: sharesOf("downloads", transfersMax),
+      listeners: sharesOf("listeners", listenersMax),
     },
   };
   return (incoming, address) => new S3Responder(shared, incoming, address);
@@ -165,7 +170,8 @@ class S3Responder implements Responder {
     const { context, health, refusals } = this.#options;
     // Looking for an unknown bucket fails while no SuperNode is up, which is no outage.
     const bucket = context.buckets.find(this.#attempt.bucket);
-    if (bucket && this.operation) health.noteFailure(this.operation, { bucket, path: this.#attempt.path }, failure);
+    const outage = bucket && this.operation && outageOf(this.operation, { bucket, path: this.#attempt.path }, failure);
+    if (outage) health.noteOutage(outage);
     if (failure.status === 403) refusals.audit(this.#incoming, this.#attempt, failure.code);
   }
 

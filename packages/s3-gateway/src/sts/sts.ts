@@ -56,7 +56,7 @@ interface StsRequest {
 
 interface StsContext {
   readonly credentials: Credentials;
-  readonly tokens: TokenVerifier;
+  readonly tokens: Pick<TokenVerifier, "verify">;
   readonly reports: Pick<Reports, "keyUsed">;
   readonly domains: readonly string[];
   readonly clock: Clock;

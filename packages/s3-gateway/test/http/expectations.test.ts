@@ -1,24 +1,34 @@
 import { request } from "node:http";
 import { afterAll, beforeAll, describe, expect, it } from "@jest/globals";
-import { openS3Server, type S3Server } from "../../src/http/adapters/s3-server.js";
+import { noop, silentLog as log } from "@quorumfs/core";
+import { openS3Port, type S3Port } from "../../src/http/adapters/s3-port.js";
+import { S3Server } from "../../src/http/adapters/s3-server.js";
 
-let server: S3Server;
+const server = new S3Server({
+  log,
+  handle: async ({ response, awaitsContinue }) => void response.end(String(awaitsContinue)),
+});
+let listener: S3Port;
 
 beforeAll(async () => {
-  const log = { debug: () => undefined, info: () => undefined, warn: () => undefined, error: () => undefined };
-  server = await openS3Server({
+  listener = await openS3Port({
     host: "127.0.0.1",
     port: 0,
-    log: { ...log, child: () => log as never },
-    handle: async ({ response, awaitsContinue }) => void response.end(String(awaitsContinue)),
+    log,
+    onRefused: noop,
+    serve: (socket) => server.serve(socket, "s3"),
   });
 });
-afterAll(() => server.close());
+
+afterAll(() => {
+  listener.close();
+  return server.close();
+});
 
 function answerTo(expectation: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const headers = { Expect: expectation, Connection: "close" };
-    const sent = request({ port: server.port, host: "127.0.0.1", headers }, (response) => {
+    const sent = request({ port: listener.port, host: "127.0.0.1", headers }, (response) => {
       response.on("data", (body: Buffer) => resolve(`${response.statusCode} ${body.toString()}`));
     });
     sent.on("error", reject).end();

@@ -69,6 +69,11 @@ export class CachedAccessKeys {
     return this.#currentSet !== undefined;
   }
 
+  /** The keys that are enforced; undefined until there are any. */
+  get set(): AccessKeySet | undefined {
+    return this.#currentSet;
+  }
+
   /** Undefined until the first set of keys is available. */
   get revision(): number | undefined {
     return this.#currentSet?.revision;

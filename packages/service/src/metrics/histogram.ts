@@ -43,6 +43,13 @@ export class Histogram implements HistogramCounts {
     this.#counts[low] = (this.#counts[low] ?? 0) + 1;
     this.#sum += value;
   }
+
+  /** Adds what another histogram with the same bounds has counted. */
+  add({ counts, sum }: HistogramCounts): void {
+    assert(counts.length === this.#counts.length, "both histograms have the same bounds");
+    this.#counts.set(this.#counts.map((own, bucket) => own + (counts[bucket] ?? 0)));
+    this.#sum += sum;
+  }
 }
 
 /** Bounds that grow by a factor: `exponentialBounds({ from: 1, factor: 2, count: 4 })` is 1, 2, 4, 8. */

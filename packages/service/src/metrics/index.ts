@@ -2,7 +2,7 @@ export { processMetrics, type ProcessMetricsOptions } from "./adapters/process-m
 export type { HistogramSample, Sample } from "./collected.js";
 export type { Counter } from "./metrics.js";
 export { type Labels, otherLabel, seriesMax } from "./family.js";
-export { exponentialBounds, Histogram } from "./histogram.js";
+export { exponentialBounds, Histogram, type HistogramCounts } from "./histogram.js";
 export { latencySecondsBounds, latencySecondsCounts } from "./latency-seconds.js";
 export { mergeMetricsTexts } from "./merge-texts.js";
 export {

@@ -20,13 +20,14 @@ export class Program implements AsyncDisposable {
   #running = true;
   readonly #waiting: (() => void)[] = [];
 
+  /** @param environment `TEST_NODE` is the path of another Node.js to run it with */
   constructor(
     script: string,
     args: readonly string[],
     environment: Readonly<Record<string, string>> = {},
     cwd?: string,
   ) {
-    this.#child = spawn(process.execPath, [script, ...args], {
+    this.#child = spawn(environment["TEST_NODE"] ?? process.execPath, [script, ...args], {
       cwd,
       env: { ...ownEnvironment(), ...threadPool.environmentOf(script), ...environment },
       // Such a server stops when its input ends.

@@ -38,6 +38,8 @@ export interface LocalServer {
 
 /** By the id in their certificates. */
 export const localServers = new Map<string, LocalServer>();
+/** Those that run on this thread. */
+export const ownServers = new Set<LocalServer>();
 /** These are told when a server of this thread opens or closes. */
 export const serverWatchers = new Set<(server: LocalServer, isOpen: boolean) => void>();
 
@@ -76,6 +78,7 @@ export class InProcessServer {
     if (!name) return;
     this.#offer = { name, paths: [...this.#routes.keys()], pool: alignedBuffers, open: this.#open.bind(this) };
     localServers.set(name.id, this.#offer);
+    ownServers.add(this.#offer);
     for (const watcher of serverWatchers) watcher(this.#offer, true);
   }
 
@@ -83,6 +86,7 @@ export class InProcessServer {
   async drain(): Promise<void> {
     const offer = this.#offer;
     if (offer) {
+      ownServers.delete(offer);
       if (localServers.get(offer.name.id) === offer) localServers.delete(offer.name.id);
       for (const watcher of serverWatchers) watcher(offer, false);
     }

@@ -2,18 +2,19 @@
  * Lets one thread call the servers of another. Each has a `Call` of its own, and a `ThreadLink` joins the two inner ends.
  * The servers' thread may block on a disk for any time, so the callers' thread never waits for it.
  */
-import type { MessagePort } from "node:worker_threads";
+import { MessageChannel, type MessagePort } from "node:worker_threads";
 import { QuorumError } from "@quorumfs/core";
 import { plainBuffers } from "@quorumfs/platform";
 import { bulkPaths } from "../bulk/bulk-stream.js";
 import { keepAliveMs } from "../limits.js";
 import { Call, closedError, type EndCodec } from "./call.js";
-import { type LocalServer, localServers, type Opening, serverWatchers } from "./endpoints.js";
+import { type LocalServer, localServers, type Opening, ownServers, serverWatchers } from "./endpoints.js";
 import { relayed, ThreadLink } from "./thread-link.js";
 
 type FromCaller =
   | { readonly kind: "open"; readonly call: number; readonly server: string; readonly opening: Opening }
   | { readonly kind: "end" | "cancel"; readonly call: number }
+  | { readonly kind: "link"; readonly port: MessagePort }
   | { readonly kind: "ping" };
 
 type FromServer =
@@ -32,7 +33,20 @@ const pingEveryMs = 100;
 /** A port queues without limit, so chunks use a socket while the answer to a ping is this late. */
 const lagMsMax = 500;
 
-/** Offers the servers that this thread opens from now on to `callOtherThread`. */
+/** Those that this thread calls. */
+const otherThreads = new Set<OtherThread>();
+
+/** Lets a new thread call all that this one can, and directly. It passes each port to `callOtherThread`. */
+export function linksForNewThread(): readonly MessagePort[] {
+  return [undefined, ...otherThreads].map((other) => {
+    const { port1, port2 } = new MessageChannel();
+    if (other) other.serveAlso(port1);
+    else serveOtherThread(port1);
+    return port2;
+  });
+}
+
+/** Offers this thread's servers to `callOtherThread`, until the port closes. */
 export function serveOtherThread(port: MessagePort): void {
   const servers = new Map<string, LocalServer>();
   const calls = new Map<number, Call>();
@@ -45,6 +59,7 @@ export function serveOtherThread(port: MessagePort): void {
   };
   const link: ThreadLink<FromServer, FromCaller> = new ThreadLink(port, (control) => {
     if (control.kind === "ping") link.tell({ kind: "pong" });
+    else if (control.kind === "link") serveOtherThread(control.port);
     else if (control.kind === "open") open(control.call, control.server, control.opening);
     else calls.get(control.call)?.caller[control.kind]();
   });
@@ -56,7 +71,11 @@ export function serveOtherThread(port: MessagePort): void {
     link.tell({ kind: "offer", server: name.id, offer: isOpen ? { name, paths } : undefined });
   };
   serverWatchers.add(onServer);
-  port.once("close", () => serverWatchers.delete(onServer));
+  for (const server of ownServers) onServer(server, true);
+  port.once("close", () => {
+    serverWatchers.delete(onServer);
+    for (const call of calls.values()) call.caller.cancel();
+  });
 }
 
 function failureOf(thrown: Error): Failure {
@@ -71,7 +90,11 @@ function failureOf(thrown: Error): Failure {
  */
 export function callOtherThread(port: MessagePort, silenceMs = keepAliveMs): void {
   const thread = new OtherThread(port, silenceMs);
-  port.once("close", () => thread.close());
+  otherThreads.add(thread);
+  port.once("close", () => {
+    otherThreads.delete(thread);
+    thread.close();
+  });
 }
 
 class OtherThread {
@@ -91,6 +114,10 @@ class OtherThread {
     this.#link = new ThreadLink(port, (control) => this.#receive(control));
     this.#silenceMs = silenceMs;
     this.#pings = setInterval(() => this.#ping(), silenceMs).unref();
+  }
+
+  serveAlso(port: MessagePort): void {
+    this.#link.tell({ kind: "link", port }, port);
   }
 
   close(): void {

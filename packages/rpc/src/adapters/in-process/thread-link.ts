@@ -35,7 +35,7 @@ export class ThreadLink<Out, In> {
   readonly #onControl: (control: In) => void;
   readonly #flows = new Map<number, Flow>();
   readonly #frames: Frame<Out>[] = [];
-  readonly #buffers: ArrayBufferLike[] = [];
+  readonly #buffers: (ArrayBufferLike | MessagePort)[] = [];
 
   constructor(port: MessagePort, onControl: (control: In) => void) {
     this.#port = port;
@@ -45,7 +45,9 @@ export class ThreadLink<Out, In> {
     });
   }
 
-  tell(control: Out): void {
+  /** @param port one that `control` contains, and which moves with it */
+  tell(control: Out, port?: MessagePort): void {
+    if (port) this.#buffers.push(port);
     this.#post({ kind: "control", control });
   }
 

@@ -1,37 +1,24 @@
-import { addressOf, type Log, noop, QuorumError, type TlsSource } from "@quorumfs/core";
+/** Speaks HTTP and HTTPS on one thread's connections. `s3-port.ts` accepts them. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import { shareConnections } from "@quorumfs/platform";
-import { closeServer, sortConnections } from "@quorumfs/service/http";
+import { assert, type Log, noop, type TlsSource } from "@quorumfs/core";
+import { sortConnections } from "@quorumfs/service/http";
 import { S3Error } from "../../s3-error.js";
+import type { Load } from "../../threads/scaling.js";
 import { errorDocument } from "../answer.js";
 import { Exchange } from "../exchange.js";
 
+export type PortKind = "s3" | "website";
+
 export interface S3ServerOptions {
-  readonly host: string;
-  /** 0 takes any free port. */
-  readonly port: number;
-  /** The flag that sets the port, for messages. Default: those of the S3 port. */
-  readonly flag?: string;
-  /** If set, the port also accepts TLS. */
+  /** If set, connections may use TLS. */
   readonly tls?: TlsSource | undefined;
-  readonly handle: (exchange: Exchange) => Promise<void>;
+  readonly handle: (exchange: Exchange, port: PortKind) => Promise<void>;
   readonly log: Log;
 }
 
-export interface S3Server {
-  readonly port: number;
-  /** Currently open connections. */
-  readonly connections: number;
-  /** Connections dropped because the limit was reached. */
-  readonly connectionsRefused: number;
-  /** Total over all connections, including headers. Never decreases. */
-  readonly traffic: Traffic;
-  /** Stops accepting requests, gives running ones a grace period, then cuts them off. Idempotent. */
-  close(): Promise<void>;
-}
-
+/** Includes headers. */
 export interface Traffic {
   readonly bytesReceived: number;
   readonly bytesSent: number;
@@ -44,57 +31,100 @@ const headersTimeoutMs = 20_000;
 const idleTimeoutMs = 120_000;
 /** Longer than the SDKs' keep-alive, so that they rarely reuse a connection that is being closed. */
 const keepAliveMs = 75_000;
-/** Each connection costs about 20 KiB. Connections over the limit are closed immediately. */
-const connectionsMax = 10_000;
 const closeGraceMs = 5_000;
 /** Lets a client finish sending its body and then read the error for a malformed request. */
 const lingerMs = 30_000;
 
-/** @throws QuorumError `unavailable`: the port is taken; `invalid_argument`: this user may not use it */
-export async function openS3Server(options: S3ServerOptions): Promise<S3Server> {
-  const { host, port, tls, handle, log } = options;
-  const server = createServer({
-    maxHeaderSize: headerBytesMax,
-    headersTimeout: headersTimeoutMs,
-    keepAliveTimeout: keepAliveMs,
-    // Uploads have no overall time limit. The body reader times out stalled ones.
-    requestTimeout: 0,
-  });
-  const answer = (request: IncomingMessage, response: ServerResponse, expectsContinue: boolean): void => {
-    // The client may disconnect at any time.
-    response.on("error", noop);
-    request.on("error", noop);
-    void handle(new Exchange(request, response, expectsContinue));
-  };
-  server.on("request", (request, response) => answer(request, response, false));
-  server.on("checkContinue", (request, response) => answer(request, response, true));
-  // S3 ignores other `Expect` values, whereas Node.js would reject them.
-  server.on("checkExpectation", (request, response) => answer(request, response, false));
-  server.on("clientError", refuseUnparsed);
-  server.timeout = idleTimeoutMs;
-  const connections = new OpenConnections();
-  server.on("connection", (socket) => connections.add(socket));
-  // Tells TLS connections from plaintext ones, so that one port serves both.
-  const tlsConnections = tls && sortConnections(server, tls, log);
-  let connectionsRefused = 0;
-  shareConnections(server, connectionsMax, () => (connectionsRefused += 1));
-  await listen(server, { host, port }, options.flag);
-  server.on("error", (error) => log.warn("http.not-accepted", { error: QuorumError.from(error) }));
-  const boundAddress = server.address();
-  let closing: Promise<void> | undefined;
-  return {
-    port: typeof boundAddress === "object" && boundAddress !== null ? boundAddress.port : port,
-    get connections() {
-      return connections.count;
-    },
-    get connectionsRefused() {
-      return connectionsRefused;
-    },
-    get traffic() {
-      return connections.traffic;
-    },
-    close: () => (closing ??= closeServer(server, tlsConnections, closeGraceMs)),
-  };
+export class S3Server {
+  readonly #options: S3ServerOptions;
+  readonly #servers = new Map<PortKind, Server>();
+  /** Each open connection, also during its TLS handshake, with the promise of its end. */
+  readonly #sockets = new Map<Socket, Promise<void>>();
+  readonly #meter = new TrafficMeter();
+  #utilization = performance.eventLoopUtilization();
+  #connectionsToShed = 0;
+  #closing: Promise<void> | undefined;
+
+  constructor(options: S3ServerOptions) {
+    this.#options = options;
+  }
+
+  /** Takes a paused connection. Resolves when it has closed. */
+  serve(socket: Socket, port: PortKind): Promise<void> {
+    const closed = new Promise<void>((resolve) =>
+      socket.once("close", () => resolve(void this.#sockets.delete(socket))),
+    );
+    this.#sockets.set(socket, closed);
+    (this.#servers.get(port) ?? this.#open(port)).emit("connection", socket);
+    socket.resume();
+    return closed;
+  }
+
+  /** Makes the answers to the next so many requests the last ones on their connections. */
+  shed(connections: number): void {
+    this.#connectionsToShed = connections;
+  }
+
+  /** Since the last call. */
+  sampleLoad(): Load {
+    const before = this.#utilization;
+    this.#utilization = performance.eventLoopUtilization();
+    const busy = performance.eventLoopUtilization(this.#utilization, before).utilization || 0;
+    return { busy, activeConnections: this.#meter.countActive() };
+  }
+
+  /** Since the last call. */
+  takeTraffic(): Traffic {
+    return this.#meter.take();
+  }
+
+  /** Gives running requests a grace period, then cuts them off. Idempotent. */
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    const grace = setTimeout(() => this.#sockets.forEach((_closed, socket) => socket.destroy()), closeGraceMs);
+    // This also closes the idle connections.
+    for (const server of this.#servers.values()) server.close();
+    await Promise.all(this.#sockets.values());
+    clearTimeout(grace);
+  }
+
+  #open(port: PortKind): Server {
+    const { tls, handle, log } = this.#options;
+    const server = createServer({
+      maxHeaderSize: headerBytesMax,
+      headersTimeout: headersTimeoutMs,
+      keepAliveTimeout: keepAliveMs,
+      // Uploads have no overall time limit. The body reader times out stalled ones.
+      requestTimeout: 0,
+    });
+    const answer = (request: IncomingMessage, response: ServerResponse, expectsContinue: boolean): void => {
+      // The client may disconnect at any time.
+      response.on("error", noop);
+      request.on("error", noop);
+      if (this.#connectionsToShed > 0 || this.#closing) {
+        this.#connectionsToShed -= 1;
+        response.shouldKeepAlive = false;
+      }
+      void handle(new Exchange(request, response, expectsContinue), port);
+    };
+    server.on("request", (request, response) => answer(request, response, false));
+    server.on("checkContinue", (request, response) => answer(request, response, true));
+    // S3 ignores other `Expect` values, whereas Node.js would reject them.
+    server.on("checkExpectation", (request, response) => answer(request, response, false));
+    server.on("clientError", refuseUnparsed);
+    server.timeout = idleTimeoutMs;
+    server.on("connection", (socket) => this.#meter.add(socket));
+    // Tells TLS connections from plaintext ones, so that one port serves both.
+    const sorted = tls && sortConnections(server, tls, log);
+    server.once("close", () => sorted?.close());
+    // Only from this event on does Node.js enforce `headersTimeout`, and know which connections are idle.
+    server.emit("listening");
+    this.#servers.set(port, server);
+    return server;
+  }
 }
 
 /** Replaces Node.js's handler, which closes the connection at once: a client that is still sending sees a reset. */
@@ -114,60 +144,46 @@ function refuseUnparsed({ code = "" }: NodeJS.ErrnoException, socket: Duplex): v
 }
 
 /** Reads each socket's own byte counters, so that counting adds no cost per request. */
-class OpenConnections {
-  readonly #open = new Set<Socket>();
-  #closedTraffic: Traffic = { bytesReceived: 0, bytesSent: 0 };
-  #reportedTraffic: Traffic = this.#closedTraffic;
-
-  get count(): number {
-    return this.#open.size;
-  }
-
-  get traffic(): Traffic {
-    let { bytesReceived, bytesSent } = this.#closedTraffic;
-    for (const socket of this.#open) {
-      bytesReceived += socket.bytesRead;
-      bytesSent += socket.bytesWritten;
-    }
-    // A socket's counter includes pending writes and drops them on disconnect, so make sure that the totals never
-    // decrease.
-    return (this.#reportedTraffic = {
-      bytesReceived: Math.max(bytesReceived, this.#reportedTraffic.bytesReceived),
-      bytesSent: Math.max(bytesSent, this.#reportedTraffic.bytesSent),
-    });
-  }
+class TrafficMeter {
+  /** With what has been counted of each, and whether that has grown since {@link countActive}. */
+  readonly #open = new Map<Socket, { read: number; written: number; isActive: boolean }>();
+  #untaken = { bytesReceived: 0, bytesSent: 0 };
 
   add(socket: Socket): void {
-    this.#open.add(socket);
+    this.#open.set(socket, { read: 0, written: 0, isActive: false });
     socket.once("close", () => {
+      this.#read(socket);
       this.#open.delete(socket);
-      this.#closedTraffic = {
-        bytesReceived: this.#closedTraffic.bytesReceived + socket.bytesRead,
-        bytesSent: this.#closedTraffic.bytesSent + socket.bytesWritten,
-      };
     });
   }
-}
 
-function listen(
-  server: Server,
-  where: { readonly host: string; readonly port: number },
-  flag = "--port (quorumfs-server: --s3-port, or --address after `server`)",
-): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const onError = (cause: NodeJS.ErrnoException): void => {
-      const address = addressOf(where.host, where.port);
-      const message =
-        cause.code === "EADDRINUSE"
-          ? `port ${where.port} on ${where.host} is in use; choose another one with ${flag}`
-          : `cannot listen on ${address}: ${cause.message}`;
-      reject(new QuorumError({ code: cause.code === "EACCES" ? "invalid_argument" : "unavailable", message, cause }));
-    };
-    server.once("error", onError);
-    // With the default backlog of 511, a burst of clients would have to repeat their connection attempts.
-    server.listen({ ...where, backlog: connectionsMax }, () => {
-      server.off("error", onError);
-      resolve();
-    });
-  });
+  take(): Traffic {
+    for (const socket of this.#open.keys()) this.#read(socket);
+    const taken = this.#untaken;
+    this.#untaken = { bytesReceived: 0, bytesSent: 0 };
+    return taken;
+  }
+
+  countActive(): number {
+    let active = 0;
+    for (const [socket, counted] of this.#open) {
+      this.#read(socket);
+      if (counted.isActive) active += 1;
+      counted.isActive = false;
+    }
+    return active;
+  }
+
+  #read(socket: Socket): void {
+    const counted = this.#open.get(socket);
+    assert(counted !== undefined, "only open connections are read");
+    const received = Math.max(0, socket.bytesRead - counted.read);
+    // This counter includes pending writes, and drops them on disconnect.
+    const sent = Math.max(0, socket.bytesWritten - counted.written);
+    counted.read += received;
+    counted.written += sent;
+    counted.isActive ||= received + sent > 0;
+    this.#untaken.bytesReceived += received;
+    this.#untaken.bytesSent += sent;
+  }
 }

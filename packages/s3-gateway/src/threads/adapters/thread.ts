@@ -1,0 +1,105 @@
+/** The main thread's handle of one further thread. `bin.ts` is what runs there. */
+import type { Socket } from "node:net";
+import { Worker } from "node:worker_threads";
+import { noop, QuorumError } from "@quorumfs/core";
+import { commandScript } from "@quorumfs/platform";
+import type { InProgress } from "../../request-counts.js";
+import type { PortKind } from "../../http/adapters/s3-server.js";
+import type { Load } from "../scaling.js";
+import type { MainApi, News, ThreadApi, ThreadStart } from "./contract.js";
+import { Remote } from "./remote.js";
+
+/** Samples, unlike a clock, do not run on while the whole process is paused. */
+const missedSamplesMax = 30;
+/** Above the grace period of requests, and below the time that a role has for closing. */
+const closeTimeoutMs = 8000;
+
+export class Thread {
+  /** A thread that is `leaving` gets no new connections, and closes after its last one. */
+  state: "starting" | "serving" | "leaving" | "closing" = "starting";
+  load: Load = { busy: 0, activeConnections: 0 };
+  inProgress: InProgress = { requests: 0, bodiesReceived: 0, bodiesSent: 0 };
+  connections = 0;
+  readonly remote: Remote<MainApi, ThreadApi>;
+  /** Resolves with the reason, unless the thread was closed. */
+  readonly exited: Promise<QuorumError | undefined>;
+  readonly #worker: Worker;
+  readonly #onNews: (news: News) => void;
+  #idleConnections = 0;
+  #missedSamples = 0;
+  #failure: QuorumError | undefined;
+
+  constructor(start: ThreadStart, { api, onNews }: { readonly api: MainApi; readonly onNews: (news: News) => void }) {
+    this.#onNews = onNews;
+    this.#worker = new Worker(commandScript("quorumfs-s3-thread"), {
+      name: `s3-${start.number}`,
+      workerData: { ...start, isOneOfSeveral: true },
+      transferList: [...start.links],
+    });
+    this.remote = new Remote(this.#worker, api);
+    this.#worker.on("error", (thrown) => (this.#failure ??= QuorumError.from(thrown)));
+    this.exited = new Promise((resolve) => {
+      this.#worker.once("exit", (code) => {
+        const error = this.#failure ?? new QuorumError({ code: "internal", message: `it exited with code ${code}` });
+        this.remote.close(error);
+        resolve(this.state === "closing" ? this.#failure : error);
+      });
+    });
+    this.remote.call("ready").then(
+      () => this.state === "starting" && (this.state = "serving"),
+      (thrown: unknown) => this.state === "starting" && this.#kill(thrown),
+    );
+  }
+
+  /** Those that were active at the last sample, and those that have come since. */
+  get busyConnections(): number {
+    return this.connections - this.#idleConnections;
+  }
+
+  /** Resolves when the connection has closed, or the thread has ended. */
+  async serve(socket: Socket, port: PortKind): Promise<void> {
+    this.connections += 1;
+    await this.remote.call("serve", socket, port).catch(() => socket.destroy());
+    this.connections -= 1;
+    this.#idleConnections = Math.min(this.#idleConnections, this.connections);
+  }
+
+  /** Updates {@link load}, and ends a thread that no longer answers. Never rejects. */
+  async sample(): Promise<void> {
+    this.#missedSamples += 1;
+    if (this.#missedSamples > missedSamplesMax)
+      return this.#kill(new QuorumError({ code: "unavailable", message: "it does not answer" }));
+    const [load] = await Promise.all([this.remote.call("sampleLoad").catch(noop), this.collect()]);
+    if (!load) return;
+    this.#missedSamples = 0;
+    this.load = load;
+    this.#idleConnections = Math.max(0, this.connections - load.activeConnections);
+  }
+
+  /** Passes the thread's news on. Never rejects. */
+  async collect(): Promise<void> {
+    const news = this.state === "starting" ? undefined : await this.remote.call("takeNews").catch(noop);
+    if (!news) return;
+    this.inProgress = news.inProgress;
+    this.#onNews(news);
+  }
+
+  /** Idempotent. */
+  async close(): Promise<void> {
+    const { state } = this;
+    this.state = "closing";
+    if (state === "serving" || state === "leaving") {
+      const timer = setTimeout(() => void this.#worker.terminate(), closeTimeoutMs);
+      await this.remote.call("close").then(() => this.collect(), noop);
+      clearTimeout(timer);
+    }
+    if (state !== "closing") await this.#worker.terminate();
+    await this.exited;
+  }
+
+  #kill(reason: unknown): void {
+    this.#failure ??= QuorumError.from(reason);
+    this.state = "closing";
+    void this.#worker.terminate();
+  }
+}
