@@ -1,5 +1,5 @@
 /** Reads process statistics from Linux's /proc. On other systems these figures are omitted. */
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 
 /** `getconf CLK_TCK` is 100 on every Linux that Node.js runs on. */
 const microsecondsPerTick = 10_000;
@@ -29,9 +29,19 @@ export function treeOf(pid: number): readonly number[] {
 
 /** The CPU time of the processes' living threads. It is exact, while {@link cpuMicroseconds} counts in steps of 10 ms. */
 export function threadMicroseconds(pids: readonly number[]): number {
-  return threadsOf(pids).reduce(
-    (sum, thread) => sum + Number.parseInt(read(`${thread}/schedstat`) ?? "0", 10) / 1000,
-    0,
+  return [...microsecondsByThread(pids).values()].reduce((sum, microseconds) => sum + microseconds, 0);
+}
+
+/** @returns a function that gives the most CPU time that any one thread of the processes has used since this call */
+export function watchBusiestThread(pids: readonly number[]): () => number {
+  const before = microsecondsByThread(pids);
+  return () =>
+    Math.max(...Array.from(microsecondsByThread(pids), ([thread, used]) => used - (before.get(thread) ?? 0)));
+}
+
+function microsecondsByThread(pids: readonly number[]): ReadonlyMap<string, number> {
+  return new Map(
+    threadsOf(pids).map((thread) => [thread, Number.parseInt(read(`${thread}/schedstat`) ?? "0", 10) / 1000]),
   );
 }
 
@@ -42,7 +52,8 @@ export function threadWaits(pids: readonly number[]): number {
 }
 
 function threadsOf(pids: readonly number[]): readonly string[] {
-  return pids.flatMap((pid) => readdirSync(`/proc/${pid}/task`).map((id) => `/proc/${pid}/task/${id}`));
+  const folders = pids.map((pid) => `/proc/${pid}/task`).filter((folder) => existsSync(folder));
+  return folders.flatMap((folder) => readdirSync(folder).map((id) => `${folder}/${id}`));
 }
 
 /** The cache flushes of all disks of this machine, which are the 19th field of each line. */

@@ -58,6 +58,21 @@ test("s3: the report compares medians with the best peer of each row", () => {
   );
 });
 
+test("s3: the rate calculated for eight cores is limited by the busiest thread, or else by all CPU time", () => {
+  const turn = (store, serverMicroseconds, busiestThreadMicroseconds) => ({
+    store,
+    measurements: [{ operation: "GET", kib: 4, inFlight: 64, serverMicroseconds, busiestThreadMicroseconds }],
+  });
+
+  const report = reportOf([
+    turn("QuorumFS-alone", 500, 400),
+    turn("Four-threads-alone", 640, 50),
+    turn("MinIO-alone", 800, 300),
+  ]);
+
+  expect(report.replaceAll(/ +/g, " ")).toContain("| GET 4 KiB × 64 | 800 | 500 (400) | 0.25 | 640 (50) | 1.25 |");
+});
+
 test("s3: a download fails if it is refused, or its content is different, shorter or longer", async () => {
   const server = createServer((request, response) => {
     response.statusCode = request.url.endsWith("missing") ? 404 : 200;

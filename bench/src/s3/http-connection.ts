@@ -144,6 +144,7 @@ export class HttpConnection {
     // A server may refuse before it has read the body, so the connection cannot be used again.
     if (refusal !== undefined) return void this.#socket.destroy(new Error(refusal));
     this.#exchange = undefined;
+    if (/\nconnection: *close/i.test(this.lastHead)) this.close();
     resolve();
   }
 }

@@ -33,10 +33,11 @@ const allRatios: readonly Ratio[] = [
 
 const mebi = 2 ** 20;
 const meanFromKib = 256;
+const calculatedCores = 8;
 
 export function reportOf(turns: readonly Turn[]): string {
   const groups = [(store: StoreName) => !hasTls(store) && !isAlone(store), hasTls, isAlone];
-  const tables = groups.map((has) => comparisonTable(turns.filter(({ store }) => has(store))));
+  const tables = [...groups.map((has) => comparisonTable(turns.filter(({ store }) => has(store)))), coresTable(turns)];
   const failures = turns.flatMap(({ store, measurements }) =>
     measurements
       .filter(({ failed }) => failed > 0)
@@ -86,6 +87,28 @@ function comparisonTable(turns: readonly Turn[]): readonly (readonly string[])[]
   ];
 }
 
+/** Assumes that MinIO spreads its work evenly over all cores, and that disk and network keep up. */
+function coresTable(turns: readonly Turn[]): readonly (readonly string[])[] {
+  const peer = "MinIO-alone";
+  const ours = [...new Set(turns.map(({ store }) => store))].filter((store) => isAlone(store) && store !== peer);
+  const rows = turns.find(({ store }) => store === peer)?.measurements.filter(({ inFlight }) => inFlight > 1);
+  if (!rows || ours.length === 0) return [];
+  const cellsOf = (row: Measurement): readonly string[] => {
+    const peerMicroseconds = medianOf(turns, peer, row, "serverMicroseconds");
+    const own = ours.flatMap((store) => {
+      const all = medianOf(turns, store, row, "serverMicroseconds");
+      const busiest = medianOf(turns, store, row, "busiestThreadMicroseconds");
+      return [
+        `${format(all)} (${format(busiest)})`,
+        format(peerMicroseconds / Math.max(all, busiest * calculatedCores), 2),
+      ];
+    });
+    return [labelOf(row).replace(/,.*/, ""), format(peerMicroseconds), ...own];
+  };
+  const titles = ours.flatMap((store) => [store, `/ MinIO, calculated for ${calculatedCores} cores`]);
+  return [["CPU µs (of the busiest thread)", peer, ...titles], ...rows.map(cellsOf)];
+}
+
 function isTransfer({ operation }: Measurement): boolean {
   return operation === "PUT" || operation === "GET";
 }
@@ -116,7 +139,7 @@ function medianOf(
   turns: readonly Turn[],
   store: StoreName,
   row: Measurement,
-  field: "unitsPerSecond" | "serverMicroseconds",
+  field: "unitsPerSecond" | "serverMicroseconds" | "busiestThreadMicroseconds",
 ): number {
   const all = turns.flatMap((turn) => (turn.store === store ? turn.measurements : []));
   return median(all.filter((other) => labelOf(other) === labelOf(row)).map((other) => other[field]));

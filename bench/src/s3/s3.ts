@@ -29,6 +29,7 @@ import {
 const defaultLoads = "4x64,4x1,132x32,256x32,1024x16,8192x8,65536x4";
 const hardDiskLoads = "600x1,600x12,8192x4";
 const allStores = storeNames.join().toLowerCase();
+const onlyIfNamed: readonly StoreName[] = ["QuorumFS-KMS", "One-process-TLS", "Four-threads-alone"];
 /** For small objects, and for what the stores keep free. */
 const hardDiskSpareBytes = 8 * 2 ** 30;
 const allOperations = operations.join().toLowerCase();
@@ -48,8 +49,9 @@ The peers and TLS need Linux, unshare and ip. A peer that is not on the PATH (mi
   --stores A,B,...   some of ${allStores} (default: all)
                      With TLS, QuorumFS is three quorumfs-server, and requests are spread over them.
                      quorumfs-kms encrypts each object with SSE-KMS. one-process-tls sets --one-process, which puts
-                     a machine's roles on one thread. These two run only if they are named.
-                     A store that is alone is one server with one drive.
+                     a machine's roles on one thread. four-threads-alone sets --s3-threads 4. These three run only if
+                     they are named. A store that is alone is one server with one drive. Beside minio-alone, its
+                     busiest thread is reported, and from that, its rate on eight cores is calculated.
   --gateways N       S3 gateways of QuorumFS without TLS (default 1)
   --baseline DIR     a built clone of another commit, which runs as the store "baseline"
   --directory DIR    where the data goes meanwhile (default: the system's temporary directory)
@@ -134,7 +136,7 @@ function parseOptions(args: readonly string[]): Options | string {
   const available = storeNames.filter((store) => !store.startsWith("Baseline") || baseline !== undefined);
   const stores =
     values.stores === undefined
-      ? available.filter(onHardDisk ? isAlone : (store) => store !== "QuorumFS-KMS" && store !== "One-process-TLS")
+      ? available.filter((store) => !onlyIfNamed.includes(store) && (!onHardDisk || isAlone(store)))
       : chosen(available, values.stores);
   if (!stores) return `--stores must be some of ${allStores}; baseline needs --baseline`;
   const plan = { rounds, measureMs, warmUpMs, settleMs, loads, partBytes, operations: rows };

@@ -30,7 +30,7 @@ export type PeerName = keyof typeof peers;
 export const storeNames = [
   ...["QuorumFS", "QuorumFS-2+1", "QuorumFS-KMS", "Baseline", "MinIO", "Garage", "SeaweedFS"],
   ...["QuorumFS-TLS", "QuorumFS-2+1-TLS", "One-process-TLS", "Baseline-TLS", "MinIO-TLS"],
-  ...["QuorumFS-alone", "Baseline-alone", "MinIO-alone"],
+  ...["QuorumFS-alone", "Four-threads-alone", "Baseline-alone", "MinIO-alone"],
 ] as const;
 export type StoreName = (typeof storeNames)[number];
 
@@ -84,6 +84,7 @@ function startQuorumFs(name: StoreName, { directory, profile, gateways = 1, base
   const scheme = name.includes("2+1") ? "2+1" : undefined;
   const clone = name.startsWith("Baseline") ? baseline : undefined;
   if (hasTls(name)) return startWithTls({ directory, scheme, clone, isOneProcess: name === "One-process-TLS" });
+  if (name === "Four-threads-alone") return startAlone({ directory, flags: ["--s3-threads", "4"] });
   if (isAlone(name)) return startAlone({ directory, clone });
   return startPlaintext({
     encrypts: name === "QuorumFS-KMS",

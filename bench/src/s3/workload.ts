@@ -1,6 +1,6 @@
 /** The load that every store gets. */
 import { randomFillSync, randomInt } from "node:crypto";
-import { cpuMicroseconds, proportionalMemoryBytes } from "../proc.js";
+import { cpuMicroseconds, proportionalMemoryBytes, watchBusiestThread } from "../proc.js";
 import { S3Client } from "./client.js";
 import type { Store } from "./quorumfs.js";
 
@@ -31,6 +31,8 @@ export interface Measurement extends Load {
   /** CPU time per unit: of all servers together, and of the load generator. */
   readonly serverMicroseconds: number;
   readonly clientMicroseconds: number;
+  /** The part of the servers' time that one thread has used, and that no further core can shorten. */
+  readonly busiestThreadMicroseconds: number;
   /** The memory of all servers, when the measurement ends. */
   readonly memoryBytes: number;
   readonly failed: number;
@@ -154,6 +156,7 @@ export async function run(
   let [requests, units, failed] = [0, 0, 0];
   let firstError: string | undefined;
   const serversBefore = cpuMicroseconds(pids) ?? NaN;
+  const busiestThread = watchBusiestThread(pids);
   const ownBefore = process.cpuUsage();
   const startedAt = performance.now();
   const workers = endpoints.flatMap((endpoint, index) => {
@@ -180,6 +183,7 @@ export async function run(
     unitsPerSecond: (units * 1000) / elapsedMs,
     serverMicroseconds: ((cpuMicroseconds(pids) ?? NaN) - serversBefore) / units,
     clientMicroseconds: (own.user + own.system) / units,
+    busiestThreadMicroseconds: busiestThread() / units,
     memoryBytes: proportionalMemoryBytes(pids),
     failed,
     firstError,
