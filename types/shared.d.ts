@@ -453,6 +453,10 @@ declare const eventKinds: {
     readonly severity: "info";
     readonly meaning: "The rate of the DataNodes' background jobs was changed; the message says by whom.";
   };
+  readonly "kms.auto-encryption-ended": {
+    readonly severity: "warning";
+    readonly meaning: "Auto-encryption was turned off; the message says by whom.";
+  };
   readonly "scrub.started": {
     readonly severity: "info";
     readonly meaning: "A DataNode has started checking everything that it stores.";
@@ -1903,6 +1907,8 @@ interface UploadedPart {
   readonly proof?: string;
   /** Identifies the `dataKey` that encrypts the part. `size` and `etag` are then those of the ciphertext. */
   readonly keyCheck?: string;
+  /** With a `dataKey`: a hash of the plaintext, which tells nothing without that key. */
+  readonly hash?: string;
 }
 /** What every operation takes. */
 interface OperationOptions {
@@ -1940,6 +1946,13 @@ interface ReadOptions extends OperationOptions, TraceOptions, VersionOptions {
    * answer; faster and available while a single replica is, but perhaps stale.
    */
   readonly consistency?: "linearizable" | "relaxed";
+}
+interface StatOptions extends ReadOptions {
+  /**
+   * Needs the right to write in place of that to read, and gives only the current version's number, and the kind and
+   * the key's name in `s3:envelope`. DataNodes before 0.7.0 ignore this. Default: false.
+   */
+  readonly encryptionOnly?: boolean | undefined;
 }
 /** `timeoutMs` also applies to each read of the handle; `signal` does not. */
 type OpenOptions = Omit<ReadOptions, "trace">;
@@ -2055,8 +2068,13 @@ interface PutOptions extends MutationOptions, ProgressOptions {
   readonly keepTagsOf?: string | undefined;
   /** The content and attributes are stored as they were read with this option; see {@link GetOptions}. */
   readonly ciphertext?: boolean | undefined;
-  /** Encrypts the file like this, whatever its bucket's default is. Not with `ciphertext`. */
+  /**
+   * Encrypts the file like this, whatever its bucket's default is. Not with `ciphertext`. Default: as the bucket's
+   * default says, or else like the file that it replaces, or else by auto-encryption.
+   */
   readonly encryption?: BucketEncryption | undefined;
+  /** False takes no encryption over from the file that the put replaces, which saves a read. Default: true. */
+  readonly keepEncryption?: boolean | undefined;
   /** For imports and restores. Write the versions of a file oldest first. */
   readonly origin?: VersionOrigin | undefined;
   /** Requires that the file does not exist. */
@@ -4657,7 +4675,8 @@ interface QuorumFs extends AsyncDisposable {
   /**
    * Copies one version of a file, whatever is written meanwhile. The DataNodes copy content above 128 KiB among
    * themselves and verify its checksums; a chunk passes through this client only if they cannot. The copy has the etag
-   * of its source.
+   * of its source, unless a plain file has to be encrypted. It gets the named key that a put would get; without one,
+   * or within a bucket that has no default, an encrypted file keeps its own.
    *
    * @throws QuorumError the same errors as {@link read} and {@link put}
    */
@@ -4685,7 +4704,7 @@ interface QuorumFs extends AsyncDisposable {
    */
   open(name: string, options?: OpenOptions): Promise<FileHandle>;
   /** Returns a file's metadata without its content. Throws the same errors as {@link get}. */
-  stat(name: string, options?: ReadOptions): Promise<StatResult>;
+  stat(name: string, options?: StatOptions): Promise<StatResult>;
   /**
    * Deletes a file; resolves once W replicas have the delete. In a versioned bucket, this only adds a delete marker.
    * With `versionId`, it purges that version for good; if that was the current one, the next older one takes its place.
@@ -5053,6 +5072,19 @@ interface Buckets {
         readonly obstacle: string | undefined;
       }
     | undefined;
+  /**
+   * Whether buckets without a default encryption count as having `aws:kms`, according to this client's cached view.
+   * `leaderLacks` is set if they do, although the leading SuperNode was started without that.
+   */
+  autoEncryption(): {
+    readonly isOn: boolean;
+    readonly leaderLacks: "keys" | "flag" | undefined;
+  };
+  /**
+   * Turns auto-encryption off. Stored files stay encrypted. Needs the right `operate`.
+   * @throws QuorumError `precondition_failed` while the leading SuperNode has `--kms-auto-encryption`
+   */
+  endAutoEncryption(options?: OperationOptions): Promise<void>;
   /** Whether all DataNodes can store a version with an `origin`, according to this client's cached view. */
   acceptOrigins(): boolean;
   /** @throws QuorumError `not_found`, `precondition_failed` unless it is empty and every DataNode is up */
@@ -5512,6 +5544,7 @@ export {
   type Snapshots,
   type SpaceReport,
   type StartScrubOptions,
+  type StatOptions,
   type StatResult,
   type StateOptions,
   type StateQuery,

@@ -78,6 +78,7 @@ const advice: Readonly<Record<EventKind, string>> = {
   "damage.found": "[DamageFound](ALERTS.md#quorumfsdamagefound)",
   "damage.repaired": "",
   "jobs.rate-changed": "",
+  "kms.auto-encryption-ended": "",
   "scrub.started": "",
   "scrub.completed": "",
   "overload.refusing": "[OperationsRefused](ALERTS.md#quorumfsoperationsrefused)",

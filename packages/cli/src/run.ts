@@ -6,7 +6,7 @@ import { type CommandLine, parseCommandLine } from "./adapters/parse-command-lin
 import { beforeDoubleDash } from "./command.js";
 import type { Context } from "./context.js";
 import { Printer } from "./output/printer.js";
-import { retryNotices, verboseLog } from "./output/sdk-log.js";
+import { retryNotices, verboseLog, withWarnings } from "./output/sdk-log.js";
 import type { CommonConfig } from "./settings.js";
 import { OutputClosed, type Terminal } from "./terminal.js";
 import { Reported } from "./transfer/for-each-file.js";
@@ -97,7 +97,8 @@ async function withCluster(
 ): Promise<void> {
   const { config, printer, clock, environment, connectTo = connect } = options;
   const notices = config.quiet ? silentLog : retryNotices(clock, (line) => printer.note(line));
-  const log = config.verbose ? verboseLog((line) => printer.detail(line)) : notices;
+  const details = config.verbose ? verboseLog((line) => printer.detail(line)) : notices;
+  const log = withWarnings(details, (text) => printer.warning(text));
   const startedAtMs = clock.nowMs();
   const timeoutMs = Math.min(connectTimeoutMs, config.timeoutMs);
   const logins: RenewedLogin[] = [];

@@ -75,10 +75,10 @@ import type {
   OpenOptions,
   OperationOptions,
   PutOptions,
-  ReadOptions,
   RestoreOptions,
   SetAttributesOptions,
   StateOptions,
+  StatOptions,
   TraceOptions,
   WatchCursorOptions,
   WatchEventsOptions,
@@ -271,8 +271,8 @@ export class Client implements QuorumFs {
     this.audit = auditOf({ control: this.#control, nodes });
     const position = () => this.#clusterWatch.view?.position;
     const adoptView = this.#clusterWatch.adopt.bind(this.#clusterWatch);
-    this.keys = accessKeysOf({ control: this.#control, nodes, position, adoptView, clock, random });
-    this.access = accessOf({ control: this.#control, nodes, clock, random });
+    this.keys = accessKeysOf({ control: this.#control, nodes, position, adoptView, clock, random, log });
+    this.access = accessOf({ control: this.#control, nodes, clock, random, log });
     this.gateways = gatewaysOf(this.#control);
     const clusterId = () => this.#clusterWatch.view?.clusterId ?? "";
     this.security = securityOf({ control: this.#control, endpoints: options.endpoints, clusterId, nodes, clock });
@@ -345,9 +345,9 @@ export class Client implements QuorumFs {
 
   async copy(from: string, to: string, options: CopyOptions = {}): Promise<PutResult> {
     if (this.#snapshotNames.mayBeSnapshot(to)) await this.#snapshotNames.requireWritable(to);
-    const { timeoutMs, signal, fromVersionId: versionId } = options;
-    const source = await this.#calls
-      .get(from, { timeoutMs: checkTimeout(timeoutMs), versionId, ciphertext: true, ...(signal && { signal }) })
+    const { fromVersionId: versionId } = options;
+    const source = await this.#transfers
+      .findSource({ from, to }, { ...options, timeoutMs: checkTimeout(options.timeoutMs) })
       .catch((thrown: unknown) => Promise.reject(errorOfRepeatedPut(to, QuorumError.from(thrown), options)));
     const isCurrent = versionId === undefined && !(await this.#isInSnapshot(from));
     const keepTagsOf = isCurrent && !options.attributes ? from : undefined;
@@ -386,7 +386,7 @@ export class Client implements QuorumFs {
     return this.#transfers.open(name, await this.#versions.resolve(name, options));
   }
 
-  async stat(name: string, options: ReadOptions = {}): Promise<StatResult> {
+  async stat(name: string, options: StatOptions = {}): Promise<StatResult> {
     if (options.asOf !== undefined) return this.stat(name, await this.#versions.resolve(name, options));
     const tracer = this.#startTrace("stat", name, options);
     return tracer ? tracer.record(this.#calls.stat(name, { ...options, tracer })) : this.#calls.stat(name, options);

@@ -220,6 +220,7 @@ export type {
   StoredContent,
   TraceOptions,
   StateOptions,
+  StatOptions,
   TransferProgress,
   UploadOptions,
   UploadPartOptions,

@@ -53,6 +53,14 @@ export interface ReadOptions extends OperationOptions, TraceOptions, VersionOpti
   readonly consistency?: "linearizable" | "relaxed";
 }
 
+export interface StatOptions extends ReadOptions {
+  /**
+   * Needs the right to write in place of that to read, and gives only the current version's number, and the kind and
+   * the key's name in `s3:envelope`. DataNodes before 0.7.0 ignore this. Default: false.
+   */
+  readonly encryptionOnly?: boolean | undefined;
+}
+
 /** `timeoutMs` also applies to each read of the handle; `signal` does not. */
 export type OpenOptions = Omit<ReadOptions, "trace">;
 
@@ -177,8 +185,13 @@ export interface PutOptions extends MutationOptions, ProgressOptions {
   readonly keepTagsOf?: string | undefined;
   /** The content and attributes are stored as they were read with this option; see {@link GetOptions}. */
   readonly ciphertext?: boolean | undefined;
-  /** Encrypts the file like this, whatever its bucket's default is. Not with `ciphertext`. */
+  /**
+   * Encrypts the file like this, whatever its bucket's default is. Not with `ciphertext`. Default: as the bucket's
+   * default says, or else like the file that it replaces, or else by auto-encryption.
+   */
   readonly encryption?: BucketEncryption | undefined;
+  /** False takes no encryption over from the file that the put replaces, which saves a read. Default: true. */
+  readonly keepEncryption?: boolean | undefined;
   /** For imports and restores. Write the versions of a file oldest first. */
   readonly origin?: VersionOrigin | undefined;
   /** Requires that the file does not exist. */

@@ -52,14 +52,14 @@ import type {
   ActivityOptions,
   AppendOptions,
   ApplyLayoutOptions,
-  CompleteUploadOptions,
   CheckPutOptions,
+  CompleteUploadOptions,
   CopyOptions,
   CreateBucketOptions,
   DeleteOptions,
   GetOptions,
-  ListEventsOptions,
   ListBucketsOptions,
+  ListEventsOptions,
   ListOptions,
   ListUploadsOptions,
   ListVersionsOptions,
@@ -70,13 +70,13 @@ import type {
   PlanLayoutOptions,
   ProbeDisksOptions,
   PutOptions,
-  ReadOptions,
   RemoveNodeOptions,
   RenewUploadOptions,
   RestoreOptions,
   SetAttributesOptions,
   StartScrubOptions,
   StateOptions,
+  StatOptions,
   UploadOptions,
   UploadPartOptions,
   WatchCursorOptions,
@@ -188,7 +188,8 @@ export interface QuorumFs extends AsyncDisposable {
   /**
    * Copies one version of a file, whatever is written meanwhile. The DataNodes copy content above 128 KiB among
    * themselves and verify its checksums; a chunk passes through this client only if they cannot. The copy has the etag
-   * of its source.
+   * of its source, unless a plain file has to be encrypted. It gets the named key that a put would get; without one,
+   * or within a bucket that has no default, an encrypted file keeps its own.
    *
    * @throws QuorumError the same errors as {@link read} and {@link put}
    */
@@ -220,7 +221,7 @@ export interface QuorumFs extends AsyncDisposable {
   open(name: string, options?: OpenOptions): Promise<FileHandle>;
 
   /** Returns a file's metadata without its content. Throws the same errors as {@link get}. */
-  stat(name: string, options?: ReadOptions): Promise<StatResult>;
+  stat(name: string, options?: StatOptions): Promise<StatResult>;
 
   /**
    * Deletes a file; resolves once W replicas have the delete. In a versioned bucket, this only adds a delete marker.
@@ -618,6 +619,16 @@ export interface Buckets {
    * says why this client cannot encrypt them. Its writes then fail if `isRequired`, and otherwise store plaintext.
    */
   encryptionOf(name: string): { readonly isRequired: boolean; readonly obstacle: string | undefined } | undefined;
+  /**
+   * Whether buckets without a default encryption count as having `aws:kms`, according to this client's cached view.
+   * `leaderLacks` is set if they do, although the leading SuperNode was started without that.
+   */
+  autoEncryption(): { readonly isOn: boolean; readonly leaderLacks: "keys" | "flag" | undefined };
+  /**
+   * Turns auto-encryption off. Stored files stay encrypted. Needs the right `operate`.
+   * @throws QuorumError `precondition_failed` while the leading SuperNode has `--kms-auto-encryption`
+   */
+  endAutoEncryption(options?: OperationOptions): Promise<void>;
   /** Whether all DataNodes can store a version with an `origin`, according to this client's cached view. */
   acceptOrigins(): boolean;
   /** @throws QuorumError `not_found`, `precondition_failed` unless it is empty and every DataNode is up */

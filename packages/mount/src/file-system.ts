@@ -5,7 +5,7 @@
  * file below it. A file hides a directory of the same name.
  */
 import type { FileHandle, FileInfo } from "@quorumfs/client";
-import { comparePaths, costOf, type Log } from "@quorumfs/core";
+import { type BucketEncryption, comparePaths, formatEncryption, type Log } from "@quorumfs/core";
 import { watchChanges } from "./change-watch.js";
 import { contentTypeOf } from "./content-type.js";
 import { DirectoryTimes } from "./directory-times.js";
@@ -31,6 +31,7 @@ import {
 import { type Caller, type OpenFile, OpenFiles, type OpenFilesOptions, type OpenMode } from "./open-files.js";
 import { type Call, Remote, type RemoteOptions } from "./remote.js";
 import { Renames } from "./renames.js";
+import { Room } from "./room.js";
 
 export interface FileSystemOptions extends RemoteOptions, OpenFilesOptions {
   readonly scratch: Scratch;
@@ -45,17 +46,14 @@ export interface NameInDirectory {
   readonly name: string;
 }
 
-export interface Space {
-  readonly totalBytes: number;
-  readonly freeBytes: number;
+interface FirstContent {
+  readonly text: string;
+  readonly encryption?: BucketEncryption | undefined;
 }
 
 type StatFile = () => Promise<FileInfo | undefined>;
 
 const linkBytesMax = 4095;
-const spaceTimeoutMs = 2000;
-// Programs refuse to write to a file system that reports no free space.
-const unknownSpace: Space = { totalBytes: 2 ** 50, freeBytes: 2 ** 50 };
 // These programs pass O_EXCL only so as not to overwrite a file, and they check `close`. Any other may be taking a lock.
 const copyingPrograms = new Set("bsdtar bzip2 cp cpio gzip install mv rsync sed tar xz zstd".split(" "));
 
@@ -63,12 +61,12 @@ export class FileSystem {
   readonly inodes: InodeTable;
   readonly files: OpenFiles;
   readonly renames: Renames;
+  readonly room: Room;
   readonly #options: FileSystemOptions;
   readonly #context: InodeContext;
   readonly #remote: Remote;
   readonly #closed = new AbortController();
   readonly #watching: Promise<void> | undefined;
-  #space = unknownSpace;
   /** Whether the last path that was looked up did not exist. */
   #lastWasMissing = false;
 
@@ -87,7 +85,8 @@ export class FileSystem {
       directoryTimes: new DirectoryTimes(),
     };
     this.inodes = new InodeTable(this.#context, kernel);
-    this.files = new OpenFiles(this.#context, this.inodes, options);
+    this.room = new Room(options, this.#context.dirty);
+    this.files = new OpenFiles(this.#context, this.inodes, this.room, options);
     this.renames = new Renames(this.#context, this.inodes, this.files);
     // A view of the past never changes, so it can be cached without the feed.
     if (asOf || options.isSnapshot) this.inodes.setWatched(true);
@@ -177,11 +176,12 @@ export class FileSystem {
     const path = await this.#pathOf(place, caller);
     const edits = this.#editsForNew(place, "file", openMode.mode, caller);
     const { isExclusive } = openMode;
+    const encryption = this.#inheritedEncryption(caller);
     if (!openMode.appends && (!isExclusive || copyingPrograms.has(this.#options.processes.nameOf(caller.pid)))) {
       const refusal = isExclusive ? undefined : await this.#remote.refusalOfPut(path, edited({}, edits), caller);
       if (refusal) throw new SystemError(refusal);
       const inode = this.inodes.add(path, "file");
-      inode.create(edits, { pid: caller.pid, isExclusive });
+      inode.create(edits, { pid: caller.pid, isExclusive, encryption });
       this.inodes.noteOwnEntry(path);
       this.inodes.refresh(inode, this.inodes.epoch);
       return this.files.attach(inode, openMode, caller);
@@ -191,7 +191,7 @@ export class FileSystem {
       path,
       "file",
       openMode.appends ? { ...edits, mtime: undefined } : edits,
-      "",
+      { text: "", encryption },
       caller,
     );
     const created = await (isExclusive ? creating : creating.catch(ignore("precondition_failed")));
@@ -203,6 +203,16 @@ export class FileSystem {
     return this.files.open(other, openMode, caller);
   }
 
+  /**
+   * `sed -i` and `cp` write what they read from an encrypted file under a new name. In a bucket that does not encrypt,
+   * that content would reach the disks as plain text, even if a rename encrypts it a moment later.
+   */
+  #inheritedEncryption({ pid }: Caller): BucketEncryption | undefined {
+    const { cluster, bucket } = this.#options;
+    const ofSource = this.files.encryptionReadBy(pid);
+    return ofSource && !cluster.buckets.encryptionOf(bucket)?.isRequired ? formatEncryption(ofSource) : undefined;
+  }
+
   /** Makes a directory, an empty file or a link. */
   async make(
     place: NameInDirectory,
@@ -212,12 +222,18 @@ export class FileSystem {
     const path = await this.#pathOf(place, caller);
     if (kind === "directory" && !this.#remote.fitsPathLimit(directoryPrefix(path)))
       throw new SystemError("ENAMETOOLONG");
-    return this.#storeNew(path, kind, this.#editsForNew(place, kind, mode, caller), target, caller);
+    return this.#storeNew(path, kind, this.#editsForNew(place, kind, mode, caller), { text: target }, caller);
   }
 
-  async #storeNew(path: string, kind: Kind, edits: Edits, text: string, caller: Caller): Promise<Inode> {
+  async #storeNew(
+    path: string,
+    kind: Kind,
+    edits: Edits,
+    { text, encryption }: FirstContent,
+    caller: Caller,
+  ): Promise<Inode> {
     const { epoch } = this.inodes;
-    const version = { content: () => Buffer.from(text), attributes: edited({}, edits) };
+    const version = { content: () => Buffer.from(text), attributes: edited({}, edits), encryption };
     const file = await this.#remote.put(kind === "directory" ? directoryPrefix(path) : path, version, caller);
     const inode = this.inodes.add(path, kind);
     inode.created(file, { pid: caller.pid, isExclusive: true });
@@ -325,20 +341,6 @@ export class FileSystem {
       throw new SystemError(exists ? "ENODATA" : "EEXIST");
     }
     await inode.exclusive(call, () => inode.edit({ [name]: value && encodeValue(value) }, call));
-  }
-
-  /** The total and free space of the whole cluster. Returns the last known figures if the SuperNode does not answer. */
-  async space({ signal }: Call): Promise<Space> {
-    const status = await this.#options.cluster.status({ signal, timeoutMs: spaceTimeoutMs }).catch(() => undefined);
-    const loads = status?.nodes.flatMap(({ load }) => load ?? []) ?? [];
-    if (status && loads.length > 0) {
-      // Disk bytes per byte of content, given the bucket's replicas or erasure coding.
-      const cost = costOf(status.buckets.find(({ name }) => name === this.#options.bucket) ?? status);
-      const freeBytes = loads.reduce((sum, load) => sum + load.diskFreeBytes, 0) / cost;
-      const usedBytes = loads.reduce((sum, load) => sum + load.diskUsedBytes, 0) / cost;
-      this.#space = { totalBytes: usedBytes + freeBytes, freeBytes };
-    }
-    return this.#space;
   }
 
   /** Saves the files that are still open. */

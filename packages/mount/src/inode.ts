@@ -9,6 +9,7 @@ import type { FileHandle, FileInfo } from "@quorumfs/client";
 import {
   assert,
   attributesAfter,
+  type BucketEncryption,
   chunkBytesMax,
   type Clock,
   inlineBytesMax,
@@ -40,6 +41,7 @@ import {
 } from "./metadata.js";
 import type { Call, Content, Remote } from "./remote.js";
 import { StreamingPut } from "./streaming-put.js";
+import type { Demand } from "./room.js";
 
 export interface InodeContext {
   readonly remote: Remote;
@@ -67,6 +69,8 @@ export interface Stat extends Metadata {
 interface Creation {
   readonly pid: number;
   readonly isExclusive: boolean;
+  /** For its first version. Later ones take it over from that. */
+  readonly encryption?: BucketEncryption | undefined;
 }
 
 /**
@@ -210,6 +214,27 @@ export class Inode {
 
   get scratchBytes(): number {
     return this.#draft?.scratchBytes ?? 0;
+  }
+
+  /** Undefined if nothing is to be stored. */
+  get demand(): Demand | undefined {
+    const draft = this.#draft;
+    if (!draft || this.isRemoved) return undefined;
+    const keptBytes = this.#keptBytes(draft);
+    const { sentBytes = 0, isBehind = false } = this.#streaming ?? {};
+    return {
+      draft,
+      uploadBytes: draft.size - keptBytes,
+      replacedBytes: sizeOf(this.file) - keptBytes,
+      sentBytes,
+      isBehind,
+    };
+  }
+
+  /** A large file that has only grown is appended to, so that its stored bytes need not be sent again. */
+  #keptBytes(draft: Draft): number {
+    const baseBytes = sizeOf(this.file);
+    return baseBytes >= chunkBytesMax && draft.size > baseBytes && draft.isUnchangedUpTo(baseBytes) ? baseBytes : 0;
   }
 
   get size(): number {
@@ -569,10 +594,9 @@ export class Inode {
     const streamed = await this.#streaming?.finish(call).finally(() => (this.#streaming = undefined));
     if (streamed) return streamed;
     const contentFrom = (offset: number) => () => small ?? draft.pieces(offset, this.#readBase(call));
-    const baseBytes = sizeOf(base);
-    // A large file that has only grown is appended to, so that it need not be sent again.
-    if (base && baseBytes >= chunkBytesMax && draft.size > baseBytes && draft.isUnchangedUpTo(baseBytes)) {
-      const grown = await remote.extend(path, { base, content: contentFrom(baseBytes) }, call);
+    const keptBytes = this.#keptBytes(draft);
+    if (base && keptBytes > 0) {
+      const grown = await remote.extend(path, { base, content: contentFrom(keptBytes) }, call);
       const file =
         (await remote.amend(grown, this.#edits, call)) ?? (await remote.edit(path, this.#edits, grown, call));
       // Another machine may have replaced or deleted the file since the append. Then keep the version that we wrote.
@@ -589,7 +613,8 @@ export class Inode {
       const kept = attributesAfter(hasOnlyGrown ? "append" : "replace", old);
       return Object.fromEntries(keepingEnvelope(Object.entries(kept), { stored: new Map() }));
     };
-    return this.#context.remote.put(this.path, { base: this.file, content, attributes }, call);
+    const encryption = this.file ? undefined : this.#creation?.encryption;
+    return this.#context.remote.put(this.path, { base: this.file, content, attributes, encryption }, call);
   }
 
   async #afterStore(file: FileInfo, small: Uint8Array | undefined, call: Call): Promise<void> {

@@ -1,6 +1,6 @@
 /** Opening, reading, writing and closing. An open asks a quorum, and a close stores one version. */
 import { setMaxListeners } from "node:events";
-import { fileBytesMax, noop } from "@quorumfs/core";
+import { encryptionOfFile, fileBytesMax, type NamedEncryption, noop } from "@quorumfs/core";
 import { EarlyOpens } from "./early-opens.js";
 import { errnoOf, refusalOf, SystemError } from "./errno.js";
 import type { InodeTable, KernelCache } from "./inode-table.js";
@@ -8,6 +8,7 @@ import type { Inode, InodeContext } from "./inode.js";
 import { LocalLocks } from "./local-locks.js";
 import { kindOfFile, type Owner } from "./metadata.js";
 import type { Call } from "./remote.js";
+import type { Room } from "./room.js";
 
 export interface Caller extends Call, Owner {
   /** The id of the calling thread. */
@@ -62,6 +63,9 @@ export class OpenFiles {
   readonly locks = new LocalLocks();
   readonly #context: InodeContext;
   readonly #inodes: InodeTable;
+  readonly #room: Room;
+  /** The encrypted files that are open for reading. */
+  readonly #encrypted = new Map<OpenFile, NamedEncryption>();
   readonly #options: OpenFilesOptions;
   /** The opens that got ESTALE and that the kernel will retry on a new inode, keyed by thread and path. */
   readonly #awaitingRetry = new Set<string>();
@@ -70,9 +74,10 @@ export class OpenFiles {
   /** Counts the progress reports of all stores, so that `close` can tell whether they have stalled. */
   #progress = 0;
 
-  constructor(context: InodeContext, inodes: InodeTable, options: OpenFilesOptions) {
+  constructor(context: InodeContext, inodes: InodeTable, room: Room, options: OpenFilesOptions) {
     this.#context = context;
     this.#inodes = inodes;
+    this.#room = room;
     this.#options = options;
     this.earlyOpens = new EarlyOpens(context.clock);
     setMaxListeners(0, this.#shutdown.signal);
@@ -165,7 +170,15 @@ export class OpenFiles {
     // file that nobody reads, where the cache would only cost a copy.
     const isDirect = mode.appends === true || (!mode.reads && !inode.usesPageCache);
     if (!isDirect) inode.usesPageCache = true;
-    return { ...mode, inode, opener: pid, keepsCache, isDirect };
+    const file = { ...mode, inode, opener: pid, keepsCache, isDirect };
+    const encryption = mode.reads && inode.file && encryptionOfFile(inode.file);
+    if (encryption) this.#encrypted.set(file, encryption);
+    return file;
+  }
+
+  /** That of the last encrypted file which this thread has opened for reading, and which is still open. */
+  encryptionReadBy(pid: number): NamedEncryption | undefined {
+    return [...this.#encrypted].findLast(([{ opener }]) => opener === pid)?.[1];
   }
 
   /** @param offset undefined to append */
@@ -206,6 +219,9 @@ export class OpenFiles {
     }
     // Drop the pages that a direct write made stale. Older kernels do not, and newer ones do so only before the write.
     if (isDirect && inode.usesPageCache) await this.#options.kernel.expirePages(inode.id, start);
+    await this.#room.admit(inode, call);
+    // The upload may have been refused while this write waited for it.
+    if (offset !== undefined && inode.writeError) throw new SystemError(inode.writeError);
   }
 
   /** Unless the caller has the file open (`ftruncate`), the new size is stored at once. */
@@ -293,6 +309,7 @@ export class OpenFiles {
   /** Called when the last descriptor and mapping of an open file are gone. Errors cannot reach the program any more. */
   async release(file: OpenFile): Promise<void> {
     const { inode } = file;
+    this.#encrypted.delete(file);
     inode.handles -= 1;
     if (pinsVersion(file)) inode.pins -= 1;
     if (!file.appends) inode.nonAppenders -= 1;

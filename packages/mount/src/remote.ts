@@ -2,13 +2,12 @@
  * The mounted part of a bucket. Paths are relative to its prefix. While the cluster is unavailable, calls are retried
  * until their signal aborts.
  */
-import type { FileHandle, FileInfo, QuorumFs } from "@quorumfs/client";
+import type { FileHandle, FileInfo, QuorumFs, TransferProgress } from "@quorumfs/client";
 import {
   attributesAfter,
   backOffMs,
   type BucketEncryption,
   type Clock,
-  envelopeOf,
   hasEnvelope,
   pathBytesMax,
   pause,
@@ -23,7 +22,7 @@ import { type Attributes, edited, type Edits, editsOf, kindOfFile, nanoseconds }
 export interface Call {
   readonly signal: AbortSignal;
   /** Reports that a long transfer is making progress. */
-  readonly onProgress: () => void;
+  readonly onProgress: (progress?: TransferProgress) => void;
 }
 
 export interface RemoteOptions {
@@ -49,6 +48,13 @@ export interface Listed {
 
 /** Produces the content to store. It is called again for each attempt. */
 export type Content = () => Uint8Array | AsyncIterable<Uint8Array>;
+
+interface NewVersion {
+  readonly base?: FileInfo | undefined;
+  readonly content: Content;
+  readonly attributes: Attributes | (() => Attributes);
+  readonly encryption?: BucketEncryption | undefined;
+}
 
 const backOff = { firstMs: 50, longestMs: 1000 } as const;
 // An append is retried only after failures that had no effect. One that times out with an unknown outcome is not, since
@@ -177,22 +183,13 @@ export class Remote {
   }
 
   /** Replaces `base`, or creates the file if there is none. @throws QuorumError `precondition_failed` */
-  async put(
-    path: string,
-    {
-      base,
-      content,
-      attributes,
-    }: { base?: FileInfo | undefined; content: Content; attributes: Attributes | (() => Attributes) },
-    call: Call,
-  ): Promise<FileInfo> {
+  async put(path: string, { base, content, attributes, encryption }: NewVersion, call: Call): Promise<FileInfo> {
     const condition = base ? { ifVersion: base.version, keepTagsOf: base.name } : { ifAbsent: true };
-    const options = { ...condition, attributes, keepOnFailure: false };
-    const encryption = base && this.#encryptionToKeep(base);
+    const options = { ...condition, attributes, encryption, keepOnFailure: false };
     const putting = this.#mutate(call, (attemptOptions) => {
       const bytes = content();
       const progress = bytes instanceof Uint8Array ? {} : { onProgress: call.onProgress };
-      return this.#cluster.put(this.nameOf(path), bytes, { ...options, ...progress, ...attemptOptions, encryption });
+      return this.#cluster.put(this.nameOf(path), bytes, { ...options, ...progress, ...attemptOptions });
     });
     return (await putting).file;
   }
@@ -319,13 +316,6 @@ export class Remote {
     const wasEncrypted = !hasEnvelope(source) && hasEnvelope(file) && plaintextSizeOf(file) === source.size;
     if (wasEncrypted) this.#plainEtags.set(file, source.etag);
     return file;
-  }
-
-  /** Saving a file must not decrypt it for good, as it would in a bucket without a default. */
-  #encryptionToKeep(base: FileInfo): BucketEncryption | undefined {
-    const { kind, key } = envelopeOf(base) ?? {};
-    if (key === undefined || this.#cluster.buckets.encryptionOf(base.bucket)?.isRequired) return undefined;
-    return kind === "s3" ? "AES256" : `aws:kms:${key}`;
   }
 
   /** Repeats a mutation whose outcome is unknown under the same request id, so that it takes effect once. */

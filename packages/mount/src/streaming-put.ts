@@ -11,6 +11,9 @@ import type { Call, Content } from "./remote.js";
 
 const noBase: ReadBase = () => Promise.reject(new Error("a sequential draft has no stored version to read"));
 
+// The last chunk waits until it is complete, and with encryption, so does the one before it.
+const heldBackBytesMax = 2 * chunkBytesMax + pieceBytes;
+
 export class StreamingPut {
   readonly #draft: Draft;
   readonly #cancelled = new AbortController();
@@ -23,12 +26,27 @@ export class StreamingPut {
   readonly #waiting: (() => void)[] = [];
   /** Set once the cluster has refused the put. */
   refusal: Errno | undefined;
+  /** How much of the draft the cluster has. */
+  sentBytes = 0;
+  #hasFailed = false;
 
   constructor(draft: Draft, put: (content: Content, call: Call) => Promise<FileInfo>) {
     this.#draft = draft;
-    const call = { signal: this.#cancelled.signal, onProgress: () => this.#closing?.onProgress() };
-    this.#result = put(() => this.#content(), call);
-    this.#result.catch((thrown: unknown) => (this.refusal = refusalOf(thrown)));
+    const onProgress: Call["onProgress"] = (progress) => {
+      if (progress) this.sentBytes = progress.bytes;
+      this.#closing?.onProgress();
+    };
+    this.#result = put(() => this.#content(), { signal: this.#cancelled.signal, onProgress });
+    this.#result.catch((thrown: unknown) => {
+      this.refusal = refusalOf(thrown);
+      this.sentBytes = 0;
+      this.#hasFailed = true;
+    });
+  }
+
+  /** Whether it will send more even if the draft does not grow. */
+  get isBehind(): boolean {
+    return !this.#hasFailed && this.#draft.size - this.sentBytes > heldBackBytesMax;
   }
 
   /** Call this when the draft has grown. */

@@ -59,7 +59,9 @@ export { crc32, crc32c } from "./crc.js";
 export { decodeWords, encodeWord } from "./encoded-words.js";
 export { decrypt as decryptGcm, encrypt as encryptGcm, objectKeyBytes } from "./encryption/aead.js";
 export {
+  isOtherAttempt,
   keyedEtagOf,
+  keyedHashOf,
   openChecksums,
   openSealedAttribute,
   partsKeyOf,
@@ -69,6 +71,8 @@ export {
   unwrapWithNamedKey,
   wrapForCustomer,
   encryptedPartsMax,
+  type WriteIdentity,
+  writeMarkOf,
 } from "./encryption/data-key.js";
 export {
   alteredError,

@@ -23,7 +23,7 @@ const timeoutMs = 1_000;
 type Identity = Pick<GatewayReport, "address" | "url" | "version" | "settings" | "listensEverywhere" | "idleCores">;
 
 export interface ReportsOptions {
-  readonly fs: Pick<QuorumFs, "gateways">;
+  readonly fs: Pick<QuorumFs, "gateways" | "buckets">;
   readonly health: Pick<Health, "check" | "last">;
   readonly kms?: Pick<KeyService, "fault"> | undefined;
   readonly keyWatch: KeyWatch;
@@ -50,6 +50,13 @@ export class Reports {
 
   /** Resolves after the first report, even if it has failed. */
   async start(identity: Identity): Promise<void> {
+    const { fs, kms, log } = this.#options;
+    if (fs.buckets.autoEncryption().isOn && !identity.settings?.["kms-auto-encryption"]) {
+      log.error("kms.flag-missing", {
+        reason: `the cluster has auto-encryption, so this gateway ${kms ? "encrypts anyway" : "refuses writes"}`,
+        advice: "start it with the named keys and --kms-auto-encryption, or run: quorumfs kms end-auto-encryption",
+      });
+    }
     await this.#send(identity);
     this.#running = this.#repeat(identity);
   }

@@ -95,6 +95,7 @@ import { StateQueries } from "./state/state-queries.js";
 import { Watchers } from "./watchers.js";
 import { newChangeId } from "./sites/offered-users.js";
 import { Sites, type SitesOptions } from "./sites/sites.js";
+import { endAutoEncryptionRoute } from "./access/auto-encryption.js";
 
 /**
  * Changes to the cluster are rare and take an fsync each, so a longer queue would mean waiting for more than a second.
@@ -163,9 +164,9 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const { term, config, address, tlsMode, version, gauges, instruments, network, clock, random, log } = options;
   const { disk } = term;
   const { initialNodes, partitions } = config;
-  const store = await ControlStore.open({ disk, random, replicas: config.replicas });
   const { keyHolder } = options;
   const namedKeys = keyHolder && { encryptsByDefault: keyHolder.encryptsByDefault };
+  const store = await ControlStore.open({ disk, random, replicas: config.replicas, ...namedKeys });
   const state = new ClusterState({ store, wallMs: clock.wallMs(), tlsMode, namedKeys });
   const { clusterId } = state;
   await recoverDeletions(state);
@@ -363,6 +364,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     awaitKeysRoute({ keys, state, gatewayList, confirmations, clock }),
     administerRoute({ keys, knownKeys, documents, confirmations, settings, random }),
     ...dataKeyRoutes({ state, keyHolder }),
+    endAutoEncryptionRoute({ state, keyHolder, changes, notice }),
     ...explainRoutes({ state, dataNodes, keys, knownKeys, changes, settingsOf, clock }),
     ...loginRoutes({ keys, knownKeys, clusterId, clock, random, log }),
     ...gatewayRoutes({ state, keys, knownKeys, gatewayList, clusterId, clock, log }),

@@ -39,6 +39,7 @@ import { withRelay } from "./relay/relay-route.js";
 import { reseed } from "./reseed/reseed.js";
 import { NodeChannels } from "./state/node-channels.js";
 import type { KeyHolder } from "./access/data-key-routes.js";
+import { reportMissingFlag } from "./access/auto-encryption.js";
 
 /** Long enough for a change that is being stored; watches and heartbeats end at once. */
 const graceMs = 2000;
@@ -267,6 +268,7 @@ class Server {
     this.#address = this.#advertisedAddress(address);
     if (soleLeader) this.#running = this.#serve(soleLeader).then(() => participant.run(this.#address));
     else await this.#enterGroup();
+    reportMissingFlag(this.#options);
     return {
       address,
       clusterId: voter.clusterId,

@@ -121,7 +121,7 @@ export class CliBench {
       /** Default: a clock that never advances. */
       readonly clock?: VirtualClock;
       /** Default: connects to the in-memory cluster. */
-      readonly connectTo?: () => Promise<QuorumFs>;
+      readonly connectTo?: (options: ConnectOptions) => Promise<QuorumFs>;
     } = {},
   ): Promise<Outcome> {
     const terminal = new TestTerminal(options.input);

@@ -133,6 +133,21 @@ const rewrap = command({
   },
 });
 
+const endAutoEncryption = command({
+  names: ["end-auto-encryption"],
+  operands: "",
+  shape: "",
+  describe: "Turn auto-encryption off, which the cluster remembers once a server has had --kms-auto-encryption",
+  details: "First restart all servers without that flag. Stored files stay encrypted, and still need their keys.",
+  options: {},
+  examples: [["$0 kms end-auto-encryption", "New files in buckets without a default are then plain text"]],
+  async run(_arguments, context) {
+    const { buckets } = await context.cluster();
+    await buckets.endAutoEncryption(operationOptions(context));
+    await context.printer.one({ autoEncryption: false }, "auto-encryption is off");
+  },
+});
+
 async function openRecord(context: Context): Promise<KeyRecord> {
   const { KeyRecord } = await import("@quorumfs/client/keys");
   const [cluster, call] = [await context.cluster(), operationOptions(context)];
@@ -157,5 +172,5 @@ function keyTable(keys: readonly KeyVersionUse[]): string {
 export const kms = group({
   name: "kms",
   describe: "Check and rotate the named keys of SSE-KMS and SSE-S3",
-  commands: [status, rewrap, keep, forget],
+  commands: [status, rewrap, keep, forget, endAutoEncryption],
 });

@@ -1,5 +1,5 @@
 import type { PutOptions, PutResult } from "@quorumfs/client";
-import { formatBytes, invalidArgument, QuorumError } from "@quorumfs/core";
+import { formatBytes, invalidArgument, isBucketEncryption, QuorumError } from "@quorumfs/core";
 import { LocalFileReader } from "../adapters/read-local.js";
 import { command } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
@@ -42,6 +42,11 @@ export const put = command({
       describe: "Continue an interrupted upload of the same files; data sent in the last 24 hours is not sent again",
     },
     salvaged: { type: "boolean", default: false, describe: "Put back files that salvage has written to _encrypted" },
+    encryption: {
+      type: "string",
+      describe: "AES256, aws:kms, aws:kms:KEY, or default, which takes nothing over from the replaced file",
+      requiresArg: true,
+    },
     "allow-empty": {
       type: "boolean",
       default: false,
@@ -82,7 +87,14 @@ export const put = command({
     if (isLiteral && !isSingle) throw invalidArgument("--literal works with a single file only");
     const conditions = conditionsOf(values);
     requireOneFile({ conditions, isMany: !isSingle });
-    const options = { ...conditions, ifAbsent: values["if-absent"], attributes: attributesOf(values.attribute ?? []) };
+    if (values.encryption !== undefined && (append || values.salvaged))
+      throw invalidArgument("--encryption cannot be used with --append or --salvaged");
+    const options = {
+      ...conditions,
+      ...encryptionOptionsOf(values.encryption),
+      ifAbsent: values["if-absent"],
+      attributes: attributesOf(values.attribute ?? []),
+    };
     if (append) checkAppendFlags({ isSingle, resume, ...options });
     if (values.salvaged && (append || resume || values.preserve || values.attribute || sources.includes("-")))
       throw invalidArgument(
@@ -197,7 +209,7 @@ async function fromStandardInput(
 ): Promise<PutResult> {
   const cluster = await context.cluster();
   const input = await pipedInput(context, { name, canBeEmpty });
-  const isEncrypted = encrypts(cluster, name);
+  const isEncrypted = encrypts(cluster, name, options);
   let durableBytes = 0;
   try {
     return await cluster.put(name, input, {
@@ -271,4 +283,11 @@ function attributesOf(pairs: readonly string[]): Readonly<Record<string, string>
       return [pair.slice(0, equals), pair.slice(equals + 1)];
     }),
   );
+}
+
+function encryptionOptionsOf(encryption: string | undefined): Upload["options"] {
+  if (encryption === undefined) return {};
+  if (encryption === "default") return { keepEncryption: false };
+  if (isBucketEncryption(encryption)) return { encryption };
+  throw invalidArgument("--encryption takes AES256, aws:kms, aws:kms:KEY or default");
 }

@@ -134,6 +134,13 @@ export class Printer {
     if (this.format === "table") this.#terminal.writeError(printable(text));
   }
 
+  /** Prints on standard error, whatever the flags are. With JSON output, it is a line of JSON. */
+  warning(warning: string): void {
+    this.#terminal.writeError(
+      this.format === "table" ? printable(`quorumfs: warning: ${warning}`) : JSON.stringify({ warning }),
+    );
+  }
+
   /** Like {@link Terminal.progress}, unless `--quiet` was given. */
   progress(line: (columns: number) => string): () => void {
     return this.#options.isQuiet ? () => undefined : this.#terminal.progress(line);

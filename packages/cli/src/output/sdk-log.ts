@@ -35,3 +35,24 @@ export function verboseLog(print: (line: string) => void): Log {
   const log: Log = { debug: write, info: write, warn: write, error: write, child: () => log };
   return log;
 }
+
+/** Picks out the SDK's warnings that content is less protected than the user thinks, which no flag silences. */
+export function withWarnings(inner: Log, print: (text: string) => void): Log {
+  const printed = new Set<string>();
+  const warn = (text: string): void => {
+    if (!printed.has(text)) print(text);
+    printed.add(text);
+  };
+  const log: Log = {
+    ...inner,
+    warn(event, fields) {
+      const reason = String(fields?.reason);
+      if (event === "kms.not-usable")
+        warn(`storing plain text in bucket ${String(fields?.bucket)}, where it should be encrypted: ${reason}`);
+      else if (event === "policy.deny-ignored") warn(reason);
+      else inner.warn(event, fields);
+    },
+    child: () => log,
+  };
+  return log;
+}

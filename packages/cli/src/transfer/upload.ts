@@ -47,7 +47,7 @@ export async function upload(
     const cluster = await context.cluster();
     // With `--repeat`, the user supplies the request id that a checkpoint would otherwise keep.
     const hasUserRequestId = options.requestId !== undefined;
-    const isEncrypted = encrypts(cluster, name);
+    const isEncrypted = encrypts(cluster, name, options);
     const checkpoint =
       size === undefined || size < checkpointBytesMin || hasUserRequestId
         ? undefined
@@ -94,7 +94,8 @@ export async function upload(
 }
 
 /** An encrypted upload keeps nothing that a later one could continue. */
-export function encrypts({ buckets }: QuorumFs, name: string): boolean {
+export function encrypts({ buckets }: QuorumFs, name: string, options: Upload["options"]): boolean {
+  if (options.encryption) return true;
   const encryption = buckets.encryptionOf(parseFileName(name).bucket);
   return encryption !== undefined && !encryption.obstacle;
 }

@@ -806,3 +806,17 @@ describe("quorumfs doctor", () => {
     expect(out).toMatch(/^error {4}supernode {2}no SuperNode answers\n +-> start it/);
   });
 });
+
+it.each([
+  [{ isOn: false }, "", "required", []],
+  [{ isOn: true }, "true", "required", ["ok"]],
+  [{ isOn: true }, "true", "off", ["warning"]],
+  [{ isOn: true }, "", "required", ["error"]],
+  [{ isOn: false }, "true", "required", ["error"]],
+  [{ isOn: true, leaderLacks: "flag" }, "true", "required", ["error"]],
+])("auto-encryption %j, with a gateway's flag %j and TLS %s, is %j", (autoEncryption, flag, tls, levels) => {
+  const gateways = [{ address: "a:9000", state: "up", settings: { "kms-auto-encryption": flag } }];
+  const usual = factsOf();
+  const findings = examine({ ...usual, autoEncryption, gateways, status: { ...usual.status, tls } });
+  expect(findings.filter(({ check }) => check === "kms").map(({ level }) => level)).toEqual(levels);
+});

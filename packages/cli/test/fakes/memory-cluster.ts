@@ -244,7 +244,7 @@ export class MemoryCluster implements QuorumFs {
   }
 
   get buckets(): Buckets {
-    return { encryptionOf: () => undefined } as Buckets;
+    return { encryptionOf: () => undefined, autoEncryption: () => ({ isOn: false }) } as Buckets;
   }
 
   setAttributes(name: string, attributes: Stored["attributes"], options: PutOptions = {}): Promise<PutResult> {

@@ -19,8 +19,8 @@ const readDocs = { Effect: "Allow", Action: "s3:GetObject", Resource: "arn:aws:s
 /** Runs a command as the administrator, in this process. */
 function admin(line: string, input = "") {
   const QUORUMFS_LOGIN = bench.path("admin.json");
-  const connectTo = async () =>
-    connect({ endpoints: [cluster.endpoint], login: await loginIn(QUORUMFS_LOGIN), timeoutMs: 60_000 });
+  const connectTo = async ({ log }) =>
+    connect({ endpoints: [cluster.endpoint], login: await loginIn(QUORUMFS_LOGIN), timeoutMs: 60_000, log });
   const environment = { QUORUMFS_LOGIN, QUORUMFS_ENDPOINT: cluster.endpoint };
   return bench.run(line.split(" "), { input: [input], environment, connectTo });
 }
@@ -66,9 +66,13 @@ afterAll(async () => {
   await cluster?.[Symbol.asyncDispose]();
 });
 
-test("doctor names a policy that 0.3.0 may have stored for mc, if it is more open than in MinIO", async () => {
+test("doctor names policies that are more open than in MinIO, or whose Deny has no effect", async () => {
   await output("policy set old -", policyOf({ Effect: "Allow", Action: "s3:*", NotResource: "arn:aws:s3:::docs/*" }));
+  const saved = await admin("policy set no-keys - --quiet", policyOf({ Effect: "Deny", Action: "kms:De*" }));
   const { out } = await admin("doctor --no-disk");
+  for (const text of [saved.err, out])
+    expect(text).toContain("policy no-keys denies kms: actions, which has no effect");
+  await cluster.admin.access.deletePolicy("no-keys");
   expect(out).toContain("than they would in MinIO: policy old");
   expect(out).toMatch(/ok +tls +required/);
   await cluster.admin.access.deletePolicy("old");

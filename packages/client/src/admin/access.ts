@@ -1,8 +1,10 @@
 import {
   checkBucketName,
   type Group,
+  ignoredDenyWarning,
   invalidArgument,
   isSessionRevocation,
+  type Log,
   parseGroup,
   QuorumError,
   sessionRevocationName,
@@ -113,7 +115,12 @@ export interface Access {
 /** The first store format of a SuperNode that has policies. */
 const policiesFormat = 6;
 
-export function accessOf(deps: RevocationDeps): Access {
+export function warnOfIgnoredDeny(log: Log, policy: string | undefined, title: string): void {
+  const reason = ignoredDenyWarning(policy, title);
+  if (reason) log.warn("policy.deny-ignored", { reason });
+}
+
+export function accessOf(deps: RevocationDeps & { readonly log: Log }): Access {
   const { control } = deps;
   const service = IdentityServiceService;
   const list = async (kind: string, options: OperationOptions = {}) => {
@@ -130,6 +137,7 @@ export function accessOf(deps: RevocationDeps): Access {
     policies: async (options) => (await list("policy", options)).map(({ name, text }) => ({ name, policy: text })),
     async setPolicy(name, policy, options) {
       if (typeof policy !== "string" || policy === "") throw invalidArgument("the policy must be JSON text");
+      warnOfIgnoredDeny(deps.log, policy, `policy ${name}`);
       return set({ kind: "policy", name, text: policy }, options);
     },
     deletePolicy: (name, options) => set({ kind: "policy", name, text: "" }, options),

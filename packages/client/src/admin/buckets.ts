@@ -11,6 +11,7 @@ import {
   type Random,
 } from "@quorumfs/core";
 import {
+  AccessServiceService,
   AdminServiceService,
   type Bucket,
   ControlServiceService,
@@ -138,12 +139,7 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
     },
     ...monitoringOf(control),
     infoFromDataNodes: (name, options = {}) => infoFromDataNodes(deps, checkBucketName(name), options),
-    areEncrypted: () => view()?.areDisksEncrypted ?? false,
-    encryptionOf(name) {
-      const { dataKeys } = deps;
-      if (!dataKeys.isWantedIn(name)) return undefined;
-      return { isRequired: dataKeys.isRequiredIn(name), obstacle: dataKeys.obstacle };
-    },
+    ...encryptionOf(deps),
     acceptOrigins: () => view()?.acceptsOrigins ?? false,
     known: () => view()?.buckets ?? [],
     async delete(name, options = {}) {
@@ -151,6 +147,30 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
       const title = `bucket delete ${name}`;
       const request = { name, actsFor: options.actsFor };
       await control.commandWithId(AdminServiceService.deleteBucket, request, { title, ...toCallOptions(options) });
+    },
+  };
+}
+
+function encryptionOf({
+  dataKeys,
+  control,
+  view,
+}: BucketsDeps): Pick<Buckets, "areEncrypted" | "encryptionOf" | "autoEncryption" | "endAutoEncryption"> {
+  return {
+    areEncrypted: () => view()?.areDisksEncrypted ?? false,
+    encryptionOf(name) {
+      if (!dataKeys.wantedIn(name)) return undefined;
+      const { obstacle, mayFallBack } = dataKeys;
+      return { isRequired: dataKeys.isRequiredIn(name) || (obstacle !== undefined && !mayFallBack), obstacle };
+    },
+    autoEncryption() {
+      if (!view() || !dataKeys.encryptsByDefault) return { isOn: false, leaderLacks: undefined };
+      const offer = view()?.namedKeys;
+      if (!offer || offer.leaderLacksKeys) return { isOn: true, leaderLacks: "keys" };
+      return { isOn: true, leaderLacks: offer.leaderLacksFlag ? "flag" : undefined };
+    },
+    async endAutoEncryption(options = {}) {
+      await control.ask(AccessServiceService.endAutoEncryption, {}, toCallOptions(options));
     },
   };
 }

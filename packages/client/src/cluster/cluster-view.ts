@@ -67,6 +67,7 @@ export class ClusterView {
   readonly acceptsEnvelopes: boolean;
   readonly acceptsOwnUploads: boolean;
   readonly areDisksEncrypted: boolean;
+  readonly hasEnvelopes: boolean;
   readonly namedKeys: Cluster["namedKeys"];
   /** Sorted by name. */
   readonly buckets: readonly BucketInfo[];
@@ -90,6 +91,7 @@ export class ClusterView {
     this.acceptsEnvelopes = this.#fileRules >= featureLevels.envelopes;
     this.acceptsOwnUploads = this.#fileRules >= featureLevels.ownUploads;
     this.areDisksEncrypted = members.length > 0 && members.every(({ encrypts }) => encrypts);
+    this.hasEnvelopes = cluster.hasEnvelopes === true;
     this.namedKeys = cluster.namedKeys;
     this.buckets = cluster.buckets.map((bucket) => toBucketInfo(bucket, cluster.replicas)).sort(byName);
   }

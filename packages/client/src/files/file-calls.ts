@@ -37,7 +37,7 @@ import { checkTimeout } from "../operation/call-options.js";
 import type { Answer, OperationSpec, Request } from "../operation/operation-spec.js";
 import { Operation } from "../operation/operation.js";
 import type { OperationDeps } from "../operation/operation-deps.js";
-import type { GetOptions, ReadOptions } from "../options.js";
+import type { GetOptions, ReadOptions, StatOptions } from "../options.js";
 import type { FirstLooks } from "../retry/first-looks.js";
 import type { SeenVersions } from "../retry/seen-versions.js";
 import type { SnapshotNames } from "../snapshots/names.js";
@@ -75,7 +75,7 @@ export interface PutCall {
 }
 
 /** The options of a read, and its tracer. */
-export type ReadCall = ReadOptions &
+export type ReadCall = StatOptions &
   Pick<GetOptions, "ciphertext" | "customerKey" | "dataKey" | "offset" | "length"> & {
     readonly tracer?: OperationTracer | undefined;
   };
@@ -253,7 +253,10 @@ export class FileCalls {
     return this.#run({
       verb: "stat",
       name,
-      request: readVersionRequest ?? { $case: "stat", value: { bucket, path, consistency } },
+      request: readVersionRequest ?? {
+        $case: "stat",
+        value: { bucket, path, consistency, encryptionOnly: options.encryptionOnly },
+      },
       replicas,
       timeoutMs: checkTimeout(options.timeoutMs),
       signal: options.signal,

@@ -3,9 +3,12 @@ import {
   type Clock,
   encryptionFor,
   envelopeOf,
+  hasEnvelope,
+  invalidArgument,
   isInternalBucket,
   type Log,
   type Method,
+  type NamedEncryption,
   parseFileName,
   pause,
   QuorumError,
@@ -13,12 +16,13 @@ import {
   s3EnvelopeAttribute,
   Semaphore,
 } from "@quorumfs/core";
-import { objectKeyBytes } from "@quorumfs/platform";
+import { objectKeyBytes, type WriteIdentity } from "@quorumfs/platform";
 import { AccessServiceService } from "@quorumfs/proto";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import type { FileInfo } from "../model/file.js";
 import { backoffMs } from "../retry/backoff.js";
+import { toHex } from "../model/hex.js";
 
 export interface FileKey {
   readonly dataKey: Uint8Array;
@@ -59,6 +63,8 @@ export class DataKeys {
   readonly #cached = new Map<string, FileKey & { readonly untilMs: number }>();
   readonly #calls = new Semaphore({ unitsMax: callsMax });
   #hasWarned = false;
+  #encryptsByDefault = false;
+  #hasEncrypted = false;
 
   constructor(options: DataKeysOptions) {
     this.#options = options;
@@ -69,9 +75,24 @@ export class DataKeys {
     const { view, hasTls, useNamedKeys } = this.#options;
     if (!useNamedKeys) return "this client was connected with useNamedKeys: false";
     if (!view().namedKeys) return "the leading SuperNode has no named keys, or runs a release before 0.6.0";
+    if (view().namedKeys?.leaderLacksKeys) return "the leading SuperNode has no named keys; see quorumfs doctor";
     if (!hasTls) return "data keys travel only over TLS, which this connection lacks";
     // With earlier ones, a repeated put could take effect twice.
     return view().acceptsOwnUploads ? undefined : "some DataNodes run a release before 0.6.0";
+  }
+
+  /**
+   * Whether this client has never been able to encrypt, whatever keys the leader has. It then stores plaintext where
+   * DataNodes accept that, as earlier releases do. Any other client fails.
+   */
+  get mayFallBack(): boolean {
+    const { view, hasTls, useNamedKeys } = this.#options;
+    return !this.#hasEncrypted && !(useNamedKeys && hasTls && view().acceptsOwnUploads);
+  }
+
+  /** A leader of 0.6.0 without named keys says nothing about auto-encryption, which does not turn it off. */
+  get encryptsByDefault(): boolean {
+    return (this.#encryptsByDefault = this.#options.view().namedKeys?.encryptsByDefault ?? this.#encryptsByDefault);
   }
 
   /** Whether DataNodes refuse plaintext in the bucket. */
@@ -82,26 +103,43 @@ export class DataKeys {
     );
   }
 
-  /** Whether new content in the bucket should get a key of its own. */
-  isWantedIn(bucket: string): boolean {
+  /** @returns undefined if new content in the bucket needs no key of its own */
+  wantedIn(bucket: string, ofFile?: NamedEncryption): NamedEncryption | undefined {
     const view = this.#options.view();
-    if (view.encryptionOf(bucket)) return this.isRequiredIn(bucket);
-    return view.namedKeys?.encryptsByDefault === true && !isInternalBucket(bucket);
+    return encryptionFor({
+      encryption: view.encryptionOf(bucket),
+      areDisksEncrypted: view.areDisksEncrypted,
+      encryptsByDefault: this.encryptsByDefault && !isInternalBucket(bucket),
+      ofFile,
+    });
   }
 
-  /** Whether a write has to call {@link create}. For a bucket that is newer than the view, only the SuperNode knows. */
-  mayEncrypt(name: string): boolean {
-    const { view, useNamedKeys, log } = this.#options;
-    if (!useNamedKeys || !view().namedKeys) return false;
+  /** False if a write can skip all questions of encryption, as in a cluster without named keys. */
+  concerns(name: string): boolean {
+    const { view, hasTls, useNamedKeys } = this.#options;
+    if (!useNamedKeys) return false;
+    const mayHaveKeys = this.encryptsByDefault || view().namedKeys !== undefined || (hasTls && view().hasEnvelopes);
+    return mayHaveKeys && !isInternalBucket(parseFileName(name).bucket);
+  }
+
+  /**
+   * Whether a write has to call {@link create}. For a bucket that is newer than the view, only the SuperNode knows.
+   * Warns if the write should be encrypted, and will not be.
+   */
+  mayEncrypt(name: string, ofFile?: NamedEncryption): boolean {
+    if (!this.concerns(name)) return false;
     const { bucket } = parseFileName(name);
     const { obstacle } = this;
-    if (!obstacle)
-      return this.isWantedIn(bucket) || (view().bucketId(bucket) === undefined && !isInternalBucket(bucket));
-    if (!this.#hasWarned && this.isWantedIn(bucket)) {
-      this.#hasWarned = true;
-      log.warn("kms.not-usable", { bucket, reason: obstacle });
-    }
+    if (!this.wantedIn(bucket, ofFile)) return !obstacle && this.#options.view().bucketId(bucket) === undefined;
+    if (!obstacle || !this.mayFallBack) return true;
+    if (!this.isRequiredIn(bucket)) this.#warn(bucket, obstacle);
     return false;
+  }
+
+  /** For a write that leaves encryption to its caller: warns if that has got around auto-encryption. */
+  noteStored(file: FileInfo, reason: string): void {
+    if (file.size > 0 && !hasEnvelope(file) && this.concerns(file.name) && this.wantedIn(file.bucket))
+      this.#warn(file.bucket, reason);
   }
 
   /** A key for new content. @returns undefined if the bucket's files need none */
@@ -109,7 +147,7 @@ export class DataKeys {
     if (call.encryption) return this.wrap(name, this.#options.random.bytes(objectKeyBytes), call);
     if (!this.mayEncrypt(name)) return undefined;
     const creating = this.#wrap(name, { dataKey: this.#options.random.bytes(objectKeyBytes), always: false }, call);
-    if (this.isWantedIn(parseFileName(name).bucket)) return creating;
+    if (this.wantedIn(parseFileName(name).bucket)) return creating;
     // The bucket is unknown here. Its DataNodes refuse the plaintext if they must, with the usual errors.
     return creating.catch(() => undefined);
   }
@@ -148,10 +186,40 @@ export class DataKeys {
     return dataKey && this.#remember(name, { dataKey, envelope });
   }
 
+  /**
+   * A repeated write succeeds if an earlier attempt has. Their ciphertexts always differ, so no DataNode can tell
+   * whether they had the same content.
+   *
+   * @param file as the write has returned it
+   * @throws QuorumError `invalid_argument` if they had not; `unknown_outcome`
+   */
+  async requireSameContent(file: FileInfo, write: WriteIdentity, call: KeyCall): Promise<void> {
+    const { name, bucket, path, versionId } = file;
+    const request = { bucket, path, versionId, ...write };
+    const { differs } = await this.#ask(AccessServiceService.compareWrite, request, call).catch((cause: unknown) => {
+      const { code, message } = QuorumError.from(cause);
+      // A SuperNode of 0.6.0 lacks this call.
+      if (code === "internal") return { differs: false };
+      throw new QuorumError({
+        code: "unknown_outcome",
+        message: `cannot tell whether ${name} has the content of this attempt or of an earlier one (${message}); repeat it`,
+        details: { requestId: toHex(write.requestId) },
+        cause,
+      });
+    });
+    if (differs)
+      throw invalidArgument(`an earlier write with this id has stored other content as ${name}; use a new id`);
+  }
+
   /** @throws QuorumError `permission_denied` */
   requireUsable(): void {
     const { obstacle } = this;
     if (obstacle) throw new QuorumError({ code: "permission_denied", message: `cannot encrypt: ${obstacle}` });
+  }
+
+  #warn(bucket: string, reason: string): void {
+    if (!this.#hasWarned) this.#options.log.warn("kms.not-usable", { bucket, reason });
+    this.#hasWarned = true;
   }
 
   async #wrap(
@@ -162,6 +230,7 @@ export class DataKeys {
     const wrappedAtMs = this.#options.clock.nowMs();
     const request = { ...parseFileName(name), ...wanted, encryption: call.encryption };
     const { envelope } = await this.#ask(AccessServiceService.wrapDataKey, request, call);
+    this.#hasEncrypted = true;
     return envelope ? { ...this.#remember(name, { dataKey: wanted.dataKey, envelope }), wrappedAtMs } : undefined;
   }
 

@@ -12,3 +12,4 @@ export {
 } from "./holders.js";
 export { asNeeded, hasKeyRecord, isNeeded, KeyRecord, withVersion } from "./key-record.js";
 export { completeRecord, replaceWrapping, type WrappedObject, wrappedObjects } from "./wrapped-objects.js";
+export { storedEncryption } from "./stored-encryption.js";

@@ -1,8 +1,7 @@
 /** A client's uploads and downloads, and the memory and turns that they share. */
-import { hasEnvelope, invalidArgument, QuorumError, Semaphore } from "@quorumfs/core";
+import { invalidArgument, QuorumError, Semaphore } from "@quorumfs/core";
 import { type FileChunks, toFileChunks } from "../model/file-chunks.js";
 import type { ByteSource, FileContent, FileHandle, GetResult, PutResult, ReadResult } from "../model/file.js";
-import type { FoundFile } from "../files/file-calls.js";
 import { toHex } from "../model/hex.js";
 import { checkTimeout } from "../operation/call-options.js";
 import type { OperationDeps } from "../operation/operation-deps.js";
@@ -25,7 +24,9 @@ import { type CheckedPutOptions, errorOfRepeatedPut, isSmall, putBytes, putConte
 import { type SpillFile, Staging } from "./write/staging.js";
 import type { UploadsContext } from "./write/unfinished.js";
 import { withRequestId } from "./write/upload.js";
-import { copyEncrypting, putEncrypted } from "./write/encryption.js";
+import { copyEncrypting, putAsWanted } from "./write/encryption.js";
+import { type CopySource, findSource } from "./write/target-key.js";
+import type { CopyOptions } from "../options.js";
 
 // Concurrent large appends. Each holds a 4 MiB chunk.
 const largeAppendsMax = 3;
@@ -84,9 +85,9 @@ export class Transfers {
   /** Small content in memory takes a single call, with no extra overhead. */
   async put(name: string, content: FileContent | ByteSource, options: CheckedPutOptions): Promise<PutResult> {
     if (options.ciphertext && options.encryption) throw invalidArgument("ciphertext cannot be encrypted again");
-    if (options.encryption || (!options.ciphertext && this.#context.dataKeys.mayEncrypt(name)))
+    if (options.encryption || this.#context.dataKeys.concerns(name))
       return await this.#runPut(name, options, (lifetime) =>
-        putEncrypted(this.#context, name, content, { options, lifetime }),
+        putAsWanted(this.#context, name, content, { options, lifetime }),
       );
     if (isSmall(content) && options.size === undefined && !options.onProgress) {
       const bytes = typeof content === "string" ? Buffer.from(content) : content;
@@ -97,10 +98,14 @@ export class Transfers {
     );
   }
 
-  copy(source: FoundFile, name: string, options: CheckedPutOptions): Promise<PutResult> {
+  findSource(names: Record<"from" | "to", string>, options: CopyOptions & { timeoutMs: number }): Promise<CopySource> {
+    return findSource(this.#context, names, options);
+  }
+
+  copy(source: CopySource, name: string, options: CheckedPutOptions): Promise<PutResult> {
     return this.#runPut(name, options, (lifetime) =>
-      !hasEnvelope(source.file) && this.#context.dataKeys.mayEncrypt(name)
-        ? copyEncrypting(this.#context, source, name, { options, lifetime })
+      source.encrypting
+        ? copyEncrypting(this.#context, source, name, { options: { ...options, ...source.encrypting }, lifetime })
         : copyFile(this.#context, source, name, { options: { ...options, copyOf: source.file }, lifetime }),
     );
   }

@@ -7,6 +7,7 @@ const call = { timeoutMs: 0 };
 /** A client of a cluster with auto-encryption. */
 function setUp({ view = {}, hasTls = true } = {}) {
   const ask = jest.fn(async () => ({ envelope: "wrapped" }));
+  const warn = jest.fn();
   const nowMs = jest.fn(() => 0);
   const usual = { namedKeys: { encryptsByDefault: true }, acceptsOwnUploads: true };
   const keys = new DataKeys({
@@ -16,9 +17,9 @@ function setUp({ view = {}, hasTls = true } = {}) {
     useNamedKeys: true,
     clock: { nowMs },
     random: { bytes: (count) => new Uint8Array(count), fraction: () => 0.5 },
-    log: silentLog,
+    log: { ...silentLog, warn },
   });
-  return { keys, ask, nowMs };
+  return { keys, ask, nowMs, warn };
 }
 
 test.each([
@@ -30,6 +31,31 @@ test.each([
   expect(await keys.create("files/a", call)).toBeUndefined();
   await expect(keys.wrap("files/a", new Uint8Array(32), call)).rejects.toMatchObject({ code: "permission_denied" });
   expect(ask).not.toHaveBeenCalled();
+});
+
+test("a client that stores plaintext despite auto-encryption says so, once", async () => {
+  const { keys, warn } = setUp({ hasTls: false });
+  for (const name of ["files/a", "files/b"]) await keys.create(name, call);
+  expect(warn.mock.calls).toEqual([["kms.not-usable", { bucket: "files", reason: expect.stringContaining("TLS") }]]);
+});
+
+test.each([
+  ["a leader without keys", { namedKeys: { encryptsByDefault: true, leaderLacksKeys: true } }],
+  ["such a leader of 0.6.0", { namedKeys: undefined }],
+  ["an earlier DataNode", { acceptsOwnUploads: false }],
+])("a client that has encrypted does not fall back because of %s", async (_, change) => {
+  const view = {};
+  const { keys } = setUp({ view });
+  await keys.create("files/a", call);
+  Object.assign(view, change);
+  await expect(keys.create("files/a", call)).rejects.toMatchObject({ code: "permission_denied" });
+});
+
+test("a repeated write whose content cannot be compared has an unknown outcome", async () => {
+  const { keys, ask } = setUp();
+  ask.mockRejectedValue(new QuorumError({ code: "unavailable", message: "no leader" }));
+  const comparing = keys.requireSameContent({ name: "files/a" }, { requestId: new Uint8Array(16) }, call);
+  await expect(comparing).rejects.toMatchObject({ code: "unknown_outcome" });
 });
 
 test("internal buckets need no key, nor does SSE-S3 on encrypted disks", async () => {

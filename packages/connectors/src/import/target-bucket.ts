@@ -84,7 +84,11 @@ export class TargetBucket extends ClusterVersions<TargetOptions> {
   #encryptionOf({ encryption: ofSource }: Content): NamedEncryption | undefined {
     const { cluster, encryption } = this.options;
     const requested = ofSource && { ...ofSource, key: ofSource.keyId && keyNameOfSource(ofSource.keyId) };
-    return encryptionFor({ encryption, areDisksEncrypted: cluster.buckets.areEncrypted() }, requested);
+    const encryptsByDefault = cluster.buckets.autoEncryption().isOn;
+    return encryptionFor(
+      { encryption, encryptsByDefault, areDisksEncrypted: cluster.buckets.areEncrypted() },
+      requested,
+    );
   }
 
   /** @returns what the next write has to expect */

@@ -1,5 +1,6 @@
 /** `mc anonymous`, which earlier clients call `mc policy`. It edits the bucket's policy, and keeps other statements. */
 import {
+  ignoredDenyWarning,
   invalidArgument,
   isForEverybody,
   isRecord,
@@ -53,8 +54,11 @@ export const anonymousCommands: readonly McCommand[] = [
   },
 ];
 
-export function readPolicy(file: string): Promise<Buffer> {
-  return readSmallStream(readLocal(file), { name: file, bytesMax: policyBytesMax });
+export async function readPolicy(file: string): Promise<Buffer> {
+  const policy = await readSmallStream(readLocal(file), { name: file, bytesMax: policyBytesMax });
+  const warning = ignoredDenyWarning(policy.toString(), file);
+  if (warning) await print(`mc: ${warning}\n`, process.stderr);
+  return policy;
 }
 
 async function setPermission(permission: string, operand: string, mc: Invocation): Promise<void> {

@@ -4,7 +4,14 @@
  * address from policies, and the console may not be able to reach one.
  */
 import type { FileInfo, PutOptions, QuorumFs } from "@quorumfs/client";
-import { AcceptedKeys, encryptContent, encryptionFor, KeyRecord, type NamedEncryption } from "@quorumfs/client/keys";
+import {
+  AcceptedKeys,
+  encryptContent,
+  encryptionFor,
+  KeyRecord,
+  type NamedEncryption,
+  storedEncryption,
+} from "@quorumfs/client/keys";
 import {
   type Clock,
   envelopeOf,
@@ -51,13 +58,13 @@ export class NamedKeys {
     return unwrapWithNamedKey(file, service).catch(rethrowAsUnavailable);
   };
 
-  /** Like `client.put`, but encrypts the file if its bucket's default or auto-encryption says so. */
+  /** Like `client.put`, but encrypts with the console's own keys, and so also without TLS. */
   async put(client: QuorumFs, name: string, bytes: AsyncIterable<Uint8Array>, options: UploadOptions) {
     const { random, open } = this.#options;
-    // A folder has no content to hide. Without keys, the DataNodes decide.
-    const isFolder = name.endsWith("/") && options.size === 0;
-    const wanted = isFolder || !open ? undefined : this.#defaultOf(client, name);
-    if (!wanted) return client.put(name, bytes, options);
+    // A folder has no content to hide.
+    if (!open || (name.endsWith("/") && options.size === 0)) return client.put(name, bytes, options);
+    const wanted = this.#wantedFor(client, name, await storedEncryption(client, name, options));
+    if (!wanted) return client.put(name, bytes, { ...options, keepEncryption: false });
     return this.withAcceptedKeys(async (keys) => {
       const plaintext = { bytes, size: options.size };
       const content = await encryptContent(plaintext, wanted, { keys, random }).catch(rethrowAsUnavailable);
@@ -69,7 +76,7 @@ export class NamedKeys {
   /** @throws QuorumError if {@link put} could not encrypt the file */
   async requireKeyFor(client: QuorumFs, name: string): Promise<void> {
     const { random } = this.#options;
-    const wanted = this.#defaultOf(client, name);
+    const wanted = this.#wantedFor(client, name);
     if (!wanted) return;
     const empty = { bytes: new Uint8Array(0), size: 0 };
     await this.withAcceptedKeys((keys) => encryptContent(empty, wanted, { keys, random }).catch(rethrowAsUnavailable));
@@ -79,11 +86,14 @@ export class NamedKeys {
     await this.#opened?.then((service) => service.close(), noop);
   }
 
-  #defaultOf({ buckets }: QuorumFs, fileName: string): NamedEncryption | undefined {
+  #wantedFor({ buckets }: QuorumFs, fileName: string, ofFile?: NamedEncryption): NamedEncryption | undefined {
     const { bucket } = parseFileName(fileName);
-    const ofBucket = buckets.known().find(({ name }) => name === bucket)?.encryption;
-    const encryption = ofBucket ?? (this.#options.encryptsByDefault ? "aws:kms" : undefined);
-    return encryptionFor({ encryption, areDisksEncrypted: buckets.areEncrypted() });
+    return encryptionFor({
+      encryption: buckets.known().find(({ name }) => name === bucket)?.encryption,
+      areDisksEncrypted: buckets.areEncrypted(),
+      encryptsByDefault: this.#options.encryptsByDefault || buckets.autoEncryption().isOn,
+      ofFile,
+    });
   }
 
   /** A key file that cannot be read must not stop the SuperNode, so each use tries again. */

@@ -90,17 +90,6 @@ export interface NamedEncryption {
   readonly context?: string | undefined;
 }
 
-/** @returns undefined if the file needs no key of its own */
-export function encryptionFor(
-  bucket: { readonly encryption: BucketEncryption | undefined; readonly areDisksEncrypted: boolean },
-  requested?: NamedEncryption,
-): NamedEncryption | undefined {
-  const { encryption, areDisksEncrypted } = bucket;
-  if (encryption && encryption !== "AES256") return requested ?? { kind: "kms", key: keyNameOfDefault(encryption) };
-  const wanted = requested ?? (encryption && { kind: "s3" });
-  return wanted?.kind === "s3" && areDisksEncrypted ? undefined : wanted;
-}
-
 /** Shows as `(secret)` in JSON. */
 interface Hidden {
   reveal(): string;

@@ -155,6 +155,10 @@ export const eventKinds = {
     severity: "info",
     meaning: "The rate of the DataNodes' background jobs was changed; the message says by whom.",
   },
+  "kms.auto-encryption-ended": {
+    severity: "warning",
+    meaning: "Auto-encryption was turned off; the message says by whom.",
+  },
   "scrub.started": { severity: "info", meaning: "A DataNode has started checking everything that it stores." },
   "scrub.completed": { severity: "info", meaning: "A DataNode has checked everything that it stores." },
   "overload.refusing": { severity: "warning", meaning: "A DataNode is overloaded and refuses requests." },

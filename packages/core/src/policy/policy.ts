@@ -87,6 +87,25 @@ export function compilePolicy(text: string, owner: PolicyOwner): Policy {
   });
 }
 
+/**
+ * The one part of a policy that is accepted and not enforced: as in MinIO, the rights to a file include the use of its
+ * named key. Stored and imported policies have such statements, so they cannot be refused.
+ *
+ * @returns a warning if the policy denies that use; undefined also if the text is no policy
+ */
+export function ignoredDenyWarning(text: string | undefined, title: string): string | undefined {
+  const isAboutUse = (action: Place) =>
+    /^kms:/i.test(action.text) && ["kms:Decrypt", "kms:Encrypt", "kms:GenerateDataKey"].some(actionMatcher(action));
+  const deniesUse = (statement: Place) =>
+    statement.fields().get("Effect")?.value === "Deny" && statement.fields().get("Action")?.items().some(isAboutUse);
+  try {
+    if (!text || !new Place(parseJson(text)).fields().get("Statement")?.items().some(deniesUse)) return undefined;
+  } catch {
+    return undefined;
+  }
+  return `${title} denies kms: actions, which has no effect: whoever may read or write a file can use its key`;
+}
+
 function sidOf(statement: Place): string {
   const sid = statement.fields().get("Sid")?.value;
   return typeof sid === "string" ? sid : "";

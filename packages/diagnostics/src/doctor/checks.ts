@@ -29,7 +29,7 @@ import { checkShards } from "./check-shards.js";
 import { checkPassword, checkTls } from "./check-tls.js";
 import type { Facts } from "./facts.js";
 import type { Finding, CheckResult } from "./finding.js";
-import { checkNamedKeys } from "./check-keys.js";
+import { checkAutoEncryption, checkNamedKeys } from "./check-keys.js";
 import { checkSites } from "./check-sites.js";
 
 /** The checks by name, in report order. */
@@ -39,7 +39,7 @@ const checks: Readonly<Record<string, (facts: Facts) => readonly CheckResult[]>>
   nodes: checkNodes,
   ports: checkPorts,
   gateways: checkGateways,
-  kms: checkNamedKeys,
+  kms: (facts) => [...checkNamedKeys(facts), ...checkAutoEncryption(facts)],
   replicas: checkReplicas,
   layout: checkLayout,
   copies: checkCopies,

@@ -36,6 +36,7 @@ export interface Facts {
   readonly superNodes?: readonly SuperNodeInfo[];
   readonly gateways?: readonly GatewayInfo[];
   readonly gatewayKeys?: readonly GatewayKeys[];
+  readonly autoEncryption?: ReturnType<QuorumFs["buckets"]["autoEncryption"]>;
   readonly sites?: readonly SiteBucketStatus[];
   readonly processes: readonly NodeProcess[];
   readonly links?: readonly LinkInfo[];
@@ -151,6 +152,7 @@ async function queryAll(options: GatherOptions): Promise<Facts> {
     plaintextCallers,
     ...(status.tls !== "off" && (await track("policies", () => accessFactsOf(cluster, call)))),
     gatewayKeys: (gateways.length > 0 && (await reportedKeys(cluster, call))) || [],
+    autoEncryption: cluster.buckets.autoEncryption(),
     sites: await siteBucketsOf(cluster, status, call),
     minioSurprises: status.ready ? await findMinioSurprises(cluster, status.buckets, call) : [],
     errors: recentErrors,

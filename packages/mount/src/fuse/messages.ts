@@ -2,7 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import { fileTypeBits } from "@quorumfs/core";
 import { SystemError } from "../errno.js";
-import type { Space } from "../file-system.js";
+import type { Space } from "../room.js";
 import type { Stat } from "../inode.js";
 import { type DirectoryEntry, nameBytesMax } from "../listing.js";
 import type { Lock } from "../local-locks.js";

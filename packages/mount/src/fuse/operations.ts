@@ -99,7 +99,7 @@ export function operationsOf(
 
   return {
     init: initReply,
-    statfs: async (_request, caller) => spaceReply(await fs.space(caller)),
+    statfs: async () => spaceReply(await fs.room.space()),
 
     async lookup(request, caller) {
       const inode = await fs.lookup(placeOf(request), caller);

@@ -366,11 +366,59 @@ describe("when the cluster refuses writes", () => {
     const { a, b, disk } = await begin();
     const file = await a.open("latest", "w");
     disk.isFull = true;
-    await a.write(file, 0, Buffer.alloc(4 * MiB));
+    await outcome(a.write(file, 0, Buffer.alloc(4 * MiB)));
     await cluster.waitUntil("a write fails", async () => (await outcome(a.write(file, file.inode.size, "x"))) !== "ok");
     disk.isFull = false;
     expect([await outcome(a.write(file, 0, "x")), await outcome(a.close(file))]).toEqual(["ENOSPC", "ENOSPC"]);
     expect([await b.text("latest"), a.errors]).toMatchObject(["good", [{ event: "mount.changes-kept" }]]);
+  });
+
+  /** A client whose DataNodes report this much room, less what `put` has sent. */
+  function withRoom(roomBytes) {
+    const disk = { sentBytes: 0 };
+    const methods = {
+      async status() {
+        const status = await client.status();
+        const load = { diskUsedBytes: 0, diskFreeBytes: roomBytes - disk.sentBytes };
+        // All but one are down, which takes no room away.
+        const nodes = Array.from({ length: status.replicas }, (_, at) => ({
+          role: "active",
+          ...(at === 0 && { load }),
+        }));
+        return { ...status, nodes };
+      },
+      put: (name, content, options) =>
+        client.put(name, content, {
+          ...options,
+          onProgress(progress) {
+            disk.sentBytes = progress.bytes;
+            options.onProgress?.(progress);
+          },
+        }),
+    };
+    return {
+      disk,
+      ...share({ cluster: new Proxy(client, { get: (all, key) => methods[key] ?? all[key].bind(all) }) }),
+    };
+  }
+
+  test("near the end of the room, writes wait for the upload, and fail before it is used up", async () => {
+    const { a, b, disk } = withRoom(20 * MiB);
+    const file = await a.open("dump", "w");
+    await a.write(file, 0, Buffer.alloc(13 * MiB));
+    expect(disk.sentBytes).toBeGreaterThanOrEqual(4 * MiB);
+    expect(await outcome(a.write(file, 13 * MiB, Buffer.alloc(4 * MiB)))).toBe("ENOSPC");
+    expect([await outcome(a.close(file)), await b.readdir("")]).toEqual(["ENOSPC", []]);
+  });
+
+  test("df shows a quota, and a write beyond it fails, unless it replaces as much", async () => {
+    await client.buckets.create("capped", { quotaBytes: MiB });
+    await client.put("capped/old", Buffer.alloc(0.75 * MiB));
+    const { a } = share({ bucket: "capped", prefix: "" });
+    await cluster.waitUntil("df shows it", async () => (await a.fs.room.space()).freeBytes === MiB / 4);
+    await a.writeFile("old", Buffer.alloc(0.75 * MiB));
+    const file = await a.open("new", "w");
+    expect([await outcome(a.write(file, MiB / 2, "x")), await outcome(a.close(file))]).toEqual(["EDQUOT", "EDQUOT"]);
   });
 
   test("a failed fsync can be repeated", async () => {

@@ -52,6 +52,29 @@ export function keyedEtagOf(dataKey: Uint8Array, md5: string): string {
   return createHmac("sha256", deriveKey(dataKey, "etag")).update(md5).digest("hex").slice(0, 32);
 }
 
+/** What all attempts of one write must have in common. */
+export interface WriteIdentity {
+  readonly requestId: Uint8Array;
+  readonly contentHash: Uint8Array;
+}
+
+/** Two keyed hashes, which tell nothing about the request or the content to anyone without the key. */
+export function writeMarkOf(dataKey: Uint8Array, { requestId, contentHash }: WriteIdentity): string {
+  return `${keyedHashOf(dataKey, requestId)}.${keyedHashOf(dataKey, contentHash)}`;
+}
+
+/** Whether a write with this request id has stored the file, with other content. */
+export function isOtherAttempt(file: EncryptedFile, dataKey: Uint8Array, write: WriteIdentity): boolean {
+  const { mark } = jsonFieldsOf(file.attributes[s3SealedAttribute]);
+  const isSameRequest = typeof mark === "string" && mark.startsWith(keyedHashOf(dataKey, write.requestId));
+  return isSameRequest && mark !== writeMarkOf(dataKey, write);
+}
+
+/** 132 bits, as 22 characters. */
+export function keyedHashOf(dataKey: Uint8Array, bytes: Uint8Array): string {
+  return createHmac("sha256", deriveKey(dataKey, "write")).update(bytes).digest("base64url").slice(0, 22);
+}
+
 export function sealChecksums(text: string, dataKey: Uint8Array, random: Random): string {
   return sealValue(Buffer.from(text), { key: dataKey, purpose: "checksums", random });
 }
@@ -70,14 +93,23 @@ export function partsKeyOf(dataKey: Uint8Array): string {
 
 /**
  * @param sums from {@link sealChecksums}
+ * @param mark from {@link writeMarkOf}. The signature leaves it out, so that earlier releases can verify that.
  * @throws QuorumError `invalid_argument` if the parts are too irregular
  */
 export function sealedAttributeOf(
   partsKey: string,
-  { parts, sums }: { readonly parts: readonly EncryptedPart[]; readonly sums?: string | undefined },
+  {
+    parts,
+    sums,
+    mark,
+  }: {
+    readonly parts: readonly EncryptedPart[];
+    readonly sums?: string | undefined;
+    readonly mark?: string | undefined;
+  },
 ): Record<string, string> {
   const fields = { size: parts.reduce((sum, { size }) => sum + size, 0), parts: textOfParts(parts), sums };
-  return { [s3SealedAttribute]: JSON.stringify({ ...fields, mac: macOf(partsKey, fields) }) };
+  return { [s3SealedAttribute]: JSON.stringify({ ...fields, mark, mac: macOf(partsKey, fields) }) };
 }
 
 /** Verifies what {@link sealedAttributeOf} has written, and the file's size. @throws QuorumError `corrupt` */

@@ -1,10 +1,8 @@
 /** A bucket's default encryption. */
 import { type BucketEncryption, keyNameOfDefault, kmsKeyPrefix, parseKeyName } from "@quorumfs/core";
-import { requireEncryption } from "../encryption/requested.js";
+import { requireUsable } from "../encryption/requested.js";
 import { element, text } from "../http/xml.js";
 import { malformed, parseXml } from "../http/xml-request.js";
-import { requireKeyService } from "../named-keys.js";
-import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import type { ChangeOptions } from "./settings-cache.js";
 import { operationsFor, requireOnlyChildren, xmlAnswer } from "./settings-operations.js";
@@ -59,11 +57,4 @@ function encryptionOfXml(body: Uint8Array): BucketEncryption {
   if (algorithm !== "AES256") throw new S3Error("NotImplemented", "SSEAlgorithm must be AES256 or aws:kms.");
   if (keyId) throw new S3Error("InvalidArgument", "KMSMasterKeyID needs the SSEAlgorithm aws:kms.");
   return algorithm;
-}
-
-/** Refuses a default with which every write would fail. */
-async function requireUsable(encryption: BucketEncryption, call: Call): Promise<void> {
-  if (encryption === "AES256" && requireEncryption(call) === "stores") return;
-  const kms = requireKeyService(call.context);
-  await kms.currentVersion(keyNameOfDefault(encryption) ?? kms.defaultKeyName);
 }

@@ -1,5 +1,5 @@
 /** The encryption that a write asks for, by its headers or by its bucket's default. */
-import { type BucketEncryption, jsonFieldsOf, keyNameOfDefault, parseKeyName } from "@quorumfs/core";
+import { type BucketEncryption, encryptionFor, jsonFieldsOf, type NamedEncryption, parseKeyName } from "@quorumfs/core";
 import type { RequestHead } from "../http/request-head.js";
 import { requireKeyService } from "../named-keys.js";
 import type { Call } from "../operations/call.js";
@@ -7,9 +7,9 @@ import { S3Error } from "../s3-error.js";
 import { contextHeader, customerKeyOf, encryptionHeader, invalidHeader, keyIdHeader } from "./headers.js";
 
 /** The key that is to wrap an object's data key. */
-export type WrappingKey =
-  | { readonly kind: "customer"; readonly customerKey: Uint8Array }
-  | { readonly kind: "kms" | "s3"; readonly key: string; readonly context?: string | undefined };
+export type WrappingKey = { readonly kind: "customer"; readonly customerKey: Uint8Array } | NamedKey;
+
+type NamedKey = NamedEncryption & { readonly key: string };
 
 /** The context is kept in an attribute, and so is part of every listing. */
 const contextLengthMax = 2048;
@@ -28,26 +28,33 @@ export function requestedEncryption(call: Call, headers: RequestHead["headers"])
   const customerKey = customerKeyOf(call, headers);
   if (customerKey && given !== undefined) throw invalidHeader(encryptionHeader, "cannot be used with a customer's key");
   if (customerKey) return { kind: "customer", customerKey };
-  const ofBucket = defaultOfBucket(call);
-  const needsNamedKey = ofBucket !== undefined && ofBucket !== "AES256";
-  switch (given ?? (needsNamedKey || (!ofBucket && call.context.encryptsByDefault) ? "aws:kms" : ofBucket)) {
-    case undefined:
-      return undefined;
-    case "AES256":
-      return needsNamedKey
-        ? { kind: "s3", key: requireKeyService(call.context).defaultKeyName }
-        : requireEncryption(call);
-    case "aws:kms": {
-      const { defaultKeyName } = requireKeyService(call.context);
-      return {
-        kind: "kms",
-        key: keyId === undefined ? (keyNameOfDefault(ofBucket ?? "") ?? defaultKeyName) : parseKeyName(keyId),
-        context: context && checkContext(context),
-      };
-    }
-    default:
-      throw invalidHeader(encryptionHeader, "must be AES256 or aws:kms");
+  if (given === undefined) return decided(call, defaultOfBucket(call));
+  if (given === "AES256") return decided(call, defaultOfBucket(call), { kind: "s3" });
+  if (given !== "aws:kms") throw invalidHeader(encryptionHeader, "must be AES256 or aws:kms");
+  requireKeyService(call.context);
+  const key = keyId === undefined ? undefined : parseKeyName(keyId);
+  return decided(call, defaultOfBucket(call), { kind: "kms", key, context: context && checkContext(context) });
+}
+
+/** As in S3, a write takes nothing over from the object that it replaces. */
+function decided(
+  { fs: { buckets }, context }: Call,
+  encryption: BucketEncryption | undefined,
+  requested?: NamedEncryption,
+): NamedKey | "stores" | undefined {
+  const encryptsByDefault = context.encryptsByDefault || buckets.autoEncryption().isOn;
+  const areDisksEncrypted = buckets.areEncrypted();
+  const wanted = encryptionFor({ encryption, areDisksEncrypted, encryptsByDefault }, requested);
+  if (!wanted) return (requested ?? encryption) && "stores";
+  if (wanted.kind === "s3" && !context.kms && !areDisksEncrypted) {
+    throw new S3Error(
+      "InvalidRequest",
+      "Server-side encryption needs all DataNodes to encrypt their data. Start each with --encrypt-with KEYFILE, " +
+        "or a local cluster with npm start -- --encrypt. Or give the gateways named keys with --kms-key-file.",
+    );
   }
+  const { defaultKeyName } = requireKeyService(context);
+  return { ...wanted, key: wanted.key ?? defaultKeyName };
 }
 
 /** From the newer of the cached settings and the cluster view, so that writes continue while the SuperNode is down. */
@@ -64,15 +71,10 @@ export function requestedKey(call: Call, headers = call.headers): WrappingKey | 
   return encryption === "stores" ? undefined : encryption;
 }
 
-/** How SSE-S3 is provided. @throws S3Error `InvalidRequest` if it is not */
-export function requireEncryption({ fs, context: { kms } }: Call): WrappingKey | "stores" {
-  if (fs.buckets.areEncrypted()) return "stores";
-  if (kms) return { kind: "s3", key: kms.defaultKeyName };
-  throw new S3Error(
-    "InvalidRequest",
-    "Server-side encryption needs all DataNodes to encrypt their data. Start each with --encrypt-with KEYFILE, " +
-      "or a local cluster with npm start -- --encrypt. Or give the gateways named keys with --kms-key-file.",
-  );
+/** Refuses a bucket's default with which every write would fail. @throws S3Error */
+export async function requireUsable(encryption: BucketEncryption, call: Call): Promise<void> {
+  const wrapping = decided(call, encryption);
+  if (typeof wrapping === "object") await requireKeyService(call.context).currentVersion(wrapping.key);
 }
 
 function checkContext(base64: string): string {

@@ -8,6 +8,7 @@ import {
   type ActionRequest,
   decideFor,
   dependsOnTags,
+  envelopeOf,
   isAllowed,
   isUnderPolicies,
   may,
@@ -18,6 +19,7 @@ import {
   s3AclAttribute,
   s3ClassAttribute,
   s3EncryptionAttribute,
+  s3EnvelopeAttribute,
   s3TagsAttribute,
   withExistingTags,
 } from "@quorumfs/core";
@@ -118,8 +120,15 @@ function actionsOf({ $case, value }: FileOperation): readonly ActionRequest[] {
     case "delete":
       return deleteActions(value);
     case "get":
-    case "stat":
-      return [{ action: "s3:GetObject", bucket: value.bucket, path: value.path }];
+    case "stat": {
+      const { bucket, path } = value;
+      const isForWrite = $case === "stat" && value.encryptionOnly;
+      return [
+        isForWrite
+          ? { action: "s3:PutObject", bucket, path, isPartial: true }
+          : { action: "s3:GetObject", bucket, path },
+      ];
+    }
     case "list":
       return listActions(value);
     case "readVersion": {
@@ -236,11 +245,28 @@ function factsOf(attributes: ReadonlyMap<string, string> | undefined, { retentio
     acl: attributes?.get(s3AclAttribute),
     tags: attributes?.get(s3TagsAttribute),
     storageClass: attributes?.get(s3ClassAttribute),
-    encryption: attributes?.get(s3EncryptionAttribute),
     lockMode,
     retainUntilMs: lockMode ? retention.untilMs : undefined,
     legalHold: legalHold === undefined ? undefined : legalHold ? "ON" : "OFF",
+    ...(attributes && encryptionFactsOf(attributes)),
   };
+}
+
+/** The headers with which an S3 client would have asked for what is being stored. */
+function encryptionFactsOf(attributes: ReadonlyMap<string, string>): RequestFacts | undefined {
+  const text = attributes.get(s3EnvelopeAttribute);
+  const envelope = text === undefined ? undefined : envelopeOf({ attributes: { [s3EnvelopeAttribute]: text } });
+  switch (envelope?.kind) {
+    case "kms":
+      return { encryption: "aws:kms", kmsKeyId: envelope.key };
+    case "s3":
+      return { encryption: "AES256" };
+    case "customer":
+      return { customerAlgorithm: "AES256" };
+    case undefined:
+      // SSE-S3 by encrypted disks. Where they are not, the coordinator decides again without this attribute.
+      return attributes.get(s3EncryptionAttribute) === "AES256" ? { encryption: "AES256" } : undefined;
+  }
 }
 
 const guardedAttributes = [

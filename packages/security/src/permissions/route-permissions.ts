@@ -130,6 +130,10 @@ export const routePermissions = {
   "/quorumfs.v1.AccessService/SetAccessKeyEnabled": operate,
   "/quorumfs.v1.AccessService/WatchAccessKeys": { nodes: ["gateway", "datanode"] },
   // As for a chunk: conditions on tags and the like are decided with the put itself.
+  "/quorumfs.v1.AccessService/EndAutoEncryption": operate,
+  "/quorumfs.v1.AccessService/CompareWrite": {
+    actions: ({ bucket, path }) => [{ action: "s3:PutObject", bucket, path, isPartial: true }],
+  },
   "/quorumfs.v1.AccessService/WrapDataKey": {
     actions: ({ bucket, path }) => [{ action: "s3:PutObject", bucket, path, isPartial: true }],
   },

@@ -175,6 +175,43 @@ test("a repeated put takes effect once, and an interrupted one can be resumed", 
   await expectStored("auto/again", large);
 });
 
+test.each(["kms", "aes"])("a repeat with other content is refused in %s, also for a mere writer", async (bucket) => {
+  const { client } = await userWith(`job-${bucket}`, `write:${bucket}`);
+  const [requestId, upload] = [newId(), { uploadId: newId(), dataKey: randomBytes(32) }];
+  const ways = {
+    put: (name, content) => client.put(name, content, { requestId, resume: true }),
+    async parts(name, content) {
+      const parts = [await client.uploads.part(name, { ...upload, number: 1, content })];
+      return client.uploads.complete(name, { ...upload, parts });
+    },
+  };
+  for (const [way, store] of Object.entries(ways)) {
+    const name = `${bucket}/repeated-${way}`;
+    const { version } = (await store(name, medium)).file;
+    await expect(store(name, randomBytes(medium.length))).rejects.toThrow("has stored other content");
+    await fs.setAttributes(name, { changed: "since" });
+    await expect(store(name, randomBytes(medium.length))).rejects.toThrow("has stored other content");
+    await expectStored(name, medium);
+    expect((await store(name, medium)).file.version).toBe(version);
+    await fs.put(name, "overwritten");
+    expect((await store(name, medium)).file.version).toBe(version);
+  }
+});
+
+test("a mere writer keeps the key of a file, and learns nothing else about it", async () => {
+  const { client } = await userWith("dropper", "write:auto/drop");
+  await fs.put("auto/drop", "old", { encryption: "aws:kms:second", attributes: { owner: "ann" } });
+  const { size, attributes } = (await client.stat("auto/drop", { encryptionOnly: true })).file;
+  expect([size, attributes]).toEqual([0, { "s3:envelope": '{"kind":"kms","key":"second","wrapped":""}' }]);
+  await expect(client.stat("auto/put", { encryptionOnly: true })).rejects.toMatchObject(denied);
+  expect(envelopeOf((await client.put("auto/drop", "new")).file).key).toBe("second");
+  await fs.copy("auto/drop", "auto/renamed");
+  expect(envelopeOf((await fs.stat("auto/renamed")).file).key).toBe("second");
+  await fs.copy("kms/put", "auto/copied");
+  await expectStored("auto/copied", (await fs.get("kms/put")).content);
+  await expect(keyless.copy("auto/copied", "kms/wrong-key")).rejects.toMatchObject(denied);
+});
+
 test("clients that share a data key upload one file in parts", async () => {
   const upload = { uploadId: newId(), dataKey: randomBytes(32) };
   const parts = [
@@ -262,7 +299,7 @@ testWithMount("the mount writes, changes and renames files, also while they are 
   for (const name of ["kms/old/mounted", "kms/rotated"]) await expectStored(name, "X", medium.subarray(1));
 });
 
-test("an upload that outlasts a rotation is stored under the new version, and clients follow the servers' flags", async () => {
+test("an upload that outlasts a rotation is stored under the new version, and auto-encryption outlasts its flag", async () => {
   const versionOf = async (putting) => envelopeOf((await putting).file).wrapped.split(":")[1];
   const before = await versionOf(fs.put("kms/probe", "x"));
   async function* slow() {
@@ -273,7 +310,8 @@ test("an upload that outlasts a rotation is stored under the new version, and cl
     await waitUntil("the key is rotated", async () => (await versionOf(other.put("kms/probe", "x"))) !== before);
   }
   expect(await versionOf(fs.put("kms/slow", slow(), { timeoutMs: buildTimeoutMs }))).not.toBe(before);
-  await waitUntil("auto-encryption has ended", () => fs.buckets.encryptionOf("auto") === undefined);
+  await waitUntil("the client knows", () => fs.buckets.autoEncryption().leaderLacks === "flag");
+  expect(envelopeOf((await fs.put("auto/still", "x")).file).key).toBeDefined();
 });
 
 test("a missing named key is not taken for a missing file, and no plaintext is stored instead", async () => {

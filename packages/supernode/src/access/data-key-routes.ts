@@ -9,6 +9,7 @@ import {
   checkBucketName,
   checkPath,
   encryptionFor,
+  encryptionOfFile,
   type Envelope,
   envelopeOf,
   invalidArgument,
@@ -16,6 +17,7 @@ import {
   keyNameOfDefault,
   type NamedEncryption,
   notAllowed,
+  parseEncryption,
   parseSnapshotBucket,
   QuorumError,
   requireAction,
@@ -23,9 +25,17 @@ import {
   s3EnvelopeAttribute,
   unaryRoute,
 } from "@quorumfs/core";
-import { objectKeyBytes, openSealedAttribute, storedSegmentBytesMax, verifyFirstSegment } from "@quorumfs/platform";
+import {
+  isOtherAttempt,
+  objectKeyBytes,
+  openSealedAttribute,
+  storedSegmentBytesMax,
+  verifyFirstSegment,
+} from "@quorumfs/platform";
 import {
   AccessServiceService,
+  type CompareWriteRequest,
+  type CompareWriteResponse,
   Consistency,
   type GetDataKeyRequest,
   type GetDataKeyResponse,
@@ -40,7 +50,7 @@ type StoredFile = Parameters<typeof openSealedAttribute>[0];
 
 /** The named keys of this process. Using them takes the SDK, so the entry point injects this. It checks no rights. */
 export interface KeyHolder {
-  /** Whether buckets without a default encryption count as having `aws:kms`. */
+  /** Whether this process has `--kms-auto-encryption`. */
   readonly encryptsByDefault: boolean;
   wrap(dataKey: Uint8Array, wanted: NamedEncryption): Promise<Envelope>;
   unwrap(file: StoredFile): Promise<Uint8Array>;
@@ -60,6 +70,7 @@ export function dataKeyRoutes(options: DataKeyOptions): readonly Route[] {
   return [
     unaryRoute(AccessServiceService.wrapDataKey, (request, call) => wrapDataKey(options, request, call)),
     unaryRoute(AccessServiceService.getDataKey, (request, call) => getDataKey(options, request, call)),
+    unaryRoute(AccessServiceService.compareWrite, (request, call) => compareWrite(options, request, call)),
   ];
 }
 
@@ -72,22 +83,22 @@ async function wrapDataKey(
   const holder = holderFor(options, call);
   const { dataKey, always } = request;
   if (dataKey.length !== objectKeyBytes) throw invalidArgument(`a data key must have ${objectKeyBytes} bytes`);
-  const bucket = options.state.requireBucket(request.bucket);
-  const encryption = chosenEncryption(request, call) ?? bucket.encryption;
-  const { nodes } = options.state.cluster;
-  const wanted = encryptionFor({
-    encryption: isBucketEncryption(encryption)
-      ? encryption
-      : holder.encryptsByDefault || always
-        ? "aws:kms"
-        : undefined,
+  const { encryption } = options.state.requireBucket(request.bucket);
+  const { nodes, namedKeys } = options.state.cluster;
+  const target = {
+    encryption: isBucketEncryption(encryption) ? encryption : undefined,
+    encryptsByDefault: always || namedKeys?.encryptsByDefault,
     areDisksEncrypted: !always && nodes.every(({ encrypts, role }) => encrypts || role === NodeRole.NODE_ROLE_LOST),
-  });
+  };
+  const wanted = encryptionFor(target, chosenEncryption(request, call));
   return { envelope: wanted && attributeOfEnvelope(await holder.wrap(dataKey, wanted))[s3EnvelopeAttribute] };
 }
 
 /** @throws QuorumError `permission_denied` if a policy does not let the caller make this choice */
-function chosenEncryption({ bucket, path, encryption }: WrapDataKeyRequest, call: CallContext): string | undefined {
+function chosenEncryption(
+  { bucket, path, encryption }: WrapDataKeyRequest,
+  call: CallContext,
+): NamedEncryption | undefined {
   if (encryption === undefined) return undefined;
   if (!isBucketEncryption(encryption)) throw invalidArgument("encryption must be AES256, aws:kms or aws:kms:KEY");
   const facts = {
@@ -95,7 +106,20 @@ function chosenEncryption({ bucket, path, encryption }: WrapDataKeyRequest, call
     kmsKeyId: keyNameOfDefault(encryption),
   };
   requireAction(call.principal, { action: "s3:PutObject", bucket, path, facts });
-  return encryption;
+  return parseEncryption(encryption);
+}
+
+/** The caller may only be allowed to write. It can test a guess of the content only with the write's request id. */
+async function compareWrite(
+  options: DataKeyOptions,
+  request: CompareWriteRequest,
+  call: CallContext,
+): Promise<CompareWriteResponse> {
+  const holder = holderFor(options, call);
+  const { bucket, path, versionId } = request;
+  const found = await holder.readStart(`${checkBucketName(bucket)}/${checkPath(path)}`, { versionId, length: 0 });
+  if (!found || !encryptionOfFile(found.file)) return { differs: false };
+  return { differs: isOtherAttempt(found.file, await holder.unwrap(found.file), request) };
 }
 
 async function getDataKey(

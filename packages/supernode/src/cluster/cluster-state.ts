@@ -79,6 +79,7 @@ export class ClusterState {
   /** Where members were when an outdated store refused them, since it cannot record that they have moved. */
   readonly refusedAddresses = new Map<NodeId, string>();
   readonly #store: ControlStore;
+  /** What this process was started with. */
   readonly #namedKeys: Cluster["namedKeys"];
   readonly #members = new Map<NodeId, Member>();
   readonly #observations = new Map<NodeId, Observation>();
@@ -464,7 +465,7 @@ export class ClusterState {
       lineage: this.#store.lineage,
       jobBytesPerSecond: this.#store.jobBytesPerSecond || undefined,
       hasEnvelopes: this.storeFormat >= envelopesFormat || undefined,
-      namedKeys: this.#namedKeys,
+      namedKeys: this.#namedKeyOffer,
       overruled: this.#isOverruled || undefined,
       tombstones: {
         buckets: [...this.#store.deletedBuckets],
@@ -478,6 +479,12 @@ export class ClusterState {
   /** All members with their current loads. */
   get nodes(): Node[] {
     return this.members.map((member) => this.#node(member));
+  }
+
+  get #namedKeyOffer(): Cluster["namedKeys"] {
+    const [own, { encryptsByDefault }] = [this.#namedKeys, this.#store];
+    if (own?.encryptsByDefault || encryptsByDefault === undefined) return own;
+    return { encryptsByDefault, leaderLacksKeys: !own, leaderLacksFlag: true };
   }
 
   /** The members that hold files, without those whose store is gone. */

@@ -70,6 +70,7 @@ export interface ControlChange {
   readonly lineage?: Lineage;
   /** 0 lets the jobs take what clients leave. */
   readonly jobBytesPerSecond?: number;
+  readonly encryptsByDefault?: boolean;
   readonly settings?: StoredBucketSettings;
   /** Set if other SuperNodes share this store from now on. */
   readonly isReplicated?: boolean;
@@ -86,6 +87,7 @@ const shardTablesKey = Buffer.from("shard-tables");
 // These have rows of their own, which a leader of a release before 0.3.0 leaves as they are.
 const lineageKey = Buffer.from("lineage");
 const jobRateKey = Buffer.from("job-rate");
+const autoEncryptionKey = Buffer.from("auto-encryption");
 const tombstonesKey = Buffer.from("tombstones");
 const siteFieldsKey = (bucketId: number) => Buffer.from(`site-fields/${bucketId}`);
 
@@ -102,6 +104,7 @@ export class ControlStore {
   #lineage: Lineage | undefined;
   #deletedBuckets: readonly IdRange[];
   #jobBytesPerSecond: number;
+  #encryptsByDefault: boolean | undefined;
 
   private constructor(disk: Disk, identity: Identity) {
     this.#disk = disk;
@@ -117,6 +120,7 @@ export class ControlStore {
     this.#lineage = lineage && Lineage.decode(lineage);
     const jobRate = this.#meta.get(jobRateKey);
     this.#jobBytesPerSecond = jobRate ? SetJobRateRequest.decode(jobRate).bytesPerSecond : 0;
+    this.#encryptsByDefault = ControlStore.encryptsByDefaultOn(disk);
     // A store from before 0.3.0 has no tombstones, but it has itself given out the ids up to `bucketsMade`.
     this.#deletedBuckets = tombstones
       ? Tombstones.decode(tombstones).buckets
@@ -127,9 +131,15 @@ export class ControlStore {
    * Opens the store, creates a cluster if there is none, and begins an epoch unless the store is outdated.
    *
    * @param options.replicas the replica count; 0 means the stored value, or the default for a new cluster
+   * @param options.encryptsByDefault turns auto-encryption on; false leaves it as it is
    * @throws QuorumError `invalid_argument` when the cluster in the store has another N; `corrupt`
    */
-  static async open(options: { disk: Disk; random: Random; replicas: number }): Promise<ControlStore> {
+  static async open(options: {
+    disk: Disk;
+    random: Random;
+    replicas: number;
+    encryptsByDefault?: boolean | undefined;
+  }): Promise<ControlStore> {
     const { disk, random, replicas } = options;
     const identity: Identity = ControlStore.identityOn(disk) ?? {
       format: identityFormat,
@@ -144,8 +154,10 @@ export class ControlStore {
     if (identity.isOutdated) return new ControlStore(disk, identity);
     const store = new ControlStore(disk, { ...identity, starts: identity.starts + 1, changes: identity.changes + 1 });
     const lineage = (store.#lineage = withNewEpoch(store.#lineage, store.durableChanges * revisionsPerChange, random));
+    if (options.encryptsByDefault) store.#encryptsByDefault = true;
     await disk.commit([
       store.#identityWrite(),
+      ...(options.encryptsByDefault ? [store.#autoEncryptionWrite(true)] : []),
       store.#lineageWrite(lineage),
       store.#tombstonesWrite(store.#deletedBuckets),
       // Release 0.5.0 has not written these.
@@ -173,6 +185,12 @@ export class ControlStore {
   static memberOn(disk: Disk, id: number): Member | undefined {
     const row = new SealedTable(disk.table("members")).get(idKey(id));
     return row && decodeMember(row);
+  }
+
+  /** Undefined if the cluster has never had auto-encryption. @throws QuorumError `corrupt` */
+  static encryptsByDefaultOn(disk: Disk): boolean | undefined {
+    const row = new SealedTable(disk.table("meta")).get(autoEncryptionKey);
+    return row && row[0] === 1;
   }
 
   /** Whether no DataNode has joined the cluster in this store. */
@@ -204,6 +222,10 @@ export class ControlStore {
   /** 0 if the operator has fixed none. */
   get jobBytesPerSecond(): number {
     return this.#jobBytesPerSecond;
+  }
+
+  get encryptsByDefault(): boolean | undefined {
+    return this.#encryptsByDefault;
   }
 
   read(): StoredCluster {
@@ -307,6 +329,7 @@ export class ControlStore {
       const row = bytesPerSecond === 0 ? undefined : SetJobRateRequest.encode({ bytesPerSecond }).finish();
       writes.push(this.#meta.write(jobRateKey, row));
     }
+    if (change.encryptsByDefault !== undefined) writes.push(this.#autoEncryptionWrite(change.encryptsByDefault));
     writes.push(this.#identityWrite());
     const { changes } = this.#identity;
     await this.#disk.commit(writes);
@@ -314,6 +337,7 @@ export class ControlStore {
     if (deletedBuckets) this.#deletedBuckets = deletedBuckets;
     if (lineage) this.#lineage = lineage;
     this.#jobBytesPerSecond = bytesPerSecond ?? this.#jobBytesPerSecond;
+    this.#encryptsByDefault = change.encryptsByDefault ?? this.#encryptsByDefault;
   }
 
   #readBuckets(): Bucket[] {
@@ -323,6 +347,10 @@ export class ControlStore {
 
   #siteFieldsWrites(bucket: Bucket): TableWrite[] {
     return bucket.site ? [this.#meta.write(siteFieldsKey(bucket.id), encodeSiteFields(bucket))] : [];
+  }
+
+  #autoEncryptionWrite(isOn: boolean): TableWrite {
+    return this.#meta.write(autoEncryptionKey, Uint8Array.of(Number(isOn)));
   }
 
   #lineageWrite(lineage: Lineage): TableWrite {

@@ -127,6 +127,7 @@ export async function storeSeed(
       removedBuckets: stored.buckets.filter(({ id }) => !keptBucketIds.has(id)),
       deletedBuckets: seed.deletedBuckets ?? before.deletedBuckets,
       jobBytesPerSecond: seed.jobBytesPerSecond ?? before.jobBytesPerSecond,
+      ...(seed.encryptsByDefault && { encryptsByDefault: true }),
       lineage: withNewEpoch(undefined, seed.identity.changes * revisionsPerChange, random),
       isReplicated: groupWrites.length > 0,
     },

@@ -38,6 +38,7 @@ export interface Seed {
   readonly deletedBuckets?: readonly IdRange[];
   /** Undefined keeps the rate in the store. */
   readonly jobBytesPerSecond?: number;
+  readonly encryptsByDefault?: true;
 }
 
 /** What the existing store contains, if anything. */
@@ -95,6 +96,7 @@ export function seedFrom(memories: readonly NodeMemory[], existing: ExistingStor
     buckets: newest.buckets.map(withFilesOnly),
     deletedBuckets,
     jobBytesPerSecond: newest.jobBytesPerSecond ?? 0,
+    ...(newest.namedKeys?.encryptsByDefault && { encryptsByDefault: true }),
   };
 }
 

@@ -29,6 +29,8 @@ class CrashingDisk extends MemoryDisk {
 
 /** A SuperNode on virtual time, with fake DataNodes. */
 export class Fixture {
+  /** For the next start. */
+  keyHolder: Parameters<typeof startSuperNode>[0]["keyHolder"];
   readonly clock = new VirtualClock();
   readonly network = new MemoryNetwork();
   readonly nodes: FakeDataNode[] = [];
@@ -52,7 +54,7 @@ export class Fixture {
     const { network, clock, disk, metrics } = this;
     const random = this.#random();
     const options = { config: this.#config, network, clock, disk, random, log, metrics, version: "1.2.3" };
-    this.#running = await startSuperNode(options);
+    this.#running = await startSuperNode({ ...options, keyHolder: this.keyHolder });
     this.#channel = network.connect({ address: this.superNode.address, purpose: "control", identity: new Map() });
   }
 

@@ -1,5 +1,5 @@
 /** Encrypts new content in the gateways' format, and hands the ciphertext to an ordinary put. */
-import { createHash } from "node:crypto";
+import { createHash, type Hash } from "node:crypto";
 import { QuorumError, type Random, s3EnvelopeAttribute, s3FactsAttribute, withPlaintextSize } from "@quorumfs/core";
 import {
   ciphertextSizeOf,
@@ -8,6 +8,8 @@ import {
   partsKeyOf,
   plaintextBytesIn,
   sealedAttributeOf,
+  type WriteIdentity,
+  writeMarkOf,
 } from "@quorumfs/platform";
 import type { FoundFile } from "../../files/file-calls.js";
 import type { FileKey } from "../../keys/data-keys.js";
@@ -18,6 +20,8 @@ import type { Lifetime } from "../lifetime.js";
 import { readStored } from "../read/get.js";
 import { Content } from "./content.js";
 import { type CheckedPutOptions, putContent } from "./put.js";
+import { toHex } from "../../model/hex.js";
+import { encryptingOf } from "./target-key.js";
 
 /** Content that is in memory is not held a second time as ciphertext. */
 const sliceBytes = 1024 * 1024;
@@ -27,35 +31,82 @@ interface PutScope {
   readonly lifetime: Lifetime;
 }
 
-/** Stores plaintext if the SuperNode says that the bucket's files need no key. */
-export async function putEncrypted(
+/** A put in a cluster that has named keys. */
+export async function putAsWanted(
   context: TransferContext,
   name: string,
   content: FileContent | ByteSource,
+  scope: PutScope,
+): Promise<PutResult> {
+  const { options, lifetime } = scope;
+  if (options.ciphertext) {
+    const result = await putContent(context, name, content, scope);
+    context.dataKeys.noteStored(result.file, "files that are plain at their source are copied as they are");
+    return result;
+  }
+  // At once, so that a stream which fails while the file is being looked up has a listener.
+  const source = new Content(name, content, { size: options.size, lifetime });
+  if (options.encryption) return putEncrypted(context, name, source, scope);
+  const encrypting = await lifetime.race(encryptingOf(context, name, options));
+  return encrypting
+    ? putEncrypted(context, name, source, { options: { ...options, ...encrypting }, lifetime })
+    : putPlain(context, name, source, scope);
+}
+
+/** Stores plaintext if the SuperNode says that the bucket's files need no key. */
+async function putEncrypted(
+  context: TransferContext,
+  name: string,
+  source: Content,
+  scope: PutScope,
+): Promise<PutResult> {
+  const { options, lifetime } = scope;
+  if (source.size === 0 && name.endsWith("/") && !options.encryption) return putFolder(context, name, source, scope);
+  const key = await lifetime.race(keyFor(context, { name, size: source.size }, options));
+  return key ? putUnderKey(context, name, source, { ...scope, key }) : putPlain(context, name, source, scope);
+}
+
+function putPlain(
+  context: TransferContext,
+  name: string,
+  source: Content,
   { options, lifetime }: PutScope,
 ): Promise<PutResult> {
-  const { dataKeys, random } = context;
-  const source = new Content(name, content, { size: options.size, lifetime });
-  const { size } = source;
-  const created = await lifetime.race(keyFor(context, { name, size }, options));
-  if (!created) {
-    const plaintext: ByteSource = { writeTo: async (sink) => void (await source.writeTo(sink)) };
-    return putContent(context, name, plaintext, {
-      options: { ...options, ...(size !== undefined && { size }) },
-      lifetime,
-    });
+  const { size, bytes } = source;
+  const content = bytes ?? { writeTo: async (sink: ByteSink) => void (await source.writeTo(sink)) };
+  return putContent(context, name, content, { options: { ...options, ...(size !== undefined && { size }) }, lifetime });
+}
+
+/** A folder has nothing to hide, and gets a key only if a policy insists on one. */
+async function putFolder(context: TransferContext, name: string, source: Content, scope: PutScope): Promise<PutResult> {
+  const { options, lifetime } = scope;
+  try {
+    return await putPlain(context, name, source, scope);
+  } catch (thrown) {
+    const { code, details } = QuorumError.from(thrown);
+    const mayNeedKey = code === "permission_denied" && !details.quotaExceeded;
+    const key = mayNeedKey && (await lifetime.race(keyFor(context, { name, size: 0 }, options)));
+    if (!key) throw thrown;
+    return putUnderKey(context, name, new Content(name, "", { size: 0, lifetime }), { ...scope, key });
   }
-  let key = created;
+}
+
+async function putUnderKey(
+  context: TransferContext,
+  name: string,
+  source: Content,
+  scope: PutScope & { readonly key: FileKey },
+): Promise<PutResult> {
+  const { dataKeys, random } = context;
+  const { options, lifetime } = scope;
+  const { size } = source;
+  let { key } = scope;
   const { attributes, onProgress } = options;
   const hash = createHash("sha256");
-  const plaintext = (sink: ByteSink) =>
-    source.writeTo((piece) => {
-      if (typeof attributes === "function") hash.update(piece);
-      return sink(piece);
-    });
+  const write = () => ({ requestId: options.mutation.requestId, contentHash: hash.copy().digest() });
   const ciphertext: ByteSource = {
     async writeTo(sink) {
-      await encryptPart(plaintext, { dataKey: key.dataKey, number: 0, size, random }, sink);
+      await encryptPart(hashing(source, hash), { dataKey: key.dataKey, number: 0, size, random }, sink);
       key = await dataKeys.renew(name, key, options);
     },
   };
@@ -71,23 +122,25 @@ export async function putEncrypted(
       const part = { number: 0, size: plaintextBytesIn(written.size) };
       const wanted =
         typeof attributes === "function"
-          ? attributes({ size: part.size, etag: hash.digest("hex") })
+          ? attributes({ size: part.size, etag: toHex(write().contentHash) })
           : Object.fromEntries(attributes);
-      return encryptedAttributes(wanted, key, [part]);
+      return encryptedAttributes(wanted, key, [part], write());
     },
   };
   const result = await putContent(context, name, ciphertext, { options: stored, lifetime });
+  const mayBeEarlier = options.mutation.mayHaveRun || result.file.attributes[s3EnvelopeAttribute] !== key.envelope;
+  if (options.requestId !== undefined && !options.ownUpload && mayBeEarlier)
+    await dataKeys.requireSameContent(result.file, write(), options);
   return { ...result, file: withPlaintextSize(result.file) };
 }
 
-/** An empty file hides nothing, so it does not fail for want of a key. A folder gets none by default. */
+/** An empty file hides nothing, so it does not fail for want of a key. */
 async function keyFor(
   { dataKeys }: TransferContext,
   { name, size }: { readonly name: string; readonly size: number | undefined },
   options: CheckedPutOptions,
 ): Promise<FileKey | undefined> {
   if (options.encryption) return dataKeys.create(name, options);
-  if (size === 0 && name.endsWith("/")) return undefined;
   return dataKeys.create(name, options).catch((thrown: unknown) => {
     if (size === 0 && QuorumError.from(thrown).code !== "cancelled") return undefined;
     throw thrown;
@@ -105,7 +158,16 @@ export function copyEncrypting(
   const content: ByteSource = {
     writeTo: async (sink) => (await readStored(context, source, { timeoutMs: options.timeoutMs })).writeTo(sink),
   };
-  return putEncrypted(context, name, content, { options: { ...options, size: source.file.size }, lifetime });
+  return putEncrypted(context, name, new Content(name, content, { size: source.file.size, lifetime }), scope);
+}
+
+/** The plaintext for {@link encryptPart}, which also goes into `hash`. */
+export function hashing(source: Content, hash: Hash): (sink: ByteSink) => unknown {
+  return (sink) =>
+    source.writeTo((piece) => {
+      hash.update(piece);
+      return sink(piece);
+    });
 }
 
 export async function encryptPart(
@@ -131,8 +193,10 @@ export function encryptedAttributes(
   { [s3FactsAttribute]: _checksums, ...wanted }: FileInfo["attributes"],
   { dataKey, envelope }: FileKey,
   parts: readonly EncryptedPart[],
+  write?: WriteIdentity,
 ): Record<string, string> {
-  return { ...wanted, [s3EnvelopeAttribute]: envelope, ...sealedAttributeOf(partsKeyOf(dataKey), { parts }) };
+  const mark = write && writeMarkOf(dataKey, write);
+  return { ...wanted, [s3EnvelopeAttribute]: envelope, ...sealedAttributeOf(partsKeyOf(dataKey), { parts, mark }) };
 }
 
 function inPlaintext({ bytes, totalBytes }: TransferProgress): TransferProgress {

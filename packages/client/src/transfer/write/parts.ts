@@ -2,9 +2,11 @@
  * Uploads in parts. The client keeps no state: the chunks of all parts belong to one upload, whose id is the request id
  * of the final mutation, and callers keep the part descriptions. Any process can thus continue any upload.
  */
+import { createHash } from "node:crypto";
 import {
   type ChunkRange,
   extentBytes,
+  formatEncryption,
   inlineBytesMax,
   invalidArgument,
   type NodeFailure,
@@ -13,7 +15,14 @@ import {
   QuorumError,
   withPlaintextSize,
 } from "@quorumfs/core";
-import { ciphertextSizeOf, keyedEtagOf, objectKeyBytes, plaintextBytesIn, streamingHash } from "@quorumfs/platform";
+import {
+  ciphertextSizeOf,
+  keyedEtagOf,
+  keyedHashOf,
+  objectKeyBytes,
+  plaintextBytesIn,
+  streamingHash,
+} from "@quorumfs/platform";
 import { ContentProof } from "@quorumfs/security";
 import { attributesOf, lockOf, mutationOf } from "../../files/mutation-request.js";
 import type { ByteSink, PutResult } from "../../model/file.js";
@@ -49,7 +58,9 @@ import {
 import { abortUpload, listUploads, type UploadsContext } from "./unfinished.js";
 import { Upload, type UploadScope } from "./upload.js";
 import { randomEtag } from "../../files/content-hash.js";
-import { encryptedAttributes, encryptPart } from "./encryption.js";
+import { encryptedAttributes, encryptPart, hashing } from "./encryption.js";
+import type { CheckedPutOptions } from "./put.js";
+import { replacedEncryption } from "./target-key.js";
 
 export class PartUploads implements Uploads {
   readonly #context: UploadsContext;
@@ -83,21 +94,10 @@ export class PartUploads implements Uploads {
     try {
       return await this.#withScope(name, options, async (scope) => {
         const call = { mutation, attributes, lock, ciphertext, timeoutMs: scope.timeoutMs, ...(signal && { signal }) };
-        if (!dataKey) return completeUpload(this.#context, scope, parts, call);
-        const key = await this.#context.dataKeys.wrap(name, dataKey, call);
-        const sizes = parts.map(({ number, size }) => ({ number, size: plaintextBytesIn(size) }));
-        const sealed = (content: StoredContent) =>
-          encryptedAttributes(
-            typeof attributes === "function" ? attributes(content) : Object.fromEntries(attributes),
-            key,
-            sizes,
-          );
-        const result = await completeUpload(this.#context, scope, parts, {
-          ...call,
-          ciphertext: true,
-          attributes: sealed,
-        });
-        return { ...result, file: withPlaintextSize(result.file) };
+        if (dataKey) return completeEncrypted(this.#context, scope, parts, { ...call, dataKey });
+        const result = await completeUpload(this.#context, scope, parts, call);
+        this.#context.dataKeys.noteStored(result.file, "an upload in parts is encrypted only if it has a dataKey");
+        return result;
       });
     } catch (thrown) {
       const error = QuorumError.from(thrown);
@@ -229,8 +229,9 @@ async function storeEncryptedPart(
   const keyCheck = keyCheckOf(dataKey);
   context.dataKeys.requireUsable();
   const { size } = source;
+  const hash = createHash("sha256");
   const writeTo = (sink: ByteSink) =>
-    encryptPart((into) => source.writeTo(into), { dataKey, number, size, random: context.random }, sink);
+    encryptPart(hashing(source, hash), { dataKey, number, size, random: context.random }, sink);
   const encrypted = {
     content: { writeTo },
     ciphertext: true,
@@ -241,7 +242,32 @@ async function storeEncryptedPart(
     if (source.hasFailed) scope.lifetime.check();
     throw thrown;
   });
-  return { ...stored, keyCheck };
+  return { ...stored, keyCheck, hash: keyedHashOf(dataKey, hash.digest()) };
+}
+
+async function completeEncrypted(
+  context: TransferContext,
+  scope: UploadScope,
+  parts: readonly UploadedPart[],
+  { dataKey, ...call }: CheckedPutOptions & { readonly dataKey: Uint8Array },
+): Promise<PutResult> {
+  const { dataKeys } = context;
+  const replaced = await replacedEncryption(context, scope.name, call);
+  const key = await dataKeys.wrap(scope.name, dataKey, { ...call, encryption: replaced && formatEncryption(replaced) });
+  const sizes = parts.map(({ number, size }) => ({ number, size: plaintextBytesIn(size) }));
+  const hashes = parts.map(({ hash }) => hash);
+  // Parts of 0.6.0 have none.
+  const write = hashes.includes(undefined)
+    ? undefined
+    : { requestId: scope.upload, contentHash: createHash("sha256").update(hashes.join()).digest() };
+  const attributes = (content: StoredContent) => {
+    const wanted =
+      typeof call.attributes === "function" ? call.attributes(content) : Object.fromEntries(call.attributes);
+    return encryptedAttributes(wanted, key, sizes, write);
+  };
+  const result = await completeUpload(context, scope, parts, { ...call, ciphertext: true, attributes });
+  if (write) await dataKeys.requireSameContent(result.file, write, call);
+  return { ...result, file: withPlaintextSize(result.file) };
 }
 
 function keyCheckOf(dataKey: Uint8Array): string {

@@ -22,7 +22,7 @@ import type { OperationKind } from "../admission/admission.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import { checkFileRules, checkOriginFits } from "../../cluster/file-rules.js";
-import { plaintextRefusal } from "../../cluster/default-encryption.js";
+import { checkClaimedEncryption, plaintextRefusal } from "../../cluster/default-encryption.js";
 import { checkQuota } from "../../cluster/quota.js";
 import type { FileChanges } from "./file-changes.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
@@ -33,7 +33,15 @@ import { Call, type CallOptions, type FileOperationMessage, type FileResult } fr
 import { type KeptTagsOptions, putKeepingTags } from "./kept-tags.js";
 import { contentFields, readUnlessKnown } from "./known-manifest.js";
 import { checkFile, consistencyOf, parseDelete, listQuery, parsePut } from "./requests.js";
-import { ciphertextRefusal, fileInfo, gapsFor, listResponse, voteOf, withRequestId } from "./responses.js";
+import {
+  ciphertextRefusal,
+  encryptionOnly,
+  fileInfo,
+  gapsFor,
+  listResponse,
+  voteOf,
+  withRequestId,
+} from "./responses.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 
 export interface FileDispatcherOptions extends AdmittedCallsOptions {
@@ -117,6 +125,7 @@ export class FileDispatcher {
       if (request.manifest.byteLength === 0 && !request.mutation?.mayHaveRun) checkQuota(bucket);
       const params = parsePut(request, this.#options.random);
       checkFileRules(this.#options.store.view, { path, attributes: params.intent.attributes });
+      checkClaimedEncryption(request, call.principal, this.#options.store.view);
       if (request.attributes.has(s3EnvelopeAttribute)) {
         if (!request.ciphertext) throw strayEnvelopeError();
         if (!hasFeature(this.#options.store.view, "envelopes")) throw envelopesUnknownError();
@@ -212,9 +221,10 @@ export class FileDispatcher {
 
   #stat(request: StatRequest, call: Call, done: Done<FileResult>): CancelOperation {
     return this.#read(request, { withContent: false, call }, done, (bucket, { value, holders, place }) => {
+      const file = fileInfo(request.path, value, bucket);
       return {
         $case: "stat",
-        value: { file: fileInfo(request.path, value, bucket), vote: voteOf(bucket, place, holders) },
+        value: { file: request.encryptionOnly ? encryptionOnly(file) : file, vote: voteOf(bucket, place, holders) },
       };
     });
   }

@@ -1,5 +1,7 @@
 import {
+  attributeOfEnvelope,
   blockOf,
+  envelopeOf,
   hasVersions,
   inlineBytesMax,
   keyNeededError,
@@ -88,4 +90,18 @@ export function voteOf(bucket: BucketView, place: FilePlace, nodes: readonly Nod
 export function withRequestId(thrown: QuorumError | undefined, requestId: Uint8Array): QuorumError {
   const { code, message, details, cause } = QuorumError.from(thrown);
   return new QuorumError({ code, message, details: { ...details, requestId: new Hex(requestId).toJSON() }, cause });
+}
+
+/** What a caller may learn about a file that it is about to replace. */
+export function encryptionOnly({ path, version, attributes }: FileInfo): FileInfo {
+  const envelope = envelopeOf({ attributes: Object.fromEntries(attributes) });
+  const shown = envelope ? attributeOfEnvelope({ kind: envelope.kind, key: envelope.key, wrapped: "" }) : {};
+  return {
+    path,
+    version,
+    size: 0,
+    etag: new Uint8Array(32),
+    modifiedAtMs: 0,
+    attributes: new Map(Object.entries(shown)),
+  };
 }

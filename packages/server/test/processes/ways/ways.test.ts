@@ -1,10 +1,10 @@
 /**
  * Changes files through S3, the SDK, the command line, the console and a real mount, in a generated order. After each
- * step, all of them must agree with one model.
+ * step, all of them must agree with one model, and the disks must hold no content that should be encrypted.
  */
 import { spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { statfs, writeFile } from "node:fs/promises";
+import { mkdir, statfs, writeFile } from "node:fs/promises";
 import { afterAll, beforeAll, expect } from "@jest/globals";
 import { sample, sha256, startCluster, waitUntil } from "@quorumfs/test-support";
 import { canMountIn } from "@quorumfs/test-support/fuse";
@@ -12,11 +12,19 @@ import { canMountVolume, smallVolume } from "@quorumfs/test-support/disks";
 import { testIf } from "@quorumfs/test-support/needs";
 import { s3At, send } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
+import { envelopeOf } from "@quorumfs/core";
+import { systemClock } from "@quorumfs/platform";
+import { CliBench } from "@quorumfs/test-support/cli";
+import { arn, deny, textOf } from "@quorumfs/test-support/policies";
 import { openWays } from "./ways.js";
 
 const seed = Number(process.env.SEED ?? 1);
 const testWithMount = testIf(canMountIn(["-m"]) && canMountVolume, "root and /dev/fuse");
-const kinds = { plain: {}, versioned: { versioning: "enabled" }, encrypted: { encryption: "aws:kms" } };
+const kinds = { plain: {}, versioned: { versioning: "enabled" }, encrypted: { encryption: "aws:kms:second" } };
+/** The key of all files in a bucket. The last two have no default: S3 has chosen the key, or auto-encryption. */
+const namedKeys = { encrypted: "second", chosen: "second", auto: "main" };
+const keyLine = (name) => `${name}:${randomBytes(32).toString("base64")}\n`;
+const environment = { QUORUMFS_KMS_SECRET_KEY: keyLine("main") + keyLine("second") };
 /** Within a record, at its limit, in one chunk, and in two. */
 const sizes = [1, 3000, 128 * 1024, 200_000, ...(isSoak ? [5_000_000] : [])];
 // Node.js has no name for EDQUOT, which is 122.
@@ -24,6 +32,7 @@ const refusals = {
   quota: /quota|EDQUOT|error -122/i,
   disk: /full|ENOSPC/i,
   rights: /AccessDenied|permission_denied|EACCES/,
+  keys: /no key service|no named keys|EACCES/,
 };
 const keys = {};
 let machine, volume, admin, s3;
@@ -41,7 +50,6 @@ const hashed = (content) => `${content.length} bytes, ${sha256(Buffer.from(conte
 
 beforeAll(async () => {
   volume = smallVolume({ bytes: 2 ** 30 });
-  const environment = { QUORUMFS_KMS_SECRET_KEY: `main:${randomBytes(32).toString("base64")}` };
   machine = await startCluster({ kind: "machine", environment, directory: volume.path });
   admin = await machine.client(undefined, { timeoutMs: 60_000 });
   // All but the rights on tags.
@@ -64,15 +72,34 @@ afterAll(async () => {
 /** The model: what a step makes of a file. A write replaces the whole file, but in a mount only its content. */
 function after(file, { way, operation, content }) {
   if (operation === "append") return { ...file, content: file.content + content };
+  if (operation === "replace") return { content };
   if (operation !== "write") return file;
   return way === "mount" ? { ...file, content, encoding: undefined } : { content };
 }
 
+function isOnDisk(content) {
+  const { status } = spawnSync("grep", ["-rqsaF", "--exclude=*ballast*", "-e", content.slice(0, 40), volume.path]);
+  return status === 0;
+}
+
+/** The usual policy, which denies all that is not under this key. */
+function policyDemanding(key, bucket) {
+  const header = "s3:x-amz-server-side-encryption";
+  const unless = (StringNotEquals) =>
+    deny("s3:PutObject", arn(`${bucket}/*`), { Principal: "*", Condition: { StringNotEquals } });
+  return textOf(unless({ [header]: "aws:kms" }), unless({ [`${header}-aws-kms-key-id`]: key }));
+}
+
+const keyOf = async (name) => envelopeOf((await admin.stat(name)).file)?.key;
+
 /** A new bucket with a few files, and its model. */
 async function openBucket(Bucket, kind, user) {
   await admin.buckets.create(Bucket);
-  if (kind !== "plain") await admin.buckets.setSettings(Bucket, kinds[kind]);
-  const opened = await openWays(machine, { key: keys[user], bucket: Bucket });
+  const namedKey = namedKeys[kind];
+  const settings = { ...kinds[kind], ...(kind === "encrypted" && { policy: policyDemanding(namedKey, Bucket) }) };
+  if (Object.keys(settings).length > 0) await admin.buckets.setSettings(Bucket, settings);
+  const s3Options = namedKey === "second" && { ServerSideEncryption: "aws:kms", SSEKMSKeyId: namedKey };
+  const opened = await openWays(machine, { key: keys[user], bucket: Bucket, s3Options });
   const { ways } = opened;
   const files = new Map();
   const newPath = () => `file-${draw()}`;
@@ -84,7 +111,7 @@ async function openBucket(Bucket, kind, user) {
       Tagging: `class=${file.tag}`,
       ContentEncoding: file.encoding,
     };
-    await send(s3, "PutObject", { Bucket, Key, Body: file.content, ...attributes });
+    await send(s3, "PutObject", { Bucket, Key, Body: file.content, ...attributes, ...s3Options });
     files.set(Key, file);
     return Key;
   }
@@ -102,11 +129,11 @@ async function openBucket(Bucket, kind, user) {
     const [head, { TagSet }] = await Promise.all(
       ["HeadObject", "GetObjectTagging"].map((name) => send(s3, name, { Bucket, Key })),
     );
-    expect([step, TagSet[0]?.Value, head.ContentEncoding, head.ServerSideEncryption]).toEqual([
+    expect([step, TagSet[0]?.Value, head.ContentEncoding, head.SSEKMSKeyId]).toEqual([
       step,
       file.tag,
       file.encoding,
-      kinds[kind].encryption,
+      namedKey,
     ]);
   }
 
@@ -116,13 +143,17 @@ async function openBucket(Bucket, kind, user) {
     shuffled(Object.keys(ways).flatMap((way) => operations.filter((one) => ways[way][one]).map((one) => [way, one])));
 
   async function perform(way, operation, path, expected) {
-    const [to, content] = [operation === "rename" ? newPath() : path, newContent()];
+    const [to, content] = [
+      operation === "rename" ? newPath() : path,
+      newContent(pick(namedKey ? sizes.slice(1) : sizes)),
+    ];
     const step = `seed ${seed}: ${operation} of ${path} through ${way}, ${content.length} bytes`;
     const outcome = await ways[way][operation](path, operation === "rename" ? to : content).then(
       () => "done",
-      (error) => Object.keys(refusals).find((one) => refusals[one].test(`${error.code} ${error}`)) ?? String(error),
+      (error) => (refusals[expected]?.test(`${error.code} ${error}`) ? expected : String(error)),
     );
     expect([step, outcome]).toEqual([step, expected]);
+    if (namedKey) expect([step, "is on the disk", isOnDisk(content)]).toEqual([step, "is on the disk", false]);
     return { to, content, step };
   }
 
@@ -147,7 +178,7 @@ async function openBucket(Bucket, kind, user) {
 
   // One for each way to delete when there is no room for more.
   await Promise.all(Object.keys(ways).map(addFile));
-  return { ...opened, play, expectRefused };
+  return { ...opened, perform, play, expectRefused };
 }
 
 const changes = ["write", "append", "touch", "rename", "delete"];
@@ -161,8 +192,47 @@ testWithMount.each(users)(
   async (kind, user) => {
     await using bucket = await openBucket(`${kind}-${user}`, kind, user);
     await bucket.play(changes);
+    await mkdir(`${bucket.mountPoint}/folder`);
+    await bucket.ways.mount.rename("folder", "renamed");
   },
 );
+
+testWithMount("without a bucket's default, new content keeps the key of its file", async () => {
+  await using bucket = await openBucket("chosen", "chosen", "limited");
+  await bucket.play(isSoak ? [...changes, "replace"] : ["write", "replace"]);
+
+  // A temporary file of a program that has no encrypted one open is plain until its rename.
+  const { mount, cli } = bucket.ways;
+  await cli.write("saved --encryption aws:kms:second", "old");
+  await mount.write("saved.tmp", "new");
+  await mount.rename("saved.tmp", "saved");
+  expect([await keyOf("chosen/saved"), await mount.read("saved")]).toEqual(["second", { content: "new" }]);
+  await cli.write("saved --encryption default", "plain");
+  expect(await keyOf("chosen/saved")).toBeUndefined();
+});
+
+testWithMount("a copy takes the key of its target, and a policy goes by what is stored", async () => {
+  for (const name of ["source", "target"]) await admin.buckets.create(name);
+  await admin.buckets.setSettings("target", { ...kinds.encrypted, policy: policyDemanding("second", "target") });
+  const fs = await machine.client(await machine.login(keys.limited), { timeoutMs: 60_000 });
+  for (const content of sizes.slice(1).map((size) => newContent(size))) {
+    await fs.put("source/a", content, { encryption: "aws:kms:main" });
+    await fs.copy("source/a", "target/a");
+    const { Body, SSEKMSKeyId } = await send(s3, "GetObject", { Bucket: "target", Key: "a" });
+    expect([SSEKMSKeyId, hashed(await Body.transformToString()), isOnDisk(content)]).toEqual([
+      "second",
+      hashed(content),
+      false,
+    ]);
+  }
+  const Condition = { Null: { "s3:x-amz-server-side-encryption": "true" } };
+  const policy = textOf(deny("s3:PutObject", arn("source/*"), { Principal: "*", Condition }));
+  await admin.buckets.setSettings("source", { policy });
+  for (const claim of ["aws:kms", "AES256"]) {
+    const putting = fs.put("source/b", "plain", { attributes: { "s3:encryption": claim } });
+    await expect(putting).rejects.toMatchObject({ code: "permission_denied" });
+  }
+});
 
 // CI draws one kind of bucket for each refusal.
 const someKinds = () => (isSoak ? Object.keys(kinds) : [pick(Object.keys(kinds))]);
@@ -179,6 +249,42 @@ testWithMount.each(someKinds())("at the quota, each way refuses content, and sti
   await waitUntil("it is reached", async () => (await admin.buckets.info(name)).full);
   await bucket.expectRefused(["write", "append", "rename"], "quota");
   await bucket.play(["delete"]);
+});
+
+testWithMount("auto-encryption outlasts a leader without keys, until a command ends it", async () => {
+  const { QUORUMFS_KMS_SECRET_KEY } = environment;
+  const bench = new CliBench(admin);
+  const run = (...args) => bench.run(args, { connectTo: () => machine.client(), clock: systemClock() });
+  environment.QUORUMFS_KMS_AUTO_ENCRYPTION = "true";
+  await machine.restart();
+  await using bucket = await openBucket("auto", "auto", "limited");
+  const ways = Object.keys(bucket.ways);
+  if (isSoak) await bucket.play(changes);
+  for (const way of ways) {
+    await bucket.perform(way, "write", way, "done");
+    expect([way, await keyOf(`auto/${way}`)]).toEqual([way, "main"]);
+  }
+  expect((await run("kms", "end-auto-encryption")).err).toContain("would turn it on again");
+
+  delete environment.QUORUMFS_KMS_AUTO_ENCRYPTION;
+  delete environment.QUORUMFS_KMS_SECRET_KEY;
+  await machine.restart();
+  await machine.server.said(/kms.flag-missing/);
+  await bucket.ways.console.logIn();
+  for (const way of ways) await bucket.perform(way, "write", "new", "keys");
+  const doctor = await run("doctor", "--no-disk");
+  expect(doctor.out).toContain("auto-encryption, but the leading SuperNode has no named keys");
+  expect(doctor.code).not.toBe(0);
+
+  expect((await run("kms", "end-auto-encryption")).code).toBe(0);
+  await waitUntil("it has ended", () => !bucket.fs.buckets.autoEncryption().isOn);
+  await bucket.perform("sdk", "write", "sdk", "keys");
+  const content = newContent(3000);
+  await bucket.ways.sdk.write("new", content);
+  expect(isOnDisk(content)).toBe(true);
+  bench.close();
+  Object.assign(environment, { QUORUMFS_KMS_SECRET_KEY });
+  if (isSoak) await machine.restart();
 });
 
 // The quota is the other reason to refuse content, and full-volume.test.ts fills a real disk.

@@ -1,28 +1,34 @@
 /** The five ways to a bucket, as one key uses them. Each has the operations that its users have. */
-import { spawn } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { appendFile, chmod, mkdir, readdir, readFile, rename, unlink, writeFile } from "node:fs/promises";
+import { promisify } from "node:util";
 import { formatLogin } from "@quorumfs/client";
 import { binary, ownEnvironment, waitUntil } from "@quorumfs/test-support";
 import { CliBench } from "@quorumfs/test-support/cli";
 import { ask } from "@quorumfs/test-support/console-requests";
 import { s3At, send } from "@quorumfs/test-support/s3";
 
-/** `touch` changes some attribute that nobody else looks at. `read` also gives the metadata `owner`, where it can. */
-export async function openWays(machine, { key, bucket }) {
+/**
+ * `touch` changes some attribute that nobody else looks at. `replace` writes by way of another file. `read` also gives
+ * the metadata `owner`, where it can.
+ */
+export async function openWays(machine, { key, bucket, s3Options }) {
   const login = await machine.login(key);
   const fs = await machine.client(login, { timeoutMs: 60_000 });
   const bench = new CliBench(fs);
   const mount = await startMount(bench, { login, bucket });
   return {
     ways: {
-      s3: s3Way(s3At(machine.s3Url, key), bucket),
+      s3: s3Way(s3At(machine.s3Url, key), bucket, s3Options),
       sdk: sdkWay(fs, bucket),
       cli: cliWay(bench, () => machine.client(login, { timeoutMs: 60_000 }), bucket),
       console: await consoleWay(machine, key, bucket),
       mount: mountWay(mount.directory),
     },
+    fs,
+    mountPoint: mount.directory,
     async [Symbol.asyncDispose]() {
       await mount.stop();
       await fs.close();
@@ -31,10 +37,10 @@ export async function openWays(machine, { key, bucket }) {
   };
 }
 
-function s3Way(s3, Bucket) {
+function s3Way(s3, Bucket, options) {
   const call = (operation, input) => send(s3, operation, { Bucket, ...input });
   return {
-    write: (Key, Body) => call("PutObject", { Key, Body }),
+    write: (Key, Body) => call("PutObject", { Key, Body, ...options }),
     delete: (Key) => call("DeleteObject", { Key }),
     list: async () => ((await call("ListObjectsV2", {})).Contents ?? []).map(({ Key }) => Key),
     async read(Key) {
@@ -77,6 +83,11 @@ function cliWay(bench, connectTo, bucket) {
   };
   return {
     write: (path, content) => run(`put - ${bucket}/${path} -o json`, content),
+    async replace(path, content) {
+      await mkdir(bench.path(path));
+      await writeFile(bench.path(`${path}/${path}`), content);
+      await run(`sync ${bench.path(path)} ${bucket}/ -o json`);
+    },
     append: (path, content) => run(`put --append - ${bucket}/${path} -o json`, content),
     rename: (path, to) => run(`mv ${bucket}/${path} ${bucket}/${to} -o json`),
     delete: (path) => run(`rm ${bucket}/${path} -o json`),
@@ -95,10 +106,14 @@ async function consoleWay(machine, { accessKey, secretKey }, bucket) {
     if (answer.status >= 300 || answer.json?.failures?.length) throw new Error(answer.text);
     return answer;
   };
-  [Cookie] = (await call("POST", "login", { accessKey, secretKey })).headers["set-cookie"][0].split(";");
+  const logIn = async () => {
+    [Cookie] = (await call("POST", "login", { accessKey, secretKey })).headers["set-cookie"][0].split(";");
+  };
+  await logIn();
   const at = (route, path) => `files/${route}?bucket=${bucket}&path=${path}`;
   const stat = async (path) => (await call("GET", at("stat", path))).json;
   return {
+    logIn,
     write: (path, content) => call("PUT", at("content", path), content),
     async touch(path) {
       const { file, metadata, tags } = await stat(path);
@@ -119,6 +134,11 @@ function mountWay(directory) {
   const at = (path) => `${directory}/${path}`;
   return {
     write: (path, content) => writeFile(at(path), content),
+    async replace(path, content) {
+      const editing = promisify(execFile)("sed", ["-i", "-f", "-", at(path)]);
+      editing.child.stdin.end(`s,.*,${content},`);
+      await editing;
+    },
     append: (path, content) => appendFile(at(path), content),
     touch: (path) => chmod(at(path), 0o640),
     rename: (path, to) => rename(at(path), at(to)),

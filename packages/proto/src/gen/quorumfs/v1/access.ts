@@ -540,6 +540,26 @@ export interface GetDataKeyResponse {
   dataKey?: Uint8Array | undefined;
 }
 
+export interface CompareWriteRequest {
+  bucket: string;
+  path: string;
+  versionId?: string | undefined;
+  requestId: Uint8Array;
+  /** Of this attempt's plaintext, or of its parts. */
+  contentHash: Uint8Array;
+}
+
+export interface CompareWriteResponse {
+  /** False also if the file's content is not from a write with this request id. */
+  differs: boolean;
+}
+
+export interface EndAutoEncryptionRequest {
+}
+
+export interface EndAutoEncryptionResponse {
+}
+
 function createBaseAccessKey(): AccessKey {
   return {
     name: "",
@@ -5398,6 +5418,250 @@ export const GetDataKeyResponse: MessageFns<GetDataKeyResponse> = {
   },
 };
 
+function createBaseCompareWriteRequest(): CompareWriteRequest {
+  return { bucket: "", path: "", versionId: undefined, requestId: noBytes, contentHash: noBytes };
+}
+
+export const CompareWriteRequest: MessageFns<CompareWriteRequest> = {
+  encode(message: CompareWriteRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.bucket !== "") {
+      writer.uint32(10).string(message.bucket);
+    }
+    if (message.path !== "") {
+      writer.uint32(18).string(message.path);
+    }
+    if (message.versionId !== undefined) {
+      writer.uint32(26).string(message.versionId);
+    }
+    if (message.requestId.length !== 0) {
+      writer.uint32(34).bytes(message.requestId);
+    }
+    if (message.contentHash.length !== 0) {
+      writer.uint32(42).bytes(message.contentHash);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CompareWriteRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCompareWriteRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.bucket = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.versionId = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.requestId = reader.bytes();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.contentHash = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<CompareWriteRequest>): CompareWriteRequest {
+    return CompareWriteRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<CompareWriteRequest>): CompareWriteRequest {
+    const message = createBaseCompareWriteRequest();
+    message.bucket = object.bucket ?? "";
+    message.path = object.path ?? "";
+    message.versionId = object.versionId ?? undefined;
+    message.requestId = object.requestId ?? noBytes;
+    message.contentHash = object.contentHash ?? noBytes;
+    return message;
+  },
+};
+
+function createBaseCompareWriteResponse(): CompareWriteResponse {
+  return { differs: false };
+}
+
+export const CompareWriteResponse: MessageFns<CompareWriteResponse> = {
+  encode(message: CompareWriteResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.differs !== false) {
+      writer.uint32(8).bool(message.differs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CompareWriteResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCompareWriteResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.differs = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<CompareWriteResponse>): CompareWriteResponse {
+    return CompareWriteResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<CompareWriteResponse>): CompareWriteResponse {
+    const message = createBaseCompareWriteResponse();
+    message.differs = object.differs ?? false;
+    return message;
+  },
+};
+
+function createBaseEndAutoEncryptionRequest(): EndAutoEncryptionRequest {
+  return {};
+}
+
+export const EndAutoEncryptionRequest: MessageFns<EndAutoEncryptionRequest> = {
+  encode(_: EndAutoEncryptionRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EndAutoEncryptionRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEndAutoEncryptionRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<EndAutoEncryptionRequest>): EndAutoEncryptionRequest {
+    return EndAutoEncryptionRequest.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<EndAutoEncryptionRequest>): EndAutoEncryptionRequest {
+    const message = createBaseEndAutoEncryptionRequest();
+    return message;
+  },
+};
+
+function createBaseEndAutoEncryptionResponse(): EndAutoEncryptionResponse {
+  return {};
+}
+
+export const EndAutoEncryptionResponse: MessageFns<EndAutoEncryptionResponse> = {
+  encode(_: EndAutoEncryptionResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EndAutoEncryptionResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEndAutoEncryptionResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<EndAutoEncryptionResponse>): EndAutoEncryptionResponse {
+    return EndAutoEncryptionResponse.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<EndAutoEncryptionResponse>): EndAutoEncryptionResponse {
+    const message = createBaseEndAutoEncryptionResponse();
+    return message;
+  },
+};
+
 /**
  * Access keys and their rules. A key has a name, rules, and the pairs (access key id and secret) that clients sign
  * with.
@@ -5675,6 +5939,29 @@ export const AccessServiceService = {
     responseSerialize: (value: GetDataKeyResponse): Buffer => asBuffer(GetDataKeyResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetDataKeyResponse => GetDataKeyResponse.decode(value),
   },
+  /** Tells the writer of an encrypted file whether an earlier attempt has stored other content. Only over TLS. */
+  compareWrite: {
+    path: "/quorumfs.v1.AccessService/CompareWrite" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CompareWriteRequest): Buffer => asBuffer(CompareWriteRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CompareWriteRequest => CompareWriteRequest.decode(value),
+    responseSerialize: (value: CompareWriteResponse): Buffer =>
+      asBuffer(CompareWriteResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CompareWriteResponse => CompareWriteResponse.decode(value),
+  },
+  /** Fails with `precondition_failed` while the leader has --kms-auto-encryption. */
+  endAutoEncryption: {
+    path: "/quorumfs.v1.AccessService/EndAutoEncryption" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: EndAutoEncryptionRequest): Buffer =>
+      asBuffer(EndAutoEncryptionRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): EndAutoEncryptionRequest => EndAutoEncryptionRequest.decode(value),
+    responseSerialize: (value: EndAutoEncryptionResponse): Buffer =>
+      asBuffer(EndAutoEncryptionResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): EndAutoEncryptionResponse => EndAutoEncryptionResponse.decode(value),
+  },
 } as const;
 
 export interface AccessServiceServer extends UntypedServiceImplementation {
@@ -5738,6 +6025,10 @@ export interface AccessServiceServer extends UntypedServiceImplementation {
    * opens the file's content.
    */
   getDataKey: handleUnaryCall<GetDataKeyRequest, GetDataKeyResponse>;
+  /** Tells the writer of an encrypted file whether an earlier attempt has stored other content. Only over TLS. */
+  compareWrite: handleUnaryCall<CompareWriteRequest, CompareWriteResponse>;
+  /** Fails with `precondition_failed` while the leader has --kms-auto-encryption. */
+  endAutoEncryption: handleUnaryCall<EndAutoEncryptionRequest, EndAutoEncryptionResponse>;
 }
 
 export interface AccessServiceClient extends Client {
@@ -6102,6 +6393,38 @@ export interface AccessServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetDataKeyResponse) => void,
+  ): ClientUnaryCall;
+  /** Tells the writer of an encrypted file whether an earlier attempt has stored other content. Only over TLS. */
+  compareWrite(
+    request: CompareWriteRequest,
+    callback: (error: ServiceError | null, response: CompareWriteResponse) => void,
+  ): ClientUnaryCall;
+  compareWrite(
+    request: CompareWriteRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CompareWriteResponse) => void,
+  ): ClientUnaryCall;
+  compareWrite(
+    request: CompareWriteRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CompareWriteResponse) => void,
+  ): ClientUnaryCall;
+  /** Fails with `precondition_failed` while the leader has --kms-auto-encryption. */
+  endAutoEncryption(
+    request: EndAutoEncryptionRequest,
+    callback: (error: ServiceError | null, response: EndAutoEncryptionResponse) => void,
+  ): ClientUnaryCall;
+  endAutoEncryption(
+    request: EndAutoEncryptionRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: EndAutoEncryptionResponse) => void,
+  ): ClientUnaryCall;
+  endAutoEncryption(
+    request: EndAutoEncryptionRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: EndAutoEncryptionResponse) => void,
   ): ClientUnaryCall;
 }
 

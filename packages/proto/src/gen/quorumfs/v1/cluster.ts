@@ -555,13 +555,19 @@ export interface Cluster {
   hasEnvelopes?:
     | boolean
     | undefined;
-  /** Present if the leading SuperNode has named keys, and so serves WrapDataKey and GetDataKey. */
+  /** Present if the leading SuperNode has named keys, or the cluster has ever had auto-encryption. */
   namedKeys?: NamedKeyOffer | undefined;
 }
 
 export interface NamedKeyOffer {
-  /** Buckets without a default encryption count as having `aws:kms`. */
+  /** Auto-encryption: buckets without a default encryption count as having `aws:kms`. */
   encryptsByDefault: boolean;
+  /** The leader refuses WrapDataKey and GetDataKey. Clients of 0.6.0 call them anyway, and so store no plaintext. */
+  leaderLacksKeys?:
+    | boolean
+    | undefined;
+  /** The leader was started without --kms-auto-encryption. */
+  leaderLacksFlag?: boolean | undefined;
 }
 
 /** The views that a view continues; see PROTOCOL.md, "Lineage". */
@@ -3595,13 +3601,19 @@ export const Cluster: MessageFns<Cluster> = {
 };
 
 function createBaseNamedKeyOffer(): NamedKeyOffer {
-  return { encryptsByDefault: false };
+  return { encryptsByDefault: false, leaderLacksKeys: undefined, leaderLacksFlag: undefined };
 }
 
 export const NamedKeyOffer: MessageFns<NamedKeyOffer> = {
   encode(message: NamedKeyOffer, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
     if (message.encryptsByDefault !== false) {
       writer.uint32(8).bool(message.encryptsByDefault);
+    }
+    if (message.leaderLacksKeys !== undefined) {
+      writer.uint32(16).bool(message.leaderLacksKeys);
+    }
+    if (message.leaderLacksFlag !== undefined) {
+      writer.uint32(24).bool(message.leaderLacksFlag);
     }
     return writer;
   },
@@ -3627,6 +3639,22 @@ export const NamedKeyOffer: MessageFns<NamedKeyOffer> = {
             message.encryptsByDefault = reader.bool();
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.leaderLacksKeys = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.leaderLacksFlag = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3645,6 +3673,8 @@ export const NamedKeyOffer: MessageFns<NamedKeyOffer> = {
   fromPartial(object: DeepPartial<NamedKeyOffer>): NamedKeyOffer {
     const message = createBaseNamedKeyOffer();
     message.encryptsByDefault = object.encryptsByDefault ?? false;
+    message.leaderLacksKeys = object.leaderLacksKeys ?? undefined;
+    message.leaderLacksFlag = object.leaderLacksFlag ?? undefined;
     return message;
   },
 };

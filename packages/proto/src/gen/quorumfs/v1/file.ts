@@ -345,6 +345,11 @@ export interface StatRequest {
   bucket: string;
   path: string;
   consistency: Consistency;
+  /**
+   * In a session, this needs the right to write in place of that to read. The answer has only the version, and the kind
+   * and the key's name of the attribute `s3:envelope`. Ignored before 0.7.0.
+   */
+  encryptionOnly?: boolean | undefined;
 }
 
 export interface StatResponse {
@@ -2689,7 +2694,7 @@ export const GetResponse: MessageFns<GetResponse> = {
 };
 
 function createBaseStatRequest(): StatRequest {
-  return { bucket: "", path: "", consistency: 0 };
+  return { bucket: "", path: "", consistency: 0, encryptionOnly: undefined };
 }
 
 export const StatRequest: MessageFns<StatRequest> = {
@@ -2702,6 +2707,9 @@ export const StatRequest: MessageFns<StatRequest> = {
     }
     if (message.consistency !== 0) {
       writer.uint32(24).int32(message.consistency);
+    }
+    if (message.encryptionOnly !== undefined) {
+      writer.uint32(32).bool(message.encryptionOnly);
     }
     return writer;
   },
@@ -2743,6 +2751,14 @@ export const StatRequest: MessageFns<StatRequest> = {
             message.consistency = reader.int32() as any;
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.encryptionOnly = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2763,6 +2779,7 @@ export const StatRequest: MessageFns<StatRequest> = {
     message.bucket = object.bucket ?? "";
     message.path = object.path ?? "";
     message.consistency = object.consistency ?? 0;
+    message.encryptionOnly = object.encryptionOnly ?? undefined;
     return message;
   },
 };
