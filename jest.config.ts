@@ -88,13 +88,18 @@ const costly = filesOf({
   testkit: "nemesis/s3-load",
 });
 
+/** CI checks only that these recover in the end. */
+const timedInSoak = process.env["QUORUMFS_TEST_SUITE"] === "soak" ? ["/packages/testkit/test/processes/network"] : [];
+
 /**
  * A test file belongs to the first project that has a pattern for its path. scripts/test.mjs says which command runs
  * which.
  */
 const patterns = {
-  // Minutes of load and of faults, exhaustive searches, and the benchmarks.
-  soak: ["\\.soak", "/bench/test/"],
+  // Minutes of load and of faults, a Kubernetes node, and the benchmarks. Each needs the whole machine.
+  load: ["/(nemesis/run|real-cluster|large-files|chart)\\.soak", "/bench/test/", ...timedInSoak],
+  // The other files that only the soak suite runs.
+  soak: ["\\.soak"],
   // Asks the npm registry.
   install: ["/packages/testkit/test/install/"],
   // Real processes, other people's programs, and what the releases promised.
@@ -130,7 +135,7 @@ const config: Config = {
     testRegex: own.map((pattern) => `${pattern}.*\\.test\\.ts$`),
     testPathIgnorePatterns: ["/node_modules/", ...all.slice(0, index).flatMap(([, earlier]) => earlier)],
     // In the other projects, the few tests that start a command call `buildOnce`.
-    ...(["soak", "processes", "faults"].includes(name) && { globalSetup: "<rootDir>/scripts/test-build.mjs" }),
+    ...(["load", "soak", "processes", "faults"].includes(name) && { globalSetup: "<rootDir>/scripts/test-build.mjs" }),
     setupFilesAfterEnv: ["mutants", "simulation", "costly", "virtual"].includes(name)
       ? ["<rootDir>/scripts/simulation-timeout.mjs"]
       : [],

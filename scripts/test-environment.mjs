@@ -33,8 +33,8 @@ export default class WorkerEnvironment {
   setup() {
     // Jest has raised this to 100, and each `expect` takes a stack trace.
     Error.stackTraceLimit = 20;
-    // Node.js spends 0.1 s on these certificates at each start. Only the installation's tests leave this machine and need them.
-    if (this.#project !== "install") delete process.env.NODE_EXTRA_CA_CERTS;
+    // Node.js spends 0.1 s on these certificates at each start. Only tests that install packages need them.
+    if (!["install", "soak"].includes(this.#project)) delete process.env.NODE_EXTRA_CA_CERTS;
     if (["processes", "faults"].includes(this.#project)) Object.assign(process.env, fastStart);
   }
 

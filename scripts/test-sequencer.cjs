@@ -1,10 +1,12 @@
-// The order of a run of several projects. Jest would go by size alone in a new clone, and start the longest test almost last.
+// The order of a run. Jest would go by size alone in a new clone, and start the longest test almost last.
 const { statSync } = require("node:fs");
 
-// The installation takes longest. Drills and simulations are long too, however short their files are.
+// Installations, drills and simulations are long, however short their files are.
 const first =
-  /(stories|sites|site-drill|site-scripts|daily|processes\/network|test\/program)\.test\.ts$|testkit\/test\/(simulation|install)\//;
-const weightOf = ({ path }) => statSync(path).size + (first.test(path) ? 2 ** 32 : 0);
+  /(stories|sites|site-drill|site-scripts|daily|processes\/network|test\/(program|flags)|\.soak)\.test\.ts$|testkit\/test\/(simulation|install)\//;
+const longest = /install\.test\.ts$/;
+const weightOf = ({ path }) =>
+  statSync(path).size + [first, longest].filter((files) => files.test(path)).length * 2 ** 32;
 
 module.exports = class LongestFirst {
   sort(tests) {

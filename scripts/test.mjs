@@ -39,7 +39,11 @@ const computing = {
 };
 const unit = { workers: allCores, flags: [memoryLimit], nodeFlags: heapFlags };
 const clusters = { workers: 2, nodeFlags: heapFlags };
-const processes = { workers: 5, flags: ["--reporters=./scripts/test-admission.mjs", "--reporters=default"] };
+const processes = {
+  ...clusters,
+  workers: 5,
+  flags: ["--reporters=./scripts/test-admission.mjs", "--reporters=default"],
+};
 
 /**
  * A step runs a script of package.json, or the project of jest.config.ts that has its name. A step that `joins` another shares
@@ -76,7 +80,8 @@ const suites = {
     costly: { title: "costly unit tests with all seeds", ...unit, joins: "unit" },
     integration: { title: "all variants of the main features", ...clusters },
     clusters: { title: "all variants of other integration tests", ...clusters, joins: "integration" },
-    soak: { title: "minutes of load and of faults", workers: 1 },
+    load: { title: "minutes of load and of faults", workers: 1 },
+    soak: { title: "containers, upgrades and exhaustive searches", ...processes, joins: "processes" },
     alone: { title: "all variants of tests that need the machine for themselves", workers: 1 },
     faults: { title: "all variants of faults", workers: 1 },
     install: {
@@ -201,7 +206,7 @@ async function runJest(project, step) {
   const report = join(temporary, `${project}.json`);
   const tests = ["--selectProjects", ...step.projects, ...patterns.map((pattern) => `--testPathPatterns=${pattern}`)];
   if (patterns.length > 0) tests.push("--passWithNoTests");
-  if (step.projects.length > 1) tests.push("--testSequencer=./scripts/test-sequencer.cjs");
+  tests.push("--testSequencer=./scripts/test-sequencer.cjs");
   const workers = [`--maxWorkers=${step.workers}`, ...(step.flags ?? [])];
   const args = ["node_modules/jest/bin/jest.js", ...tests, ...workers, "--json", `--outputFile=${report}`];
   const { failure } = await run(process.execPath, [...(step.nodeFlags ?? []), ...args], step);

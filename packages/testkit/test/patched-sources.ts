@@ -53,13 +53,15 @@ export function mutantLoader(entry: string, mutants: readonly Patches[]): (patch
   return async (patches) => {
     if (!isSwitchable(patches)) return loadPatched(entry, patches);
     if (!mutants.includes(patches)) throw new Error("this mutant is not one of the loader's");
-    const switchable = mutants.map((mutant) => (isSwitchable(mutant) ? mutant : []));
-    const exports = await (sharedBuild ??= loadBundle(entry, switchable.flat(), (file) =>
-      withSwitches(file, switchable),
-    ));
+    const exports = await (sharedBuild ??= loadSwitchable(entry, mutants));
     exports.setMutant(mutants.indexOf(patches));
     return exports;
   };
+}
+
+function loadSwitchable(entry: string, mutants: readonly Patches[]) {
+  const switchable = mutants.map((mutant) => (isSwitchable(mutant) ? mutant : []));
+  return loadBundle(entry, switchable.flat(), (file) => withSwitches(file, switchable));
 }
 
 function isSwitchable(patches: Patches): boolean {
