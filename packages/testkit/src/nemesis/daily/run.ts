@@ -59,7 +59,7 @@ export async function runDaily({ config, machine, printLine }: RunOptions): Prom
   const print = (line: string): void => printLine(`${machine.isoTime(clock.wallMs()).slice(11, -1)} ${line}`);
   const cluster = new Cluster("main", workspace.path, machine.watchdog);
   const backup = new Cluster("backup", workspace.path, machine.watchdog);
-  const user = new User({ cluster, clock, note: (line) => print(`  ${line}`) });
+  const user = new User({ cluster, clock, isBrief: config.isBrief, note: (line) => print(`  ${line}`) });
   const random = new Prng(config.seed);
   const passed: Record<string, number> = {};
   let violation: string | undefined;

@@ -16,6 +16,8 @@ const polling = { shortestMs: 250, longestMs: 4000 };
 interface UserOptions {
   readonly cluster: Cluster;
   readonly clock: Clock;
+  /** Whether operations keep their sizes small. */
+  readonly isBrief?: boolean;
   /** Adds a line to the run's trace. */
   readonly note: (line: string) => void;
 }
@@ -29,13 +31,15 @@ export class User {
   random = new Prng(0);
   readonly note: (line: string) => void;
   readonly clock: Clock;
+  readonly isBrief: boolean;
   /** The site that has the copies, with the keys of its gateways. */
   otherSite: { readonly cluster: Cluster; namedKeys: readonly string[] } | undefined;
   #cluster: Cluster;
 
-  constructor({ cluster, clock, note }: UserOptions) {
+  constructor({ cluster, clock, isBrief = false, note }: UserOptions) {
     this.#cluster = cluster;
     this.clock = clock;
+    this.isBrief = isBrief;
     this.note = note;
   }
 

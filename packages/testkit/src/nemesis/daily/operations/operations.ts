@@ -6,6 +6,7 @@ import { checkContents, checkListings } from "../checks/contents.js";
 import { checkDoctorIsContent } from "../checks/doctor.js";
 import { checkSpace } from "../checks/space.js";
 import type { User } from "../user.js";
+import { deleteInBatches } from "./batches.js";
 import {
   expireFiles,
   expireOlderVersions,
@@ -50,6 +51,7 @@ export const operations: readonly Operation[] = [
   { name: "copy", times: 5, run: copy },
   { name: "delete", times: 8, run: remove },
   { name: "purge", times: 5, run: purgeAny },
+  { name: "batch-deletes", times: 1, run: deleteInBatches },
   { name: "fail-condition", times: 6, run: failCondition },
   { name: "race", times: 3, run: race },
   { name: "wrong-checksum", times: 2, run: putWithWrongChecksum },
