@@ -198,7 +198,7 @@ export class NodeAccess {
 
   /** Catches up on the revocations, and the changes of keys and buckets, that this node has missed. */
   #fetchRevocations(signal: CancelSignal): void {
-    const { peers, store, superNode, random } = this.#options;
+    const { peers, store, superNode, random, log } = this.#options;
     const others = [...peers.all()];
     const channel = others[Math.floor(random.fraction() * others.length)]?.bulk;
     const { position } = store.view;
@@ -207,7 +207,9 @@ export class NodeAccess {
       .then(async ({ revokedAtMs, rightsRevision = 0, cluster }) => {
         await Promise.all([...revokedAtMs].map(([name, atMs]) => this.#revocations.accept(name, atMs)));
         await this.#rights.catchUp(channel, rightsRevision);
-        if (cluster && !(await superNode.isInReach())) await store.install(cluster);
+        if (!cluster || (await superNode.isInReach())) return;
+        await store.install(cluster);
+        log.info("cluster.followed-neighbour", { revision: cluster.revision });
       })
       .catch(noop);
   }
