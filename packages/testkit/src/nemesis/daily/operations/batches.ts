@@ -11,11 +11,13 @@ const batchesAtOnce = 24;
  * key of each batch has a file. The others get a delete marker all the same, which a second burst purges.
  */
 export async function deleteInBatches(user: User): Promise<void> {
-  const { s3, isBrief } = user;
+  const { s3, isBrief, servers } = user;
+  // The machines share one host, so fewer keys give several of them the same load.
+  const keysPerBatch = isBrief ? 10 : Math.floor(1000 / servers.length);
   const bucket = await createBucket(user, "table");
   await switchVersioning(user, bucket);
   const batches = Array.from({ length: batchesAtOnce }, (_batch, folder) =>
-    Array.from({ length: isBrief ? 10 : 1000 }, (_key, row) => ({ Key: `${folder}/${row}` })),
+    Array.from({ length: keysPerBatch }, (_key, row) => ({ Key: `${folder}/${row}` })),
   );
   for (const folder of batches.keys()) await put(user, { bucket, key: `${folder}/0`, size: 100 });
   const remove = async (Objects: ObjectIdentifier[]): Promise<ObjectIdentifier[]> => {
