@@ -166,6 +166,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     changedBuckets,
     isFull,
     isReserveSpent: () => chunks.isReserveSpent,
+    isBacklogged: () => options.disk.isBacklogged === true,
     isSealed: (value): boolean => content.keyFence.isSealed(value),
     manifestAgeMaxMs: config.uploadLeaseMs / 2,
     ...ports,

@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { appendFileSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, jest } from "@jest/globals";
 import {
   DeleteObjectCommand,
@@ -84,6 +85,42 @@ const remove = (Key: string, Bucket = "plain") => s3.send(new DeleteObjectComman
 const get = async (Key: string, Bucket = "plain") =>
   Buffer.from((await (await s3.send(new GetObjectCommand({ Bucket, Key }))).Body?.transformToByteArray()) ?? []);
 const hasBallast = () => statSync(pathOf("data/ballast"), { throwIfNoEntry: false })?.size === 16 * mebibyte;
+
+const small = content.subarray(0, 120_000);
+
+/** Takes every byte that becomes free, like a runaway log. */
+function keepFull(): Disposable {
+  fillVolume();
+  const timer = setInterval(fillVolume, 100);
+  return { [Symbol.dispose]: () => clearInterval(timer) };
+}
+
+testOnVolume("a store with holes serves reads and deletes on a volume that stays full", async () => {
+  const running = await start();
+  await using cluster = await admin();
+  const keys = Array.from({ length: 160 }, (_, index) => `plain/small/${index}`);
+  await Promise.all(keys.map((key) => cluster.put(key, small, { timeoutMs: 240_000 })));
+  await until("there is a ballast", hasBallast);
+  await Promise.all(keys.splice(0, 60).map((key) => cluster.delete(key, { timeoutMs: 240_000 })));
+  // With more room, the free pages would stay; with less, the store would be copied.
+  while (volumeSpace(pathOf()).freeBytes > 36 * mebibyte) leaveFree(36 * mebibyte);
+  await running.said("store.space-returned");
+  await until("the store has a ballast", () => existsSync(pathOf("data/datanode/records/ballast")));
+  {
+    using _ = keepFull();
+    await until("a checkpoint waits", async () => {
+      await cluster.delete(keys.shift());
+      await sleep(2000);
+      return running.stderr.includes("store.waiting-for-room");
+    });
+    await cluster.delete(keys.shift());
+    expect(small.equals(await get("small/159"))).toBe(true);
+  }
+  expect(running.stderr).not.toContain("process=datanode");
+  rmSync(pathOf("other"));
+  await Promise.all(keys.map((key) => cluster.delete(key, { timeoutMs: 240_000 })));
+  await running[Symbol.asyncDispose]();
+});
 
 testOnVolume("a server starts on a volume without a free byte, serves reads and deletes, and recovers", async () => {
   const first = await start();

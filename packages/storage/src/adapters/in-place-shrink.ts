@@ -58,6 +58,7 @@ export class InPlaceShrink {
   async step(): Promise<boolean> {
     const { directory, tables } = this.#options;
     if (tables.usedBytes + tables.unusedBytes < gainBytesMin) return false;
+    if (tables.ballast.adjust()) return true;
     const space = volumeSpace(directory);
     if (space.totalBytes === 0) return false;
     if (this.#isPunchingDue(space)) this.#punching ??= this.#punch();

@@ -6,6 +6,7 @@ import { isMissing, systemCodeOf } from "../content/system-error.js";
 import { BlockingCalls } from "../blocking-calls.js";
 import { frameAlign } from "../journal/frame.js";
 import { withParity } from "../journal/parity.js";
+import type { HoleBallast } from "./hole-ballast.js";
 import { writeAll } from "./node-file-system.js";
 import { syncDirectory } from "./sync-directory.js";
 
@@ -25,6 +26,9 @@ const usesDsync = process.platform === "linux";
 // Larger frames always go through the thread pool, since even a fast disk would block the main thread for too long.
 // They also skip direct I/O, for which they would have to be copied.
 const smallFrameBytesMax = 256 * 1024;
+
+/** For the blocks in which the file system notes the new ones. */
+const growthMarginBytes = 16 * 1024;
 
 export interface JournalOptions {
   /**
@@ -54,16 +58,20 @@ export class JournalFile {
   readonly #blocking: BlockingCalls | undefined;
   readonly #isSuspect: () => boolean;
   readonly #isOnlyCopy: () => boolean;
+  readonly #ballast: HoleBallast | undefined;
+  readonly #fileBytes: [number, number];
   #current: 0 | 1 = 0;
   #offset = labelBytes;
 
-  constructor(directory: string, options: JournalOptions = {}) {
+  constructor(directory: string, options: JournalOptions & { readonly ballast?: HoleBallast } = {}) {
     const { mayBlock = false, isSuspect = () => false, directIo = false, isOnlyCopy = () => false } = options;
     this.#isOnlyCopy = isOnlyCopy;
     this.#isSuspect = isSuspect;
     this.#blocking = mayBlock && usesDsync ? new BlockingCalls() : undefined;
     const flags = constants.O_RDWR | constants.O_CREAT | (usesDsync ? constants.O_DSYNC : 0);
     this.#files = openSegments(directory, flags);
+    this.#ballast = options.ballast;
+    this.#fileBytes = [fstatSync(this.#files[0]).size, fstatSync(this.#files[1]).size];
     if (!directIo || !usesDsync) return;
     try {
       const files = openSegments(directory, flags | constants.O_DIRECT);
@@ -88,6 +96,7 @@ export class JournalFile {
     const frame = this.#isOnlyCopy() ? withParity(bareFrame, offset) : bareFrame;
     this.#offset += frame.length;
     return new Promise((resolve, reject) => {
+      this.#growTo(this.#offset);
       const fail: End = reject;
       const end: End = (error) => {
         if (error) return fail(error);
@@ -123,6 +132,16 @@ export class JournalFile {
   close(): void {
     this.#closeDirect();
     for (const file of this.#files) closeSync(file);
+  }
+
+  /** On a full volume, takes the blocks for a frame from the ballast. Otherwise its own write extends the file. */
+  #growTo(end: number): void {
+    const [file, start] = [this.#files[this.#current], this.#fileBytes[this.#current]];
+    if (end <= start) return;
+    this.#fileBytes[this.#current] = end;
+    const bytes = end - start + growthMarginBytes;
+    if (this.#ballast?.isNeededFor(bytes))
+      this.#ballast.lend(bytes, () => writeAllSync(file, Buffer.alloc(end - start), start));
   }
 
   #closeDirect(): void {

@@ -11,21 +11,34 @@ const copyOnWriteTypes: ReadonlySet<number> = new Set([0x9123683e, 0x2fc12fc1, 0
 const memoryBytesMin = 2 ** 20;
 
 /** For the pages on the way to a transaction's rows. */
-const transactionBytesMin = 256 * 1024;
+export const transactionBytesMin = 256 * 1024;
+
+/** Each row may lie in a leaf of its own. */
+const rowBytes = 4096;
+
+type Writes = readonly { readonly value: Uint8Array | undefined }[];
+
+/** About how much these rows add to what a transaction writes. */
+export function bytesOfRows(writes: Writes): number {
+  return writes.reduce((sum, { value }) => sum + rowBytes + (value?.length ?? 0), 0);
+}
 
 /**
  * Refuses a transaction that will not fit. When lmdb-js fails to write a page, its message can overrun its buffer,
  * which later aborts the process.
  *
+ * @param file.hasHoles then it needs new blocks on any file system
  * @throws QuorumError `resource_exhausted`
  */
 export function checkRoomToOverwrite(
-  directory: string,
-  writes: readonly { readonly value: Uint8Array | undefined }[],
+  file: { readonly directory: string; readonly hasHoles: boolean },
+  writes: Writes,
 ): void {
-  if (!isCopyOnWrite(directory)) return;
+  const { directory, hasHoles } = file;
+  if (!hasHoles && !isCopyOnWrite(directory)) return;
   const bytes = writes.reduce((sum, { value }) => sum + (value?.length ?? 0), transactionBytesMin);
-  if (volumeSpace(directory).freeBytes >= bytes) return;
+  const { freeBytes, totalBytes } = volumeSpace(directory);
+  if (freeBytes >= bytes || totalBytes === 0) return;
   throw new QuorumError({ code: "resource_exhausted", message: "its volume is full; make room on it" });
 }
 

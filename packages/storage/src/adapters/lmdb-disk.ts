@@ -11,9 +11,12 @@
  *
  * A commit is durable once its frame is. A journal segment is reused only when all its frames are durable in LMDB.
  * After a crash at any point, the next start replays the frames that LMDB lacks, in order.
+ *
+ * A checkpoint that finds no room waits for some, while reads and commits go on; see `hole-ballast.ts`.
  */
-import { dirname, resolve } from "node:path";
-import { type Disk, QuorumError, type Table, type TableWrite } from "@quorumfs/core";
+import { dirname, join, resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { type Disk, type Log, QuorumError, type Table, type TableWrite } from "@quorumfs/core";
 import { lockDirectory, volumeSpace } from "@quorumfs/platform";
 import { isUnreadable } from "../content/system-error.js";
 import type { DataKeys } from "../encryption/data-keys.js";
@@ -25,8 +28,10 @@ import { Layer } from "../journal/layer.js";
 import { LayeredTable } from "../journal/layered-table.js";
 import { journalTable } from "../journal/lost-commits.js";
 import { SealedTable } from "../sealed-table.js";
-import { JournalFile, type JournalOptions } from "./journal-file.js";
+import { HoleBallast } from "./hole-ballast.js";
+import { JournalFile, type JournalOptions, segmentBytes } from "./journal-file.js";
 import { appliedWrite, drainedWrite, replay, type ReplayResult, writesOf } from "./journal-replay.js";
+import { bytesOfRows, transactionBytesMin } from "./lmdb-copy-on-write.js";
 import { type DamageOptions, isDamage, type LmdbWrite, type Tables } from "./lmdb-tables.js";
 import { openTables } from "./open-tables.js";
 import { resumeRebuild, resumeRebuildInPlace } from "./rebuild-store.js";
@@ -44,6 +49,8 @@ const settleMsEncrypted = 5000;
 
 /** Writes per LMDB batch. Submitting this many blocks the event loop for about a millisecond. */
 const writesPerBatch = 512;
+
+const roomPollMs = 500;
 
 export interface LmdbDiskOptions extends JournalOptions, DamageOptions {
   /** Created if missing. Only one process may use it at a time. */
@@ -101,12 +108,13 @@ export function openLmdbDisk(options: LmdbDiskOptions): Disk & Rewritable {
     resumeRebuildInPlace(directory, tables);
     const start = replay(tables, { directory, keys, log });
     tables.openForWriting?.(options.opensTables ?? []);
-    const journal = new JournalFile(directory, options);
+    const ballast = new HoleBallast(join(directory, keys ? "encrypted" : ""));
+    const journal = new JournalFile(directory, { ...options, ballast });
     // The directory entries must survive a crash too.
     syncDirectory(directory);
     syncDirectory(dirname(directory));
     const { settleMs = keys ? settleMsEncrypted : settleMsDefault, onCommit } = options;
-    disk = new JournaledDisk({ directory, tables, journal, start, settleMs, unlock, onCommit });
+    disk = new JournaledDisk({ directory, tables, journal, ballast, start, settleMs, unlock, onCommit, log });
     return disk;
   } catch (error) {
     // Nothing is pending, so the tables close immediately.
@@ -127,6 +135,8 @@ class JournaledDisk implements Disk, Rewritable {
   /** Records how much of the journal has been applied to the tables. */
   readonly #meta: SealedTable;
   readonly #journal: JournalFile;
+  readonly #ballast: HoleBallast;
+  readonly #log: Log | undefined;
   readonly #salt: Uint8Array;
   readonly #cipher: FrameCipher | undefined;
   readonly #settleMs: number;
@@ -144,12 +154,16 @@ class JournaledDisk implements Disk, Rewritable {
   #isCheckpointDue = false;
   #checkpointTimer: NodeJS.Timeout | undefined;
   #checkpointing: Promise<void> | undefined;
+  /** Set while a checkpoint waits for room: about how much a start would have to write. */
+  #backlogBytes: number | undefined;
   #closing: Promise<void> | undefined;
 
   constructor(options: {
     directory: string;
     tables: Tables;
     journal: JournalFile;
+    ballast: HoleBallast;
+    log: Log | undefined;
     start: ReplayResult;
     settleMs: number;
     unlock: () => void;
@@ -159,6 +173,8 @@ class JournaledDisk implements Disk, Rewritable {
     this.#tables = options.tables;
     this.#meta = new SealedTable(options.tables.table(journalTable));
     this.#journal = options.journal;
+    this.#ballast = options.ballast;
+    this.#log = options.log;
     this.#salt = options.start.salt;
     this.#cipher = options.start.cipher;
     this.#settleMs = options.settleMs;
@@ -188,6 +204,7 @@ class JournaledDisk implements Disk, Rewritable {
       if (key.length >= 1 && key.length <= keyBytesMax) continue;
       throw new RangeError(`a key must be 1 to ${keyBytesMax} bytes long, got ${key.length}`);
     }
+    if (this.#backlogBytes !== undefined) this.#backlogBytes += bytesOfRows(writes);
     return this.#groupCommit.commit(writes);
   }
 
@@ -198,6 +215,12 @@ class JournaledDisk implements Disk, Rewritable {
 
   get commits(): number {
     return this.#lastFrameNumber;
+  }
+
+  /** Half of the ballast and of the segment are left for the owner's own commits, and for a start that fails. */
+  get isBacklogged(): boolean {
+    if (this.#backlogBytes === undefined) return false;
+    return this.#backlogBytes > this.#ballast.bytes / 2 || this.#journal.wouldFill(segmentBytes / 2);
   }
 
   space(): ReturnType<Disk["space"]> {
@@ -299,13 +322,31 @@ class JournaledDisk implements Disk, Rewritable {
     for (const write of writesOf(layer)) {
       batch.push(write);
       if (batch.length < writesPerBatch) continue;
-      await this.#tables.apply(batch);
+      await this.#applyWithRoom(batch);
       batch = [];
     }
-    await this.#tables.apply([...batch, appliedWrite(this.#meta, number)]);
+    await this.#applyWithRoom([...batch, appliedWrite(this.#meta, number)]);
     this.#checkpointLayer = undefined;
     this.#updateLayers();
     layer.release();
+  }
+
+  async #applyWithRoom(batch: readonly LmdbWrite[]): Promise<void> {
+    for (;;) {
+      try {
+        await this.#tables.apply(batch);
+        this.#backlogBytes = undefined;
+        return;
+      } catch (thrown) {
+        // Only a refusal has this code. After a write that has failed, nobody knows what the disk holds.
+        if (!(thrown instanceof QuorumError) || thrown.code !== "resource_exhausted" || this.#closing) throw thrown;
+      }
+      if (this.#backlogBytes === undefined) {
+        this.#log?.warn("store.waiting-for-room", { directory: this.#directory });
+        this.#backlogBytes = transactionBytesMin + bytesOfRows(this.#layers.flatMap((layer) => [...writesOf(layer)]));
+      }
+      await sleep(roomPollMs);
+    }
   }
 
   #updateLayers(): void {

@@ -15,7 +15,8 @@ import { StoreReader } from "../lmdb/store-reader.js";
 import type { RowCheck } from "../lmdb/page-cache.js";
 import type { PageFetcher } from "../lmdb/page-fetcher.js";
 import type { TreePage } from "../lmdb/tree-page.js";
-import { checkRoomToOverwrite, withSafeLockTable } from "./lmdb-copy-on-write.js";
+import { HoleBallast, statBlockBytes } from "./hole-ballast.js";
+import { bytesOfRows, checkRoomToOverwrite, transactionBytesMin, withSafeLockTable } from "./lmdb-copy-on-write.js";
 import { checkLmdbHeader } from "./lmdb-header.js";
 import { loadLmdb } from "./lmdb-library.js";
 import { checkLmdbTrees, fetchedFile, markDamaged, type ReadOptions } from "./lmdb-page-file.js";
@@ -41,9 +42,6 @@ const newPageBytes = 4096;
 
 /** Otherwise each page fault also reads the unrelated pages around it. lmdb-js's types lack this option. */
 const randomAccess = { noReadAhead: true };
-
-/** The unit of `Stats.blocks`. */
-const statBlockBytes = 512;
 
 /** How long to wait for the cause of a failed batch. */
 const reasonTimeoutMs = 100;
@@ -87,6 +85,7 @@ export interface Tables {
 
 /** Calls to `apply` must not overlap. */
 export class LmdbTables implements Tables {
+  readonly ballast: HoleBallast;
   readonly #directory: string;
   readonly #log: Log | undefined;
   #lmdb: { readonly root: RootDatabase<Uint8Array, Uint8Array>; readonly release: () => void };
@@ -104,6 +103,7 @@ export class LmdbTables implements Tables {
     checkLmdbHeader(path);
     checkLmdbTrees(path, log, rowChecks);
     this.#directory = directory;
+    this.ballast = new HoleBallast(directory);
     this.#log = log;
     this.#lmdb = withSafeLockTable(directory, openRoot);
     try {
@@ -179,6 +179,8 @@ export class LmdbTables implements Tables {
   async apply(writes: readonly LmdbWrite[], { movesRows } = { movesRows: false }): Promise<void> {
     this.#beginWrite();
     const checked = this.#prepare(writes, "unless cold") ?? (await this.#fetchAndPrepare(writes));
+    checkRoomToOverwrite({ directory: this.#directory, hasHoles: this.ballast.hasHoles }, writes);
+    this.openForWriting(writes.map(({ table }) => table));
     try {
       await this.#lmdb.root.batch(() => (movesRows ? this.#putAllOrAbort(checked) : this.#putAll(checked)));
     } catch (error) {
@@ -190,7 +192,12 @@ export class LmdbTables implements Tables {
   applySync(writes: readonly LmdbWrite[]): void {
     this.#beginWrite();
     const checked = this.#prepare(writes);
-    this.#lmdb.root.transactionSync(() => this.#putAll(checked));
+    this.ballast.lend(transactionBytesMin + bytesOfRows(writes), () => {
+      // A start cannot wait for room, and its pages may miss the holes.
+      checkRoomToOverwrite({ directory: this.#directory, hasHoles: false }, writes);
+      this.openForWriting(writes.map(({ table }) => table));
+      this.#lmdb.root.transactionSync(() => this.#putAll(checked));
+    });
     this.#reader.refresh();
   }
 
@@ -228,6 +235,7 @@ export class LmdbTables implements Tables {
       this.#reader.reset();
       this.#failure = undefined;
     }
+    this.ballast.adjust();
   }
 
   async close(): Promise<void> {
@@ -266,14 +274,12 @@ export class LmdbTables implements Tables {
   #prepare(writes: readonly LmdbWrite[], condition: "unless cold"): readonly LmdbWrite[] | undefined;
   #prepare(writes: readonly LmdbWrite[], condition?: "unless cold"): readonly LmdbWrite[] | undefined {
     this.requireWritable();
-    checkRoomToOverwrite(this.#directory, writes);
     const removals: LmdbWrite[] = [];
     for (const write of writes) {
       if (condition && this.#fetcher.isCold) return undefined;
       const misplaced = this.#check(write);
       if (misplaced) removals.push({ table: write.table, key: misplaced, value: undefined });
     }
-    this.openForWriting(writes.map(({ table }) => table));
     return [...removals, ...writes];
   }
 

@@ -166,7 +166,7 @@ function writeNotice(directory: string): void {
   const draft = `${path}.new`;
   writeFileSync(draft, notice, { flush: true });
   renameSync(draft, path);
-  rmSync(join(directory, "lock.mdb"), { force: true });
+  for (const name of ["lock.mdb", "ballast"]) rmSync(join(directory, name), { force: true });
   syncDirectory(directory);
   syncDirectory(dirname(directory));
 }

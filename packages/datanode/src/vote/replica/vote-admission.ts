@@ -12,6 +12,8 @@ export interface VoteAdmissionOptions {
   /** Whether too little space is left for new content; default: never. */
   readonly isFull?: () => boolean;
   readonly isReserveSpent?: AcceptContext["isReserveSpent"];
+  /** Whether the store has no room even for a delete; default: never. */
+  readonly isBacklogged?: () => boolean;
   /** Whether a value needs a version of a named key that is being retired; default: never. */
   readonly isSealed?: (value: Value) => boolean;
   /** Maximum age of new manifests; default {@link manifestAgeMaxMsDefault}. */
@@ -64,6 +66,8 @@ export class VoteAdmission {
   #refusalByBucket(target: ReplicaTarget, request: ReplicaRequest): ReplicaReply | undefined {
     if (request.kind !== "prepare" && request.kind !== "accept") return undefined;
     if (this.#options.batches.isFull) return refused("resource_exhausted", "too many votes are waiting for the disk");
+    if (this.#options.isBacklogged?.())
+      return refused("resource_exhausted", "its volume is too full even for deletes; make room on it");
     if (request.kind === "accept" && request.value.content.kind === "omitted") {
       return refused("invalid_argument", "the value has no content");
     }

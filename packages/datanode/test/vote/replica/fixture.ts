@@ -66,6 +66,7 @@ export function openReplica(
     readonly context?: ReplicaContext;
     readonly clock?: Clock;
     readonly isFull?: () => boolean;
+    readonly isBacklogged?: () => boolean;
     readonly changes?: RecordChanges;
   } = {},
 ): Subject {
@@ -79,6 +80,7 @@ export function openReplica(
     onDiskFailure: (error) => failures.push(error),
     onDamage: (key) => damaged.push(describeKey(key)),
     ...(options.isFull && { isFull: options.isFull }),
+    ...(options.isBacklogged && { isBacklogged: options.isBacklogged }),
     ...(options.changes && { changes: options.changes }),
   });
   return { replica, failures, damaged };
