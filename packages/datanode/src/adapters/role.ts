@@ -16,6 +16,7 @@ import {
 } from "@quorumfs/service/process";
 import { openTracing } from "@quorumfs/service/tracing";
 import {
+  isLargeStore,
   isMarkedDamaged,
   type KeyRing,
   openContentFiles,
@@ -36,6 +37,7 @@ import { openLog } from "./node-processes.js";
 import { startMachine } from "./start-machine.js";
 import { finishMend, mendDamagedStore, rebuildDamagedStore, saveIdentityCopy } from "../rebuild/adapters/rebuild.js";
 import { restoreIfLost, spareDirectoryAt } from "../damage/spare/adapters/spare-directory.js";
+import { Ceiling } from "../store/records/ceiling.js";
 import { voteRowChecks } from "../store/records/row-checks.js";
 import { type EarlierRuns, type NodeRun, type RunEnd, superviseNode } from "../supervisor.js";
 import { type MetricsPage, openMetricsPage } from "../metrics-page.js";
@@ -85,14 +87,10 @@ async function startNode(config: BinaryConfig, { number, count, disk }: Slot, ho
   // With `--disks`, the main process has already refused a disk that may only be unmounted.
   const storesDirectory = await locateStore({ dataDirectory, metadataDirectory, mayBeNew: disk !== undefined, log });
   requireOwnData(storesDirectory, [mainStore]);
-  if (isShared && isMarkedDamaged(join(storesDirectory, mainStore))) {
-    const message =
-      "its store is damaged. The repair would block the other roles, so it needs a process of its own, " +
-      "which starts now and logs its progress";
-    throw new QuorumError({ code: "unavailable", message });
-  }
+  const directory = join(storesDirectory, mainStore);
+  if (isShared && [directory, join(dataDirectory, spareStore)].some(isMarkedDamaged)) throw ownProcessNeededError();
   releaseBallastIfFull(storesDirectory);
-  const releaseDirectory = ownDirectory(dataDirectory, { stores: [join(storesDirectory, mainStore)] });
+  const releaseDirectory = ownDirectory(dataDirectory, { stores: [directory] });
   if (isShared) cleanup.defer(releaseDirectory);
   // One for each volume with a store. A server keeps that of its only DataNode's data directory.
   if (disk || (number === 1 && (metadataDirectory || count > 1 || !(hasParent() || isShared))))
@@ -109,7 +107,7 @@ async function startNode(config: BinaryConfig, { number, count, disk }: Slot, ho
   let wasMarked = false;
   const node = await superviseNode({
     begin: (earlierRuns, signal) => {
-      wasMarked = isMarkedDamaged(join(storesDirectory, mainStore));
+      wasMarked = isMarkedDamaged(directory);
       return startRun(config, earlierRuns, {
         host,
         storesDirectory,
@@ -123,9 +121,11 @@ async function startNode(config: BinaryConfig, { number, count, disk }: Slot, ho
       });
     },
     setAside: () => setStoresAside({ dataDirectory, storesDirectory }),
-    mend: () => mendDamagedStore({ directory: join(storesDirectory, mainStore), keys: keyRing?.keys, log }),
-    rebuild: (cause) =>
-      rebuildDamagedStore({ directory: join(storesDirectory, mainStore), keys: keyRing?.keys, cause, wasMarked, log }),
+    mend: async () => !isShared && mendDamagedStore({ directory, keys: keyRing?.keys, log }),
+    rebuild: async (cause) => {
+      if (isShared && isLargeStore(directory)) throw ownProcessNeededError(cause);
+      return rebuildDamagedStore({ directory, keys: keyRing?.keys, cause, wasMarked, log });
+    },
     log,
   });
   cleanup.defer(() => node.close());
@@ -133,6 +133,14 @@ async function startNode(config: BinaryConfig, { number, count, disk }: Slot, ho
   cleanup.defer(() => (page.status = "closing"));
   keepHeapHeadroom();
   return { ready: node.address, ended: node.ended, log, close: cleanup.run };
+}
+
+/** A repair blocks its thread. If that also answers the server's `/healthz`, a liveness probe kills it halfway. */
+function ownProcessNeededError(cause?: QuorumError): QuorumError {
+  const message =
+    "its store needs a repair. That would block the other roles, so it needs a process of its own, " +
+    "which starts now and logs its progress";
+  return new QuorumError({ code: "unavailable", message, cause });
 }
 
 /** @returns undefined if the node does not use TLS */
@@ -224,6 +232,9 @@ async function startRun(
     await Promise.all([disk.close(), content.close()]);
   };
   try {
+    // A ceiling that is damaged, or that an early release did not store, is computed from all records.
+    if (host.isShared && !Ceiling.isStoredIn(disk) && isLargeStore(join(storesDirectory, mainStore)))
+      throw ownProcessNeededError();
     const mended = await finishMend(disk, log);
     const started = await startDataNode({
       config: config.node,

@@ -1,7 +1,7 @@
 /** `quorumfs-server` on one machine, as a CI job starts it. */
 import { execFileSync, spawnSync } from "node:child_process";
 import { createHash, randomBytes } from "node:crypto";
-import { chmod, chown, mkdtemp, open, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { chmod, chown, mkdtemp, open, readdir, readFile, rm, stat, truncate, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
@@ -195,6 +195,16 @@ testAsRoot("it exits with advice if a part of its data belongs to another user",
     stderr: expect.stringMatching(/data.mdb: it belongs to user 1234.*chown -R 0:0/),
   });
 });
+
+test("a large store with a bad first sector is rebuilt outside of the server's process", async () => {
+  await server[Symbol.asyncDispose]();
+  const path = `${directory}/data/datanode/records/data.mdb`;
+  await writeFile(path, Buffer.alloc(512), { flag: "r+" });
+  await truncate(path, 33 * 2 ** 20);
+  start();
+  await server.said(/^ready /m);
+  expect(server.stderr).toMatch(/it needs a process of its own.*store\.rebuilding/s);
+}, 180_000);
 
 test("the command's script passes on variables whose names a shell does not accept", () => {
   const hook = {

@@ -71,9 +71,16 @@ export function isCheckedAtStart(path: string): boolean {
   return size <= checkedAtStartBytesMax || existsSync(markerPathOf(path));
 }
 
+const tablePathsIn = (directory: string) => [".", "encrypted", "plain"].map((part) => `${directory}/${part}/data.mdb`);
+
+/** Whether a rebuild of the store in this directory may take more than seconds. */
+export function isLargeStore(directory: string): boolean {
+  return tablePathsIn(directory).some((path) => existsSync(path) && statSync(path).size > checkedAtStartBytesMax);
+}
+
 /** Whether the store in this directory will be checked when it is opened, however large it is. */
 export function isMarkedDamaged(directory: string): boolean {
-  return ["data.mdb", "encrypted/data.mdb"].some((file) => existsSync(markerPathOf(`${directory}/${file}`)));
+  return tablePathsIn(directory).some((path) => existsSync(markerPathOf(path)));
 }
 
 /** Makes the next start mend the place, or else check the whole store. @returns the error to report now */
