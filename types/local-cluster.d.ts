@@ -181,6 +181,11 @@ interface Disk {
     readonly totalBytes: number;
     readonly reusableBytes?: number;
   };
+  /**
+   * Whether the store has put off all that it can for lack of room. Its owner should then refuse every change that it
+   * can do without, even a delete. Default: false.
+   */
+  readonly isBacklogged?: boolean;
   /** Waits for running commits, then releases the store. Idempotent. */
   close(): Promise<void>;
 }

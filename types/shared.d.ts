@@ -4040,8 +4040,15 @@ interface Recovery {
    * Accepts the losses: the cluster forgets which files may be outdated, and garbage-collects the chunks whose file
    * has no record. A file whose only record was destroyed by damage is deleted, or gets its newest surviving version.
    * Idempotent.
+   *
+   * @param options.dropUnproven gives up the versions that are reported with `isUnproven`. By default they come back,
+   * with their attributes and locks
    */
-  finish(options?: OperationOptions): Promise<void>;
+  finish(
+    options?: OperationOptions & {
+      readonly dropUnproven?: boolean;
+    },
+  ): Promise<void>;
   /**
    * For `quorumfs kms rewrap`: has every DataNode obey the present record of named keys, and decide the writes that a
    * failure has left undecided. A listing then finds all objects under the versions that the record has fenced.
@@ -4090,6 +4097,8 @@ interface FileLoss {
   readonly modifiedAt?: WallDate;
   /** For `unreadable`, the number of bytes that are gone. */
   readonly lostBytes?: number;
+  /** For `possibly_old`: this version has survived damage intact, but is not served before {@link Recovery.finish}. */
+  readonly isUnproven?: boolean;
   /**
    * Set if the names are lost too: any file from `name` to `to`, both inclusive, may be `missing`. Without `to`, the
    * range goes on to the end of the bucket.

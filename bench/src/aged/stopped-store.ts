@@ -10,7 +10,6 @@ import { contentOf, keyOf } from "./objects.js";
 import { keyFileIn } from "./server.js";
 
 const bucketsMax = 64;
-const sectorBytes = 512;
 const pageBytes = 4096;
 
 const directoryIn = (volume: string): string => join(volume, "data/_quorumfs/datanode");
@@ -48,7 +47,7 @@ export function objectInLeaf(from: number): number {
   return contentOf(from).length > pageBytes ? from : objectInLeaf(from - 1);
 }
 
-/** Zeroes the first sector of the leaf of an {@link objectInLeaf}. */
+/** Zeroes the leaf of an {@link objectInLeaf}. If records survived in it, a rebuild would run to save them. */
 export async function spoilLeaf(volume: string, object: number): Promise<void> {
   let [last, leaf] = [0, 0];
   const read = (descriptor: number, into: Buffer, position: number): number =>
@@ -62,7 +61,7 @@ export async function spoilLeaf(volume: string, object: number): Promise<void> {
   await withStore(volume, lookUp, { readSync: read, read: async (...args) => read(...args), threads, nowMs: () => 0 });
   assert(leaf > 0, "the leaf was not in the store's cache");
   await using file = await open(tablesIn(volume), "r+");
-  await file.write(Buffer.alloc(sectorBytes), 0, sectorBytes, leaf);
+  await file.write(Buffer.alloc(pageBytes), 0, pageBytes, leaf);
 }
 
 /** A mark that names no place leaves the next start nothing but a rebuild. */

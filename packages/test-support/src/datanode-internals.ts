@@ -9,6 +9,7 @@ export { EndedUploads } from "../../datanode/src/maintain/gc/ended-uploads.js";
 export { Jobs } from "../../datanode/src/jobs/jobs.js";
 export { PieceDelivery } from "../../datanode/src/maintain/reconcile/piece-delivery.js";
 export { Reconciler } from "../../datanode/src/maintain/reconcile/reconciler.js";
+export { unprovenWrite } from "../../datanode/src/damage/unproven-records.js";
 export { planRebuild } from "../../datanode/src/rebuild/rebuild-plan.js";
 export { chunkRoutes } from "../../datanode/src/serve/chunks/chunk-routes.js";
 export * as currentChange from "../../datanode/src/serve/feed/current-change.js";

@@ -50,12 +50,13 @@ const report = command({
     "missing       the record of a file or version is gone, or those of a range of names; it may also have been deleted\n" +
     "old           a newer version was acknowledged, and is gone\n" +
     "possibly old  a newer version, or a delete, may have been acknowledged\n\n" +
+    "An unproven file has survived damage intact, but is possibly old, and is not served until recover finish.\n" +
     "A file drops out of the report when it is written again.",
   options: {
     certain: {
       type: "boolean",
       default: false,
-      describe: "Do not list the files that are possibly old; only count them",
+      describe: "Do not list the files that are possibly old but served; only count them",
     },
   },
   stopsWhenOutputCloses: true,
@@ -69,16 +70,16 @@ const report = command({
     const atRisk = await recovery.status(options);
     const totals = { unreadable: 0, missing: 0, old: 0, possibly_old: 0 };
     const rows = context.printer.rows<FileLoss>({ line: lossText, under: "files" });
+    let unproven = 0;
     for await (const loss of recovery.report(options)) {
       totals[loss.kind] += 1;
-      if (!certain || loss.kind !== "possibly_old") await rows.add(loss);
+      if (loss.isUnproven) unproven += 1;
+      if (!certain || loss.kind !== "possibly_old" || loss.isUnproven) await rows.add(loss);
     }
     const counts = Object.entries(totals).map(([kind, count]) => `${count} ${kindText(kind)}`);
     const footer = atRisk
       ? untraceableLossText(atRisk)
-      : totals.missing + totals.unreadable > 0
-        ? "Restore these files from a backup, or give up those whose records are lost with: quorumfs recover finish"
-        : "No recovery is unfinished, so only unreadable files were looked for.";
+      : adviceText({ lost: totals.missing + totals.unreadable, unproven });
     await rows.end({ value: { totals, atRisk }, text: `${counts.join(", ")}\n${footer}` });
   },
 });
@@ -90,8 +91,12 @@ const finish = command({
   describe: "Accept the losses, and end the recovery",
   details:
     "Save the report first: from now on it lists only unreadable files. The remains of lost files are deleted.\n" +
-    "A lost file that has older versions gets the newest of them.",
-  options: { yes },
+    "A lost file that has older versions gets the newest of them. The files that the report calls unproven come back\n" +
+    "with their attributes and locks, although they may have been replaced or deleted.",
+  options: {
+    "drop-unproven": { type: "boolean", default: false, describe: "Give up the unproven files too" },
+    yes,
+  },
   examples: [["$0 recover finish", "After reading the report"]],
   async run({ values }, context) {
     const cluster = await context.cluster();
@@ -100,8 +105,11 @@ const finish = command({
     const hasLostRecords = (await cluster.nodes(options)).some(({ load }) => load?.damage.lost);
     if (!hasLostRecords && !(await recovery.status(options)))
       return context.printer.one({ finished: false }, "No recovery is unfinished.");
-    if (!values.yes) await confirm(context, "Forget which files may be old, and delete the remains of lost files?");
-    await recovery.finish(options);
+    const { "drop-unproven": dropUnproven } = values;
+    const unprovenText = hasLostRecords ? `${dropUnproven ? "delete" : "bring back"} any unproven ones, ` : "";
+    if (!values.yes)
+      await confirm(context, `Forget which files may be old, ${unprovenText}and delete the remains of lost files?`);
+    await recovery.finish({ ...options, dropUnproven });
     await context.printer.one({ finished: true }, "The recovery is finished.");
   },
 });
@@ -183,6 +191,14 @@ function planText(plan: RecoveryPlan, codedBuckets: readonly string[]): string {
   ].join("\n");
 }
 
+function adviceText({ lost, unproven }: { readonly lost: number; readonly unproven: number }): string {
+  if (unproven > 0)
+    return "Make a backup. Then bring back the unproven files, and give up the missing ones, with: quorumfs recover finish";
+  return lost > 0
+    ? "Restore these files from a backup, or give up those whose records are lost with: quorumfs recover finish"
+    : "No recovery is unfinished, so only unreadable files were looked for.";
+}
+
 function untraceableLossText(risk: RecoveryRisk): string {
   const risks = sharesAtRisk(risk);
   if (risks.length === 0) return "No file can be gone without a trace.";
@@ -204,10 +220,11 @@ function nodesText({ lostNodes }: RecoveryRisk): string {
   return `DataNode${lostNodes.length === 1 ? "" : "s"} ${lostNodes.join(", ")}`;
 }
 
-function lossText({ kind, name, versionId, size, modifiedAt, lostBytes, range }: FileLoss): string {
+function lossText({ kind, name, versionId, size, modifiedAt, lostBytes, range, isUnproven }: FileLoss): string {
   const end = range?.to === undefined ? "the end of the bucket" : printable(range.to);
   const subject = range ? `any file from ${printable(name)} to ${end}` : printable(name);
   const facts = [
+    ...(isUnproven ? ["unproven"] : []),
     ...(versionId === undefined ? [] : [`version ${versionId}`]),
     ...(lostBytes === undefined ? [] : [`${formatBytes(lostBytes)} of ${formatBytes(size ?? 0)} lost`]),
     ...(modifiedAt === undefined ? [] : [`written ${timeText(modifiedAt)}`]),

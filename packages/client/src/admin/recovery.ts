@@ -117,14 +117,14 @@ export class ClusterRecovery implements Recovery {
     yield* otherLosses.values();
   }
 
-  async finish(options: OperationOptions = {}): Promise<void> {
+  async finish({ dropUnproven, ...options }: Parameters<Recovery["finish"]>[0] = {}): Promise<void> {
     const cluster = await this.#fetchCluster(options);
     await this.#reinstateVersions(cluster, options);
     for (const { id } of cluster.nodes.filter(({ load }) => load?.damage?.lost)) {
       const call = toCallOptions({ ...options, timeoutMs: scanTimeoutMs });
       await required(this.#nodes().get(id), "DataNode").channel.unary(
         RecoveryServiceService.acceptLostRecords,
-        {},
+        { dropUnproven },
         call,
       );
     }

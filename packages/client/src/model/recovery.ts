@@ -47,8 +47,11 @@ export interface Recovery {
    * Accepts the losses: the cluster forgets which files may be outdated, and garbage-collects the chunks whose file
    * has no record. A file whose only record was destroyed by damage is deleted, or gets its newest surviving version.
    * Idempotent.
+   *
+   * @param options.dropUnproven gives up the versions that are reported with `isUnproven`. By default they come back,
+   * with their attributes and locks
    */
-  finish(options?: OperationOptions): Promise<void>;
+  finish(options?: OperationOptions & { readonly dropUnproven?: boolean }): Promise<void>;
   /**
    * For `quorumfs kms rewrap`: has every DataNode obey the present record of named keys, and decide the writes that a
    * failure has left undecided. A listing then finds all objects under the versions that the record has fenced.
@@ -97,6 +100,8 @@ export interface FileLoss {
   readonly modifiedAt?: WallDate;
   /** For `unreadable`, the number of bytes that are gone. */
   readonly lostBytes?: number;
+  /** For `possibly_old`: this version has survived damage intact, but is not served before {@link Recovery.finish}. */
+  readonly isUnproven?: boolean;
   /**
    * Set if the names are lost too: any file from `name` to `to`, both inclusive, may be `missing`. Without `to`, the
    * range goes on to the end of the bucket.
@@ -114,7 +119,7 @@ const kinds: Readonly<Record<LossKind, FileLoss["kind"]>> = {
 };
 
 export function toFileLoss(message: FileLossMessage): FileLoss {
-  const { bucket, path, versionId, size, modifiedAtMs, lostBytes, range } = message;
+  const { bucket, path, versionId, size, modifiedAtMs, lostBytes, range, isUnproven } = message;
   const kind = kinds[message.kind];
   return {
     kind,
@@ -122,6 +127,7 @@ export function toFileLoss(message: FileLossMessage): FileLoss {
     ...(versionId !== undefined && { versionId }),
     ...(kind !== "missing" && { size, modifiedAt: wallDate(modifiedAtMs) }),
     ...(kind === "unreadable" && { lostBytes }),
+    ...(isUnproven && { isUnproven }),
     ...(range && { range: range.to === undefined ? {} : { to: `${bucket}/${range.to}` } }),
   };
 }

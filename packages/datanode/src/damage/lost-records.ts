@@ -1,6 +1,6 @@
 /**
  * What damage has taken from a DataNode that holds the only copy (PROTOCOL.md, "Lost records"): names it for the report,
- * and gives it up when the operator accepts the loss.
+ * and when the operator accepts the loss, brings back what has survived and gives up the rest.
  */
 import { Buffer } from "node:buffer";
 import {
@@ -14,6 +14,7 @@ import {
   type Principal,
   QuorumError,
   type Random,
+  withContent,
 } from "@quorumfs/core";
 import { type FileLoss, LossKind } from "@quorumfs/proto";
 import { bucketLabel } from "../cluster/buckets.js";
@@ -31,6 +32,7 @@ import type { LocalReplica } from "../vote/replica/local-replica.js";
 import type { DataIntegrity } from "../maintain/scrub/data-integrity.js";
 import { recordWalk } from "../maintain/scrub/walks.js";
 import type { SpareRecords } from "./spare/spare-records.js";
+import { forgetUnproven, unprovenIn } from "./unproven-records.js";
 import { chunksByFile } from "../maintain/recovery/loss-report.js";
 import { type ReinstateOptions, reinstateVersions } from "../maintain/recovery/reinstate.js";
 import { withRetries } from "../maintain/recovery/retries.js";
@@ -48,6 +50,15 @@ export interface LostRecordsOptions extends ReinstateOptions {
   readonly spare?: Pick<SpareRecords, "putBackAll" | "keysNear"> | undefined;
   readonly integrity: Pick<DataIntegrity, "ledger" | "onRecordDamage" | "repairRecords">;
 }
+
+interface Acceptance {
+  readonly by: Principal | undefined;
+  /** Gives up the unproven records too. */
+  readonly dropUnproven: boolean;
+}
+
+/** Each has up to 128 KiB, or rarely 1 MiB. */
+const recordsPerCommit = 64;
 
 const noSurvivor = { kind: LossKind.LOSS_KIND_MISSING, size: 0, modifiedAtMs: 0, lostBytes: 0 } as const;
 
@@ -99,8 +110,8 @@ export class LostRecords {
   }
 
   /** Makes the newest surviving version of each lost file current, and deletes the files that have none. Idempotent. */
-  async accept(by: Principal | undefined, signal: CancelSignal): Promise<void> {
-    const { store, replica, integrity, events } = this.#options;
+  async accept({ by, dropUnproven }: Acceptance, signal: CancelSignal): Promise<void> {
+    const { store, replica, integrity, events, disk } = this.#options;
     await this.#options.spare?.putBackAll(signal);
     const keys: Buffer[] = [];
     for await (const key of this.#lostKeys(signal)) keys.push(key);
@@ -110,21 +121,26 @@ export class LostRecords {
     // Readers of the feed would repeat what follows on their copies, which may be the last ones.
     const buckets = this.#bucketsWithLoss(files);
     await revokeStamps(this.#options, buckets);
+    const restored = dropUnproven ? 0 : await this.#restoreUnproven(files, signal);
     // Older versions first, so that none that is lost is made current.
     for (const file of files) if (isTwinBucketId(file.bucket)) await this.#giveUp(file, signal);
     for (const bucket of store.view.buckets.values()) {
-      const isLost = (path: string) => replica.repair.isLost({ bucket: bucket.id, path });
-      await reinstateVersions(this.#options, { bucket, isAtRisk: isLost }, signal);
+      // An unproven head may be older than the file's other versions.
+      const isAtRisk = (path: string) =>
+        replica.repair.isLost({ bucket: bucket.id, path }) ||
+        unprovenIn(disk, recordKey(bucket.id, path).bytes) !== undefined;
+      await reinstateVersions(this.#options, { bucket, isAtRisk }, signal);
     }
     for (const file of files) await this.#giveUp(file, signal);
+    await forgetUnproven(disk);
     await replica.repair.forgetLost(keys);
     // A reader that has started over meanwhile has still met the gaps.
     await revokeStamps(this.#options, buckets);
     await integrity.repairRecords();
     this.#options.cluster.sendHeartbeatNow();
-    const fields = { files: keys.length, ranges, by: describePrincipal(by) };
+    const fields = { files: keys.length - restored, ranges, restored, by: describePrincipal(by) };
     const message = replica.repair.hasOnlyCopies
-      ? `lost files: ${keys.length}, and ranges of names: ${ranges}, were given up`
+      ? `lost files: ${fields.files}, and ranges of names: ${ranges}, were given up; unproven records brought back: ${restored}`
       : `lost ranges of names: ${ranges}; they now hold what the other replicas have`;
     events.notice("loss.accepted", message, fields);
   }
@@ -135,6 +151,29 @@ export class LostRecords {
     return [...store.view.buckets.keys()]
       .filter((id) => withFiles.has(id) || partsIn(replica.repair.lostRanges, id).length > 0)
       .map((id) => (isTwinBucketId(id) ? bucketOfTwin(id) : id));
+  }
+
+  /** @returns how many, once they are durable. A file that has been written meanwhile stays as it is */
+  async #restoreUnproven(files: readonly FileId[], signal: CancelSignal): Promise<number> {
+    const { disk, replica, clock } = this.#options;
+    let count = 0;
+    for (const [index, file] of files.entries()) {
+      if (index % recordsPerCommit === 0) await replica.settled();
+      const unproven = unprovenIn(disk, recordKey(file.bucket, file.path).bytes);
+      if (!unproven) continue;
+      const { accepted, value } = unproven.record.decode();
+      await withRetries(clock, signal, async () => {
+        const outcome = replica.repair.putBack(file, { accepted, value: withContent(value, unproven.content) });
+        if (outcome === "not now")
+          throw new QuorumError({
+            code: "unavailable",
+            message: "an unproven record cannot be brought back yet; try again",
+          });
+        if (outcome === "put back") count += 1;
+      });
+    }
+    await replica.settled();
+    return count;
   }
 
   async *#lostKeys(signal: CancelSignal): AsyncGenerator<Buffer> {
@@ -173,16 +212,19 @@ export class LostRecords {
   #lossOf(key: Buffer): FileLoss {
     const [{ bucket, path }, row] = [describeKey(key), this.#options.replica.repair.classify(key)];
     const name = { bucket: this.#nameOf(bucket), ...(isTwinBucketId(bucket) ? versionOf(path) : { path }) };
-    if (row.kind !== "content lost") return { ...noSurvivor, ...name };
-    const { size, modifiedAtMs } = row.record;
-    return { kind: LossKind.LOSS_KIND_UNREADABLE, ...name, size, modifiedAtMs, lostBytes: size };
+    const record = row.kind === "content lost" ? row.record : unprovenIn(this.#options.disk, key)?.record;
+    if (!record || record.isTombstone) return { ...noSurvivor, ...name };
+    const { size, modifiedAtMs } = record;
+    return row.kind === "content lost"
+      ? { kind: LossKind.LOSS_KIND_UNREADABLE, ...name, size, modifiedAtMs, lostBytes: size }
+      : { kind: LossKind.LOSS_KIND_POSSIBLY_OLD, ...name, size, modifiedAtMs, lostBytes: 0, isUnproven: true };
   }
 
   /** Writes a tombstone, unless the file has been replaced meanwhile. */
   async #giveUp({ bucket: id, path }: FileId, signal: CancelSignal): Promise<void> {
-    const { store, coordinator, clock } = this.#options;
+    const { store, replica, coordinator, clock } = this.#options;
     const bucket = store.view.buckets.get(id);
-    if (!bucket) return;
+    if (!bucket || !replica.repair.isLost({ bucket: id, path })) return;
     await withRetries(clock, signal, (deadlineMs) => {
       const request = { bucket, path, deadlineMs, orTombstone: true, replacesLost: true };
       return asPromise<SettleResult>((done) => coordinator.settle(request, done), signal);

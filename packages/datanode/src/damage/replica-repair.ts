@@ -161,7 +161,7 @@ export class ReplicaRepair {
     const known = state.files.registerOf(file, { withPromise: true })?.value;
     if (!file.forgotten && !(known && sameBallot(known.version, value.version))) return "outdated";
     // The versions that follow must not take the number of one that is lost.
-    const promised = highestUnder(ceiling);
+    const promised = highestUnder(Math.max(ceiling, accepted.counter));
     const register = known
       ? { accepted: file.record?.accepted ?? accepted, value: withContent(known, value.content) }
       : { accepted, value };

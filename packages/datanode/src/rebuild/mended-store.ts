@@ -1,11 +1,13 @@
 /** Turns what a mend has taken from the store into lost records, as a rebuild would (PROTOCOL.md, "Lost records"). */
 import { Buffer } from "node:buffer";
 import { assignmentsOf, type Disk } from "@quorumfs/core";
-import { hasLostCommits, lostCommitsWrite, mendNotesIn, SealedTable, soleKeyOf } from "@quorumfs/storage";
+import { hasLostCommits, isInRange, lostCommitsWrite, mendNotesIn, SealedTable, soleKeyOf } from "@quorumfs/storage";
 import { ClusterView } from "../cluster/cluster-view.js";
 import { mendGuardRemovals } from "../cluster/store-format.js";
 import { LostRanges } from "../damage/lost-ranges.js";
 import { clusterIn } from "../damage/spare/spare-rows.js";
+import { keysOfUnproven } from "../damage/unproven-records.js";
+import { distinctKeys } from "../store/chunks/row-range.js";
 import { Ceiling } from "../store/records/ceiling.js";
 import { wholeRange } from "../store/records/record-key.js";
 import type { RecordLoss } from "./rebuild-plan.js";
@@ -35,9 +37,10 @@ export async function noteMendedRecords(disk: Disk): Promise<RecordLoss | undefi
     const range = { start: start.length > 0 ? start : wholeRange.start, ...(end && { end }) };
     for (const { key } of disk.table("contents").range(range)) named.push(Buffer.from(key));
   }
+  for (const key of keysOfUnproven(disk)) if (lostRanges.some((range) => isInRange(key, range))) named.push(key);
   const records = disk.table("records");
   // The journal may have had a later record.
-  const lostKeys = named.filter((key) => !records.get(key));
+  const lostKeys = distinctKeys(named).filter((key) => !records.get(key));
   const hasGoneBack = lostRanges.length > 0 && !isOnlyCopy && !hasLostCommits(disk);
   await disk.commit([
     ...new LostRanges(disk).add(lostRanges, view?.buckets.keys()),

@@ -1,7 +1,8 @@
 /**
  * Decides what a DataNode's new store holds, given what is left of the damaged one (PROTOCOL.md, "Lost records").
  * Intact rows are kept. What follows from other rows is left out, and the start works it out again, as it does after a
- * release that did not keep it up to date. A lost record never becomes an absent one.
+ * release that did not keep it up to date. A lost record never becomes an absent one, and one that may be outdated is
+ * kept apart (`unproven-records.ts`).
  */
 import { Buffer } from "node:buffer";
 import { assignmentsOf, counterJumpMax, type Disk, partitionCount, type TableWrite } from "@quorumfs/core";
@@ -17,12 +18,16 @@ import {
 } from "@quorumfs/storage";
 import { ClusterView } from "../cluster/cluster-view.js";
 import { formatWrite } from "../cluster/store-format.js";
+import { ownerOfRecord } from "../store/chunks/chunk-key.js";
 import { isIntact, openChunkRow, placeKey } from "../store/chunks/chunk-rows.js";
+import { distinctKeys } from "../store/chunks/row-range.js";
 import { Ceiling, ceilingWrite } from "../store/records/ceiling.js";
 import { Floors } from "../store/records/floors.js";
 import { everyKey, LostRanges, lostTable } from "../damage/lost-ranges.js";
+import { bucketOfKey, pathOfKey } from "../store/records/record-key.js";
 import { voteRowChecks } from "../store/records/row-checks.js";
 import { type IdentityCopy, identityWrites } from "./identity-copy.js";
+import { survivorKeys, survivorWrites } from "./survivors.js";
 
 const sealedTables = ["node", "holdings", "access", "upkeep", "conflicts", "digests", lostTable];
 const derivedTables = ["digests", "tombstones", "chunk-summary", "chunk-digests", "chunk-retired", "spare-log"];
@@ -37,8 +42,7 @@ export const rebuildRowChecks = {
   ...Object.fromEntries(["chunks", "chunk-leases", "chunk-kept", "chunk-owners"].map((name) => [name, isChunkRow])),
 };
 
-/** A row that may be outdated is never served. */
-type Remains = Omit<DamagedStore, "unproven" | "unreplayed" | "isJournalNeeded" | "file">;
+type Remains = Omit<DamagedStore, "isJournalNeeded" | "file">;
 
 export type RebuildPlan = RebuiltStore & RecordLoss;
 
@@ -62,7 +66,11 @@ export function planRebuild(remains: Remains, identityCopy: IdentityCopy | undef
   const cluster = clusterRow && Cluster.decode(clusterRow);
   const view = cluster && ClusterView.of(cluster);
   const isOnlyCopy = view !== undefined && assignmentsOf(view.layout).every(({ nodes }) => nodes.length <= 1);
-  const { lostKeys, ranges: inTables } = lostRecordsOf(remains);
+  const survivors = [...survivorKeys(remains)].filter(
+    (key) => !view?.isDeleted(ownerOfRecord(bucketOfKey(key), pathOfKey(key)).bucket),
+  );
+  const { lostKeys: named, ranges: inTables } = lostRecordsOf(remains);
+  const lostKeys = distinctKeys([...named, ...survivors]);
   // Lost commits may have been to any file, and only replicas would know which.
   const ranges = isOnlyCopy && remains.isJournalDamaged ? [everyKey] : inTables;
   // If the list of lost ranges is damaged itself, any record may be lost.
@@ -79,6 +87,7 @@ export function planRebuild(remains: Remains, identityCopy: IdentityCopy | undef
   ];
   function* writes(): RebuiltStore["writes"] {
     yield* keptRows(remains);
+    yield* survivorWrites(remains, survivors);
     for (const { table, key, value } of repairs) yield { table: table.name, key, value };
   }
   const areCommitsLost = remains.areCommitsLost || (hasForgottenVotes && !isOnlyCopy);

@@ -31,6 +31,8 @@ beforeAll(async () => {
   for (const text of ["first", "second", "third"])
     versionIds.push((await client.put("docs/plan", text.padEnd(1200))).file.versionId ?? "");
   await client.put("docs/zebra", "z".repeat(1200));
+  await client.buckets.create("vault", { objectLock: {} });
+  await client.put("vault/deed", "deed", { attributes: { owner: "ada" }, lock: { legalHold: true } });
   for (const name of ["files", "docs"] as const) ids[name] = bucketId((await client.buckets.info(name)).id);
 });
 
@@ -44,6 +46,11 @@ async function startDamaged(damage: (directory: string) => void) {
   damage(directory);
   const cluster = await startCluster({ ...settings, dataDir });
   return { cluster, directory, client: await cluster.client(), [Symbol.asyncDispose]: () => cluster.close() };
+}
+
+/** It still has a copy of each record of so small a store. */
+function removeJournal(directory: string): void {
+  for (const name of ["journal-0", "journal-1"]) rmSync(join(directory, "records", name));
 }
 
 const loseFile = (path: string) => (directory: string) =>
@@ -92,7 +99,10 @@ test("a lost file is not taken for one that never existed, until it is written o
 });
 
 test("the chunks of a lost file and the damaged store stay until the loss is accepted", async () => {
-  await using damaged = await startDamaged(loseFile("a/130"));
+  await using damaged = await startDamaged((at) => {
+    loseFile("a/130")(at);
+    removeJournal(at);
+  });
   const { client, cluster, directory } = damaged;
   const lost = await lostFiles(client, files);
   expect(await all(client.recovery.report())).toContainEqual({ kind: "missing", name: "files/a/130" });
@@ -112,6 +122,33 @@ test("the chunks of a lost file and the damaged store stay until the loss is acc
   await cluster.waitUntil("the status shows no loss", async () => !(await client.nodes())[0]?.load?.damage.lost);
 });
 
+/** Without the lists of tables and of free pages, nothing proves that a record is the newest. */
+function loseAllRoots(directory: string): void {
+  const path = join(directory, "records/data.mdb");
+  const file = readFileSync(path);
+  for (const at of [88, 136, 4096 + 88, 4096 + 136]) overwriteSector(path, 4096 * file.readUInt32LE(at));
+  removeJournal(directory);
+}
+
+test("unproven files are named, and come back with attributes and locks once the loss is accepted", async () => {
+  await using damaged = await startDamaged(loseAllRoots);
+  const { client, cluster } = damaged;
+  expect(await lostFiles(client, files)).toHaveLength(files.size);
+  expect(await all(client.recovery.report())).toContainEqual(
+    expect.objectContaining({ kind: "possibly_old", name: "vault/deed", size: 4, isUnproven: true }),
+  );
+  await client.put("files/a/100", "newer");
+  await cluster.waitUntil("the status shows the loss", async () => !!(await client.nodes())[0]?.load?.damage.lost);
+  await client.recovery.finish();
+  expect(await lostFiles(client, new Map([...files, ["files/a/100", Buffer.from("newer")]]))).toEqual([]);
+  expect(await all(client.versions("docs", { prefix: "plan" }))).toHaveLength(3);
+  expect((await client.stat("vault/deed")).file).toMatchObject({
+    attributes: { owner: "ada" },
+    lock: { legalHold: true },
+  });
+  expect(await all(client.recovery.report())).toEqual([]);
+});
+
 test("a file whose content is destroyed is reported before anyone reads it, and can be replaced", async () => {
   await using damaged = await startDamaged((directory) => {
     const path = join(directory, "records/data.mdb");
@@ -124,14 +161,17 @@ test("a file whose content is destroyed is reported before anyone reads it, and 
   expect(await all(client.recovery.report())).toEqual([]);
 });
 
-test("an older version comes back only when the loss of the current one is accepted", async () => {
+test.each([
+  { version: "the journal's copy", dropUnproven: false, content: /^third/ },
+  { version: "an older version", dropUnproven: true, content: /^second/ },
+])("$version comes back only when the loss of the current one is accepted", async ({ dropUnproven, content }) => {
   await using damaged = await startDamaged((at) => destroyRow(at, "records", recordKey(ids.docs, "plan").bytes));
   const { client, cluster } = damaged;
   expect(await codeOf(client.get("docs/plan"))).toBe("corrupt");
   expect(isReported("docs/plan", await all(client.recovery.report()))).toBe(true);
   await cluster.waitUntil("the status shows the loss", async () => !!(await client.nodes())[0]?.load?.damage.lost);
-  await client.recovery.finish();
-  expect(Buffer.from((await client.get("docs/plan")).content).toString()).toMatch(/^second/);
+  await client.recovery.finish({ dropUnproven });
+  expect(Buffer.from((await client.get("docs/plan")).content).toString()).toMatch(content);
 });
 
 test("a new version replaces a lost one, and the older ones stay", async () => {

@@ -2,6 +2,8 @@
  * Bad sectors and missing files anywhere in the data directory of a single machine. The server must serve, never a wrong
  * byte, and report every object that it has lost. The soak suite prints the losses; RELIABILITY.md has those of more rounds.
  *
+ * Each case ends with the operator's steps from RECOVERY.md, which must give every object that salvage finds intact.
+ *
  * A start takes seconds, so each one gets a bad sector in each of four places. They hold different things, and so each
  * loss can be traced to one sector. Larger accidents hit only the records, on volumes with and without room for a copy.
  */
@@ -34,8 +36,10 @@ import {
   isInstalled,
   Program,
   salvaged,
+  startCluster,
   waitUntil,
 } from "@quorumfs/test-support";
+import { runAsUser } from "@quorumfs/test-support/cli";
 import { canMountVolume, smallVolume, testOnVolume } from "@quorumfs/test-support/disks";
 import { testIf } from "@quorumfs/test-support/needs";
 import { isSoak } from "@quorumfs/test-support/suite";
@@ -78,6 +82,12 @@ const bytesOf = (text: string, length: number) =>
   createHash("shake256", { outputLength: length }).update(`${seed} ${text}`).digest();
 const draw = (text: string, below: number) => bytesOf(text, 4).readUInt32LE() % below;
 const range = (length: number) => Array.from({ length }, (_, index) => index);
+
+/** The files in the snapshot `before`. Every other one was deleted after it. */
+const pictured: Stored[] = range(20).map((index) => ({
+  name: `pictured/object-${index}`,
+  content: bytesOf(`pictured ${index}`, 300 * (index + 1)),
+}));
 
 let home: string;
 let port: number;
@@ -126,7 +136,7 @@ async function s3(method: string, path: string, { accessKey, secretKey } = app) 
   return { status: body ? response.status : 500, body: body && Buffer.from(body) };
 }
 
-/** 400 objects and versions, of which 11 are stored in chunks, and 20 deleted files. */
+/** 400 objects and versions, of which 11 are stored in chunks, and 20 deleted files; and the snapshot. */
 async function fill(admin: QuorumFs): Promise<Stored[]> {
   await admin.buckets.create("plain");
   await admin.buckets.create("history", { versioning: "enabled" });
@@ -135,6 +145,10 @@ async function fill(admin: QuorumFs): Promise<Stored[]> {
   await admin.keys.create("app", { policies: ["most"], pair: app });
   await admin.keys.create("revoked", { allow: ["all:*"], pair: revoked });
   await admin.keys.revoke("revoked");
+  await admin.buckets.create("pictured");
+  await Promise.all(pictured.map(({ name, content }) => admin.put(name, content)));
+  await admin.snapshots.create("pictured", { name: "before" });
+  await Promise.all(pictured.filter((_, index) => index % 2 === 0).map(({ name }) => admin.delete(name)));
   const put = async (name: string, bytes: number) => {
     const content = bytesOf(`${name} ${bytes}`, bytes);
     written.set(name, [...(written.get(name) ?? []), content]);
@@ -156,9 +170,10 @@ async function fill(admin: QuorumFs): Promise<Stored[]> {
   return [...all, { name: "plain/last", content: (await put("plain/last", 200_000)).content }];
 }
 
-/** Starts the server, and checks every promise. @returns the objects that cannot be read */
-async function lossesOf(stored: readonly Stored[], flags: readonly string[], isKilled: boolean): Promise<Stored[]> {
-  await using machine = await start(flags);
+type Machine = Awaited<ReturnType<typeof start>>;
+
+/** Checks every promise of a damaged server. @returns the objects that cannot be read */
+async function lossesOf(machine: Machine, stored: readonly Stored[], isKilled: boolean): Promise<Stored[]> {
   const failed: Stored[] = [];
   const wrong: string[] = [];
   const left = stored.values();
@@ -189,12 +204,104 @@ async function lossesOf(stored: readonly Stored[], flags: readonly string[], isK
   const listing = await s3("GET", "plain?list-type=2");
   const listed = [...listing.body.toString().matchAll(/<Key>([^<]*)/g)].map(([, key]) => `plain/${key}`);
   const live = stored.filter(({ name, content }) => content && name.startsWith("plain/")).map(({ name }) => name);
-  if (listing.status === 200) expect(listed).toEqual(live.sort());
+  if (listing.status === 200) expect(listed.filter((name) => !name.endsWith("-added"))).toEqual(live.sort());
   else expect(report).not.toEqual([]);
 
   const others = [s3("PUT", "plain/new"), s3("PUT", "plain/private"), s3("PUT", "plain/new", revoked)];
   expect((await Promise.all(others)).map(({ status }) => status)).toEqual([200, 403, 403]);
   return failed.filter(({ content }) => content);
+}
+
+/** The objects that a cluster does not have with their content. */
+async function lackingIn(cluster: QuorumFs, objects: readonly Stored[]): Promise<Stored[]> {
+  const lacking: Stored[] = [];
+  const left = objects.values();
+  const reader = async () => {
+    for (const one of left) {
+      const file = await cluster.get(one.name, { versionId: one.versionId }).catch(() => undefined);
+      if (!file || !one.content.equals(file.content)) lacking.push(one);
+    }
+  };
+  await Promise.all(range(16).map(reader));
+  return lacking;
+}
+
+const namesOf = (objects: readonly Stored[]) =>
+  objects.map(({ name, versionId = "" }) => `${name} ${versionId}`).sort();
+
+/** Runs a command that may leave files out. @returns a check that it has named each of those */
+async function partly(...args: readonly string[]): Promise<(leftOut: readonly Stored[]) => void> {
+  const { code, stdout, stderr } = await runAsUser(home, args);
+  // A file may be named as part of a snapshot.
+  const said = (stdout + stderr).replace(/\b--[\w-]+/g, "");
+  const gaps = [
+    ...said.matchAll(/of bucket ([a-z]+), so (?:older versions of )?(?:files from (.+) to )?(.+) may be missing/g),
+  ];
+  const boundOf = (text: string): string => ({ "the start": "", "the end": "\uffff" })[text] ?? JSON.parse(text);
+  const isNamed = ({ name }: Stored) =>
+    new RegExp(`${name}\\b`).test(said) ||
+    gaps.some(
+      ([, bucket, from, to]) => name >= `${bucket}/${boundOf(from ?? to)}` && name <= `${bucket}/${boundOf(to)}`,
+    );
+  return (leftOut) => {
+    const unnamed = namesOf(leftOut.filter((one) => !isNamed(one)));
+    if (unnamed.length > 0 || (code === 0 && leftOut.length > 0))
+      throw new Error(`${args.join(" ")} exits with ${code}, and does not name [${unnamed.join()}]:\n${said}`);
+  };
+}
+
+/** Makes a backup, and restores it to a new cluster. It must have all that the server can read, and name the rest. */
+async function expectBackupOf({ admin }: Machine, live: readonly Stored[]): Promise<void> {
+  const backup = mkdtempSync(join(home, "backup-"));
+  const expectNamed = await partly("backup", "create", backup);
+  await using elsewhere = await startCluster({ nodes: 1, superNode: { partitions: 16 } });
+  await runAsUser(join(home, "elsewhere"), ["backup", "restore", backup, `--endpoint=${elsewhere.endpoints[0]}`]);
+  const lacking = await lackingIn(await elsewhere.client(), live);
+  expect(namesOf(lacking)).toEqual(namesOf(await lackingIn(admin, lacking)));
+  expectNamed(lacking);
+  rmSync(backup, { recursive: true });
+}
+
+interface Rescue {
+  readonly live: readonly Stored[];
+  /** What must be there in the end. */
+  readonly intact: readonly Stored[];
+  readonly withBackup: boolean;
+}
+
+/** The operator's steps. */
+async function rescue(machine: Machine, { live, intact, withBackup }: Rescue): Promise<void> {
+  const { admin } = machine;
+  const restoreSnapshot = () => partly("snapshot", "restore", "pictured", "before", "--yes");
+  await runAsUser(home, ["login", `127.0.0.1:${port}`, `--secret-file=${inVolume("secret")}`]);
+  if (withBackup) await expectBackupOf(machine, live);
+  const inSnapshot = pictured.map((one) => ({ ...one, name: one.name.replace("/", "--before/") }));
+  const unreadable = await lackingIn(admin, inSnapshot);
+  const expectNamed = await restoreSnapshot();
+  const lacking = await lackingIn(admin, pictured);
+  expect(lacking.length).toBeLessThanOrEqual(unreadable.length);
+  expectNamed(lacking);
+
+  expect(await runAsUser(home, ["recover", "finish", "--yes"])).toMatchObject({ code: 0 });
+  if (lacking.length > 0) await restoreSnapshot();
+  expect(namesOf(await lackingIn(admin, intact))).toEqual([]);
+  expect((await s3("GET", "plain?list-type=2")).status).toBe(200);
+  if (isSoak) await expectBackupOf(machine, intact);
+}
+
+/** Copies a store's file as a slow `tar` would: a quarter at a time, while objects are added between the others. */
+async function tornCopyOf(path: string, admin: QuorumFs): Promise<Buffer> {
+  const copy = readFileSync(path);
+  for (const quarter of [1, 2, 3]) {
+    const metaPages = () => readFileSync(path).subarray(0, 2 * pageBytes);
+    const before = metaPages();
+    const names = range(30).map((index) => `plain/object-${draw(`torn ${quarter} ${index}`, 340)}-added`);
+    await Promise.all([...new Set(names)].map((name) => admin.put(name, bytesOf(name, 500))));
+    await waitUntil("the tables have changed", () => !metaPages().equals(before));
+    const from = Math.floor((quarter * copy.length) / 4 / pageBytes) * pageBytes;
+    readFileSync(path).copy(copy, from, from);
+  }
+  return copy;
 }
 
 function filesOfVolume(): string[] {
@@ -232,12 +339,14 @@ async function salvagedOf(stored: readonly Stored[], flags: readonly string[]): 
     findings.some((finding) => finding["kind"] === "possibly old" && finding["name"] === name);
   expect(outdated.filter((one) => !isAnnounced(one)).map(({ name }) => name)).toEqual([]);
   const live = stored.filter(({ content }) => content);
-  const hashes = new Set(Object.values(files));
+  const hashes = new Set(
+    Object.entries(files).flatMap(([path, hash]) => (path.startsWith("_unverified/") ? [] : hash)),
+  );
   const saved = live.filter(({ name, versionId, content }) =>
     versionId ? hashes.has(hashOf(content)) : files[name] === hashOf(content),
   );
   if (saved.length < live.length) expect(code).toBe(9);
-  return saved;
+  return [...saved, ...pictured.filter(({ content }) => hashes.has(hashOf(content)))];
 }
 
 /** At 90 %, this leaves too little room for a second store with its journal. */
@@ -262,7 +371,12 @@ const accidentRounds = (isSoak ? Object.keys(accidents) : ["both lists of tables
   percent: round % 2 === 0 ? 90 : 60,
 }));
 const machines = [{ title: "stopped", isEncrypted: false, isKilled: false }];
-if (isSoak) machines.push({ title: "encrypted and killed", isEncrypted: true, isKilled: true });
+if (isSoak) {
+  machines.push(
+    { title: "encrypted and stopped", isEncrypted: true, isKilled: false },
+    { title: "encrypted and killed", isEncrypted: true, isKilled: true },
+  );
+}
 const rounds = isSoak ? 4 : 1;
 
 describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKilled }) => {
@@ -278,11 +392,30 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
     cpSync(original(), volume(), { recursive: true, verbatimSymlinks: true });
   }
 
-  /** A failure names the damage. */
-  const lossesAfter = (damage: string) =>
-    lossesOf(stored, flags(), isKilled).catch((error: Error) => {
-      throw Object.assign(error, { message: `SEED=${seed}, ${damage}\n${error.message}` });
-    });
+  /**
+   * Starts the server, and rescues what it can. A failure names the damage.
+   *
+   * @param options.salvagedEarlier if a server has already run on the damaged store
+   * @param options.mayHitOnlyValues then no cure runs, and only salvage would look for an old copy in the journal
+   * @returns the objects that were not served at first, and those that salvage has found before
+   */
+  async function outcomeOf(
+    damage: string,
+    { salvagedEarlier = undefined, withBackup = isSoak, mayHitOnlyValues = false } = {},
+  ) {
+    try {
+      const saved = salvagedEarlier ?? (await salvagedOf(stored, flags()));
+      await using machine = await start(flags());
+      const lost = await lossesOf(machine, stored, isKilled);
+      const live = stored.filter(({ content }) => content);
+      const served = live.filter((one) => !lost.includes(one));
+      const isCured = !mayHitOnlyValues || machine.server.stderr.includes("store.rebuilding");
+      await rescue(machine, { live, withBackup, intact: isCured ? [...new Set([...saved, ...served])] : served });
+      return { lost, saved };
+    } catch (error) {
+      throw Object.assign(error as Error, { message: `SEED=${seed}, ${damage}\n${error.message}` });
+    }
+  }
 
   beforeAll(async () => {
     rmSync(volume(), { recursive: true, force: true });
@@ -308,7 +441,7 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
       // Most sectors of a small store are in its journal, where few of them matter.
       const aim = { round: `${title} ${round}`, aimsAtTables: round % 4 < 3 };
       const damage = Object.keys(places).map((place) => spoilSector(place, aim));
-      const lost = await lossesAfter(damage.join("; "));
+      const { lost } = await outcomeOf(damage.join("; "), { mayHitOnlyValues: true });
       const inChunks = Math.min(1, lost.filter(({ content }) => content.length === 200_000).length);
       costs.chunks.push(inChunks);
       costs[aim.aimsAtTables ? "tables" : "records"].push(lost.length - inChunks);
@@ -333,13 +466,11 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
       writeFileSync(path, accident === "its tail" ? file.subarray(0, pages[0] * pageBytes) : file);
       small.fillTo(percent);
 
-      const lost = await lossesAfter(`pages ${pages.join()}`);
+      const { lost, saved } = await outcomeOf(`pages ${pages.join()}`);
       const intact = stored.filter(
         ({ content }) => content && !ownPagesOf(content).some((page) => pages.includes(page)),
       );
       const unserved = intact.filter((one) => lost.includes(one));
-      // After the rebuild, as an operator would.
-      const saved = unserved.length > 0 ? await salvagedOf(stored, flags()) : [];
       const gone = unserved.filter((one) => !saved.includes(one)).length;
       const figures = {
         pages: file.length / pageBytes,
@@ -357,6 +488,23 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
   // After a kill, the journal still has all records of so small a store.
   if (!isKilled) {
     test(
+      "gives what is intact in a copy that was made while it ran",
+      async () => {
+        restore();
+        let copy: Buffer;
+        {
+          await using machine = await start(flags());
+          copy = await tornCopyOf(tablesPath(), machine.admin);
+        }
+        writeFileSync(tablesPath(), copy);
+        const { lost, saved } = await outcomeOf("a torn copy");
+        if (isSoak)
+          process.stdout.write(`${title}, torn: ${lost.length} not served at first, ${saved.length} rescued\n`);
+      },
+      timeoutMs,
+    );
+
+    test(
       "mends a bad leaf of a large store without a rebuild, and reports its records",
       async () => {
         restore();
@@ -367,6 +515,7 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
         writeFileSync(tablesPath(), readFileSync(tablesPath()).fill(0, page * pageBytes, (page + 1) * pageBytes));
         // Too large to be checked at the start.
         truncateSync(tablesPath(), 33 * 2 ** 20);
+        const saved = await salvagedOf(stored, flags());
         {
           await using server = new Program(binary("server"), [...serverArgs(), ...flags()]);
           const statuses = new Set<number>();
@@ -378,7 +527,7 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
           expect([...statuses].filter((status) => status < 500)).toEqual([]);
           expect(server.stderr).not.toContain("store.rebuilding");
         }
-        const lost = await lossesAfter(`page ${page}`);
+        const { lost } = await outcomeOf(`page ${page}`, { salvagedEarlier: saved, withBackup: true });
         expect(lost).toContain(victim);
         expect(lost.length).toBeLessThanOrEqual(isEncrypted ? 100 : 30);
       },
@@ -393,7 +542,7 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
       async () => {
         restore();
         for (const name of ["journal-0", "journal-1"]) rmSync(inVolume(`datanode/records/${name}`));
-        await lossesAfter("without the journal");
+        await outcomeOf("without the journal");
       },
       timeoutMs,
     );
@@ -415,7 +564,7 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
         const command = [process.execPath, binary("server"), ...serverArgs(), ...flags()];
         const { signal, stderr } = spawnSync("strace", [...kill, ...command], { encoding: "utf8", timeout: 90_000 });
         expect({ signal, stderr }).toEqual({ signal: "SIGKILL", stderr: expect.stringContaining("store.rebuilding") });
-        expect(await lossesAfter(`flush ${flush}`)).toEqual([]);
+        expect((await outcomeOf(`flush ${flush}`)).lost).toEqual([]);
       },
       timeoutMs,
     );

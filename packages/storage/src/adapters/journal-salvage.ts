@@ -26,11 +26,11 @@ interface LastKnownMeta extends Meta {
   readonly isAppliedProven: boolean;
 }
 
-export interface FoundJournal {
+export interface FoundJournal<Known extends Meta = LastKnownMeta> {
   readonly segments: readonly (Buffer | undefined)[];
   readonly keys: DataKeys | undefined;
   /** See {@link lastKnownMeta}. */
-  readonly lastKnown: LastKnownMeta;
+  readonly lastKnown: Known;
 }
 
 interface JournalSalvageOptions extends FoundJournal {
@@ -119,7 +119,7 @@ export function salvageJournal(table: SalvagedTable, options: JournalSalvageOpti
 }
 
 /** The last write of each row that can still be read, however old. Segments that are known to be foreign are left out. */
-export function allChangesIn({ segments: all, keys, lastKnown }: FoundJournal): Changes {
+export function allChangesIn({ segments: all, keys, lastKnown }: FoundJournal<Meta>): Changes {
   const segments = all.filter((segment) => segment !== undefined);
   const salts = [
     ...segments.filter((segment) => !isForeign(lastKnown, segment)).flatMap(likelySaltsOf),

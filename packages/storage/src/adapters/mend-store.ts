@@ -2,40 +2,40 @@
  * Mends a large store at the place where its last run met damage, so that one bad leaf does not cost the hours of a
  * rebuild. It reads a few leaves, and the list of free pages.
  *
- * Each step leaves a store that is safe to open: first the rows that may be outdated are set aside, then a note of the
- * loss is committed (`mend-notes.ts`), and only then does the leaf go. After a crash, the damage is found again.
+ * It overwrites nothing that is damaged, and gives way to the rebuild wherever that could save more rows.
+ *
+ * Each step leaves a store that is safe to open: first a note of the loss is committed (`mend-notes.ts`), and only then
+ * does the leaf go. After a crash, the damage is found again.
  */
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
-import { closeSync, existsSync, fdatasyncSync, openSync, statSync } from "node:fs";
+import { closeSync, existsSync, openSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { type Disk, type Log, QuorumError, type TableWrite } from "@quorumfs/core";
 import { lockDirectory } from "@quorumfs/platform";
-import { type DataKeys, saltBytes } from "../encryption/data-keys.js";
-import { RowCipher } from "../encryption/row-cipher.js";
+import type { DataKeys } from "../encryption/data-keys.js";
+import { journalTable } from "../journal/lost-commits.js";
 import { freePagesOf, newestCommit, tablesOf } from "../lmdb/tree-check.js";
 import { type DamagePlace, TreeDamage } from "../lmdb/tree-page.js";
-import { type BadLeaf, badLeafNear, type SuspectTable } from "../mend/bad-leaf.js";
+import { badLeafNear, type SuspectTable } from "../mend/bad-leaf.js";
 import { appendLeafCommit, requireReplaceable } from "../mend/leaf-commit.js";
 import { type LostRows, noteWrite } from "../mend/mend-notes.js";
-import { isInRange, type RowChecks } from "../salvage/salvaged-table.js";
-import { decodeNode } from "../tree/tree-node.js";
-import { rowKeyBytes, rowKeyOf, rowsTable } from "../tree/tree-root.js";
+import { isInRange, type RowChecks, type SalvagedRow } from "../salvage/salvaged-table.js";
+import { SealedTable } from "../sealed-table.js";
+import { rowKeyOf, rowsTable } from "../tree/tree-root.js";
 import { tolerantPages } from "./damaged-store.js";
 import { EncryptedTables } from "./encrypted-tables.js";
-import { writeAllSync } from "./journal-file.js";
+import { readSegments } from "./journal-file.js";
+import { allChangesIn } from "./journal-salvage.js";
 import { checkLmdbHeader } from "./lmdb-header.js";
 import { checkedAtStartBytesMax, markDamaged, pageFile, readMark, removeMark } from "./lmdb-page-file.js";
 import type { LmdbWrite, Tables } from "./lmdb-tables.js";
 import { isEncrypted, openTables } from "./open-tables.js";
 import { commitInPlace } from "./rebuild-in-place.js";
-import { isBeingRebuilt, setRowsAside } from "./rebuild-store.js";
+import { isBeingRebuilt } from "./rebuild-store.js";
 
 /** More bad leaves side by side suggest a failing disk, whose store is better read as a whole. */
 const leavesMax = 32;
-
-/** A leaf of LMDB may lead to a hundred rows of an encrypted tree, which a rebuild would find without it. */
-const lostEncryptedRowsMax = 16;
 
 const noteKeyBytes = 8;
 
@@ -52,6 +52,8 @@ export interface MendOptions {
   readonly mayLose: (table: string, tables: Pick<Disk, "table">) => boolean;
   /** Committed with each note of a loss, to keep out the releases that would overlook the note. */
   readonly guardWrites?: (tables: Pick<Disk, "table">, noteKey: Uint8Array) => readonly TableWrite[];
+  /** Committed with that note too, for each lost row of which the journal still has a copy. That may be outdated. */
+  readonly unprovenWrite?: (tables: Pick<Disk, "table">, row: SalvagedRow) => TableWrite;
   readonly log: Log;
 }
 
@@ -65,7 +67,7 @@ export async function mendStore(options: MendOptions): Promise<boolean> {
   const { directory, keys, log } = options;
   const path = join(directory, keys ? "encrypted" : "", "data.mdb");
   const mark = readMark(path);
-  // A small store is rebuilt as quickly, and that can save a few more rows.
+  // A small store is rebuilt as quickly.
   if (!mark || !existsSync(path) || statSync(path).size <= checkedAtStartBytesMax) return false;
   if (isBeingRebuilt(directory) || existsSync(join(directory, "plain")) || (!keys && isEncrypted(directory)))
     return false;
@@ -121,10 +123,11 @@ class Mender {
       const bad = this.#read(table, (suspect) => badLeafNear(suspect, key));
       if (!bad) return count > 0;
       requireReplaceable(bad);
-      // A missing row of an encrypted tree needs no note, since its node still names it.
-      if (this.#options.keys) requireFewLostRows(bad);
-      else if (bad.lost.length > 0) await this.#noteLoss(table, bad);
-      overwriteAbandoned(this.#path, bad);
+      const lost = bad.lost.map((range) => ({ table, ...range }));
+      if (lost.length > 0) {
+        if (this.#options.keys) throw new TreeDamage("a leaf that may have led to rows which a rebuild can find");
+        await this.#withTables((tables) => tables.applySync(this.#noteOf(tables, lost)));
+      }
       const { commit, file } = this.#read(table, (suspect) => suspect);
       const target = {
         path: this.#path,
@@ -137,28 +140,27 @@ class Mender {
     throw new TreeDamage("too many bad leaves");
   }
 
-  #noteLoss(table: string, { lost, unproven }: BadLeaf): Promise<void> {
-    return this.#withTables(async (tables) => {
-      const note = this.#noteOf(
-        tables,
-        lost.map((range) => ({ table, ...range })),
-      );
-      if (unproven.length > 0)
-        await setRowsAside(
-          this.#options,
-          unproven.map((row) => ({ table, ...row })),
-        );
-      tables.applySync(note);
-    });
-  }
-
   #noteOf(tables: Tables, lost: readonly LostRows[]): readonly LmdbWrite[] {
     const needed = lost.find(({ table }) => !this.#options.mayLose(table, tables));
     if (needed) throw new TreeDamage(`table ${needed.table} has lost rows`);
     const key = randomBytes(noteKeyBytes);
     const note = noteWrite(tables, key, { damage: this.#damage, lost });
     const guard = lost.length > 0 ? this.#options.guardWrites?.(tables, key) : undefined;
-    return [note, ...(guard ?? [])].map((write) => ({ ...write, table: write.table.name }));
+    const writes = [note, ...(guard ?? []), ...this.#unprovenWrites(tables, lost)];
+    return writes.map((write) => ({ ...write, table: write.table.name }));
+  }
+
+  *#unprovenWrites(tables: Tables, lost: readonly LostRows[]): Generator<TableWrite> {
+    const { directory, keys, unprovenWrite } = this.#options;
+    if (!unprovenWrite || lost.length === 0) return;
+    const lastKnown = new SealedTable(tables.table(journalTable));
+    const changes = allChangesIn({ segments: readSegments(directory), keys, lastKnown });
+    for (const range of lost) {
+      for (const [name, value] of changes.get(range.table) ?? []) {
+        const key = Buffer.from(name, "latin1");
+        if (value && isInRange(key, range)) yield unprovenWrite(tables, { key, value });
+      }
+    }
   }
 
   async #withTables<Result>(use: (tables: Tables) => Result | Promise<Result>): Promise<Result> {
@@ -172,7 +174,6 @@ class Mender {
   }
 
   #read<Result>(table: string, use: (suspect: SuspectTable) => Result): Result {
-    const { keys, rowChecks } = this.#options;
     const descriptor = openSync(this.#path, "r");
     try {
       const [file, tolerant] = [pageFile(() => descriptor), tolerantPages(this.#path, descriptor)];
@@ -180,50 +181,9 @@ class Mender {
       const tree = tablesOf(file, commit).get(table);
       if (!tree) throw new TreeDamage(`table ${table} is missing`);
       const { pages: free } = freePagesOf(file, commit);
-      return use({
-        file,
-        tolerant,
-        commit,
-        free,
-        tree,
-        check: rowChecks[table],
-        ...(keys && { isProven: proofBy(keys) }),
-      });
+      return use({ file, tolerant, commit, free, tree, check: this.#options.rowChecks[table] });
     } finally {
       closeSync(descriptor);
     }
   }
-}
-
-/** Writes whole pages, since the kernel would have to read the rest of one. */
-function overwriteAbandoned(path: string, { abandoned }: BadLeaf): void {
-  const descriptor = openSync(path, "r+");
-  try {
-    for (const { page, bytes } of abandoned) writeAllSync(descriptor, bytes, page * bytes.length);
-    fdatasyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
-}
-
-/** The row of a value never changes. That of a node does, and then its old pages become free. */
-function proofBy(keys: DataKeys): NonNullable<SuspectTable["isProven"]> {
-  const cipher = new RowCipher({ keys, salt: Buffer.alloc(saltBytes) });
-  return (key, value, where) => {
-    const text = cipher.decryptIntact(key, value);
-    return text !== undefined && (where === "pages in use" || !decodeNode(text));
-  };
-}
-
-/** Rows are numbered, so a range says how many it may have held. The first range holds the tree's root. */
-function requireFewLostRows({ lost, rows }: BadLeaf): void {
-  // A longer bound is the one just after a key.
-  const numberOf = (bound: Buffer) => bound.readUIntBE(0, rowKeyBytes) + bound.length - rowKeyBytes;
-  let count = 0;
-  for (const range of lost) {
-    const { start, end } = range;
-    count += start.length > 0 && end ? numberOf(end) - numberOf(start) : Infinity;
-    count -= rows.filter(({ key }) => isInRange(Buffer.from(key, "latin1"), range)).length;
-  }
-  if (count > lostEncryptedRowsMax) throw new TreeDamage("a leaf that may have led to many rows");
 }

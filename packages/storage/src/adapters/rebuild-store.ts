@@ -127,17 +127,6 @@ export function isBeingRebuilt(directory: string): boolean {
   return ["rebuilt", "installing"].some((name) => existsSync(join(directory, name)));
 }
 
-/** Keeps rows for salvage, in a store of their own. The caller must hold the directory's lock. */
-export async function setRowsAside(
-  { directory, keys }: Pick<DamagedStoreOptions, "directory" | "keys">,
-  rows: readonly LmdbWrite[],
-): Promise<void> {
-  const draft = join(directory, "rebuilding");
-  rmSync(draft, { recursive: true, force: true });
-  await writeStore(draft, rows, keys);
-  setPartAside(directory, "rebuilding");
-}
-
 /** @returns false, without reading `writes`, if the store should be copied instead */
 async function tryInPlace(
   damaged: DamagedStore,

@@ -2,9 +2,10 @@
  * Finds a bad leaf of LMDB near a key, and what is left of it, by reading only that neighborhood.
  *
  * A damaged branch can make a good leaf look bad, and mending that would destroy its rows. So whatever does not point
- * clearly at the leaf throws `TreeDamage`, and is left to the check of the whole store.
+ * clearly at the leaf throws `TreeDamage`, and is left to the check of the whole store. So is a leaf that has lost
+ * its header but not its rows: only counting all rows of the table tells those from the remains of deleted ones.
  */
-import { Buffer } from "node:buffer";
+import type { Buffer } from "node:buffer";
 import { checkKeysAcrossSectors, sectorBytes } from "../lmdb/garbled-keys.js";
 import type { RowCheck } from "../lmdb/page-cache.js";
 import type { PageSet } from "../lmdb/page-set.js";
@@ -20,7 +21,6 @@ import { bitsOfPage, bitsOfParent, withFlipped } from "../lmdb/tree-mend.js";
 import {
   type Bounds,
   compareBytes,
-  isOverflowHeader,
   nodeHeaderBytes,
   numberAt,
   type Overflow,
@@ -32,8 +32,8 @@ import {
   TreePage,
 } from "../lmdb/tree-page.js";
 import type { Row } from "../rebuild/shared-leaves.js";
-import { byKey, chainedNodes, judgeNodes, type LeafNode, listedNodes, rowOfNode } from "../salvage/damaged-leaf.js";
-import { allKeys, isInRange, type LostRange, type SalvagedRow } from "../salvage/salvaged-table.js";
+import { chainedNodes, judgeNodes, type LeafNode, listedNodes, rowOfNode } from "../salvage/damaged-leaf.js";
+import { allKeys, isInRange, type LostRange } from "../salvage/salvaged-table.js";
 
 /** A scan fails on the leaf after its last key, or on the one beyond, which it checks at its end. */
 const neighborsMax = 2;
@@ -48,8 +48,6 @@ export interface SuspectTable {
   readonly free: PageSet;
   readonly tree: Tree;
   readonly check: RowCheck | undefined;
-  /** Whether a row of a leaf without a header is right, even if it should be the remains of an earlier one. */
-  readonly isProven?: (key: Buffer, value: Buffer, where: "leaf" | "pages in use") => boolean;
 }
 
 interface Branch {
@@ -71,13 +69,6 @@ export interface BadLeaf extends LeafPath {
   /** How many rows it had; undefined if its header is lost. */
   readonly rowCount: number | undefined;
   readonly lost: readonly LostRange[];
-  /** Intact rows that may have been replaced or deleted. Only counting all rows of the table would tell. */
-  readonly unproven: readonly SalvagedRow[];
-  /**
-   * Pages that will be neither free nor reached, and what to write over them. If a bad sector became readable again,
-   * they would pass for current. The bytes are those that were read, so a bent pointer harms no sound page.
-   */
-  readonly abandoned: readonly { readonly page: number; readonly bytes: Buffer }[];
 }
 
 /** @returns undefined if the leaves near the key are sound, and so are their values. @throws TreeDamage */
@@ -141,7 +132,9 @@ function remainsOf(table: SuspectTable, path: LeafPath): Omit<BadLeaf, keyof Lea
   const range = { start: bounds.low ?? allKeys.start, end: bounds.high };
   if (unlessDamaged(() => numberAt(bytes, 0)) !== number) {
     requireTrustedPointer(path);
-    return { ...headlessRemains(table, bytes, range), abandoned: [{ page: number, bytes }] };
+    if (chainedNodes(bytes, range).some((node) => check?.(node.key, valueOf(table, node)) ?? true))
+      throw new TreeDamage(`page ${number} has lost its header, but has rows that a rebuild can save`);
+    return { rows: [], rowCount: undefined, lost: [range] };
   }
   const nodes = listedNodes(bytes, range);
   if (!nodes || bytes.readUInt16LE(18) !== pageFlags.leaf || numberAt(bytes, 8) > txn)
@@ -151,20 +144,7 @@ function remainsOf(table: SuspectTable, path: LeafPath): Omit<BadLeaf, keyof Lea
   const { intact, lost, misplaced } = judgeNodes(nodes, { file, range, check });
   if (misplaced.size > 0 || listedNodes(bytes, allKeys)?.some(isIntactOutside))
     throw new TreeDamage(`page ${number} has a row that belongs elsewhere`);
-  const rows = intact.map((node) => rowOf(table, node));
-  // Only an encrypted value names its own key. Any other is found by its hash, and so is never outdated.
-  const copied = table.isProven ? intact.filter((_, index) => Buffer.isBuffer(rows[index]?.value)) : [];
-  const abandoned = copied.flatMap((node) => firstPageWithoutHeader(table, node));
-  return { rows, rowCount: nodes.length, lost, unproven: [], abandoned };
-}
-
-function firstPageWithoutHeader(table: SuspectTable, node: LeafNode): BadLeaf["abandoned"] {
-  const { tolerant, commit } = table;
-  const value = overflowOf(table, node);
-  if (!value || value.page < metaPages || value.page > commit.lastPage) return [];
-  const bytes = tolerant.read(value.page, 1);
-  if (unlessDamaged(() => isOverflowHeader(bytes, value, commit.txn))) bytes.fill(0, 0, pageHeaderBytes);
-  return [{ page: value.page, bytes }];
+  return { rows: intact.map((node) => rowOf(table, node)), rowCount: nodes.length, lost };
 }
 
 function withoutFlippedBit(file: PageFile, { leaf, branches: [parent] }: LeafPath): PageFile {
@@ -179,20 +159,6 @@ function withoutFlippedBit(file: PageFile, { leaf, branches: [parent] }: LeafPat
 function requireTrustedPointer({ branches: [parent] }: LeafPath): void {
   if (!parent || (parent.page.offset(parent.index) % sectorBytes) + nodeHeaderBytes > sectorBytes)
     throw new TreeDamage("a pointer that may be garbled");
-}
-
-function headlessRemains(
-  table: SuspectTable,
-  bytes: Buffer,
-  range: LostRange,
-): Omit<BadLeaf, keyof LeafPath | "abandoned"> {
-  const [rows, unproven]: [Row<Overflow>[], SalvagedRow[]] = [[], []];
-  for (const node of [...chainedNodes(bytes, range)].sort(byKey)) {
-    const [{ key }, value, row] = [node, valueOf(table, node), rowOf(table, node)];
-    if (table.isProven?.(key, value, "page" in row.value ? "pages in use" : "leaf")) rows.push(row);
-    else if (table.check?.(key, value)) unproven.push({ key, value });
-  }
-  return { rows, rowCount: undefined, lost: [range], unproven };
 }
 
 function overflowOf({ file }: SuspectTable, { value: page, valueBytes: bytes }: LeafNode): Overflow | undefined {

@@ -1,14 +1,19 @@
 /**
  * Writes a commit in which one leaf is replaced, with new pages for it and for the branches above it.
  *
- * Only pages that show their own number become free. The others, and the values that the leaf loses, stay part of the
- * table until the store is copied: damage may have bent the way to them, and salvage may still want them.
+ * Only pages that show their own number become free. The others, and the values that the leaf loses, stay untouched
+ * until the store is copied: damage may have bent the way to them, and salvage may still want them.
+ *
+ * A bad sector can become readable again, and a page that is neither free nor reached would then pass for current. So a
+ * page that could name outdated rows is _disowned_: its table stops counting it. The store's pages then no longer add
+ * up, and a rebuild takes nothing that it finds outside of the trees as proven (`lmdb-salvage.ts`).
  */
 import { Buffer } from "node:buffer";
 import { assert } from "@quorumfs/core";
 import { type Commit, freePagesOf, metaPages, newestCommit, type PageFile } from "../lmdb/tree-check.js";
 import { mendedMark, nodeHeaderBytes, numberAt, treeAt, treeBytes, TreeDamage, TreePage } from "../lmdb/tree-page.js";
 import { type CommitOptions, PageWriter } from "../rebuild/page-writer.js";
+import { rowsTable } from "../tree/tree-root.js";
 import type { Child } from "../tree/tree-update.js";
 import type { BadLeaf } from "./bad-leaf.js";
 
@@ -34,13 +39,14 @@ export function appendLeafCommit(table: string, bad: BadLeaf, options: CommitOpt
 
   const writer = new PageWriter(options);
   const rows = bad.rows.map((row) => writer.fittedToLeaf(row));
-  for (const { value } of rows)
+  // A value that moves leaves its pages behind. Only an encrypted one names its own key, and so has to be disowned.
+  for (const { value } of table === rowsTable ? [] : rows)
     if ("page" in value && value.page >= options.endPage) add(offsets.overflowPages, value.pages);
   let level = writer.leaves(rows);
   const { rowCount } = bad;
   if (rowCount !== undefined) free.add(bad.leaf.page);
-  add(offsets.leafPages, rowCount === undefined ? level.length : level.length - 1);
-  add(offsets.entries, rowCount === undefined ? rows.length : rows.length - rowCount);
+  add(offsets.leafPages, level.length - 1);
+  if (rowCount !== undefined) add(offsets.entries, rows.length - rowCount);
   if (bad.lost.length > 0) header.writeUInt32LE(mendedMark);
 
   for (const { expected, page, index } of bad.branches) {

@@ -21,7 +21,7 @@ import {
 import { compareBytes, numberAt, pageFlags, pageHeaderBytes, type Tree, TreePage } from "../lmdb/tree-page.js";
 import { rowsTable } from "../tree/tree-root.js";
 import { byKey, chainedNodes, judgeNodes, type LeafNode, listedNodes, nodeAt, rowOfNode } from "./damaged-leaf.js";
-import { unreachedPages } from "./page-scan.js";
+import { isLaterPage, unreachedPages } from "./page-scan.js";
 import { withScanProgress } from "./progress.js";
 import {
   allKeys,
@@ -37,7 +37,7 @@ import {
   withChanges,
 } from "./salvaged-table.js";
 import { type ObservedFile, type Orphan, orphansAmong, type SoundNode, type SoundNodes, Subtrees } from "./subtrees.js";
-import type { SalvagedTables, Unreached } from "./unreached.js";
+import type { SalvagedTables, Unreached, UnreachedLeaf } from "./unreached.js";
 
 /** A commit whose list of free pages may be unknown. */
 export type FoundCommit = Omit<Commit, "free"> & { readonly free: Tree | undefined };
@@ -57,6 +57,8 @@ interface TableSearch {
   readonly headlessLeaves: { readonly range: LostRange; readonly nodes: readonly LeafNode[] }[];
   /** Rows that a flipped bit had put under another key, by their own key in Latin-1. */
   readonly misplaced: Map<string, Buffer>;
+  /** How many pages have held an unknown number of rows. */
+  uncountedPages: number;
 }
 
 const unknownTree: Tree = { depth: 0, pages: 0, entries: Infinity, root: 0 };
@@ -80,6 +82,8 @@ class LmdbSalvage {
   #rowsRead = 0;
   readonly #rowsInAll: number;
   readonly #damage: string[] = [];
+  /** The rows of leaves without a header that may be the remains of deleted ones. */
+  readonly #unprovenLeaves: UnreachedLeaf[] = [];
 
   constructor(file: ObservedFile, commit: FoundCommit) {
     const { free } = commit;
@@ -95,7 +99,8 @@ class LmdbSalvage {
     this.#rowsInAll = [...(this.#trees?.values() ?? [])].reduce((sum, { entries }) => sum + entries, 0);
     const listed = free && unlessDamaged(() => freePagesOf(file, { ...commit, free }));
     if (!listed) this.#damage.push("the list of free pages is damaged");
-    // Zeros are valid entries, so only the count shows that a bad sector has taken pages off the list.
+    // Zeros are valid entries, so only the count shows that a bad sector has taken pages off the list. It also
+    // shows that a mend has disowned a page.
     const isShort = listed && this.#trees && listed.count < pagesOutside(this.#trees.values(), commit);
     this.#free = isShort ? undefined : listed?.pages;
   }
@@ -111,7 +116,7 @@ class LmdbSalvage {
     const unreached = this.#unreached();
     this.#adoptOrphans(searches);
     return {
-      tables: new Map(searches.map((search) => [search.name, this.#finish(search)])),
+      tables: new Map(searches.map((search) => [search.name, this.#finish(search, search.name in distinctChecks)])),
       damage: this.#damage,
       unreached,
     };
@@ -133,8 +138,10 @@ class LmdbSalvage {
   #visit(search: TableSearch, number: number, level: number, range: LostRange): boolean {
     const isOurs = number < this.#file.pages && !this.#reached.has(number) && !this.#free?.has(number);
     const page = isOurs ? this.#soundPage(number, level === 1, range) : undefined;
-    if (isOurs) this.#reached.add(number);
+    if (page || (isOurs && !isLaterPage(this.#file, { page: number, txn: this.#commit.txn })))
+      this.#reached.add(number);
     if (!page) {
+      search.uncountedPages += 1;
       this.#damage.push(`table ${search.name}: page ${number} is damaged`);
       if (level > 1) search.lostBranches.push(range);
       else if (isOurs) this.#rescueLeaf(search, number, range);
@@ -190,8 +197,10 @@ class LmdbSalvage {
     const isReused = storedNumber === number && txn !== undefined && txn > this.#commit.txn;
     const isMisdirected = storedNumber !== number && storedNumber !== undefined && isLeafPage(bytes, storedNumber);
     if (isReused || isMisdirected) search.doubtful.push(range);
-    else if (storedNumber === number && listedNodes(bytes, range)) this.#addListedLeaf(search, number, range);
-    else search.headlessLeaves.push({ range, nodes: chainedNodes(bytes, range) });
+    else if (storedNumber === number && listedNodes(bytes, range)) {
+      search.uncountedPages -= 1;
+      this.#addListedLeaf(search, number, range);
+    } else search.headlessLeaves.push({ range, nodes: chainedNodes(bytes, range) });
   }
 
   /** Adds a leaf whose header is intact. @returns whether all its rows are too */
@@ -223,7 +232,15 @@ class LmdbSalvage {
   /** As of now, since the search for orphans also marks the values of leaves that it then rejects. */
   #unreached(): Unreached {
     const { txn, lastPage } = this.#commit;
-    return unreachedPages(this.#file, { txn, lastPage, free: this.#free, reached: this.#reached.copy() });
+    const pages = unreachedPages(this.#file, { txn, lastPage, free: this.#free, reached: this.#reached.copy() });
+    const unproven = this.#unprovenLeaves;
+    return {
+      ...pages,
+      *leaves() {
+        yield* pages.leaves();
+        yield* unproven;
+      },
+    };
   }
 
   #adoptOrphans(searches: readonly TableSearch[]): void {
@@ -282,13 +299,16 @@ class LmdbSalvage {
     return tableOfLeaves(leaves, lost, this.#file.readAhead && this.#subtrees);
   }
 
-  #finish(search: TableSearch): SalvagedTable {
+  /** @param isSearched whether the caller looks for the unproven rows of this table */
+  #finish(search: TableSearch, isSearched: boolean): SalvagedTable {
     const { tree, check, leaves, lost, doubtful, headlessLeaves, misplaced } = search;
+    const isInDoubt = tree.isMended || (isSearched && !isCountTelling(search));
     for (const { range, nodes } of headlessLeaves) {
+      const all = nodes.map((node) => this.#rowOf(node));
+      if (isInDoubt)
+        this.#unprovenLeaves.push({ txn: this.#commit.txn, isCurrent: false, rows: () => all.toSorted(byKey) });
       // Any nodes beyond the table's count are remains. After a mend, the count may be too high to tell.
-      const rows = nodes
-        .slice(0, tree.isMended ? 0 : Math.max(0, tree.entries - search.rowCount))
-        .map((node) => this.#rowOf(node));
+      const rows = isInDoubt ? [] : all.slice(0, Math.max(0, tree.entries - search.rowCount));
       const intact = rows.filter((row) => check?.(row.key, row.value()) ?? true).sort(byKey);
       const leaf = spanOf(intact);
       if (leaf) leaves.push(leaf);
@@ -296,12 +316,19 @@ class LmdbSalvage {
       // With several such leaves, the remains in one could make up for the losses in another.
       (headlessLeaves.length > 1 ? lost : doubtful).push(range);
     }
-    // A mend leaves the pages of the rows that it drops. An encrypted tree still names those rows, so they are looked for.
+    // A mend of 0.6.0 may have dropped rows that an encrypted tree still names. Their pages are looked for.
     if (tree.isMended && search.name === rowsTable) lost.push(allKeys);
     const table = this.#tableOf(leaves, search.rowCount === tree.entries ? lost : [...lost, ...doubtful]);
     const moved = new Map([...misplaced].filter(([key]) => !table.get(Buffer.from(key, "latin1"))));
     return withScanProgress(withChanges(table, moved), search.rowCount, this.#file.onProgress);
   }
+}
+
+/** Whether the table's count says how many rows each leaf without a header has had. */
+function isCountTelling({ tree, rowCount, uncountedPages, headlessLeaves }: TableSearch): boolean {
+  const counts = headlessLeaves.map(({ nodes }) => nodes.length);
+  const addsUp = counts.reduce((sum, count) => sum + count, rowCount) === tree.entries;
+  return uncountedPages === 1 || (addsUp && !counts.includes(0));
 }
 
 function pagesOutside(tables: Iterable<Tree>, { main, lastPage }: FoundCommit): number {
@@ -310,7 +337,7 @@ function pagesOutside(tables: Iterable<Tree>, { main, lastPage }: FoundCommit): 
 
 function newSearch(name: string, tree: Tree, check: RowCheck | undefined): TableSearch {
   const found = { leaves: [], lost: [], doubtful: [], lostBranches: [], headlessLeaves: [] };
-  return { name, tree, check, rowCount: 0, misplaced: new Map(), ...found };
+  return { name, tree, check, rowCount: 0, uncountedPages: 0, misplaced: new Map(), ...found };
 }
 
 function isLeafPage(bytes: Buffer, page: number): boolean {

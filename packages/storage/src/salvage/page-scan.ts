@@ -28,6 +28,15 @@ export function highestTxnIn(file: ObservedFile): number {
   return highest;
 }
 
+/** Whether a commit after `txn` has written this page. */
+export function isLaterPage(
+  file: ObservedFile,
+  { page, txn }: { readonly page: number; readonly txn: number },
+): boolean {
+  const header = headerOf(file.read(page, 1), page);
+  return header !== undefined && header.txn > txn;
+}
+
 export function unreachedPages(file: ObservedFile, known?: KnownPages): Unreached {
   const leafAt = (number: number, { txn, isCurrent }: Age): UnreachedLeaf => ({
     txn,
@@ -55,14 +64,18 @@ export function unreachedPages(file: ObservedFile, known?: KnownPages): Unreache
   };
 }
 
-/** Leaves out the pages that are known to be reached, free, or of a later commit. */
+/**
+ * Leaves out the pages that are known to be reached or outdated. Those of later commits stay: in a copy that was made
+ * while the store was in use, they hold the rows whose earlier pages were overwritten.
+ */
 function* headersIn(file: ObservedFile, known?: KnownPages) {
   for (let number = metaPages; number < file.pages; number += 1) {
-    if (known?.reached.has(number) || (known?.free && (number > known.lastPage || known.free.has(number)))) continue;
+    if (known?.reached.has(number)) continue;
     file.onProgress({ step: "searching pages", done: number, total: file.pages });
     const header = headerOf(file.read(number, 1), number);
-    if (!header || (known?.free && header.txn > known.txn)) continue;
-    const isCurrent = known?.free !== undefined;
+    if (!header) continue;
+    const isCurrent = known?.free !== undefined && header.txn <= known.txn;
+    if (isCurrent && (number > known.lastPage || known.free.has(number))) continue;
     yield { ...header, number, isCurrent };
     // A value may look like a page. But the pages of an outdated one may have been used again.
     if (isCurrent) number += header.pages - 1;

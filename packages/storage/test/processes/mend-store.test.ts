@@ -27,6 +27,8 @@ const isIntact = (key: Buffer, row: Buffer) =>
   row.length > 4 && row.readUInt32LE() === crc32(row.subarray(4), crc32(key));
 const rowChecks = { records: isIntact };
 const guardWrites = (tables: Disk) => [{ table: tables.table("guard"), key: keyOf(0), value: Buffer.of(1) }];
+const unprovenWrite = (tables: Disk, { key }) => ({ table: tables.table("unproven"), key, value: Buffer.of(1) });
+const search = { byCheck: rowChecks, byHash: {} };
 
 /** From 1,000 on, an encrypted store keeps each in a row of its own. */
 function recordOf(index: number, run = 1): Buffer {
@@ -35,30 +37,23 @@ function recordOf(index: number, run = 1): Buffer {
   return row;
 }
 
-/** Reads of one sector of a file fail while `action` runs, or until the sector is written. */
+/** Reads of one page of a file fail while `action` runs, as they do with a bad sector in it. */
 async function withUnreadableSector(path: string, at: number, action: () => Promise<void>): Promise<void> {
-  const { readSync, writeSync } = fs;
-  let isBad = true;
+  const { readSync } = fs;
   const hits = ([descriptor, , , length, position]: number[]) =>
-    isBad && position <= at && at < position + length && fs.fstatSync(descriptor).ino === fs.statSync(path).ino;
-  const spies = [
-    jest.spyOn(fs, "readSync").mockImplementation((...call) => {
-      if (!hits(call)) return readSync(...call);
-      const [descriptor, into, offset, , position] = call;
-      // A read ends early just before a bad sector.
-      if (position < at) return readSync(descriptor, into, offset, at - position, position);
-      throw Object.assign(new Error("i/o error"), { code: "EIO" });
-    }),
-    jest.spyOn(fs, "writeSync").mockImplementation((...call) => {
-      if (hits(call)) isBad = false;
-      return writeSync(...call);
-    }),
-  ];
+    position < at + pageBytes && at < position + length && fs.fstatSync(descriptor).ino === fs.statSync(path).ino;
+  const spy = jest.spyOn(fs, "readSync").mockImplementation((...call) => {
+    if (!hits(call)) return readSync(...call);
+    const [descriptor, into, offset, , position] = call;
+    // A read ends early just before a bad sector.
+    if (position < at) return readSync(descriptor, into, offset, at - position, position);
+    throw Object.assign(new Error("i/o error"), { code: "EIO" });
+  });
   syncBuiltinESMExports();
   try {
     await action();
   } finally {
-    for (const spy of spies) spy.mockRestore();
+    spy.mockRestore();
     syncBuiltinESMExports();
   }
 }
@@ -73,7 +68,15 @@ describe.each([
   const offsets: Record<string, Place[]> = {};
   const open = () => openLmdbDisk({ directory, keys, rowChecks });
   const mend = () =>
-    mendStore({ directory, keys, rowChecks, mayLose: (table) => table === "records", guardWrites, log: silentLog });
+    mendStore({
+      directory,
+      keys,
+      rowChecks,
+      mayLose: (table) => table === "records",
+      guardWrites,
+      unprovenWrite,
+      log: silentLog,
+    });
 
   async function write(table: string, indexes: number[], valueOf: (index: number) => Buffer | undefined) {
     const disk = open();
@@ -155,7 +158,7 @@ describe.each([
     try {
       // In an encrypted store, all tables share one tree of LMDB.
       if (!keys) expect(open).toThrow("damaged");
-      using store = readDamagedStore({ directory, keys, rowChecks, search: { byCheck: rowChecks, byHash: {} } });
+      using store = readDamagedStore({ directory, keys, rowChecks, search });
       expect([...store.table("contents").rows((key) => key.equals(keyOf(7)))]).toHaveLength(1);
       const read = new Set(spy.mock.calls.map((call) => call[4]));
       expect(offsets["contents"].filter(({ value }) => read.has(value)).length).toBeLessThan(10);
@@ -169,7 +172,8 @@ describe.each([
     let mends = 0;
     // The first sector, the last one, and the whole page.
     const rounds = isSoak ? range(36) : [0, 7, 8];
-    for (const round of rounds) {
+    // A plain leaf that has lost only its first sector is left to the rebuild.
+    for (const round of rounds.filter((one) => keys || one % 9 > 0)) {
       const [{ leaf }, sector] = [offsets["records"][100 + ((round * 97) % 800)], round % 9];
       const [at, length] = sector === 8 ? [leaf, pageBytes] : [leaf + sector * sectorBytes, sectorBytes];
       spoil((bytes) => bytes.fill(round % 2 === 0 ? 0 : noise(String(round), length), at, at + length));
@@ -203,9 +207,11 @@ describe.each([
     expect(range(rowCount).filter((index) => isLost(store.table("records"), keyOf(index)))).toEqual(lost);
   });
 
-  test("takes no outdated row from a sector that is readable again after its mend", async () => {
+  test("leaves an unreadable sector as it is, and takes no outdated row from it once it is readable again", async () => {
     const path = join(directory, file);
     spoil(() => undefined);
+    const pageNow = () => readFileSync(path).subarray(offsets["records"][500].leaf).subarray(0, pageBytes);
+    const before = pageNow();
     await withUnreadableSector(path, offsets["records"][500].leaf, async () => {
       expect([await scan(), await mend()]).toEqual([true, true]);
       // The first mend has only copied the damaged node.
@@ -221,12 +227,11 @@ describe.each([
       const at = pageBytes * (node?.value ?? node?.leaf ?? leaf);
       writeFileSync(path, bytes.fill(0, at, at + pageBytes));
     }
-    using store = readDamagedStore({ directory, keys, rowChecks, search: { byCheck: rowChecks, byHash: {} } });
+    using store = readDamagedStore({ directory, keys, rowChecks, search });
     const records = store.table("records");
     expect(range(100, 450).filter((index) => records.get(keyOf(index))?.equals(recordOf(index)))).toEqual([]);
     expect(isLost(records, keyOf(500))).toBe(true);
-    // No scan takes a page that does not show its own number.
-    expect(bytes.readUInt32LE(offsets["records"][500].leaf)).toBe(0);
+    expect(pageNow().equals(before)).toBe(true);
   });
 
   test("keeps a write to the bad leaf that only its journal has", async () => {
@@ -234,6 +239,14 @@ describe.each([
     await write("records", [500], recordOf);
     expect(await mend()).toBe(true);
     expect(await losses()).not.toContain(500);
+  });
+
+  test("hands over the copy of a lost row that its journal still has", async () => {
+    zero(offsets["records"][500].leaf);
+    await write("records", [500], recordOf);
+    expect(await mend()).toBe(true);
+    using store = readDamagedStore({ directory, keys });
+    expect([100, 500].map((index) => store.table("unproven").get(keyOf(index))?.length)).toEqual([undefined, 1]);
   });
 
   test("can replace a large value whose first sector is bad", async () => {
@@ -255,16 +268,7 @@ describe.each([
   });
 
   if (keys) {
-    test.each([
-      [sectorBytes, 1],
-      [pageBytes, 3],
-    ])("reads the values as damaged that %i bad bytes in a leaf of LMDB have hit", async (bytes, lostMax) => {
-      zero(offsets["records"][1200].value, bytes);
-      expect([await scan(), await mend()]).toEqual([true, true]);
-      expect((await losses()).length).toBeLessThanOrEqual(lostMax);
-    });
-
-    test("leaves a leaf of LMDB that led to many rows to the rebuild", async () => {
+    test("leaves a leaf of LMDB that has lost rows to the rebuild", async () => {
       using store = readDamagedStore({ directory: join(root.path, "sound"), keys });
       zero([...store.file.encryptedRows.rows()].at(-100).place.leaf * pageBytes);
       expect([await scan("contents"), await mend()]).toEqual([true, false]);
@@ -274,12 +278,19 @@ describe.each([
 
   const pathIn = (bytes: Buffer) => pathTo(inMemory(bytes), "records", keyOf(500));
 
-  test("sets the intact rows of a leaf without a header aside", async () => {
-    zero(offsets["records"][500].leaf, sectorBytes);
-    expect([await scan(), await mend()]).toEqual([true, true]);
-    using aside = readDamagedStore({ directory: join(directory, "../set-aside-1") });
-    const gone = (await losses()).filter((index) => !aside.table("records").get(keyOf(index))?.equals(recordOf(index)));
-    expect(gone.length).toBeLessThanOrEqual(2);
+  test("leaves a leaf without a header to the rebuild, which proves its rows by counting", async () => {
+    zero(offsets["records"][500].leaf, 24);
+    expect([await scan(), await mend()]).toEqual([true, false]);
+    using store = readDamagedStore({ directory, rowChecks, search });
+    expect([...store.table("records").rows()]).toHaveLength(rowCount);
+  });
+
+  test("has the rows of such a leaf as unproven if another loss spoils the count", () => {
+    const [headless, gone] = [500, 700].map((index) => offsets["records"][index].leaf);
+    spoil((bytes) => bytes.fill(0, headless, headless + 24).fill(0, gone, gone + pageBytes));
+    using store = readDamagedStore({ directory, rowChecks, search });
+    expect(isLost(store.table("records"), keyOf(500))).toBe(true);
+    expect(store.unproven("records").get(keyOf(500))).toEqual(recordOf(500));
   });
 
   test("loses nothing to a flipped bit in a leaf", async () => {

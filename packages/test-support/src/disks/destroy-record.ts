@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { bucketId, parseFileName } from "@quorumfs/core";
 import { recordKey } from "../../../datanode/src/store/records/record-key.js";
@@ -17,5 +17,7 @@ export async function destroyRecord(cluster: Cluster, name: string): Promise<voi
   const { node } = pathTo(inMemory(store), "records", recordKey(bucketId(id), path).bytes).at(-1);
   const start = node - (node % sectorBytes);
   writeFileSync(file, store.fill(0, start, start + sectorBytes));
+  // The journal of so small a store would still have a copy.
+  for (const journal of ["journal-0", "journal-1"]) rmSync(join(file, "..", journal));
   await cluster.restart(1);
 }

@@ -13,7 +13,7 @@ import {
 import { SealedTable } from "@quorumfs/storage";
 import type { LocalState } from "../../cluster/local-state.js";
 import { type FileOwner, ownerOfRecord } from "../../store/chunks/chunk-key.js";
-import { pageOf, pagesOf, wholeTable } from "../../store/chunks/row-range.js";
+import { distinctKeys, pageOf, pagesOf, wholeTable } from "../../store/chunks/row-range.js";
 import { asBuffer } from "../../store/records/as-buffer.js";
 import { bucketOfKey, fileOfKey, pathOfKey, prefixRange, rawKey, recordKey } from "../../store/records/record-key.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
@@ -42,12 +42,12 @@ export class RowCopier {
 
   /** Brings the rows under these keys up to date. @returns the last writes, for the caller to commit */
   async copy(spare: Disk, keys: readonly Buffer[]): Promise<readonly TableWrite[]> {
-    const entries = distinct(keys.filter((key) => isTwinBucketId(bucketOfKey(key))));
+    const entries = distinctKeys(keys.filter((key) => isTwinBucketId(bucketOfKey(key))));
     const files = keys.filter((key) => !isTwinBucketId(bucketOfKey(key)));
     let writes: TableWrite[] = [];
     let bytes = 0;
     // Entries come first, because they decide whether a head is needed.
-    for (const group of [entries, distinct([...files, ...entries.map(headKeyOf)])]) {
+    for (const group of [entries, distinctKeys([...files, ...entries.map(headKeyOf)])]) {
       let fetchedUntil = 0;
       for (const [at, key] of group.entries()) {
         const fetching = at < fetchedUntil ? undefined : this.#prefetch(spare, group, at);
@@ -178,8 +178,4 @@ function hasEntries(spare: Disk, { bucket, path }: FileOwner): boolean {
 function headKeyOf(entryKey: Buffer): Buffer {
   const { bucket, path } = ownerOfRecord(bucketOfKey(entryKey), pathOfKey(entryKey));
   return recordKey(bucket, path).bytes;
-}
-
-function distinct(keys: readonly Buffer[]): readonly Buffer[] {
-  return [...new Map(keys.map((key) => [key.toString("latin1"), key])).values()];
 }

@@ -35,8 +35,8 @@ export function recoveryRoutes(options: RecoveryRoutesOptions): readonly Route[]
       await reinstateVersions(options, { bucket: view, isAtRisk: (path) => store.view.isAtRisk(view, path) }, signal);
       return {};
     }),
-    unaryRoute(RecoveryServiceService.acceptLostRecords, async (_, { principal, signal }) => {
-      await lostRecords.accept(principal, signal);
+    unaryRoute(RecoveryServiceService.acceptLostRecords, async ({ dropUnproven = false }, { principal, signal }) => {
+      await lostRecords.accept({ by: principal, dropUnproven }, signal);
       return {};
     }),
     serverStreamRoute(RecoveryServiceService.listLostVersions, async function* ({ layout }, { signal }) {

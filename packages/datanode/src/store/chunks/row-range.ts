@@ -30,6 +30,10 @@ export function keyAfter(key: Uint8Array): Buffer {
   return Buffer.concat([key, Buffer.of(0)]);
 }
 
+export function distinctKeys(keys: readonly Buffer[]): readonly Buffer[] {
+  return [...new Map(keys.map((key) => [key.toString("latin1"), key])).values()];
+}
+
 /** Copies of at most `max` entries. */
 export function pageOf(table: Table, range: KeyRange, max: number): RowEntry[] {
   const page: RowEntry[] = [];

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { partitionOf } from "@quorumfs/core";
-import { planRebuild, recordKey } from "@quorumfs/test-support/datanode-internals";
+import { planRebuild, recordKey, unprovenWrite } from "@quorumfs/test-support/datanode-internals";
 import { all, large, play } from "../recovery/disaster.js";
 import { lose } from "./lose.js";
 import { walkStories } from "./walk-stories.js";
@@ -17,7 +17,16 @@ function damagedStoreOn(volume, lost = {}) {
     rows: () => volume.rows(name).range({ start: Buffer.of(0) }),
     lost: lost[name] ?? [],
   });
-  return { tableNames: [], table, areCommitsLost: false, commits: volume.commits, damage: [] };
+  const nothing = () => ({ get: () => undefined, rows: () => [], lost: [] });
+  return {
+    tableNames: [],
+    table,
+    unproven: nothing,
+    unreplayed: nothing,
+    areCommitsLost: false,
+    commits: volume.commits,
+    damage: [],
+  };
 }
 
 /** Plays a story on a single node that has lost `box/lost`, and knows only that it lay between two other files. */
@@ -100,8 +109,36 @@ function isReported(nodes: number, damageOf, kind = "missing"): Promise<void> {
   });
 }
 
+/** Plays a story on a node whose only record of `files/plan` is unproven. */
+function withUnprovenRecord(story): Promise<void> {
+  return withOnlyRecord(1, async ({ disaster, fs, row, keyOf, damage }) => {
+    const { table, key } = unprovenWrite(
+      { table: (name) => ({ name }) },
+      { key: Buffer.from(keyOf("plan"), "latin1"), value: row },
+    );
+    disaster.node(1).volume.rows(table.name).set(key.toString("latin1"), row);
+    await damage({ value: Buffer.alloc(0) });
+    assert.deepEqual(await disaster.report(), { "files/plan": "possibly_old" }, "it is unreported");
+    assert.equal(await disaster.read("files/plan"), "corrupt");
+    await disaster.world.sleep(2000);
+    await story({ disaster, fs });
+  });
+}
+
 export const stories = {
   ...walkStories,
+
+  "an unproven record comes back when the loss is accepted": () =>
+    withUnprovenRecord(async ({ disaster, fs }) => {
+      await fs.recovery.finish();
+      assert.equal(await disaster.read("files/plan"), "plan", "it is gone");
+    }),
+
+  "an unproven record stays away if the operator declines it": () =>
+    withUnprovenRecord(async ({ disaster, fs }) => {
+      await fs.recovery.finish({ dropUnproven: true });
+      assert.equal(await disaster.read("files/plan"), "not_found", "it is there again");
+    }),
 
   "one of two replicas gets a damaged record back from the other": () =>
     pairAfterDamage({}, (content) => assert.equal(content, "a", "it is refused")),

@@ -6,6 +6,7 @@ import { byStory, type Mutant } from "./mutant.js";
 const records = "datanode/src/store/records";
 const replica = "datanode/src/vote/replica";
 const plan = "datanode/src/rebuild/rebuild-plan.ts";
+const lostRecords = "datanode/src/damage/lost-records.ts";
 const electorate = "core/src/quorum/electorate.ts";
 const classify = "datanode/src/damage/classify.ts";
 const inRange = [classify, "evidence?.lost?.has(key.bytes)", "false"] as const;
@@ -21,6 +22,8 @@ const patches: Record<
     " && voters === place.voters",
     "",
   ],
+  "an unproven record comes back when the loss is accepted": [lostRecords, "dropUnproven ? 0", "true ? 0"],
+  "an unproven record stays away if the operator declines it": [lostRecords, "dropUnproven ? 0", "false ? 0"],
   "a lost file is not reported as absent": inRange,
   "the chunks of a lost file stay": inRange,
   "a listing does not pass over a lost file": [`${records}/range-reader.ts`, "request.skipsLost !== true", "false"],
@@ -67,11 +70,7 @@ const patches: Record<
     "!isUtf8(key.subarray(bucketBytes))",
     "false",
   ],
-  "a stray stays lost, also if release 0.4.0 has noted it by name": [
-    "datanode/src/damage/lost-records.ts",
-    " || hasDecodedKey",
-    "",
-  ],
+  "a stray stays lost, also if release 0.4.0 has noted it by name": [lostRecords, " || hasDecodedKey", ""],
   "a stray in bucket 0 holds up a drain until the loss is accepted": [
     `${replica}/replica-scans.ts`,
     "if (hasUnreadable)",

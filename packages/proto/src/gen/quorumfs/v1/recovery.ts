@@ -108,6 +108,8 @@ export interface ListLostVersionsResponse {
 }
 
 export interface AcceptLostRecordsRequest {
+  /** Also gives up the versions that are reported with `is_unproven`, instead of bringing them back. */
+  dropUnproven?: boolean | undefined;
 }
 
 export interface AcceptLostRecordsResponse {
@@ -136,7 +138,11 @@ export interface FileLoss {
   /** For UNREADABLE, the number of bytes that are gone. */
   lostBytes: number;
   /** Set if the names are unknown: files from `path` on may be MISSING. */
-  range?: LostPaths | undefined;
+  range?:
+    | LostPaths
+    | undefined;
+  /** For POSSIBLY_OLD: this version has survived damage intact, but is not served until the loss is accepted. */
+  isUnproven?: boolean | undefined;
 }
 
 export interface LostPaths {
@@ -989,11 +995,14 @@ export const ListLostVersionsResponse: MessageFns<ListLostVersionsResponse> = {
 };
 
 function createBaseAcceptLostRecordsRequest(): AcceptLostRecordsRequest {
-  return {};
+  return { dropUnproven: undefined };
 }
 
 export const AcceptLostRecordsRequest: MessageFns<AcceptLostRecordsRequest> = {
-  encode(_: AcceptLostRecordsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+  encode(message: AcceptLostRecordsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.dropUnproven !== undefined) {
+      writer.uint32(8).bool(message.dropUnproven);
+    }
     return writer;
   },
 
@@ -1010,6 +1019,14 @@ export const AcceptLostRecordsRequest: MessageFns<AcceptLostRecordsRequest> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.dropUnproven = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1025,8 +1042,9 @@ export const AcceptLostRecordsRequest: MessageFns<AcceptLostRecordsRequest> = {
   create(base?: DeepPartial<AcceptLostRecordsRequest>): AcceptLostRecordsRequest {
     return AcceptLostRecordsRequest.fromPartial(base ?? {});
   },
-  fromPartial(_: DeepPartial<AcceptLostRecordsRequest>): AcceptLostRecordsRequest {
+  fromPartial(object: DeepPartial<AcceptLostRecordsRequest>): AcceptLostRecordsRequest {
     const message = createBaseAcceptLostRecordsRequest();
+    message.dropUnproven = object.dropUnproven ?? undefined;
     return message;
   },
 };
@@ -1206,6 +1224,7 @@ function createBaseFileLoss(): FileLoss {
     modifiedAtMs: 0,
     lostBytes: 0,
     range: undefined,
+    isUnproven: undefined,
   };
 }
 
@@ -1234,6 +1253,9 @@ export const FileLoss: MessageFns<FileLoss> = {
     }
     if (message.range !== undefined) {
       LostPaths.encode(message.range, writer.uint32(66).fork()).join();
+    }
+    if (message.isUnproven !== undefined) {
+      writer.uint32(72).bool(message.isUnproven);
     }
     return writer;
   },
@@ -1315,6 +1337,14 @@ export const FileLoss: MessageFns<FileLoss> = {
             message.range = LostPaths.decode(reader, reader.uint32());
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.isUnproven = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1342,6 +1372,7 @@ export const FileLoss: MessageFns<FileLoss> = {
     message.range = (object.range !== undefined && object.range !== null)
       ? LostPaths.fromPartial(object.range)
       : undefined;
+    message.isUnproven = object.isUnproven ?? undefined;
     return message;
   },
 };
