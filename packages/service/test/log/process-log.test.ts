@@ -5,6 +5,7 @@ import { QuorumError } from "@quorumfs/core";
 import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
 import { createLog } from "../../src/log/adapters/process-log.js";
 import type { LogLevel } from "../../src/log/log-flags.js";
+import { measureVolumes } from "../../src/process/adapters/measure-volumes.js";
 
 describe("process log", () => {
   let directory: TemporaryDirectory;
@@ -59,6 +60,11 @@ describe("process log", () => {
       await log.close();
     }
     expect(await lines()).toHaveLength(21);
+  });
+
+  test("its file counts as ours in df", async () => {
+    await open("info").close();
+    expect(await measureVolumes({ data: [], logs: directory.path })).toMatchObject([{ entries: [{ part: "logs" }] }]);
   });
 
   test("drops events below the log level", async () => {

@@ -45,7 +45,7 @@ const processRules: Rules = [
   [/^chunks$/, chunkRules],
 ];
 const dataRules: Rules = [...processRules, [/^supernode$/, processRules]];
-const logRules: Rules = [[/^(server|supernode|datanode|s3|catalog)\b.*\.\d{4}-\d\d-\d\d.*\.log/, "logs"]];
+const logRules: Rules = [[/^(server|supernode|datanode|s3|catalog)\b.*\.\d{4}-\d\d.*\.log/, "logs"]];
 
 /** The unit of `Stats.blocks`. */
 const sectorBytes = 512;
