@@ -30,6 +30,9 @@ export function watchedDisk(disk: Disk, onFailure: (error: QuorumError) => void)
     get commits() {
       return disk.commits;
     },
+    get isBacklogged() {
+      return disk.isBacklogged === true;
+    },
     space: () => disk.space(),
     close: () => disk.close(),
   };

@@ -4,7 +4,7 @@
  * So each node removes its own, on the proof of the bucket's tombstone in the view. It retires the bucket's chunks too,
  * such as the parts of uploads that were never completed.
  */
-import { type BucketId, bucketOfTwin, type Clock, isTwinBucketId, type Log } from "@quorumfs/core";
+import { type BucketId, bucketOfTwin, type Clock, type Disk, isTwinBucketId, type Log, pause } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ClusterView } from "../../cluster/cluster-view.js";
 import type { Jobs } from "../../jobs/jobs.js";
@@ -13,6 +13,7 @@ import type { ReplicaBuckets } from "../../vote/replica/replica-buckets.js";
 
 export interface DeletedBucketsOptions {
   readonly store: ClusterStore;
+  readonly disk: Pick<Disk, "isBacklogged">;
   readonly clock: Clock;
   readonly log: Log;
   readonly jobs: Jobs;
@@ -20,8 +21,10 @@ export interface DeletedBucketsOptions {
   readonly chunks: Pick<ChunkStore, "ownersIn" | "release">;
 }
 
+const backlogPollMs = 1000;
+
 /** Begins with a pass, because the previous process may have left rows. */
-export function dropDeletedBuckets({ buckets, chunks, store, jobs, clock, log }: DeletedBucketsOptions): void {
+export function dropDeletedBuckets({ buckets, chunks, store, disk, jobs, clock, log }: DeletedBucketsOptions): void {
   const job = jobs.get("deleted-buckets");
   /** Stored buckets that were neither in the view nor deleted at the last pass. */
   let unknown: readonly BucketId[] = [];
@@ -36,6 +39,7 @@ export function dropDeletedBuckets({ buckets, chunks, store, jobs, clock, log }:
       for await (const removed of buckets.drop(bucket, clock)) {
         rows += removed;
         await job.yieldToClients(signal);
+        while (disk.isBacklogged && !signal.aborted) await pause(clock, backlogPollMs, signal);
         if (signal.aborted) return false;
       }
       bucketsLeft -= 1;

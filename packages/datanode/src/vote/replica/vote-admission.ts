@@ -64,10 +64,10 @@ export class VoteAdmission {
   }
 
   #refusalByBucket(target: ReplicaTarget, request: ReplicaRequest): ReplicaReply | undefined {
+    if (request.kind !== "read" && request.kind !== "commit" && this.#options.isBacklogged?.())
+      return refused("resource_exhausted", "its volume is too full even for deletes; make room on it");
     if (request.kind !== "prepare" && request.kind !== "accept") return undefined;
     if (this.#options.batches.isFull) return refused("resource_exhausted", "too many votes are waiting for the disk");
-    if (this.#options.isBacklogged?.())
-      return refused("resource_exhausted", "its volume is too full even for deletes; make room on it");
     if (request.kind === "accept" && request.value.content.kind === "omitted") {
       return refused("invalid_argument", "the value has no content");
     }
