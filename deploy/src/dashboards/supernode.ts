@@ -57,6 +57,7 @@ export const supernode: Dashboard = {
         gauge("Failing snapshot schedules", "snapshot_schedules_failing", "short", "buckets"),
         {
           title: "Time until the authority ends",
+          quiet: true,
           kind: "lines",
           unit: "s",
           queries: [{ expr: `${metric("authority_expiry_time_seconds")} - time()`, legend: "left" }],
