@@ -1,3 +1,4 @@
+import { isatty } from "node:tty";
 import { connect } from "@quorumfs/client";
 import { installedVersion, openFilesMax, systemClock } from "@quorumfs/platform";
 import { openTracing, type Tracing } from "@quorumfs/service/tracing";
@@ -17,6 +18,8 @@ const interrupt = new AbortController();
 let signalExitCode = 130;
 // Set by a command that ends by itself after a signal, however long that takes.
 let isExitDelayed = false;
+// Node.js forgets that `nohup` has told it to ignore SIGHUP. But `nohup` also takes all streams off the terminal.
+const hasTerminal = [0, 1, 2].some(isatty);
 // Handle every signal that would end the process, so that unfinished files get removed.
 for (const [signal, code] of [
   ["SIGHUP", 129],
@@ -25,6 +28,7 @@ for (const [signal, code] of [
   ["SIGTERM", 143],
 ] as const) {
   process.on(signal, () => {
+    if (signal === "SIGHUP" && !hasTerminal) return;
     // A second signal means that the user does not want to wait.
     if (stopping.signal.aborted) process.exit(code);
     signalExitCode = code;

@@ -64,6 +64,18 @@ async function shell(line: string) {
   return { code, stdout, stderr };
 }
 
+test("a command without a terminal, as under nohup, outlives its session", async () => {
+  await client.put("files/followed", "first\n");
+  await using program = new Program(binary("client"), ["tail", "-f", "files/followed"], environment);
+  await program.said("first");
+  for (const line of ["second", "third"]) {
+    program.signal("SIGHUP");
+    await client.append("files/followed", `${line}\n`);
+    await program.said(line);
+  }
+  expect(program.stdout).toBe("first\nsecond\nthird\n");
+});
+
 test("a failed condition, a missing file and a bad name have distinct exit codes", async () => {
   await writeFile(at("notes.txt"), "Bring milk.\n");
   expect(await inProcess("put", at("notes.txt"), "files/notes.txt", "-o", "jsonl")).toMatchObject({ code: 0 });
@@ -140,9 +152,9 @@ describe("large files", () => {
     let ended = false;
     void program.ended.then(() => (ended = true));
     await waitUntil("the download has started or ended", () => ended || readdirSync(directory).length > 0);
-    program.signal("SIGHUP");
+    program.signal("SIGQUIT");
     // After the signal, the command gets half a second in which it may still finish.
-    expect([129, 0]).toContain((await program.ended).code);
+    expect([131, 0]).toContain((await program.ended).code);
     expect((await readdir(directory)).filter((name) => name !== "out")).toEqual([]);
     if (existsSync(target)) expect(same(await readFile(target), large)).toBe("same");
   });
