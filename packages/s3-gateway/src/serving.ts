@@ -49,7 +49,7 @@ export function servingOf(options: ServingOptions): Serving {
   const { region, encryptsByDefault } = config;
   const buckets = new BucketNames(fs, clock, shared.spread);
   const fanOuts = new FanOuts(limitCounts?.("batchKeys"));
-  const uploads = new UploadRecords(fs, fanOuts);
+  const uploads = new UploadRecords(fs);
   const honorsAcls = config.publicAcls === "honor";
   const settings = new SettingsCache({ fs, honorsAcls, file: options.settingsFile, clock, log });
   const parts = { fs, buckets, settings, uploads, fanOuts, clock, random, log };

@@ -47,12 +47,12 @@ export interface StoredPart {
 
 export class UploadRecords {
   readonly #fs: QuorumFs;
-  readonly #fanOuts: FanOuts;
+  /** Not those of the batches, which may all wait for a bucket without a quorum, and would hold up every completion. */
+  readonly #fanOuts = new FanOuts();
   #bucket: Promise<void> | undefined;
 
-  constructor(fs: QuorumFs, fanOuts = new FanOuts()) {
+  constructor(fs: QuorumFs) {
     this.#fs = fs;
-    this.#fanOuts = fanOuts;
   }
 
   async open(target: S3UploadTarget, upload: OpenUpload): Promise<void> {
