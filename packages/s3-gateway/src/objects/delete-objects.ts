@@ -121,7 +121,7 @@ async function remove(call: Call, entry: Entry, depth: number): Promise<RemovalR
   // entries for the same key need their own.
   const requestId = depth > 0 ? hash("md5", `${first.requestId} ${index}`) : first.requestId;
   const deadlineMs = clock.nowMs() + patienceMs;
-  /** Set once an attempt may have taken effect. The next one has the same request id, and so finds out. */
+  /** Set once an attempt may have taken effect. The next one has the same request id, like a client's retry. */
   let doubt: S3Error | undefined;
   for (let failures = 1; ; failures += 1) {
     const mutation = { requestId, mayHaveRun: first.mayHaveRun || doubt !== undefined };

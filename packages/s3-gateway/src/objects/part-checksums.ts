@@ -19,14 +19,18 @@ export interface FoundObject {
   readonly facts: ContentFacts;
 }
 
-/** Reads the part if its checksum is not stored. @throws S3Error `SlowDown` if the object has been replaced */
+/**
+ * Reads the part if its checksum is not stored, and the object's cannot be verified without it.
+ *
+ * @throws S3Error `SlowDown` if the object has been replaced
+ */
 export async function withChecksum(
   call: Call,
   { version, file, facts }: FoundObject,
   part: PartLocation,
 ): Promise<PartLocation> {
   const { checksum } = facts;
-  if (part.checksum || !checksum) return part;
+  if (part.checksum || checksum?.type !== "COMPOSITE") return part;
   await loadChecksum(checksum.algorithm);
   const check = ({ etag }: FileInfo): void => {
     if (etag !== file.etag) throw replacedError();

@@ -141,12 +141,10 @@ function rangeAnswer(call: Call, download: ReadResult, part: Partial<PartLocatio
   return { status: 206, headers, body: download.content ?? download };
 }
 
-/** SDKs ask for checksums by default. A part is read twice for one only if the object has none of its whole content. */
 async function requestedRangeWithChecksum(call: Call, object: FoundObject): Promise<PartLocation | undefined> {
   const range = await requestedRange(call, object.file, object.facts);
   if (range?.partsCount === undefined || !wantsChecksum(call)) return range;
-  const isWorthReading = object.facts.checksum?.type === "COMPOSITE" && range.length <= summedPartBytesMax;
-  return isWorthReading ? withChecksum(call, object, range) : range;
+  return range.length <= summedPartBytesMax ? withChecksum(call, object, range) : range;
 }
 
 /** Resolves the requested part or range. @throws S3Error `InvalidRange`, `InvalidPart` */

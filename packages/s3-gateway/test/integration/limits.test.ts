@@ -125,6 +125,14 @@ test("the last of 10,000 parts has its checksum", async () => {
   await expectLastParts(source, { Bucket: "files", Key: "parts" }, 10_000);
 });
 
+test("the parts of an object with a checksum of its whole content are listed without being read", async () => {
+  const checksum = { algorithm: "CRC32", type: "FULL_OBJECT", value: "AAAAAA==" };
+  const facts = { etag: `${hash("md5", "")}-1`, checksum, parts: [{ size: 1, count: 1 }] };
+  await source.fs.put("files/whole", "a", { attributes: ({ etag }) => attributeOfFacts(etag, facts) });
+  const request = { Bucket: "files", Key: "whole", ObjectAttributes: ["ObjectParts"] };
+  expect((await source.s3("GetObjectAttributes", request)).ObjectParts.Parts).toEqual([{ PartNumber: 1, Size: 1 }]);
+});
+
 test("an upload with more metadata entries than fit is refused before its first part", async () => {
   const upload = { Key, Metadata: Object.fromEntries(times(128, (at) => [at, "a"])) };
   await expect(source.s3("CreateMultipartUpload", upload)).rejects.toThrow("at most 128 attributes");
