@@ -94,10 +94,10 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     namedKeys: accepted,
     metricsPage,
     spread: async (change) => {
-      if (threads?.isEmpty === false) await Promise.all([buckets.untilSeen(change), threads.untilSeen(change)]);
+      if (threads?.isEmpty === false) await Promise.all([catchUp(change), threads.catchUp(change)]);
     },
   };
-  const { server, buckets, settings, uploads } = servingOf({
+  const { server, buckets, settings, uploads, catchUp } = servingOf({
     ...options,
     shared,
     instruments,

@@ -1,7 +1,7 @@
 /** What one thread of a gateway needs to answer requests on the connections that it is given. */
 import { hostname } from "node:os";
 import type { QuorumFs } from "@quorumfs/client";
-import { type Clock, type Log, parseIpRange, type Random, type TlsSource } from "@quorumfs/core";
+import { type Clock, type Log, noop, parseIpRange, type Random, type TlsSource } from "@quorumfs/core";
 import type { PrivateFile } from "@quorumfs/platform";
 import type { RefusalAudit } from "@quorumfs/security";
 import { refusalLogOf } from "./auth/refusal-log.js";
@@ -42,6 +42,8 @@ export interface Serving {
   readonly buckets: BucketNames;
   readonly settings: SettingsCache;
   readonly uploads: UploadRecords;
+  /** Waits until this thread goes by a change that another has made. Gives up without an error. */
+  readonly catchUp: (change: BucketChange) => Promise<void>;
 }
 
 export function servingOf(options: ServingOptions): Serving {
@@ -76,5 +78,10 @@ export function servingOf(options: ServingOptions): Serving {
       return handler.handle(exchange, port === "s3" ? sites.onS3Port(host) : sites.onWebsitePort(host));
     },
   });
-  return { server, buckets, settings, uploads };
+  const catchUp = async (change: BucketChange): Promise<void> => {
+    await buckets.untilSeen(change);
+    const bucket = buckets.find(change.name);
+    if (bucket) await settings.of(bucket).catch(noop);
+  };
+  return { server, buckets, settings, uploads, catchUp };
 }

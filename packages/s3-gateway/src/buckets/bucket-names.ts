@@ -4,7 +4,7 @@ import type { BucketInfo, QuorumFs } from "@quorumfs/client";
 import { S3Error } from "../s3-error.js";
 
 /** A change usually propagates within milliseconds, but may take a second under load. */
-const propagationMsMax = 5_000;
+export const propagationMsMax = 5_000;
 const pollEveryMs = 10;
 
 /** A bucket exists with at least this revision of its settings, or is gone. */

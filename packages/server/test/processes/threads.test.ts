@@ -167,12 +167,16 @@ describeWith(`node@${imageNode}`, "node@20.19")("a gateway's threads", () => {
     expect(reasons).toEqual(all.map(() => "InvalidAccessKeyId"));
   });
 
-  test("all know of a new bucket or policy before that is answered", async () => {
+  test("all know of a new bucket, policy or lifecycle rule before that is answered", async () => {
     const all = await oneToEachThread();
     await changeBesideBlocked(all[3], () => all[0].send("CreateBucket", { Bucket: "fresh" }));
     await all[3].send("PutObject", { Bucket: "fresh", Key: "a", Body: "a" });
     await changeBesideBlocked(all[3], () => all[0].send("PutBucketPolicy", allowAnybody("fresh")));
     for (const one of all) expect(await one.ask("/fresh/a")).toMatchObject({ status: 200 });
+    const Rules = [{ ID: "old", Status: "Enabled", Filter: { Prefix: "" }, Expiration: { Days: 9 } }];
+    await all[0].send("PutBucketLifecycleConfiguration", { Bucket: "fresh", LifecycleConfiguration: { Rules } });
+    for (const one of all)
+      expect((await one.send("HeadObject", { Bucket: "fresh", Key: "a" })).Expiration).toContain("old");
   });
 
   test("tell a listener of what another has written", async () => {
@@ -199,6 +203,17 @@ describeWith(`node@${imageNode}`, "node@20.19")("a gateway's threads", () => {
     await workload.ended;
     const { errors, verification } = JSON.parse(workload.stdout);
     expect([errors, verification.linearizable]).toEqual([{}, true]);
+  });
+
+  test("go on beside one that hangs, which is replaced when it holds up a change of keys", async () => {
+    const [hung, other] = await oneToEachThread();
+    writeFileSync(at("hung"), "");
+    await hung.ask(undefined, { "x-block-while": at("hung") });
+    await other.send("CreateBucket", { Bucket: "meanwhile" });
+    await Promise.all(Array.from({ length: 12 }, () => connection().ask()));
+    await fs.keys.create("bob", { allow: ["all:*"] });
+    await cluster.server.said(/s3.thread-failed.*does not take the new keys/);
+    await oneToEachThread();
   });
 
   test("all present a renewed certificate", async () => {

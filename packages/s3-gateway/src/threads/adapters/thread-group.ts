@@ -9,7 +9,7 @@
 import type { Socket } from "node:net";
 import { alignedMs, BackOff, type Clock, type Log, pause, QuorumError, type Random, routineOf } from "@quorumfs/core";
 import { linksForNewThread } from "@quorumfs/rpc";
-import type { BucketChange } from "../../buckets/bucket-names.js";
+import { type BucketChange, propagationMsMax } from "../../buckets/bucket-names.js";
 import type { InProgress } from "../../request-counts.js";
 import type { PortKind, S3Server } from "../../http/adapters/s3-server.js";
 import { connectionsToShed, nextScale, sampleEveryMs, scaleOf, type ThreadRange } from "../scaling.js";
@@ -93,16 +93,17 @@ export class ThreadGroup {
 
   /** @returns a promise of the connection's end; undefined if the main thread has to serve it */
   serve(socket: Socket, port: PortKind): Promise<void> | undefined {
-    return this.#serving.toSorted((a, b) => a.busyConnections - b.busyConnections)[0]?.serve(socket, port);
+    const answering = this.#serving.filter(({ isStalled }) => !isStalled);
+    return answering.toSorted((a, b) => a.busyConnections - b.busyConnections)[0]?.serve(socket, port);
   }
 
   /** Resolves when each thread goes by the present keys and certificates, or has ended. */
   async shareSecrets(): Promise<void> {
-    await this.#onAll(({ remote }) => remote.call("install", this.#options.secrets()));
+    await this.#onAll((thread) => thread.install(this.#options.secrets()));
   }
 
-  async untilSeen(change: BucketChange): Promise<void> {
-    await this.#onAll(({ remote }) => remote.call("untilSeen", change));
+  catchUp(change: BucketChange): Promise<void> {
+    return this.#askAll(({ remote }) => remote.call("catchUp", change), propagationMsMax);
   }
 
   /** Brings the metrics up to date. */
@@ -120,11 +121,11 @@ export class ThreadGroup {
     return Promise.allSettled(Array.from(this.#threads.values(), action));
   }
 
-  async #askAll(ask: (thread: Thread) => Promise<void>): Promise<void> {
+  async #askAll(ask: (thread: Thread) => Promise<void>, timeoutMs = answerTimeoutMs): Promise<void> {
     if (this.isEmpty) return;
     const answered = new AbortController();
     void this.#onAll(ask).then(() => answered.abort());
-    await pause(this.#options.clock, answerTimeoutMs, answered.signal);
+    await pause(this.#options.clock, timeoutMs, answered.signal);
   }
 
   #resize(count: number, main: MainThread): void {

@@ -6,11 +6,13 @@ import { commandScript } from "@quorumfs/platform";
 import type { InProgress } from "../../request-counts.js";
 import type { PortKind } from "../../http/adapters/s3-server.js";
 import type { Load } from "../scaling.js";
-import type { MainApi, News, ThreadApi, ThreadStart } from "./contract.js";
+import type { MainApi, News, Secrets, ThreadApi, ThreadStart } from "./contract.js";
 import { Remote } from "./remote.js";
 
 /** Samples, unlike a clock, do not run on while the whole process is paused. */
 const missedSamplesMax = 30;
+/** While one thread has not taken a change of keys, the next change reaches none. */
+const missedSamplesWithOldKeysMax = 5;
 /** Above the grace period of requests, and below the time that a role has for closing. */
 const closeTimeoutMs = 8000;
 
@@ -27,6 +29,7 @@ export class Thread {
   readonly #onNews: (news: News) => void;
   #idleConnections = 0;
   #missedSamples = 0;
+  #awaitedInstalls = 0;
   #failure: QuorumError | undefined;
 
   constructor(start: ThreadStart, { api, onNews }: { readonly api: MainApi; readonly onNews: (news: News) => void }) {
@@ -56,6 +59,21 @@ export class Thread {
     return this.connections - this.#idleConnections;
   }
 
+  /** Whether a sample was still unanswered when the next was due. */
+  get isStalled(): boolean {
+    return this.#missedSamples > 1;
+  }
+
+  /** Resolves when the thread can begin no request with earlier secrets. Never rejects. */
+  async install(secrets: Secrets): Promise<void> {
+    const installed = this.remote.call("install", secrets).catch((thrown: unknown) => this.#kill(thrown));
+    // Messages keep their order, so it gets this one before its first connection.
+    if (this.state === "starting") return;
+    this.#awaitedInstalls += 1;
+    await installed;
+    this.#awaitedInstalls -= 1;
+  }
+
   /** Resolves when the connection has closed, or the thread has ended. */
   async serve(socket: Socket, port: PortKind): Promise<void> {
     this.connections += 1;
@@ -69,6 +87,8 @@ export class Thread {
     this.#missedSamples += 1;
     if (this.#missedSamples > missedSamplesMax)
       return this.#kill(new QuorumError({ code: "unavailable", message: "it does not answer" }));
+    if (this.#awaitedInstalls > 0 && this.#missedSamples > missedSamplesWithOldKeysMax)
+      return this.#kill(new QuorumError({ code: "unavailable", message: "it does not take the new keys" }));
     const [load] = await Promise.all([this.remote.call("sampleLoad").catch(noop), this.collect()]);
     if (!load) return;
     this.#missedSamples = 0;
@@ -101,5 +121,7 @@ export class Thread {
     this.#failure ??= QuorumError.from(reason);
     this.state = "closing";
     void this.#worker.terminate();
+    // It runs no more of our code, but exits only after its last system call, which a disk may hold up for good.
+    this.remote.close(this.#failure);
   }
 }
