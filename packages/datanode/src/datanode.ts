@@ -158,7 +158,11 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       spare?.onDamage(key);
       maintain.integrity.onRecordDamage(key);
     },
-    beforeReplacingLost: spare && ((file) => spare.putBack(file)),
+    beforeReplacingLost: (file) => {
+      spare?.putBack(file);
+      const bucket = local.store.view.buckets.get(file.bucket);
+      if (bucket?.site && bucket.versioning) replica.repair.keepAsLostVersion(file);
+    },
     onVotesDurable: () => cluster.announceVotes(),
     changes: spare ?? changedBuckets,
     talliesOf: (request) => digests.talliesOf(request),

@@ -60,14 +60,17 @@ export function graftOf(epoch: number, preserved: readonly PreservedSpan[]): Pre
   return preserved.find(({ graft, from }) => graft && from === epoch);
 }
 
-/**
- * Makes a change keep what the snapshots show.
- *
- * @param file.survivors its preserved entries, if its head may have been lost or set back
- */
+interface ChangedFile {
+  readonly head: Value | undefined;
+  /** Its preserved entries, if its head may have been lost or set back. */
+  readonly survivors: readonly Value[];
+  readonly isHeadLost?: boolean;
+}
+
+/** Makes a change keep what the snapshots show. */
 export function withPreservation(
   plan: ChangePlan,
-  { head, survivors }: { readonly head: Value | undefined; readonly survivors: readonly Value[] },
+  { head, survivors, isHeadLost }: ChangedFile,
   snapshots: SnapshotEpochs,
 ): ChangePlan {
   if (plan.refusal) return plan;
@@ -86,6 +89,12 @@ export function withPreservation(
   const { kept, releasesChunks } = spansOf(head, snapshots);
   const preserved = [...kept, ...forgotten.filter((one) => !isReleased(one, snapshots))];
   if (shownHead) preserved.push(listedSpan(span, shownHead));
+  // A span without an entry is a gap. Without it, a restore would take the file for added, and delete it.
+  const unknown = {
+    from: Math.max(0, ...forgotten.flatMap(({ to, graft }) => (graft ? [] : to))),
+    to: snapshots.epoch,
+  };
+  if (isHeadLost && !isReleased(unknown, snapshots)) preserved.push(unknown);
   const make: Update["make"] = (ballot) => {
     const value = plan.update.make(ballot);
     const block = blockOf(value);

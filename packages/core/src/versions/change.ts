@@ -70,6 +70,8 @@ export interface History {
   readonly forbidden?: QuorumError | undefined;
   /** If the current version is purged: the newest older one. */
   readonly successor?: Value | undefined;
+  /** If the head is lost: what the next one needs to find the surviving versions by their ids. */
+  readonly olderNames?: Pick<VersionBlock, "aliasesBelow" | "nullId"> | undefined;
   readonly isSuspended: boolean;
   /** This cluster's id, if the bucket has had a second site. */
   readonly siteId?: string | undefined;
@@ -181,7 +183,7 @@ function plainWrite({ head, origin, nowMs }: History, { body, ...details }: NewV
 
 function newVersion(history: History, details: NewVersion): ChangePlan {
   if (history.isPlain) return plainWrite(history, details);
-  const { head, origin } = history;
+  const { head, origin, olderNames } = history;
   const { body, lock } = details;
   const before = blockOf(head);
   const modifiedAtMs = origin?.modifiedAtMs ?? history.nowMs;
@@ -203,11 +205,13 @@ function newVersion(history: History, details: NewVersion): ChangePlan {
       id,
       isNull: isSuspended || undefined,
       alias,
-      aliasesBelow: aliasesBelowOf(before, { id, hasAliases: alias !== undefined || (origin?.reservedIds ?? 0) > 0 }),
+      aliasesBelow:
+        olderNames?.aliasesBelow ??
+        aliasesBelowOf(before, { id, hasAliases: alias !== undefined || (origin?.reservedIds ?? 0) > 0 }),
       isMarker: body ? undefined : true,
       lock,
       revision: id,
-      nullId: isSuspended ? id : before.nullId,
+      nullId: isSuspended ? id : (olderNames ?? before).nullId,
       wasNullLocked: before.wasNullLocked ?? (origin && isSuspended && lock ? true : undefined),
       chunksRemovedAt: removesChunks ? id : lastRemovalOf(head),
       pending: removedId === undefined ? undefined : { kind: "remove", id: removedId },

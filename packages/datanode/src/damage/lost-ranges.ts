@@ -7,6 +7,7 @@
 import { Buffer } from "node:buffer";
 import type { BucketId, Disk, TableWrite } from "@quorumfs/core";
 import { joinedRanges, type LostRange, SealedTable } from "@quorumfs/storage";
+import { keyAfter } from "../store/chunks/row-range.js";
 import { prefixRange, wholeRange } from "../store/records/record-key.js";
 
 export const lostTable = "lost";
@@ -51,6 +52,17 @@ export class LostRanges {
     this.#ranges = joinedRanges([...this.#ranges, ...added]);
     const rows = this.#ranges.map(({ start, end }) => this.#table.write(keyOf(start), end ?? new Uint8Array()));
     return [...removals, ...rows];
+  }
+
+  /** Like {@link add}, for a key that no file can have, and so also while a replica is open. */
+  addKey(key: Buffer): readonly TableWrite[] {
+    if (this.has(key)) return [];
+    const [countBefore, end] = [this.#ranges.length, keyAfter(key)];
+    const ranges = joinedRanges([...this.#ranges, { start: key, end }]);
+    // There may be thousands, so the other rows are written again only if ranges have been joined.
+    if (ranges.length <= countBefore) return this.add([{ start: key, end }], undefined);
+    this.#ranges = ranges;
+    return [this.#table.write(keyOf(key), end)];
   }
 
   /** The writes that forget all ranges; call {@link clear} once they are durable. */

@@ -1,11 +1,20 @@
 import { Buffer } from "node:buffer";
-import { compareBallots, highestUnder, type Log, sameBallot, withContent } from "@quorumfs/core";
+import {
+  compareBallots,
+  entryPath,
+  highestUnder,
+  isTwinBucketId,
+  type Log,
+  sameBallot,
+  twinBucketId,
+  withContent,
+} from "@quorumfs/core";
 import type { LostRange } from "@quorumfs/storage";
 import { keyAfter, pageOf } from "../store/chunks/row-range.js";
 import { asBuffer } from "../store/records/as-buffer.js";
 import { nameOf } from "../store/records/file-name.js";
 import type { FileState } from "../store/records/file-state.js";
-import { type FileId, fileOfKey, pathOfKey, rawKey } from "../store/records/record-key.js";
+import { type FileId, fileOfKey, pathOfKey, rawKey, recordKey } from "../store/records/record-key.js";
 import type { ValuedRegister } from "../store/records/record.js";
 import type { ReplicaState } from "../vote/replica/replica-state.js";
 import { classifyPromise, classifyRow, type NodeFiles, type RowCondition } from "./classify.js";
@@ -59,6 +68,18 @@ export class ReplicaRepair {
     if (!state.holds(bucket, path) || !state.isOnlyCopy(state.partitionOf(bucket, path))) return false;
     const file = state.fileOf(bucket, path);
     return file.forgotten !== undefined || state.files.lacksContent(file);
+  }
+
+  /**
+   * Call before a vote replaces a lost head. Its version would then look purged, and a second site would purge the last
+   * copy. So it stays a gap among the file's older versions, at the id 0, which no entry has.
+   */
+  keepAsLostVersion({ bucket, path, key }: FileState): void {
+    const state = this.#state;
+    const { lost } = state.files;
+    if (isTwinBucketId(bucket) || lost.has(key.bytes) || !this.isLost({ bucket, path })) return;
+    const start = recordKey(twinBucketId(bucket), entryPath(path, 0)).bytes;
+    state.write(state.fileOf(bucket, path), lost.addKey(start));
   }
 
   /** From now on, a file without a record does not exist. No later one gets the version number of a lost one. */

@@ -205,19 +205,38 @@ export class VersionHistory {
   }
 
   /** What is preserved of a file for snapshots, whether its head lists it or not. Newest first, and without content. */
-  async preserved({ bucket, path, deadlineMs }: FileRequest, signal: CancelSignal): Promise<readonly Value[]> {
+  async preserved(file: FileRequest, signal: CancelSignal): Promise<readonly Value[]> {
     const entries: Value[] = [];
+    for await (const value of this.#intactEntries(file, signal)) {
+      // They sort before all versions.
+      if (!blockOf(value).original) break;
+      entries.push(value);
+    }
+    return entries;
+  }
+
+  /** What a lost head knew of the ids of its older versions. */
+  async survivingNames(
+    file: FileRequest,
+    signal: CancelSignal,
+  ): Promise<Pick<VersionBlock, "aliasesBelow" | "nullId">> {
+    let aliasesBelow: number | undefined;
+    for await (const value of this.#intactEntries(file, signal)) {
+      const block = blockOf(value);
+      if (block.original) continue;
+      aliasesBelow ??= block.aliasesBelow ?? 1;
+      if (block.isNull) return { aliasesBelow, nullId: block.id };
+    }
+    return { aliasesBelow };
+  }
+
+  async *#intactEntries({ bucket, path, deadlineMs }: FileRequest, signal: CancelSignal): AsyncGenerator<Value> {
     let query = { prefix: entryPrefix(path), delimiter: "", after: "", limit: entriesPerPage };
     do {
       const page = await this.#page({ bucket: twinOf(bucket), query, deadlineMs, skipsLost: true }, signal);
-      for (const { value } of page.files) {
-        // They sort before all versions.
-        if (!blockOf(value).original) return entries;
-        entries.push(value);
-      }
+      for (const { value } of page.files) yield value;
       query = { ...query, after: page.nextAfter };
     } while (query.after !== "");
-    return entries;
   }
 
   /** All else that has chunks of the file, with its manifest: older versions, and what is preserved for snapshots. */

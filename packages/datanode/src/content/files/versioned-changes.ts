@@ -339,6 +339,8 @@ export class VersionedChanges {
     const isSuspended = bucket.versioning === "suspended";
     const isPlain = !bucket.versioning;
     const forbidden = run.checkTarget?.(target);
+    const isHeadLost = run.replacesLost === true && !head;
+    const olderNames = isHeadLost && !isPlain ? await history.survivingNames(run, signal) : undefined;
     const planAt = (certainMs: number) =>
       planChange(change, {
         siteId: bucket.siteId,
@@ -346,6 +348,7 @@ export class VersionedChanges {
         target,
         forbidden,
         successor,
+        olderNames,
         isSuspended,
         isPlain,
         nowMs,
@@ -358,7 +361,7 @@ export class VersionedChanges {
     }
     if (!bucket.snapshots) return { plan, target };
     const survivors = run.replacesLost || this.#options.isAtRisk(run) ? await history.preserved(run, signal) : [];
-    return { plan: withPreservation(plan, { head, survivors }, bucket.snapshots), target };
+    return { plan: withPreservation(plan, { head, survivors, isHeadLost }, bucket.snapshots), target };
   }
 
   async #shownBy({ epoch, name }: Snapshot, run: RunningChange, head: Value | undefined): Promise<Value | undefined> {

@@ -108,6 +108,30 @@ export const walkStories = {
       assert.equal(await it.read("box/c"), "old");
     }),
 
+  "a restore keeps what was written in place of a lost file": () =>
+    withBox({}, async (it) => {
+      const { fs } = it;
+      await fs.snapshots.create("box", { name: "s" });
+      await lose(it, ["b", "d"], { keepsNames: true });
+      await fs.put("box/c", "rescued");
+      await assert.rejects(fs.snapshots.restore("box", "s"), { ...corrupt, message: /"c" may be missing/ });
+      assert.equal(await it.read("box/c"), "rescued");
+
+      for (const path of paths) await fs.delete(`box/${path}`);
+      await fs.snapshots.delete("box", "s");
+      await it.world.sleep(15_000);
+      await fs.buckets.delete("box");
+    }),
+
+  "older versions keep their ids below one that replaces a lost head": () =>
+    withBox({}, async (it, writeAll) => {
+      await it.fs.buckets.setSettings("box", { versioning: "enabled" });
+      await writeAll("new");
+      await lose(it, ["b", "d"], { keepsNames: true });
+      await it.fs.put("box/c", "rescued");
+      await assert.doesNotReject(it.fs.stat("box/c", { versionId: "null" }));
+    }),
+
   "a deleted snapshot frees the other files at once, and a lost one when that is accepted": () =>
     withBox({}, async (it, writeAll) => {
       const { volume } = it.node(1);

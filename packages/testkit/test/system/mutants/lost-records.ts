@@ -99,6 +99,9 @@ const ofRecords = Object.entries(patches).map(([story, [file, find, replace]]): 
 
 const ofWalks = byStory({
   "a listing names each gap once": [["a gap is named", `${records}/range-reader.ts`, "gaps.add(gap);", ""]],
+  "a restore keeps what was written in place of a lost file": [
+    ["a lost head is a gap in its snapshots", "core/src/snapshots/preservation.ts", "isHeadLost && ", "false && "],
+  ],
   "a restore brings back the rest of a snapshot": [
     ["a gap deletes nothing", "client/src/snapshots/diff.ts", " && !gaps.mayHide(path)", ""],
   ],

@@ -17,6 +17,9 @@ export const mutants = byStory({
   "a version that replaces a lost one arrives, and the copy keeps both": [
     ["a gap purges nothing", histories, "(isIncomplete = true)", "undefined"],
   ],
+  "a damaged record is overwritten unnoticed, and the copy keeps its version": [
+    ["a replaced head stays a gap", "datanode/src/damage/replica-repair.ts", "lost.addKey(start)", "[]"],
+  ],
   "a snapshot that has arrived keeps a file that the source has lost since": [
     ["a gap rejects no snapshot", "connectors/src/site/snapshots.ts", "gaps?.mayHide(path)", "false"],
   ],

@@ -28,6 +28,28 @@ export const lossStories = {
     },
   ),
 
+  "a damaged record is overwritten unnoticed, and the copy keeps its version": story(
+    { bucket: { versioning: "enabled" } },
+    async (a, b) => {
+      await a.write({ old: "lost" });
+      await b.equals(a);
+      await lose(a, ["n", "p"], { keepsNames: true });
+      const heal = a.cutFrom(b);
+      await a.write({ old: "again" });
+      await a.write({ old: "last" });
+      await a.node(1).stop();
+      await a.restart(1);
+      heal();
+      await a.world.sleep(15_000);
+      assert.deepEqual([await b.read("box/old"), (await b.versions()).length], ["last", 4]);
+      await acceptLoss(a);
+      for (const { versionId } of await a.versions()) await a.fs.stat("box/old", { versionId });
+      await b.fs.sites.follow("box");
+      await b.equals(a);
+      assert.deepEqual(await b.kept(), ["lost"]);
+    },
+  ),
+
   "a snapshot that has arrived keeps a file that the source has lost since": story({}, async (a, b) => {
     await a.snapshot("one");
     await a.write({ old: "new" });
