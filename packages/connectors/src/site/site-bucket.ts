@@ -217,7 +217,7 @@ export class SiteBucket extends ClusterVersions {
   }
 
   /** Saves a version for the operator, under a name that no other version has. A marker becomes an empty file. */
-  async setAside(copy: Copy): Promise<void> {
+  async setAside(copy: Copy, snapshot?: string): Promise<void> {
     const { cluster, name, call } = this.options;
     const { key, id, hash, attributes, isMarker } = copy;
     const modifiedAt = dateOf(copy.modifiedMs);
@@ -236,7 +236,7 @@ export class SiteBucket extends ClusterVersions {
     await ensureBucket(this.options, keptBucket);
     if (await unlessMissing(cluster.stat(kept, options))) return;
     if (isMarker) return void (await cluster.put(kept, "", { ...options, ciphertext: true }));
-    const { body } = await this.read(copy);
+    const { body } = await this.read(copy, snapshot);
     await consuming(body, () => cluster.put(kept, body, { ...options, ...storedAs(copy) }));
   }
 }

@@ -12,6 +12,7 @@ import {
   type SourceSnapshots,
 } from "@quorumfs/core";
 import { consuming } from "@quorumfs/platform";
+import { rethrowUnlessCorrupt } from "../backup/repository.js";
 import { inParallel } from "../in-parallel.js";
 import { type Copy, isCopyOf } from "../history/version.js";
 import { sideBySide } from "../side-by-side.js";
@@ -125,8 +126,17 @@ export class SnapshotCopy {
     const same = (await confirm()).list.find((one) => one.id === original.id && one.name === original.name);
     if (!same) throw new QuorumError({ code: "not_found", message: "it was deleted meanwhile" });
     if (first.done) return same;
+    if (own.has(original)) await this.#setAsideDifferences(name);
     await own.reject(name);
     throw new QuorumError({ code: "corrupt", message: `its copy differs in ${first.value[0]}, and is made again` });
+  }
+
+  /** A source that has given up a lost head no longer knows that its snapshot had the file, so it names no gap. */
+  async #setAsideDifferences(name: string): Promise<void> {
+    const { target, parallel } = this.#options;
+    await inParallel(this.#differences(name, [name]), { parallel }, async ([, [, copy]]) => {
+      if (copy) await target.setAside(copy, name).catch(rethrowUnlessCorrupt);
+    });
   }
 
   /** The paths in which the first of `copies` differs from the original. With `gaps`, not the lost ones. */

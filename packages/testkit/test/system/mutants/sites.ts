@@ -20,6 +20,9 @@ export const mutants = byStory({
   "a damaged record is overwritten unnoticed, and the copy keeps its version": [
     ["a replaced head stays a gap", "datanode/src/damage/replica-repair.ts", "lost.addKey(start)", "[]"],
   ],
+  "a snapshot's file is set aside if the source has lost every trace of it": [
+    ["a rejected snapshot loses no file", "connectors/src/site/snapshots.ts", "if (copy) await", "if (false) await"],
+  ],
   "a snapshot that has arrived keeps a file that the source has lost since": [
     ["a gap rejects no snapshot", "connectors/src/site/snapshots.ts", "gaps?.mayHide(path)", "false"],
   ],

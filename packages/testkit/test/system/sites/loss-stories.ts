@@ -50,6 +50,17 @@ export const lossStories = {
     },
   ),
 
+  "a snapshot's file is set aside if the source has lost every trace of it": story({}, async (a, b) => {
+    await a.snapshot("one");
+    await a.write({ old: "new" });
+    await b.equals(a);
+    for (const inTwin of [false, true]) await lose(a, ["n", "p"], { inTwin });
+    await acceptLoss(a);
+    await b.fs.sites.follow("box");
+    await b.caughtUp();
+    assert.deepEqual(await b.kept(), ["new", "old"]);
+  }),
+
   "a snapshot that has arrived keeps a file that the source has lost since": story({}, async (a, b) => {
     await a.snapshot("one");
     await a.write({ old: "new" });
