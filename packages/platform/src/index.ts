@@ -68,6 +68,7 @@ export {
   sealChecksums,
   sealedAttributeOf,
   unwrapForCustomer,
+  storedMarkOf,
   unwrapWithNamedKey,
   wrapForCustomer,
   encryptedPartsMax,

@@ -16,7 +16,7 @@ import {
   s3EnvelopeAttribute,
   Semaphore,
 } from "@quorumfs/core";
-import { objectKeyBytes, type WriteIdentity } from "@quorumfs/platform";
+import { isOtherAttempt, objectKeyBytes, storedMarkOf } from "@quorumfs/platform";
 import { AccessServiceService } from "@quorumfs/proto";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
@@ -37,6 +37,13 @@ interface KeyCall {
   readonly encryption?: string | undefined;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
+}
+
+interface Attempt {
+  readonly requestId: Uint8Array;
+  /** Absent for parts that were described without their hashes. */
+  readonly contentHash?: Uint8Array;
+  readonly envelope: string;
 }
 
 interface DataKeysOptions {
@@ -190,25 +197,43 @@ export class DataKeys {
    * A repeated write succeeds if an earlier attempt has. Their ciphertexts always differ, so no DataNode can tell
    * whether they had the same content.
    *
-   * @param file as the write has returned it
+   * @param file as the write has returned it. That has the attempt's own envelope if the attempt has taken effect, and
+   * also if the file has changed since an earlier one did.
    * @throws QuorumError `invalid_argument` if they had not; `unknown_outcome`
    */
-  async requireSameContent(file: FileInfo, write: WriteIdentity, call: KeyCall): Promise<void> {
-    const { name, bucket, path, versionId } = file;
-    const request = { bucket, path, versionId, ...write };
-    const { differs } = await this.#ask(AccessServiceService.compareWrite, request, call).catch((cause: unknown) => {
-      const { code, message } = QuorumError.from(cause);
-      // A SuperNode of 0.6.0 lacks this call.
-      if (code === "internal") return { differs: false };
+  async requireSameContent(file: FileInfo, attempt: Attempt, call: KeyCall): Promise<void> {
+    const { name } = file;
+    const differs = await this.#differs(file, attempt, call).catch((cause: unknown) => {
+      const { message } = QuorumError.from(cause);
       throw new QuorumError({
         code: "unknown_outcome",
-        message: `cannot tell whether ${name} has the content of this attempt or of an earlier one (${message}); repeat it`,
-        details: { requestId: toHex(write.requestId) },
+        message: `cannot tell whether ${name} has the content of this attempt or of an earlier one (${message}); read it, or write it with a new id`,
+        details: { requestId: toHex(attempt.requestId) },
         cause,
       });
     });
     if (differs)
       throw invalidArgument(`an earlier write with this id has stored other content as ${name}; use a new id`);
+  }
+
+  async #differs(file: FileInfo, { requestId, contentHash, envelope }: Attempt, call: KeyCall): Promise<boolean> {
+    const { bucket, path, versionId } = file;
+    const isOfEarlierAttempt = file.attributes[s3EnvelopeAttribute] !== envelope;
+    if (!contentHash || !storedMarkOf(file)) {
+      if (isOfEarlierAttempt) throw invalidArgument("one of them has no hash of its content");
+      return false;
+    }
+    const write = { requestId, contentHash };
+    try {
+      return (await this.#ask(AccessServiceService.compareWrite, { bucket, path, versionId, ...write }, call)).differs;
+    } catch (thrown) {
+      if (QuorumError.from(thrown).code !== "internal") throw thrown;
+      // A SuperNode of 0.6.0 lacks this call, but gives the data key to a caller that may read.
+      if (!isOfEarlierAttempt) return false;
+      const key = await this.open(file, call);
+      if (!key) throw thrown;
+      return isOtherAttempt(file, key.dataKey, write);
+    }
   }
 
   /** @throws QuorumError `permission_denied` */

@@ -1,5 +1,6 @@
 import { expect, jest, test } from "@jest/globals";
 import { QuorumError, silentLog } from "@quorumfs/core";
+import { writeMarkOf } from "@quorumfs/platform";
 import { DataKeys } from "../../src/keys/data-keys.js";
 
 const call = { timeoutMs: 0 };
@@ -51,11 +52,25 @@ test.each([
   await expect(keys.create("files/a", call)).rejects.toMatchObject({ code: "permission_denied" });
 });
 
-test("a repeated write whose content cannot be compared has an unknown outcome", async () => {
+const dataKey = new Uint8Array(32);
+const attemptOf = (content) => ({ requestId: new Uint8Array(16), contentHash: Buffer.from(content), envelope: "own" });
+const mark = writeMarkOf(dataKey, attemptOf("first"));
+
+test.each([
+  ["without a leader", "unknown_outcome", { mark, answers: ["unavailable"] }],
+  ["after an attempt that has left no mark", "unknown_outcome", { answers: [{ differs: false }] }],
+  ["under a leader of 0.6.0", "ok", { mark, answers: ["internal", { dataKey }] }],
+  ["there, with other content", "invalid_argument", { mark, content: "other", answers: ["internal", { dataKey }] }],
+  ["there, by a mere writer", "unknown_outcome", { mark, answers: ["internal", "permission_denied"] }],
+])("a repeated write %s ends with %s", async (_, expected, { answers, content = "first", ...sealed }) => {
   const { keys, ask } = setUp();
-  ask.mockRejectedValue(new QuorumError({ code: "unavailable", message: "no leader" }));
-  const comparing = keys.requireSameContent({ name: "files/a" }, { requestId: new Uint8Array(16) }, call);
-  await expect(comparing).rejects.toMatchObject({ code: "unknown_outcome" });
+  for (const answer of answers) {
+    if (typeof answer === "string") ask.mockRejectedValueOnce(new QuorumError({ code: answer, message: answer }));
+    else ask.mockResolvedValueOnce(answer);
+  }
+  const file = { name: "files/a", attributes: { "s3:envelope": "earlier", "s3:sealed": JSON.stringify(sealed) } };
+  const failure = await keys.requireSameContent(file, attemptOf(content), call).catch(({ code }) => code);
+  expect(failure ?? "ok").toBe(expected);
 });
 
 test("internal buckets need no key, nor does SSE-S3 on encrypted disks", async () => {

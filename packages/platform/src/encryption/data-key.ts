@@ -63,10 +63,16 @@ export function writeMarkOf(dataKey: Uint8Array, { requestId, contentHash }: Wri
   return `${keyedHashOf(dataKey, requestId)}.${keyedHashOf(dataKey, contentHash)}`;
 }
 
+/** Undefined for a file from a gateway, or from a client of 0.6.0. */
+export function storedMarkOf({ attributes }: Pick<EncryptedFile, "attributes">): string | undefined {
+  const { mark } = jsonFieldsOf(attributes[s3SealedAttribute]);
+  return typeof mark === "string" ? mark : undefined;
+}
+
 /** Whether a write with this request id has stored the file, with other content. */
 export function isOtherAttempt(file: EncryptedFile, dataKey: Uint8Array, write: WriteIdentity): boolean {
-  const { mark } = jsonFieldsOf(file.attributes[s3SealedAttribute]);
-  const isSameRequest = typeof mark === "string" && mark.startsWith(keyedHashOf(dataKey, write.requestId));
+  const mark = storedMarkOf(file);
+  const isSameRequest = mark?.startsWith(keyedHashOf(dataKey, write.requestId)) === true;
   return isSameRequest && mark !== writeMarkOf(dataKey, write);
 }
 

@@ -21,6 +21,7 @@ import {
   QuorumError,
   withPlaintextSize,
 } from "@quorumfs/core";
+import { storedMarkOf } from "@quorumfs/platform";
 import { attributesOf, mutationOf } from "../../files/mutation-request.js";
 import type { ByteSink, ByteSource, FileContent, PutResult } from "../../model/file.js";
 import type { AppendOptions } from "../../options.js";
@@ -313,7 +314,9 @@ class Append {
     const vote = async (): Promise<PutResult> => {
       const plain = this.#putOptions(base);
       const renewed = await dataKeys.renew(name, key, this.#scope);
-      const attributes = attributesOf(encryptedAttributes(Object.fromEntries(plain.attributes), renewed, parts));
+      // The put that began the file may still be repeated.
+      const mark = base.current && storedMarkOf(base.current.file);
+      const attributes = attributesOf(encryptedAttributes(Object.fromEntries(plain.attributes), renewed, parts, mark));
       const options = { ...plain, attributes };
       if (stored instanceof Uint8Array) return calls.put(name, { body: { kind: "inline", bytes: stored }, ...options });
       // A hash cannot be taken back to before the merged parts. Each segment has its tag instead.

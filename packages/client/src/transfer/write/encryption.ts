@@ -8,7 +8,6 @@ import {
   partsKeyOf,
   plaintextBytesIn,
   sealedAttributeOf,
-  type WriteIdentity,
   writeMarkOf,
 } from "@quorumfs/platform";
 import type { FoundFile } from "../../files/file-calls.js";
@@ -124,13 +123,13 @@ async function putUnderKey(
         typeof attributes === "function"
           ? attributes({ size: part.size, etag: toHex(write().contentHash) })
           : Object.fromEntries(attributes);
-      return encryptedAttributes(wanted, key, [part], write());
+      return encryptedAttributes(wanted, key, [part], writeMarkOf(key.dataKey, write()));
     },
   };
   const result = await putContent(context, name, ciphertext, { options: stored, lifetime });
   const mayBeEarlier = options.mutation.mayHaveRun || result.file.attributes[s3EnvelopeAttribute] !== key.envelope;
   if (options.requestId !== undefined && !options.ownUpload && mayBeEarlier)
-    await dataKeys.requireSameContent(result.file, write(), options);
+    await dataKeys.requireSameContent(result.file, { ...write(), envelope: key.envelope }, options);
   return { ...result, file: withPlaintextSize(result.file) };
 }
 
@@ -193,9 +192,8 @@ export function encryptedAttributes(
   { [s3FactsAttribute]: _checksums, ...wanted }: FileInfo["attributes"],
   { dataKey, envelope }: FileKey,
   parts: readonly EncryptedPart[],
-  write?: WriteIdentity,
+  mark: string | undefined,
 ): Record<string, string> {
-  const mark = write && writeMarkOf(dataKey, write);
   return { ...wanted, [s3EnvelopeAttribute]: envelope, ...sealedAttributeOf(partsKeyOf(dataKey), { parts, mark }) };
 }
 

@@ -13,6 +13,7 @@ import {
   noop,
   parseFileName,
   QuorumError,
+  s3EnvelopeAttribute,
   withPlaintextSize,
 } from "@quorumfs/core";
 import {
@@ -22,6 +23,7 @@ import {
   objectKeyBytes,
   plaintextBytesIn,
   streamingHash,
+  writeMarkOf,
 } from "@quorumfs/platform";
 import { ContentProof } from "@quorumfs/security";
 import { attributesOf, lockOf, mutationOf } from "../../files/mutation-request.js";
@@ -42,7 +44,7 @@ import type { Uploads } from "../../quorumfs.js";
 import { ownerOf, type TransferContext } from "../context.js";
 import { fetchInventory } from "./inventory.js";
 import { batchesOf } from "./repair.js";
-import { completeUpload, extentsOfParts } from "./complete.js";
+import { completeUpload, etagOfParts, extentsOfParts } from "./complete.js";
 import { Content } from "./content.js";
 import {
   checkOwnParts,
@@ -263,10 +265,13 @@ async function completeEncrypted(
   const attributes = (content: StoredContent) => {
     const wanted =
       typeof call.attributes === "function" ? call.attributes(content) : Object.fromEntries(call.attributes);
-    return encryptedAttributes(wanted, key, sizes, write);
+    return encryptedAttributes(wanted, key, sizes, write && writeMarkOf(dataKey, write));
   };
   const result = await completeUpload(context, scope, parts, { ...call, ciphertext: true, attributes });
-  if (write) await dataKeys.requireSameContent(result.file, write, call);
+  const { etag, attributes: stored } = result.file;
+  const hasTheseParts = stored[s3EnvelopeAttribute] !== key.envelope && etag === toHex(etagOfParts(parts));
+  const attempt = { requestId: scope.upload, ...write, envelope: key.envelope };
+  if (!hasTheseParts) await dataKeys.requireSameContent(result.file, attempt, call);
   return { ...result, file: withPlaintextSize(result.file) };
 }
 
