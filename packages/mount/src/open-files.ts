@@ -202,6 +202,9 @@ export class OpenFiles {
   ): Promise<void> {
     const start = offset ?? inode.size;
     checkSize(start + bytes.length);
+    // An exclusive creation, as under `set -C`, has only shown that an empty file is accepted.
+    if (offset === 0 && inode.size === 0 && !inode.isRemoved && this.#context.remote.lacksKeys)
+      throw new SystemError("EACCES");
     await this.#freeScratchSpace(inode, call);
     // An append is stored at once, so earlier changes, such as a truncation, must be stored before it.
     if (offset === undefined && inode.isDirty) {

@@ -77,6 +77,12 @@ export class Remote {
     this.#cluster = options.cluster;
   }
 
+  /** Whether content must be encrypted, and this client gets no key for it. Empty files are still stored. */
+  get lacksKeys(): boolean {
+    const encryption = this.#cluster.buckets.encryptionOf(this.#options.bucket);
+    return encryption?.isRequired === true && encryption.obstacle !== undefined;
+  }
+
   /** `bucket/path`. The root of a bucket keeps its metadata in the file `/`, as with s3fs. */
   nameOf(path: string): string {
     return `${this.#options.bucket}/${this.#options.prefix + path || "/"}`;

@@ -37,6 +37,8 @@ interface Figures {
   readonly quota?: Space | undefined;
   /** That of the fullest DataNode, which may refuse chunks long before the others do. */
   readonly leastFreeBytes: number;
+  /** Deleted content, which DataNodes free only as an upload needs its room. */
+  readonly reclaimableBytes?: number;
   readonly keepsReplaced?: boolean;
 }
 
@@ -115,7 +117,11 @@ export class Room {
   }
 
   get #spareBytes(): number {
-    return this.#figures.disks.freeBytes - this.#unsentBytes * overheadFactor - marginBytes;
+    const { disks, reclaimableBytes = 0 } = this.#figures;
+    // A running upload needs no such credit: the figures show what really gives way to it.
+    const waitingBytes = this.#sum(({ uploadBytes, sentBytes }) => (sentBytes === 0 ? uploadBytes : 0));
+    const creditBytes = Math.min(reclaimableBytes, waitingBytes * overheadFactor);
+    return disks.freeBytes + creditBytes - this.#unsentBytes * overheadFactor - marginBytes;
   }
 
   #sum(bytesOf: (demand: Demand) => number): number {
@@ -174,5 +180,6 @@ function disksOf(status: ClusterStatus, cost: number): Figures | undefined {
   const freeBytes = loads.reduce((sum, load) => sum + load.diskFreeBytes, 0) * share;
   const usedBytes = loads.reduce((sum, load) => sum + load.diskUsedBytes, 0) * share;
   const leastFreeBytes = Math.min(...loads.map((load) => load.diskFreeBytes));
-  return { disks: { totalBytes: usedBytes + freeBytes, freeBytes }, leastFreeBytes };
+  const reclaimableBytes = loads.reduce((sum, load) => sum + load.reclaimableBytes, 0) * share;
+  return { disks: { totalBytes: usedBytes + freeBytes, freeBytes }, leastFreeBytes, reclaimableBytes };
 }

@@ -75,7 +75,10 @@ function start() {
   /** Failures that neither the request nor the cluster explains. */
   const bugs: unknown[] = [];
   const session = new Session({
-    cluster: new Proxy(cluster, { get: (_, method) => cluster[method] ?? (() => refusal("permission_denied")) }),
+    cluster: new Proxy(
+      { ...cluster, buckets: { encryptionOf() {} } },
+      { get: (all, method) => all[method] ?? (() => refusal("permission_denied")) },
+    ),
     channel: { send: (parts) => replies.push(Buffer.concat(parts)), sendInBackground: async () => {} },
     scratch: { create: () => ({ write() {}, read() {}, truncate() {}, close() {} }), keep: async () => "" },
     scratchBytesMax: 2 ** 20,

@@ -47,9 +47,8 @@ function share(options = {}) {
 /** A client that records which of its methods are called. */
 function recording() {
   const calls = [];
-  const get =
-    (target, name) =>
-    (...args) => (name !== "watch" && calls.push(name), target[name](...args));
+  const get = (target, name) =>
+    name === "buckets" ? target.buckets : (...args) => (name !== "watch" && calls.push(name), target[name](...args));
   return { calls, cluster: new Proxy(client, { get }) };
 }
 
@@ -92,7 +91,7 @@ describe("two mounts of one folder", () => {
       name.endsWith("/bad")
         ? Promise.reject(new QuorumError({ code: "unavailable", message: "no copy" }))
         : client.open(name, options);
-    const get = (target, name) => (name === "open" ? open : target[name].bind(target));
+    const get = (target, name) => (name === "open" ? open : (target[name].bind?.(target) ?? target[name]));
     const { a, b } = share({ cluster: new Proxy(client, { get }) });
     for (const name of ["good", "bad"]) await a.writeFile(name, name);
     await b.text("good");
@@ -296,7 +295,7 @@ describe("two mounts of one folder", () => {
 
 /** A client whose method `name` is replaced. */
 const intercepting = (name, method) =>
-  new Proxy(client, { get: (target, key) => (key === name ? method : target[key].bind(target)) });
+  new Proxy(client, { get: (target, key) => (key === name ? method : (target[key].bind?.(target) ?? target[key])) });
 
 describe("when the cluster refuses writes", () => {
   /** A folder with the file `latest`. Puts fail while `disk.isFull`, but copies do not, as those of empty files may not. */
@@ -304,7 +303,9 @@ describe("when the cluster refuses writes", () => {
     const disk = { isFull: false };
     const full = new QuorumError({ code: "resource_exhausted", message: "full", details: { storageFull: true } });
     const get = (target, name) =>
-      disk.isFull && ["put", "checkPut"].includes(name) ? () => Promise.reject(full) : target[name].bind(target);
+      disk.isFull && ["put", "checkPut"].includes(name)
+        ? () => Promise.reject(full)
+        : (target[name].bind?.(target) ?? target[name]);
     const { a, b } = share({ cluster: new Proxy(client, { get }) });
     await a.writeFile("latest", "good");
     return { a, b, disk };
@@ -374,12 +375,12 @@ describe("when the cluster refuses writes", () => {
   });
 
   /** A client whose DataNodes report this much room, less what `put` has sent. */
-  function withRoom(roomBytes) {
+  function withRoom(roomBytes, reclaimableBytes = 0) {
     const disk = { sentBytes: 0 };
     const methods = {
       async status() {
         const status = await client.status();
-        const load = { diskUsedBytes: 0, diskFreeBytes: roomBytes - disk.sentBytes };
+        const load = { diskUsedBytes: 0, diskFreeBytes: roomBytes - disk.sentBytes, reclaimableBytes };
         // All but one are down, which takes no room away.
         const nodes = Array.from({ length: status.replicas }, (_, at) => ({
           role: "active",
@@ -398,7 +399,7 @@ describe("when the cluster refuses writes", () => {
     };
     return {
       disk,
-      ...share({ cluster: new Proxy(client, { get: (all, key) => methods[key] ?? all[key].bind(all) }) }),
+      ...share({ cluster: new Proxy(client, { get: (all, key) => methods[key] ?? all[key].bind?.(all) ?? all[key] }) }),
     };
   }
 
@@ -409,6 +410,12 @@ describe("when the cluster refuses writes", () => {
     expect(disk.sentBytes).toBeGreaterThanOrEqual(4 * MiB);
     expect(await outcome(a.write(file, 13 * MiB, Buffer.alloc(4 * MiB)))).toBe("ENOSPC");
     expect([await outcome(a.close(file)), await b.readdir("")]).toEqual(["ENOSPC", []]);
+  });
+
+  test("a file that is uploaded only at its close may count on the room of deleted content", async () => {
+    const { a } = withRoom(6 * MiB, 2 * MiB);
+    const file = await a.open("image", "w");
+    expect([await outcome(a.write(file, 2 * MiB, "x")), await outcome(a.close(file))]).toEqual(["ok", "ok"]);
   });
 
   test("df shows a quota, and a write beyond it fails, unless it replaces as much", async () => {

@@ -272,6 +272,8 @@ testWithMount("auto-encryption outlasts a leader without keys, until a command e
   await machine.server.said(/kms.flag-missing/);
   await bucket.ways.console.logIn();
   for (const way of ways) await bucket.perform(way, "write", "new", "keys");
+  const shell = spawnSync("bash", ["-Cc", 'echo lost >"$0"', `${bucket.mountPoint}/exclusive`], { encoding: "utf8" });
+  expect(shell.stderr).toContain("Permission denied");
   const doctor = await run("doctor", "--no-disk");
   expect(doctor.out).toContain("auto-encryption, but the leading SuperNode has no named keys");
   expect(doctor.code).not.toBe(0);
