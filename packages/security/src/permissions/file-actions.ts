@@ -47,7 +47,7 @@ export type TagCheck = (
  * Authorizes an operation within a session exactly like the equivalent standalone call.
  *
  * @param isVersioned whether versioning was ever enabled in a bucket
- * @returns the rest of the decision, if that depends on tags
+ * @returns the rest of the decision, if that depends on the tags or the envelope of a stored version
  * @throws QuorumError `permission_denied`
  */
 export function requireFileAccess(
@@ -60,7 +60,8 @@ export function requireFileAccess(
   const undecided: ActionRequest[] = [];
   const admit = (request: ActionRequest): void => {
     if (may(principal, request)) return;
-    requireAction(principal, { existing: "later", ...request });
+    const keepsEnvelope = operation.$case === "changeVersion" && request.action === "s3:PutObject";
+    requireAction(principal, { existing: "later", isPartial: keepsEnvelope, ...request });
     undecided.push(request);
   };
   for (const request of actionsOf(operation)) {
@@ -91,13 +92,19 @@ function tagCheckOf(principal: Principal | undefined, requests: readonly ActionR
     // A caller that may list a file may know that it is missing.
     if (!version && may(caller, { action: "s3:ListBucket", bucket, path })) return undefined;
     try {
-      for (const request of requests)
-        requireAction(caller, withExistingTags(request, version?.attributes.get(s3TagsAttribute)));
+      for (const request of requests) requireAction(caller, withFactsOf(version?.attributes, request));
       return undefined;
     } catch (thrown) {
       return QuorumError.from(thrown);
     }
   };
+}
+
+/** A restore and new attributes keep the version's envelope, so a policy that demands one goes by that. */
+function withFactsOf(attributes: ReadonlyMap<string, string> | undefined, request: ActionRequest): ActionRequest {
+  const tagged = request.existing ? request : withExistingTags(request, attributes?.get(s3TagsAttribute));
+  if (request.action !== "s3:PutObject" || !attributes?.has(s3EnvelopeAttribute)) return tagged;
+  return { ...tagged, facts: { ...request.facts, ...encryptionFactsOf(attributes) } };
 }
 
 /** Keeps the bucket's policy that holds now. A later one may not have arrived yet when the operation ends. */

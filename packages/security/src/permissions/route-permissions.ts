@@ -129,8 +129,8 @@ export const routePermissions = {
   "/quorumfs.v1.AccessService/SetAccessKey": operate,
   "/quorumfs.v1.AccessService/SetAccessKeyEnabled": operate,
   "/quorumfs.v1.AccessService/WatchAccessKeys": { nodes: ["gateway", "datanode"] },
-  // As for a chunk: conditions on tags and the like are decided with the put itself.
   "/quorumfs.v1.AccessService/EndAutoEncryption": operate,
+  // As for a chunk: conditions on tags and the like are decided with the put itself.
   "/quorumfs.v1.AccessService/CompareWrite": {
     actions: ({ bucket, path }) => [{ action: "s3:PutObject", bucket, path, isPartial: true }],
   },

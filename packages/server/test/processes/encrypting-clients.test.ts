@@ -193,9 +193,29 @@ test.each(["kms", "aes"])("a repeat with other content is refused in %s, also fo
     await expect(store(name, randomBytes(medium.length))).rejects.toThrow("has stored other content");
     await expectStored(name, medium);
     expect((await store(name, medium)).file.version).toBe(version);
+    await fs.append(name, "more");
+    await expect(store(name, randomBytes(medium.length))).rejects.toThrow("has stored other content");
     await fs.put(name, "overwritten");
     expect((await store(name, medium)).file.version).toBe(version);
   }
+});
+
+test("a policy that demands a key admits the restore and new attributes of just the versions with one", async () => {
+  await fs.buckets.create("strict");
+  await fs.buckets.setSettings("strict", { versioning: "enabled" });
+  const [plain, encrypted] = [await keyless.put("strict/a", "plain"), await fs.put("strict/a", "secret")];
+  const Condition = { StringNotEquals: { "s3:x-amz-server-side-encryption": "aws:kms" } };
+  const Statement = [deny("s3:PutObject", arn("strict/*"), { Principal: "*", Condition })];
+  await fs.buckets.setSettings("strict", { policy: JSON.stringify({ Version: "2012-10-17", Statement }) });
+  const { client } = await userWith("restorer", "all:strict");
+  for (const change of [
+    ({ versionId }) => client.restore("strict/a", { versionId }),
+    ({ versionId }) => client.setAttributes("strict/a", { owner: "ann" }, { versionId }),
+  ]) {
+    await change(encrypted.file);
+    await expect(change(plain.file)).rejects.toMatchObject(denied);
+  }
+  expect(await textOf(client.get("strict/a"))).toBe("secret");
 });
 
 test("a mere writer keeps the key of a file, and learns nothing else about it", async () => {
