@@ -200,6 +200,12 @@ test.each(["kms", "aes"])("a repeat with other content is refused in %s, also fo
   }
 });
 
+test("a resumed put of a small plain file with other content is refused", async () => {
+  const options = { requestId: newId(), resume: true };
+  for (const content of ["first", "first"]) await keyless.put("auto/small", content, options);
+  await expect(keyless.put("auto/small", "other", options)).rejects.toThrow("has stored other content");
+});
+
 test("a policy that demands a key admits the restore and new attributes of just the versions with one", async () => {
   await fs.buckets.create("strict");
   await fs.buckets.setSettings("strict", { versioning: "enabled" });

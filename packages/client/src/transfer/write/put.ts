@@ -4,6 +4,7 @@ import {
   conditionFailed,
   extentsBytes,
   inlineBytesMax,
+  invalidArgument,
   keepingEnvelope,
   parseFileName,
   QuorumError,
@@ -56,7 +57,7 @@ export function putBytes(
   const { mutation, lock, hasUnusedChunks, timeoutMs, signal, tracer } = options;
   const etag = sha256(bytes);
   const attributes = attributesToCommit(options, { size: bytes.length, etag });
-  return calls.put(name, {
+  const putting = calls.put(name, {
     body: { kind: "inline", bytes, etag },
     attributes,
     lock,
@@ -65,6 +66,12 @@ export function putBytes(
     timeoutMs,
     signal,
     tracer,
+  });
+  if (!options.resume) return putting;
+  // A DataNode compares chunks with those of an earlier attempt, but no content within a record.
+  return putting.then((result) => {
+    if (result.file.etag === toHex(etag)) return result;
+    throw invalidArgument(`an earlier write with this id has stored other content as ${name}; use a new id`);
   });
 }
 
