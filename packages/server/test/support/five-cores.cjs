@@ -12,7 +12,10 @@ if (isMainThread) {
     load: (url, context, next) => {
       const loaded = next(url, context);
       if (!url.includes("/server/dist/bundle/")) return loaded;
-      return { ...loaded, source: String(loaded.source).replace(/spareSamples\s*<\s*\w+/, "spareSamples<3") };
+      const source = String(loaded.source).replace(/spareSamples\s*<\s*\w+/, "spareSamples<3");
+      if (process.env.TEST_BUSY) return { ...loaded, source };
+      // The waves start threads even for a single connection.
+      return { ...loaded, source: source.replace(/usefulMax\s*=/, "$&range.max||") };
     },
   });
 }

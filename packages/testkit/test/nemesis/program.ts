@@ -15,13 +15,14 @@ interface ProcessResult {
   readonly stderr: string;
 }
 
+/** @param launcher the command line up to and including Node.js */
 export function run(
   args: string,
   signalOnOutput?: { readonly text: string; readonly signal: NodeJS.Signals },
-  launcher: readonly string[] = [],
+  launcher: readonly string[] = [process.execPath],
 ) {
   return new Promise<ProcessResult>((resolve, reject) => {
-    const [command, ...rest] = [...launcher, process.execPath, program, ...args.split(" ")];
+    const [command, ...rest] = [...launcher, program, ...args.split(" ")];
     const child = spawn(command, rest, { stdio: ["ignore", "pipe", "pipe"] });
     let [stdout, stderr] = ["", ""];
     let signalled = false;
@@ -60,7 +61,7 @@ export async function survive(flags: string): Promise<NemesisReport> {
 }
 
 /** Runs `daily` or `network`. @returns the names of the steps that have passed */
-export async function passedIn(command: string, launcher: readonly string[] = []): Promise<readonly string[]> {
+export async function passedIn(command: string, launcher?: readonly string[]): Promise<readonly string[]> {
   const { code, stdout, stderr } = await run(`${command} --seed ${seed}`, undefined, launcher);
   if (code !== 0) throw new Error(`nemesis exited with ${code}:\n${stderr}`);
   return Object.keys(JSON.parse(stdout).passed);
