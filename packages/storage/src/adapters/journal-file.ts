@@ -1,7 +1,7 @@
 import { closeSync, constants, fdatasync, fstatSync, fsyncSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { noop } from "@quorumfs/core";
-import { alignedBuffer } from "@quorumfs/platform";
+import { alignedBuffer, volumeSpace } from "@quorumfs/platform";
 import { isMissing, systemCodeOf } from "../content/system-error.js";
 import { BlockingCalls } from "../blocking-calls.js";
 import { frameAlign } from "../journal/frame.js";
@@ -52,6 +52,7 @@ type Segments = readonly [number, number];
  * truncated, because overwriting allocated blocks needs no metadata update.
  */
 export class JournalFile {
+  readonly #directory: string;
   readonly #files: Segments;
   /** The same files opened for direct I/O, and the aligned buffer used to write them. */
   #direct: { readonly files: Segments; readonly buffer: Uint8Array } | undefined;
@@ -65,6 +66,7 @@ export class JournalFile {
 
   constructor(directory: string, options: JournalOptions & { readonly ballast?: HoleBallast } = {}) {
     const { mayBlock = false, isSuspect = () => false, directIo = false, isOnlyCopy = () => false } = options;
+    this.#directory = directory;
     this.#isOnlyCopy = isOnlyCopy;
     this.#isSuspect = isSuspect;
     this.#blocking = mayBlock && usesDsync ? new BlockingCalls() : undefined;
@@ -84,6 +86,15 @@ export class JournalFile {
   /** Whether appending `bytes` would overflow the current segment. */
   wouldFill(bytes: number): boolean {
     return this.#offset > labelBytes && this.#offset + bytes > segmentBytes;
+  }
+
+  /** Whether a frame of this size would need blocks that neither the volume nor a ballast has. */
+  lacksRoomFor(bytes: number): boolean {
+    // One more block may hold its parity.
+    const growthBytes = this.#offset + bytes + frameAlign - this.#fileBytes[this.#current];
+    if (growthBytes <= 0) return false;
+    const { freeBytes, totalBytes } = volumeSpace(this.#directory);
+    return totalBytes > 0 && freeBytes < growthBytes + growthMarginBytes && !this.#ballast?.bytes;
   }
 
   /**

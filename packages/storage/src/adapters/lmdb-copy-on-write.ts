@@ -28,15 +28,18 @@ export function bytesOfRows(writes: Writes): number {
  * which later aborts the process.
  *
  * @param file.hasHoles then it needs new blocks on any file system
+ * @param options.areAdjacent whether the rows are known to share their pages
  * @throws QuorumError `resource_exhausted`
  */
 export function checkRoomToOverwrite(
   file: { readonly directory: string; readonly hasHoles: boolean },
   writes: Writes,
+  { areAdjacent } = { areAdjacent: false },
 ): void {
   const { directory, hasHoles } = file;
   if (!hasHoles && !isCopyOnWrite(directory)) return;
-  const bytes = writes.reduce((sum, { value }) => sum + (value?.length ?? 0), transactionBytesMin);
+  const rowBytesMin = hasHoles && !areAdjacent ? rowBytes : 0;
+  const bytes = writes.reduce((sum, { value }) => sum + Math.max(rowBytesMin, value?.length ?? 0), transactionBytesMin);
   const { freeBytes, totalBytes } = volumeSpace(directory);
   if (freeBytes >= bytes || totalBytes === 0) return;
   throw new QuorumError({ code: "resource_exhausted", message: "its volume is full; make room on it" });

@@ -255,7 +255,9 @@ class JournaledDisk implements Disk, Rewritable {
 
   #apply(writes: readonly TableWrite[]): Promise<void> {
     const bytes = frameBytes(writes);
-    return this.#journal.wouldFill(bytes) ? this.#appendToNextSegment(writes, bytes) : this.#append(writes, bytes);
+    // On a full volume, an early checkpoint lets the journal reuse the blocks that it has.
+    const isAtEnd = this.#journal.wouldFill(bytes) || this.#journal.lacksRoomFor(bytes);
+    return isAtEnd ? this.#appendToNextSegment(writes, bytes) : this.#append(writes, bytes);
   }
 
   async #appendToNextSegment(writes: readonly TableWrite[], bytes: number): Promise<void> {
@@ -345,7 +347,10 @@ class JournaledDisk implements Disk, Rewritable {
         this.#log?.warn("store.waiting-for-room", { directory: this.#directory });
         this.#backlogBytes = transactionBytesMin + bytesOfRows(this.#layers.flatMap((layer) => [...writesOf(layer)]));
       }
-      await sleep(roomPollMs);
+      // Each attempt leaves an encrypted store more rows to write.
+      const freeBytes = () => volumeSpace(this.#directory).freeBytes;
+      do await sleep(roomPollMs);
+      while (!this.#closing && freeBytes() < transactionBytesMin);
     }
   }
 

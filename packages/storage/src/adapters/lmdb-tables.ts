@@ -179,7 +179,8 @@ export class LmdbTables implements Tables {
   async apply(writes: readonly LmdbWrite[], { movesRows } = { movesRows: false }): Promise<void> {
     this.#beginWrite();
     const checked = this.#prepare(writes, "unless cold") ?? (await this.#fetchAndPrepare(writes));
-    checkRoomToOverwrite({ directory: this.#directory, hasHoles: this.ballast.hasHoles }, writes);
+    const file = { directory: this.#directory, hasHoles: this.ballast.hasHoles };
+    checkRoomToOverwrite(file, writes, { areAdjacent: movesRows });
     this.openForWriting(writes.map(({ table }) => table));
     try {
       await this.#lmdb.root.batch(() => (movesRows ? this.#putAllOrAbort(checked) : this.#putAll(checked)));

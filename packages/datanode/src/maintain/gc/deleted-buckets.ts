@@ -4,7 +4,7 @@
  * So each node removes its own, on the proof of the bucket's tombstone in the view. It retires the bucket's chunks too,
  * such as the parts of uploads that were never completed.
  */
-import { type BucketId, bucketOfTwin, type Clock, type Disk, isTwinBucketId, type Log, pause } from "@quorumfs/core";
+import { type BucketId, bucketOfTwin, type Clock, type Disk, isTwinBucketId, type Log } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ClusterView } from "../../cluster/cluster-view.js";
 import type { Jobs } from "../../jobs/jobs.js";
@@ -13,7 +13,7 @@ import type { ReplicaBuckets } from "../../vote/replica/replica-buckets.js";
 
 export interface DeletedBucketsOptions {
   readonly store: ClusterStore;
-  readonly disk: Pick<Disk, "isBacklogged">;
+  readonly disk: Pick<Disk, "isBacklogged" | "space">;
   readonly clock: Clock;
   readonly log: Log;
   readonly jobs: Jobs;
@@ -21,7 +21,8 @@ export interface DeletedBucketsOptions {
   readonly chunks: Pick<ChunkStore, "ownersIn" | "release">;
 }
 
-const backlogPollMs = 1000;
+/** Removing rows takes room before it frees any, and the last of it belongs to the deletes of clients. */
+const freeBytesMin = 2 ** 20;
 
 /** Begins with a pass, because the previous process may have left rows. */
 export function dropDeletedBuckets({ buckets, chunks, store, disk, jobs, clock, log }: DeletedBucketsOptions): void {
@@ -35,12 +36,12 @@ export function dropDeletedBuckets({ buckets, chunks, store, disk, jobs, clock, 
     unknown = absent.filter((id) => !isDeleted(view, id));
     bucketsLeft = absent.length - unknown.length;
     for (const bucket of absent.filter((id) => isDeleted(view, id))) {
+      if (lacksRoom(disk)) break;
       let rows = 0;
       for await (const removed of buckets.drop(bucket, clock)) {
         rows += removed;
         await job.yieldToClients(signal);
-        while (disk.isBacklogged && !signal.aborted) await pause(clock, backlogPollMs, signal);
-        if (signal.aborted) return false;
+        if (signal.aborted || lacksRoom(disk)) return false;
       }
       bucketsLeft -= 1;
       job.count({ items: 1 });
@@ -50,7 +51,7 @@ export function dropDeletedBuckets({ buckets, chunks, store, disk, jobs, clock, 
       await chunks.release(owner);
       if (signal.aborted) return false;
     }
-    return true;
+    return bucketsLeft === 0;
   };
   const worker = job.worker({ work });
   job.watch(() => ({ items: bucketsLeft }));
@@ -58,6 +59,11 @@ export function dropDeletedBuckets({ buckets, chunks, store, disk, jobs, clock, 
     const hasLostBucket = [...previous.buckets.keys()].some((id) => !view.buckets.has(id));
     if (hasLostBucket || unknown.some((id) => isDeleted(view, id))) worker.wake();
   });
+}
+
+function lacksRoom(disk: DeletedBucketsOptions["disk"]): boolean {
+  const { freeBytes, totalBytes } = disk.space();
+  return disk.isBacklogged === true || (totalBytes > 0 && freeBytes < freeBytesMin);
 }
 
 function isDeleted(view: ClusterView, id: BucketId): boolean {

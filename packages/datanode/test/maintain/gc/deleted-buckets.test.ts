@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, expect, test } from "@jest/globals";
+import { afterEach, beforeEach, expect, jest, test } from "@jest/globals";
 import { bucketId, twinBucketId } from "@quorumfs/core";
 import { Bucket } from "@quorumfs/proto";
 import { encodePromise } from "../../../src/store/records/promise-row.js";
@@ -55,6 +55,18 @@ test("the rows of a bucket go once the view has its tombstone, and not for its a
   expect([0, 1, 2].map((index) => rowsOf(files, index))).toEqual([0, 0, 0]);
   expect(rowsOf(other)).toBe(otherRows);
   expect(cluster.fatal).toEqual([]);
+});
+
+test("on a full volume, the rows wait until there is room", async () => {
+  const rows = rowsOf(files);
+  await removeBucket();
+  const space = jest.spyOn(cluster.disks[0], "space").mockReturnValue({ freeBytes: 0, totalBytes: 2 ** 40 });
+  cluster.superNode.publish({ tombstones });
+  await cluster.clock.advance(1000);
+  expect(rowsOf(files)).toBe(rows);
+  space.mockRestore();
+  await cluster.clock.advance(10_000);
+  expect(rowsOf(files)).toBe(0);
 });
 
 test("a start removes what an earlier run has left, also of older versions, but no row with a damaged key", async () => {

@@ -1,0 +1,71 @@
+/** Writes that need more blocks than another program has left on the volume. */
+import { rmSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "@jest/globals";
+import { silentLog } from "@quorumfs/core";
+import { volumeSpace } from "@quorumfs/platform";
+import { waitUntil } from "@quorumfs/test-support";
+import { smallVolume, testOnVolume } from "@quorumfs/test-support/disks";
+import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
+
+const range = (length: number) => Array.from({ length }, (_, index) => index);
+
+function storeOnVolume() {
+  const volume = smallVolume({ bytes: 32 * 2 ** 20 });
+  const [directory, other] = [join(volume.path, "store"), join(volume.path, "other")];
+  const events: string[] = [];
+  const log = { ...silentLog, warn: (event: string) => void events.push(event) };
+  let disk = openLmdbDisk({ directory, log, settleMs: 10 });
+  const keyOf = (index: number) => Buffer.from(String(index).padStart(6));
+  return {
+    directory,
+    events,
+    count: () => disk.table("rows").count(),
+    write: (indexes: readonly number[], value?: Buffer) =>
+      disk.commit(indexes.map((index) => ({ table: disk.table("rows"), key: keyOf(index), value }))),
+    async restart(settleMs = 10) {
+      await disk.close();
+      disk = openLmdbDisk({ directory, log, settleMs });
+    },
+    leaveFree: (bytes: number) => writeFileSync(other, Buffer.alloc(volumeSpace(directory).freeBytes - bytes)),
+    makeRoom: () => rmSync(other),
+    [Symbol.asyncDispose]: () => disk.close().finally(() => volume.remove()),
+  };
+}
+
+testOnVolume("a journal that cannot grow reuses its blocks", async () => {
+  await using store = storeOnVolume();
+  const journalBytes = () => Math.min(...[0, 1].map((one) => statSync(join(store.directory, `journal-${one}`)).size));
+  // This also leaves free pages in the tables.
+  while (journalBytes() < 100_000) await store.write(range(100), Buffer.alloc(1000));
+  await store.restart(3_600_000);
+  await store.write(range(100).slice(2));
+  await store.restart(3_600_000);
+  store.leaveFree(0);
+  for (const _ of range(500)) await store.write([0]);
+  store.makeRoom();
+  await store.restart();
+  expect(store.count()).toBe(1);
+});
+
+testOnVolume("a store with holes waits until there is room for the page of each deleted row", async () => {
+  await using store = storeOnVolume();
+  const write = async (count: number, value?: Buffer) => {
+    for (const step of range(count / 500)) {
+      const indexes = range(500).map((index) => 500 * step + index);
+      await store.write(indexes, value);
+      await store.restart();
+    }
+  };
+  await write(12_000, Buffer.alloc(1000));
+  await write(4000);
+  await waitUntil("it has a ballast", () => statSync(join(store.directory, "ballast")).size > 0);
+  await store.restart();
+  store.leaveFree(400_000);
+  await store.write(range(500).map((index) => 4000 + 16 * index));
+  await waitUntil("a checkpoint waits", () => store.events.includes("store.waiting-for-room"));
+  store.makeRoom();
+  await store.write([4001]);
+  await store.restart();
+  expect(store.count()).toBe(7499);
+});
