@@ -160,6 +160,10 @@ testOnLinux(
     await server.said(/^ready /m);
     await transferObjects();
     expect(await children()).toHaveLength(1);
+    // The child holds none of the stores that the server has open.
+    const openFiles = spawnSync("ls", ["-l", `/proc/${(await children())[0]}/fd`], { encoding: "utf8" }).stdout;
+    expect(openFiles).toContain("socket:");
+    expect(openFiles).not.toContain("control/data.mdb");
     expect(await localConnections()).toBeGreaterThan(0);
   },
 );

@@ -1,4 +1,5 @@
 /** How a child process learns of its parent. */
+import { closeSync, existsSync, readdirSync, readlinkSync } from "node:fs";
 import { noop } from "@quorumfs/core";
 import type { MessageChannelEnd } from "../messages.js";
 
@@ -9,6 +10,21 @@ export const waitForParentVariable = "QUORUMFS_WAIT_FOR_PARENT";
 
 export function hasParent(): boolean {
   return process.env[exitWithParentVariable] === "1";
+}
+
+/**
+ * LMDB lets children inherit its file. Once the parent has replaced that by a smaller copy, they would keep all its
+ * blocks in use. Call this before the process opens a store of its own. Works only on Linux.
+ */
+export function closeInheritedStores(): void {
+  const directory = "/proc/self/fd";
+  for (const name of existsSync(directory) ? readdirSync(directory) : []) {
+    try {
+      if (/\/data\.mdb( \(deleted\))?$/.test(readlinkSync(`${directory}/${name}`))) closeSync(Number(name));
+    } catch {
+      // It has been closed meanwhile, as that of the listing has.
+    }
+  }
 }
 
 /**

@@ -8,7 +8,7 @@ import { Cleanup } from "../cleanup.js";
 import { type Guest, guestOf } from "../guest.js";
 import { closeTimeoutMs as closeTimeoutMsDefault } from "../host.js";
 import { type Launch, linkOf, onlyRole, type Values } from "../messages.js";
-import { followParent, hasParent } from "./parent.js";
+import { closeInheritedStores, followParent, hasParent } from "./parent.js";
 import { SignalWatch } from "./signal-watch.js";
 import { conserveMemory } from "./thread-memory.js";
 
@@ -66,6 +66,7 @@ export async function runBinary<S extends Settings, Config>(binary: Binary<S, Co
     if (error instanceof Error && error.stack) Reflect.set(error, "stack", withSourceLines(error.stack));
   });
   conserveMemory();
+  closeInheritedStores();
   // Until the service is up there is nothing to shut down gracefully, so a signal exits at once.
   const signalWatch = new SignalWatch(binary.name);
   const channel = followParent(() => signalWatch.stop("its parent process has ended"));
