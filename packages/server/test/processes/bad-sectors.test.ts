@@ -16,6 +16,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   truncateSync,
@@ -83,11 +84,12 @@ const bytesOf = (text: string, length: number) =>
 const draw = (text: string, below: number) => bytesOf(text, 4).readUInt32LE() % below;
 const range = (length: number) => Array.from({ length }, (_, index) => index);
 
-/** The files in the snapshot `before`. Every other one was deleted after it. */
+/** The files in the snapshot `before`. */
 const pictured: Stored[] = range(20).map((index) => ({
   name: `pictured/object-${index}`,
   content: bytesOf(`pictured ${index}`, 300 * (index + 1)),
 }));
+const deletedSinceSnapshot = pictured.filter((_, index) => index % 2 === 0);
 
 let home: string;
 let port: number;
@@ -148,7 +150,7 @@ async function fill(admin: QuorumFs): Promise<Stored[]> {
   await admin.buckets.create("pictured");
   await Promise.all(pictured.map(({ name, content }) => admin.put(name, content)));
   await admin.snapshots.create("pictured", { name: "before" });
-  await Promise.all(pictured.filter((_, index) => index % 2 === 0).map(({ name }) => admin.delete(name)));
+  await Promise.all(deletedSinceSnapshot.map(({ name }) => admin.delete(name)));
   const put = async (name: string, bytes: number) => {
     const content = bytesOf(`${name} ${bytes}`, bytes);
     written.set(name, [...(written.get(name) ?? []), content]);
@@ -280,7 +282,10 @@ async function rescue(machine: Machine, { live, intact, withBackup }: Rescue): P
   const expectNamed = await restoreSnapshot();
   const lacking = await lackingIn(admin, pictured);
   expect(lacking.length).toBeLessThanOrEqual(unreadable.length);
-  expectNamed(lacking);
+  // A restore does not read the files that are unchanged. If their content is damaged, the report names them.
+  const reported: string[] = [];
+  for await (const { kind, name } of admin.recovery.report()) if (kind === "unreadable") reported.push(name);
+  expectNamed(lacking.filter((one) => deletedSinceSnapshot.includes(one) || !reported.includes(one.name)));
 
   expect(await runAsUser(home, ["recover", "finish", "--yes"])).toMatchObject({ code: 0 });
   if (lacking.length > 0) await restoreSnapshot();
@@ -349,6 +354,14 @@ async function salvagedOf(stored: readonly Stored[], flags: readonly string[]): 
   return [...saved, ...pictured.filter(({ content }) => hashes.has(hashOf(content)))];
 }
 
+async function withoutJournal<Result>(action: () => Promise<Result>): Promise<Result> {
+  const moves = ["journal-0", "journal-1"].map((name) => [inVolume(`datanode/records/${name}`), join(home, name)]);
+  for (const [path, aside] of moves) renameSync(path, aside);
+  const result = await action();
+  for (const [path, aside] of moves) renameSync(aside, path);
+  return result;
+}
+
 /** At 90 %, this leaves too little room for a second store with its journal. */
 const volumeBytes = 160 * 2 ** 20;
 
@@ -405,12 +418,14 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
   ) {
     try {
       const saved = salvagedEarlier ?? (await salvagedOf(stored, flags()));
+      const inTables = mayHitOnlyValues ? await withoutJournal(() => salvagedOf(stored, flags())) : saved;
       await using machine = await start(flags());
       const lost = await lossesOf(machine, stored, isKilled);
       const live = stored.filter(({ content }) => content);
       const served = live.filter((one) => !lost.includes(one));
-      const isCured = !mayHitOnlyValues || machine.server.stderr.includes("store.rebuilding");
-      await rescue(machine, { live, withBackup, intact: isCured ? [...new Set([...saved, ...served])] : served });
+      const isRebuilt = machine.server.stderr.includes("store.rebuilding");
+      const owed = saved.filter((one) => isRebuilt || inTables.includes(one));
+      await rescue(machine, { live, withBackup, intact: [...new Set([...owed, ...served])] });
       return { lost, saved };
     } catch (error) {
       throw Object.assign(error as Error, { message: `SEED=${seed}, ${damage}\n${error.message}` });
