@@ -297,13 +297,14 @@ async function rescue(machine: Machine, { live, intact, withBackup }: Rescue): P
 /** Copies a store's file as a slow `tar` would: a quarter at a time, while objects are added between the others. */
 async function tornCopyOf(path: string, admin: QuorumFs): Promise<Buffer> {
   const copy = readFileSync(path);
-  for (const quarter of [1, 2, 3]) {
+  // It stalls after the meta pages, since LMDB reuses a page only some commits later.
+  for (const [step, quarter] of [0, 0, 0, 1, 2, 3].entries()) {
     const metaPages = () => readFileSync(path).subarray(0, 2 * pageBytes);
     const before = metaPages();
-    const names = range(30).map((index) => `plain/object-${draw(`torn ${quarter} ${index}`, 340)}-added`);
+    const names = range(30).map((index) => `plain/object-${draw(`torn ${step} ${index}`, 340)}-added`);
     await Promise.all([...new Set(names)].map((name) => admin.put(name, bytesOf(name, 500))));
     await waitUntil("the tables have changed", () => !metaPages().equals(before));
-    const from = Math.floor((quarter * copy.length) / 4 / pageBytes) * pageBytes;
+    const from = Math.max(2, Math.floor((quarter * copy.length) / 4 / pageBytes)) * pageBytes;
     readFileSync(path).copy(copy, from, from);
   }
   return copy;
