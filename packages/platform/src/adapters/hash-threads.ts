@@ -23,10 +23,13 @@ export interface StreamingHash extends Disposable {
   digest(): Buffer | Promise<Buffer>;
 }
 
-/** Below this, waking another thread costs more than it saves. */
-const threadedBytesMin = 256 * 1024;
-/** The main thread cannot feed more than four. Each takes about 10 MiB. */
-const threadsMax = isMemoryScarce || isOneOfSeveral || cores === 1 ? 0 : Math.min(4, cores);
+/**
+ * Below this, waking another thread costs more than it saves. Where several threads serve, small uploads are spread over
+ * the cores already, and only a large one gains by being hashed beside its transfer.
+ */
+const threadedBytesMin = (isOneOfSeveral ? 2048 : 256) * 1024;
+/** One thread cannot feed more than four, and one of several needs one for each algorithm. Each takes about 10 MiB. */
+const threadsMax = isMemoryScarce || cores === 1 ? 0 : Math.min(isOneOfSeveral ? 2 : 4, cores);
 /** Bounds the copies that wait for a thread. What it reads in place is bounded by its owners. */
 const copiedBytesMax = 4 * 2 ** 20;
 /** A smaller copy counts as this much, or a body in tiny pieces would queue millions of jobs. */

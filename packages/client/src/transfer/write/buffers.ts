@@ -12,7 +12,7 @@ import type { Lifetime } from "../lifetime.js";
 export const uploadBytesMax = withinMemoryLimit(6) * chunkBytesMax;
 export const stragglingBytesMax = uploadBytesMax / 2;
 /** More, for the chunks that wait for a hash thread. There are no such threads while memory is scarce. */
-const hashingBytesMax = isMemoryScarce ? 0 : 5 * chunkBytesMax;
+const hashingBytesMax = isMemoryScarce ? 0 : withinMemoryLimit(5) * chunkBytesMax;
 // Small files get small buffers, so that more of them can be in flight.
 const capacities = [16, 8, 4, 2, 1].map((share) => chunkBytesMax / share);
 // A replica counts as slow once it lags by this much.
