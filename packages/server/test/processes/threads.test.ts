@@ -149,6 +149,23 @@ describeWith(`node@${imageNode}`, "node@20.19")("a gateway's threads", () => {
     expect(await fs.gateways.list()).toHaveLength(1);
   });
 
+  test("never serve a damaged block, and let the DataNode know of it", async () => {
+    const one = connection();
+    const Body = randomBytes(3_000_000);
+    await one.send("PutObject", { Key: "damaged", Body });
+    const files = readdirSync(`${cluster.directory}/data/datanode/chunks`, { recursive: true, withFileTypes: true });
+    const paths = files.filter((file) => file.isFile()).map((file) => join(file.parentPath, file.name));
+    const path = paths.find((candidate) => readFileSync(candidate).includes(Body.subarray(0, 32)));
+    writeFileSync(path, readFileSync(path).fill(0, 2_500_000, 2_500_100));
+
+    const pieces = [];
+    const { Body: stream } = await one.send("GetObject", { Key: "damaged" });
+    await expect(stream.forEach((piece) => void pieces.push(piece))).rejects.toThrow("aborted");
+    const received = Buffer.concat(pieces);
+    expect(received.equals(Body.subarray(0, received.length))).toBe(true);
+    await cluster.server.said(/chunk.damaged/);
+  });
+
   test("all know of a deleted key before that is confirmed, and their refusals are audited", async () => {
     const all = await oneToEachThread();
     await fs.buckets.create("audited", { audit: "all" });

@@ -21,7 +21,7 @@ export interface ChunkStreamOptions {
 /** Reads a byte range of one chunk from one replica. */
 export class ChunkStream {
   readonly #options: ChunkStreamOptions;
-  readonly #stream: Duplex<ReadChunkRequest, ReadChunkResponse>;
+  #stream: Duplex<ReadChunkRequest, ReadChunkResponse>;
   readonly #blockCheck: BlockCheck;
   #position: number;
   /** How much of the next piece has been counted as progress. */
@@ -34,31 +34,47 @@ export class ChunkStream {
   hasBegun = false;
 
   constructor(options: ChunkStreamOptions) {
-    const { peer, owner, piece, span, clock } = options;
-    const { upload, index } = piece;
+    const { peer, piece, span, clock } = options;
     this.#options = options;
     this.#blockCheck = new BlockCheck(piece, span);
     this.#position = span.offset;
     this.sentAtMs = clock.nowMs();
     this.lastProgressAtMs = this.sentAtMs;
     peer.pendingReadBytes += span.end - span.offset;
+    this.#stream = this.#ask({ isFirst: true });
+  }
+
+  /** A DataNode in this process leaves the check to us at first. After damage it is asked again, so that it notices. */
+  #ask({ isFirst }: { readonly isFirst: boolean }): Duplex<ReadChunkRequest, ReadChunkResponse> {
+    const { peer, owner, piece, span } = this.#options;
+    const { upload, index } = piece;
     // No deadline here: the reader switches to another replica if no bytes arrive.
-    this.#stream = peer.channel.duplex(ChunkServiceService.readChunk, {});
-    this.#stream.onMessage((message) => this.#onMessage(message));
-    this.#stream.onEnd((error) => {
-      if (!this.#ended) this.#end(this.#failureOf(error));
+    const stream = peer.channel.duplex(ChunkServiceService.readChunk, {});
+    const callerVerifies = isFirst && stream.isHandedOver !== undefined;
+    let isReplaced = false;
+    stream.onMessage((message) => {
+      const error = isReplaced ? undefined : this.#take(message);
+      if (!error) return;
+      isReplaced = callerVerifies && error.code === "corrupt" && !this.#ended;
+      stream.cancel();
+      if (isReplaced) this.#stream = this.#ask({ isFirst: false });
+      else this.#end(error);
     });
-    const length = span.end - span.offset;
-    this.#stream.write({
+    stream.onEnd((error) => {
+      if (!this.#ended && !isReplaced) this.#end(this.#failureOf(error));
+    });
+    stream.write({
       owner: { bucket: owner.bucket, path: owner.path },
       contentProof: owner.contentProof,
       upload,
       index,
-      offset: span.offset,
-      length,
-      largePieces: (this.#stream.isBulk && peer.isFast) || undefined,
+      offset: this.#position,
+      length: span.end - this.#position,
+      largePieces: (stream.isBulk && peer.isFast) || undefined,
+      callerVerifies: callerVerifies || undefined,
     });
-    this.#stream.end();
+    stream.end();
+    return stream;
   }
 
   get peer(): BulkPeer {
@@ -73,8 +89,9 @@ export class ChunkStream {
     return true;
   }
 
-  #onMessage(message: ReadChunkResponse): void {
-    if (this.#ended) return;
+  /** @returns why the message could not be delivered */
+  #take(message: ReadChunkResponse): QuorumError | undefined {
+    if (this.#ended) return undefined;
     this.#countedBytes = 0;
     const { span, clock, peer, onBytes } = this.#options;
     try {
@@ -85,15 +102,12 @@ export class ChunkStream {
       onBytes(bytes);
     } catch (thrown) {
       const { code, message } = QuorumError.from(thrown);
-      this.#stream.cancel();
-      this.#end(
-        new QuorumError({ code, message: `DataNode ${peer.id} at ${peer.address}: ${message}`, cause: thrown }),
-      );
-      return;
+      return new QuorumError({ code, message: `DataNode ${peer.id} at ${peer.address}: ${message}`, cause: thrown });
     }
-    if (this.#position < span.end) return;
+    if (this.#position < span.end) return undefined;
     peer.recordTransfer(span.end - span.offset, this.lastProgressAtMs - this.sentAtMs);
     this.#end(undefined);
+    return undefined;
   }
 
   #failureOf(error: Error | undefined): QuorumError {
@@ -151,8 +165,8 @@ export class BlockCheck {
   /**
    * Verifies the next message and returns its bytes within the span.
    *
-   * @param transport.isHandedOver the DataNode has just computed the checksums from this very memory, so they only have
-   * to be compared
+   * @param transport.isHandedOver any checksums in the message were just computed from this very memory, so they only
+   * have to be compared
    * @throws QuorumError `corrupt`
    */
   take(message: ReadChunkResponse, transport: { readonly isHandedOver?: boolean } = {}): Uint8Array {

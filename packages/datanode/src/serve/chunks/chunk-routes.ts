@@ -250,10 +250,10 @@ class ChunkService {
     // `stored` asks for a piece as this node stores it. Nothing is assembled from other nodes.
     if (request.stored) requireNode(call, context);
     const mayAssemble = !request.stored && !key.shard && context.bucket(key.owner.bucket)?.store !== undefined;
-    const read: ReadSource["read"] = (pieceBytes) =>
+    const read: ReadSource["read"] = (pieceBytes, options) =>
       mayAssemble
         ? assembler.read(key, request, { pieceBytes, signal: call.signal })
-        : chunks.read(key, request, pieceBytes);
+        : chunks.read(key, request, pieceBytes, options);
     const reads = request.stored ? this.#pieceReads : this.#reads;
     if (this.#hasAnyRight(call, key.owner, ["read"])) return { reads, mayAssemble, read };
     if (!contentProof) return this.#requireByTags(call, key).then(() => ({ reads, mayAssemble, read }));
@@ -261,7 +261,7 @@ class ChunkService {
     return {
       reads,
       mayAssemble,
-      read: (pieceBytes) => this.#readIfProved({ key, contentProof, call }, () => read(pieceBytes)),
+      read: (...args) => this.#readIfProved({ key, contentProof, call }, () => read(...args)),
     };
   }
 

@@ -28,7 +28,7 @@ export interface ReadSource {
   /** Whether the read may have to build its whole range in memory. */
   readonly mayAssemble: boolean;
   /** Works like `ChunkStore.read`. */
-  readonly read: (pieceBytes: number) => AsyncIterable<StoredPiece>;
+  readonly read: (pieceBytes: number, options: { readonly isUnverified: boolean }) => AsyncIterable<StoredPiece>;
 }
 
 /** A piece is read while at most this many wait to be sent. */
@@ -46,7 +46,7 @@ export class ReadCall {
   #pieces: AsyncIterator<StoredPiece> | undefined;
   #isFirst = true;
   #isReading = false;
-  /** Only a piece from the store has a buffer of its own, and checksums that were just computed from it. */
+  /** Only a piece from the store has a buffer of its own, and no checksums but those just computed from it. */
   #mayHandOver = false;
   #releaseSlot: () => void = noop;
 
@@ -103,7 +103,9 @@ export class ReadCall {
       releaseSlot();
     };
     this.#mayHandOver = !mayAssemble;
-    this.#pieces = read(isLarge ? bulkPieceBytesMax : pieceBytesMax)[Symbol.asyncIterator]();
+    // The check is a third of this thread's time for a large read, and a gateway may have more threads.
+    const isUnverified = request.callerVerifies === true && stream.handOver !== undefined;
+    this.#pieces = read(isLarge ? bulkPieceBytesMax : pieceBytesMax, { isUnverified })[Symbol.asyncIterator]();
     this.#advance();
   }
 

@@ -51,14 +51,18 @@ interface Range {
   readonly length: number;
 }
 
+interface PieceOptions {
+  readonly pieceBytes: number;
+  readonly isUnverified?: boolean;
+}
+
 /** A read that is under way. */
-interface Cursor {
+interface Cursor extends PieceOptions {
   readonly keyBytes: Buffer;
   row: ChunkRow;
   /** Where the next piece begins. */
   start: number;
   readonly end: number;
-  readonly pieceBytes: number;
   readonly bypassCache: boolean;
   /** Called if the file is damaged or gone. Returns the row to go on with, or throws. */
   readonly onDamage: (row: ChunkRow) => ChunkRow;
@@ -67,7 +71,7 @@ interface Cursor {
 type NextPiece = IteratorResult<StoredPiece, undefined>;
 const noMorePieces = Promise.resolve<NextPiece>({ done: true, value: undefined });
 
-/** Reads chunks, returns only data that matches its checksum, and reports the damage that it finds. */
+/** Reads chunks, checks them against their checksums, and reports the damage that it finds. */
 export class ChunkReader {
   readonly #options: ChunkReaderOptions;
   /** Keyed by place. Files never change, and disk damage is detected when their blocks are read. */
@@ -78,11 +82,11 @@ export class ChunkReader {
   }
 
   /** See `ChunkStore.read`. */
-  read(key: ChunkKey, range: Range, pieceBytes: number): AsyncIterableIterator<StoredPiece> {
+  read(key: ChunkKey, range: Range, options: PieceOptions): AsyncIterableIterator<StoredPiece> {
     const { index, adopt } = this.#options;
     const keyBytes = chunkKeyBytes(key);
     let cursor: Cursor | undefined;
-    const first = () => this.#nextPiece(() => (cursor = this.#cursorFor(key, keyBytes, range, pieceBytes)));
+    const first = () => this.#nextPiece(() => (cursor = this.#cursorFor(key, keyBytes, range, options)));
     const begin = () => (index.chunk(keyBytes) ? first() : adopt(key).then(first));
     const pieces: AsyncIterableIterator<StoredPiece> = {
       [Symbol.asyncIterator]: () => pieces,
@@ -169,7 +173,12 @@ export class ChunkReader {
   }
 
   /** @throws QuorumError `not_found`, `corrupt`, `invalid_argument` */
-  #cursorFor(key: ChunkKey, keyBytes: Buffer, { offset, length }: Range, pieceBytes: number): Cursor {
+  #cursorFor(
+    key: ChunkKey,
+    keyBytes: Buffer,
+    { offset, length }: Range,
+    { pieceBytes, isUnverified = false }: PieceOptions,
+  ): Cursor {
     const row = this.#rowOf(key, keyBytes);
     const { size, place } = row;
     if (offset >= size) throw invalidArgument(`the chunk has ${size} bytes, so it has none at offset ${offset}`);
@@ -183,7 +192,7 @@ export class ChunkReader {
       throw this.#options.damage.report(key, keyBytes);
     };
     const bypassCache = isStreaming && this.#options.cache.isFirstUse(place);
-    return { keyBytes, row, start, end, pieceBytes, bypassCache, onDamage };
+    return { keyBytes, row, start, end, pieceBytes, isUnverified, bypassCache, onDamage };
   }
 
   /** @throws QuorumError `not_found`, `corrupt` */
@@ -217,7 +226,8 @@ export class ChunkReader {
         const length = (await this.#options.files.read(place, start, target, { bypassCache, enoughBytes })) ?? 0;
         if (withFooter) footer = this.#openFooter(cursor, target.subarray(bytes, length));
         const data = target.subarray(0, bytes);
-        const checksums = footer && length === enoughBytes ? checkedBlocks(data, footer, start) : undefined;
+        const checksums =
+          footer && length === enoughBytes && (cursor.isUnverified ? [] : checkedBlocks(data, footer, start));
         if (footer && checksums) {
           cursor.start += bytes;
           return { value: { offset: start, data, checksums, chunkChecksums: footer.blocks, release } };

@@ -318,14 +318,16 @@ export class ChunkStore {
    *
    * @param range.length 0 reads to the end of the chunk
    * @param pieceBytes the maximum size of a piece, a multiple of the block size
+   * @param options.isUnverified the caller checks the blocks itself
    * @throws QuorumError `not_found`; `corrupt`; `invalid_argument`: the range starts past the end of the chunk
    */
   read(
     key: ChunkKey,
     range: { readonly offset: number; readonly length: number },
     pieceBytes = pieceBytesMax,
+    { isUnverified = false } = {},
   ): AsyncIterableIterator<StoredPiece> {
-    return this.#chunkReader.read(key, range, pieceBytes);
+    return this.#chunkReader.read(key, range, { pieceBytes, isUnverified });
   }
 
   /** Reads the whole chunk. "damaged" is also reported to {@link onDamage}; "gone" means that it does not exist. */

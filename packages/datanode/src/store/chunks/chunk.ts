@@ -44,7 +44,7 @@ export interface StoredPiece {
   readonly data: Uint8Array;
   /** Returns `data` to its pool; without this call, it is garbage-collected. */
   readonly release?: () => void;
-  /** CRC-32C of each block of `data`. */
+  /** CRC-32C of each block of `data`. Empty if the reader has asked for unverified blocks. */
   readonly checksums: readonly number[];
   /** CRC-32C of every block of the chunk, if available. */
   readonly chunkChecksums?: Uint32Array;

@@ -134,6 +134,13 @@ export interface ReadChunkRequest {
     | Shard
     | undefined;
   /**
+   * The node may leave the check of the blocks to the caller, and then sends no `block_crc32c`. A caller that finds
+   * damage must ask again without this, so that the node learns of it. Ignored unless both share a process.
+   */
+  callerVerifies?:
+    | boolean
+    | undefined;
+  /**
    * Lets a key with `write` read a chunk of up to 128 KiB whose content it knew: the SHA-256, in base64url, of the line
    * "quorumfs content proof" and the content.
    */
@@ -1175,6 +1182,7 @@ function createBaseReadChunkRequest(): ReadChunkRequest {
     largePieces: undefined,
     stored: undefined,
     shard: undefined,
+    callerVerifies: undefined,
     contentProof: undefined,
   };
 }
@@ -1204,6 +1212,9 @@ export const ReadChunkRequest: MessageFns<ReadChunkRequest> = {
     }
     if (message.shard !== undefined) {
       Shard.encode(message.shard, writer.uint32(66).fork()).join();
+    }
+    if (message.callerVerifies !== undefined) {
+      writer.uint32(72).bool(message.callerVerifies);
     }
     if (message.contentProof !== undefined) {
       writer.uint32(802).string(message.contentProof);
@@ -1288,6 +1299,14 @@ export const ReadChunkRequest: MessageFns<ReadChunkRequest> = {
             message.shard = Shard.decode(reader, reader.uint32());
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.callerVerifies = reader.bool();
+            continue;
+          }
           case 100: {
             if (tag !== 802) {
               break;
@@ -1323,6 +1342,7 @@ export const ReadChunkRequest: MessageFns<ReadChunkRequest> = {
     message.largePieces = object.largePieces ?? undefined;
     message.stored = object.stored ?? undefined;
     message.shard = (object.shard !== undefined && object.shard !== null) ? Shard.fromPartial(object.shard) : undefined;
+    message.callerVerifies = object.callerVerifies ?? undefined;
     message.contentProof = object.contentProof ?? undefined;
     return message;
   },
