@@ -134,6 +134,8 @@ export interface FileReads {
   /** Limits the calls of `read` in flight. */
   readonly threads: Semaphore;
   readonly nowMs: () => number;
+  /** See `CacheMisses`. */
+  readonly waitedForCoreMs?: () => number;
 }
 
 const nodeReads: FileReads = {
@@ -144,6 +146,14 @@ const nodeReads: FileReads = {
     }),
   threads: new Semaphore({ unitsMax: threadPool.forPages }),
   nowMs: () => performance.now(),
+  waitedForCoreMs: () => {
+    try {
+      return Number(readFileSync("/proc/thread-self/schedstat", "latin1").split(" ")[1]) / 1e6;
+    } catch {
+      // Only Linux tells.
+      return 0;
+    }
+  },
 };
 
 export interface ReadOptions {
@@ -167,6 +177,7 @@ export function fetchedFile(
     },
     threads: reads.threads,
     nowMs: reads.nowMs,
+    waitedForCoreMs: reads.waitedForCoreMs,
     endOfTurn: (action) => void setImmediate(action),
     onRead,
   });

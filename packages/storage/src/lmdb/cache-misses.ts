@@ -1,7 +1,7 @@
 // A read from memory takes a few microseconds for each page. Below this, a trip to the thread pool would gain little.
 const slowMs = 0.15;
 const slowMsPerPage = 0.01;
-/** One slow read may only have waited for a CPU core. Two within this many reads have hardly both done so. */
+/** One slow read may only have waited for a CPU core. Two within this many reads rarely both have. */
 const readsBetweenMax = 64;
 // Blocking reads are tried again after this multiple of the last wait, so those tries take 0.5 % of the time.
 const pauseFactor = 200;
@@ -13,10 +13,14 @@ const pauseMaxMs = 30_000;
  */
 export class CacheMisses {
   readonly #nowMs: () => number;
+  readonly #waitedForCoreMs: () => number;
+  #waitedAtSlowReadMs = 0;
   #fastReads = Infinity;
   #coldUntilMs: number | undefined;
 
-  constructor(nowMs: () => number) {
+  /** @param waitedForCoreMs for how long in all this thread has been ready to run without a core; 0 if unknown */
+  constructor(nowMs: () => number, waitedForCoreMs = () => 0) {
+    this.#waitedForCoreMs = waitedForCoreMs;
     this.#nowMs = nowMs;
   }
 
@@ -27,12 +31,16 @@ export class CacheMisses {
 
   /** Records a blocking read. @returns whether it was slow */
   record(tookMs: number, pages: number): boolean {
-    if (tookMs <= slowMs + pages * slowMsPerPage) {
+    const excessMs = tookMs - slowMs - pages * slowMsPerPage;
+    if (excessMs <= 0) {
       // While the file is cold, reads are fast because their pages were fetched.
       if (!this.isCold) this.#fastReads += 1;
       return false;
     }
-    if (this.#fastReads < readsBetweenMax && !this.isCold)
+    const waitedBeforeMs = this.#waitedAtSlowReadMs;
+    this.#waitedAtSlowReadMs = this.#waitedForCoreMs();
+    const mayHaveLackedCore = this.#waitedAtSlowReadMs - waitedBeforeMs >= excessMs;
+    if (this.#fastReads < readsBetweenMax && !mayHaveLackedCore && !this.isCold)
       this.#coldUntilMs = this.#nowMs() + Math.min(pauseMaxMs, tookMs * pauseFactor);
     this.#fastReads = 0;
     return true;

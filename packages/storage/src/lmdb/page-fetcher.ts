@@ -38,6 +38,8 @@ export interface PageFetcherOptions {
   /** Limits the reads in flight. */
   readonly threads: Semaphore;
   readonly nowMs: () => number;
+  /** See `CacheMisses`. */
+  readonly waitedForCoreMs?: (() => number) | undefined;
   readonly endOfTurn: (action: () => void) => void;
   readonly onRead?: ((read: DiskRead) => void) | undefined;
 }
@@ -58,7 +60,7 @@ export class PageFetcher {
 
   constructor(options: PageFetcherOptions) {
     this.#options = options;
-    this.#misses = new CacheMisses(options.nowMs);
+    this.#misses = new CacheMisses(options.nowMs, options.waitedForCoreMs);
   }
 
   /** Whether recent reads have waited for the disk, so that fetching pays. */
