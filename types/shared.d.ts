@@ -929,7 +929,10 @@ interface CallOptions {
 interface Duplex<Out, In> {
   /** Whether the call has a bulk connection to itself (PROTOCOL.md, "Bulk connections"). */
   readonly isBulk?: boolean;
-  /** Whether the message that is being delivered was handed over, so that its bytes are the sender's own. */
+  /**
+   * Whether the message that is being delivered was handed over, so that its bytes are the sender's own. Undefined
+   * unless both ends share a process.
+   */
   readonly isHandedOver?: boolean;
   /** How much of the next incoming message has arrived, if the transport knows. */
   readonly partialBytes?: number;

@@ -105,6 +105,13 @@ export const s3: Dashboard = {
           queries: [{ expr: total("connections_refused_total", "instance"), legend: "{{instance}}" }],
         },
         {
+          title: "Threads",
+          description: "A gateway adds threads while it is busy, as far as its cores and memory allow.",
+          kind: "lines",
+          unit: "short",
+          queries: [{ expr: `sum by (instance) (${metric("threads")})`, legend: "{{instance}}" }],
+        },
+        {
           title: "Following the SuperNode",
           description: "0: the gateway does not hear of new, disabled or deleted access keys.",
           kind: "lines",

@@ -23,7 +23,7 @@ const withFewFiles = ["prlimit", "--nofile=1024"];
 
 testOnVolume.each(runs)(
   `in daily use of %s, answers match the model, df adds up, and doctor tells the truth (seed ${seed})`,
-  async (_, flags, node) => {
+  async (_, flags: string, node: string[]) => {
     const names = [...operations, ...(flags.includes("--second-site") ? siteOperations : [])].map(({ name }) => name);
     expect(await passedIn(`daily ${flags}`, [...withFewFiles, ...node])).toEqual(
       expect.arrayContaining([...names, "delete-all"]),

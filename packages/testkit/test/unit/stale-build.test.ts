@@ -20,7 +20,7 @@ test("Jest runs the hook before the projects that start our commands", () => {
   const args = ["node_modules/jest/bin/jest.js", "--showConfig"];
   const { stdout } = spawnSync(process.execPath, args, { cwd: clone, env: ownEnvironment(), encoding: "utf8" });
   const projects = JSON.parse(stdout).configs.filter(({ globalSetup }) => globalSetup === join(clone, hook));
-  expect(projects.map(({ displayName }) => displayName.name)).toEqual(["soak", "processes", "faults"]);
+  expect(projects.map(({ displayName }) => displayName.name)).toEqual(["load", "soak", "processes", "faults"]);
 });
 
 test("the hook builds when a source has changed, and ends the run if that fails", () => {
