@@ -39,6 +39,7 @@ import { stopOnDiskFailure } from "./store/disk-failure.js";
 import { DiskWatch } from "./store/disk-watch.js";
 import { ChangeLog } from "./store/feed/change-log.js";
 import { ChangedBuckets } from "./store/records/changed-buckets.js";
+import type { FileId } from "./store/records/record-key.js";
 import { Conflicts } from "./store/records/conflicts.js";
 import { replicaContext } from "./vote/replica/cluster-context.js";
 import { LocalReplica } from "./vote/replica/local-replica.js";
@@ -132,6 +133,10 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const owedFiles = new OwedFiles({ disk, clock });
   jobs.get("owner-checks").watch(() => ({ items: owedFiles.count }));
   const isStoreRebuilt = options.earlierEvents?.some(({ kind }) => kind === "store.rebuilt");
+  const onLostReplaced = (file: FileId): void => {
+    const bucket = local.store.view.buckets.get(file.bucket);
+    if (bucket?.site && bucket.versioning) replica.repair.keepAsLostVersion(file);
+  };
   const spare: SpareRecords | undefined =
     options.spareDirectory &&
     new SpareRecords({
@@ -140,6 +145,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       disk,
       local,
       replica: () => replica,
+      onLostReplaced,
       next: changedBuckets,
       job: jobs.get("spare-records"),
       events,
@@ -160,8 +166,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     },
     beforeReplacingLost: (file) => {
       spare?.putBack(file);
-      const bucket = local.store.view.buckets.get(file.bucket);
-      if (bucket?.site && bucket.versioning) replica.repair.keepAsLostVersion(file);
+      if (replica.repair.isLost(file)) onLostReplaced(file);
     },
     onVotesDurable: () => cluster.announceVotes(),
     changes: spare ?? changedBuckets,

@@ -71,13 +71,13 @@ export class ReplicaRepair {
   }
 
   /**
-   * Call before a vote replaces a lost head. Its version would then look purged, and a second site would purge the last
-   * copy. So it stays a gap among the file's older versions, at the id 0, which no entry has.
+   * Call when a vote or a spare record replaces a lost head. Its version could then look purged, and a second site would
+   * purge the last copy. So it stays a gap among the file's older versions, at the id 0, which no entry has.
    */
-  keepAsLostVersion({ bucket, path, key }: FileState): void {
+  keepAsLostVersion({ bucket, path }: FileId): void {
     const state = this.#state;
     const { lost } = state.files;
-    if (isTwinBucketId(bucket) || lost.has(key.bytes) || !this.isLost({ bucket, path })) return;
+    if (isTwinBucketId(bucket) || lost.has(recordKey(bucket, path).bytes)) return;
     const start = recordKey(twinBucketId(bucket), entryPath(path, 0)).bytes;
     state.write(state.fileOf(bucket, path), lost.addKey(start));
   }

@@ -30,6 +30,8 @@ export interface RowCopierOptions {
   readonly local: LocalState;
   readonly replica: () => Pick<LocalReplica, "settled" | "repair" | "registerHint">;
   readonly onPutBack: (file: FileOwner) => void;
+  /** The record that was put back may be older than the lost one. What this writes joins the same commit. */
+  readonly onLostReplaced: (file: FileOwner) => void;
 }
 
 /** Makes rows of the spare follow the node's store, and puts back from the spare what the store has lost. */
@@ -133,7 +135,7 @@ export class RowCopier {
   }
 
   #writesFor(spare: Disk, key: Buffer): readonly TableWrite[] {
-    const { disk, local, replica, onPutBack } = this.#options;
+    const { disk, local, replica, onPutBack, onLostReplaced } = this.#options;
     const [records, contents] = [spare.table("records"), spare.table("contents")];
     const [row, sparedRow] = [disk.table("records").get(key), records.get(key)];
     const spared = sparedRow && intactIn(spare, key);
@@ -159,6 +161,7 @@ export class RowCopier {
     const { accepted, value } = spared.record.decode();
     const outcome = replica().repair.putBack(file, { accepted, value: withContent(value, spared.content) });
     if (outcome === "put back") onPutBack(file);
+    if (outcome === "put back" && !record) onLostReplaced(file);
     return outcome === "outdated" ? removal : [];
   }
 

@@ -45,6 +45,8 @@ export class SimulatedCluster {
   /** Extra configuration for a SuperNode's next start. */
   readonly flags = new Map<Machine, Partial<SuperNodeConfig>>();
   readonly dataNodes: SimulatedServer<DataNode>[] = [];
+  /** Gives a DataNode spare records from its next start on. */
+  readonly spares = new Map<Machine, Pick<Parameters<typeof startDataNode>[0], "spareDirectory">>();
   readonly #options: ClusterOptions;
   readonly #random: Prng;
   #clients = 0;
@@ -93,6 +95,7 @@ export class SimulatedCluster {
           }),
           network: network.of(process),
           disk: new SimulatedDisk({ volume, process }),
+          ...this.spares.get(machine),
           content: new SimulatedContentFiles({ volume, process }),
           clock: this.#clockOf(process),
           random: process.random,

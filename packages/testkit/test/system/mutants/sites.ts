@@ -23,6 +23,14 @@ export const mutants = byStory({
   "a snapshot's file is set aside if the source has lost every trace of it": [
     ["a rejected snapshot loses no file", "connectors/src/site/snapshots.ts", "if (copy) await", "if (false) await"],
   ],
+  "an outdated spare record is put back, and the copy keeps the newer version": [
+    [
+      "a spare record leaves a gap",
+      "datanode/src/damage/spare/row-copier.ts",
+      'outcome === "put back" && !record',
+      "false",
+    ],
+  ],
   "a snapshot that has arrived keeps a file that the source has lost since": [
     ["a gap rejects no snapshot", "connectors/src/site/snapshots.ts", "gaps?.mayHide(path)", "false"],
   ],

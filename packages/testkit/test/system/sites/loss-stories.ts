@@ -1,6 +1,8 @@
 /** The source loses records, of which the copy may then have the only versions. */
 import assert from "node:assert/strict";
+import { MemoryDisk } from "@quorumfs/test-support/fakes";
 import { acceptLoss, lose } from "../lost-records/lose.js";
+import { large } from "../recovery/disaster.js";
 import { story } from "./site.js";
 
 export const lossStories = {
@@ -44,6 +46,35 @@ export const lossStories = {
       assert.deepEqual([await b.read("box/old"), (await b.versions()).length], ["last", 4]);
       await acceptLoss(a);
       for (const { versionId } of await a.versions()) await a.fs.stat("box/old", { versionId });
+      await b.fs.sites.follow("box");
+      await b.equals(a);
+      assert.deepEqual(await b.kept(), ["lost"]);
+    },
+  ),
+
+  "an outdated spare record is put back, and the copy keeps the newer version": story(
+    { bucket: { versioning: "enabled" } },
+    async (a, b) => {
+      const restartWith = async (spare: MemoryDisk) => {
+        a.cluster.spares.set(a.node(1).machine, { spareDirectory: { exists: () => true, open: () => spare } });
+        await a.node(1).stop();
+        await a.restart(1);
+      };
+      const spare = new MemoryDisk();
+      await restartWith(spare);
+      await a.write({ old: large("spared") });
+      await a.world.sleep(2000);
+      a.cluster.spares.clear();
+      const outdated = new MemoryDisk(spare);
+      await a.write({ old: "lost" });
+      await b.equals(a);
+      await lose(a, ["n", "p"], { keepsNames: true });
+      await restartWith(outdated);
+      assert.match(await a.read("box/old"), /^spared/);
+      await a.write({ old: "again" });
+      await a.world.sleep(15_000);
+      assert.deepEqual([await b.read("box/old"), (await b.versions()).length], ["again", 4]);
+      await acceptLoss(a);
       await b.fs.sites.follow("box");
       await b.equals(a);
       assert.deepEqual(await b.kept(), ["lost"]);
