@@ -4046,6 +4046,7 @@ interface Recovery {
    *
    * @param options.dropUnproven gives up the versions that are reported with `isUnproven`. By default they come back,
    * with their attributes and locks
+   * @throws QuorumError `precondition_failed`: one of them is `unreadable`, and `dropUnproven` is not set
    */
   finish(
     options?: OperationOptions & {
@@ -4100,7 +4101,10 @@ interface FileLoss {
   readonly modifiedAt?: WallDate;
   /** For `unreadable`, the number of bytes that are gone. */
   readonly lostBytes?: number;
-  /** For `possibly_old`: this version has survived damage intact, but is not served before {@link Recovery.finish}. */
+  /**
+   * This version has survived damage intact, but is not served. {@link Recovery.finish} brings it back if it is
+   * `possibly_old`. On one of several replicas, it is `unreadable`.
+   */
   readonly isUnproven?: boolean;
   /**
    * Set if the names are lost too: any file from `name` to `to`, both inclusive, may be `missing`. Without `to`, the

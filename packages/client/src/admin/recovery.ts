@@ -92,14 +92,18 @@ export class ClusterRecovery implements Recovery {
     // Files of which a survivor holds chunks of a lost version. Such a finding replaces a mere `possibly_old` below.
     const lostVersions = new Map<string, FileLoss>();
     const otherLosses = new Map<string, FileLoss>();
+    const stranded = new Map<string, FileLoss>();
     for (const channel of channels) {
       for await (const { files } of channel.serverStream(RecoveryServiceService.listLostVersions, { layout }, call)) {
         for (const loss of files.map(toFileLoss)) {
-          if (loss.versionId === undefined && !loss.range) lostVersions.set(loss.name, loss);
+          if (isStranded(loss)) stranded.set(JSON.stringify([loss.name, loss.versionId]), loss);
+          else if (loss.versionId === undefined && !loss.range) lostVersions.set(loss.name, loss);
           else otherLosses.set(JSON.stringify(loss), loss);
         }
       }
     }
+    // These come first, since the check of their buckets fails for lack of a quorum.
+    yield* stranded.values();
     for (const { name: bucket } of userBuckets(cluster)) {
       for await (const { files } of channels[0].serverStream(
         RecoveryServiceService.checkFiles,
@@ -120,7 +124,9 @@ export class ClusterRecovery implements Recovery {
   async finish({ dropUnproven, ...options }: Parameters<Recovery["finish"]>[0] = {}): Promise<void> {
     const cluster = await this.#fetchCluster(options);
     await this.#reinstateVersions(cluster, options);
-    for (const { id } of cluster.nodes.filter(({ load }) => load?.damage?.lost)) {
+    const damaged = cluster.nodes.filter(({ load }) => load?.damage?.lost);
+    if (damaged.length > 0 && !dropUnproven) await this.#requireUnprovenCanReturn(cluster, options);
+    for (const { id } of damaged) {
       const call = toCallOptions({ ...options, timeoutMs: scanTimeoutMs });
       await required(this.#nodes().get(id), "DataNode").channel.unary(
         RecoveryServiceService.acceptLostRecords,
@@ -147,6 +153,26 @@ export class ClusterRecovery implements Recovery {
           if (QuorumError.from(thrown).code !== "not_found") throw thrown;
         }),
       );
+    }
+  }
+
+  /** Asks all nodes before any accepts its loss, since that one would then vouch for the file's absence. */
+  async #requireUnprovenCanReturn({ nodes, layout }: Cluster, options: OperationOptions): Promise<void> {
+    if (assignmentsOf(layout).every((assignment) => membersOf(assignment).length <= 1)) return;
+    const request = { layout: layout?.number ?? 0 };
+    const call = toCallOptions({ ...options, timeoutMs: scanTimeoutMs });
+    for (const { id, role, state } of nodes) {
+      if (role === NodeRole.NODE_ROLE_LOST || state === NodeState.NODE_STATE_DOWN) continue;
+      const { channel } = required(this.#nodes().get(id), "DataNode");
+      for await (const { files } of channel.serverStream(RecoveryServiceService.listLostVersions, request, call)) {
+        const file = files.map(toFileLoss).find(isStranded);
+        if (!file) continue;
+        const message =
+          `${JSON.stringify(file.name)} is unproven, and no other replica has supplied it, so finishing would lose ` +
+          'it; quorumfs recover report names all such files. Rescue them as RECOVERY.md says under "Several damaged ' +
+          'stores", or give them up with --drop-unproven';
+        throw new QuorumError({ code: "precondition_failed", message });
+      }
     }
   }
 
@@ -201,6 +227,11 @@ export class ClusterRecovery implements Recovery {
     if (!first) throw new QuorumError({ code: "unavailable", message: "the cluster has no DataNode" });
     return [first, ...others];
   }
+}
+
+/** Unproven on one of several replicas, and supplied by no other. */
+function isStranded({ kind, isUnproven }: FileLoss): boolean {
+  return isUnproven === true && kind === "unreadable";
 }
 
 function userBuckets({ buckets }: Cluster): readonly Bucket[] {

@@ -32,7 +32,7 @@ import type { LocalReplica } from "../vote/replica/local-replica.js";
 import type { DataIntegrity } from "../maintain/scrub/data-integrity.js";
 import { recordWalk } from "../maintain/scrub/walks.js";
 import type { SpareRecords } from "./spare/spare-records.js";
-import { forgetUnproven, unprovenIn } from "./unproven-records.js";
+import { forgetUnproven, keysOfUnproven, unprovenIn } from "./unproven-records.js";
 import { chunksByFile } from "../maintain/recovery/loss-report.js";
 import { type ReinstateOptions, reinstateVersions } from "../maintain/recovery/reinstate.js";
 import { withRetries } from "../maintain/recovery/retries.js";
@@ -88,6 +88,7 @@ export class LostRecords {
   /** Reads all records, so that it also finds damage which nothing has touched yet. A file may come more than once. */
   async *list(signal: CancelSignal): AsyncGenerator<FileLoss> {
     const { store, replica, chunks, cluster } = this.#options;
+    yield* this.#unprovenWithReplicas();
     if (!replica.repair.hasOnlyCopies) return;
     await this.#options.spare?.putBackAll(signal).catch(noop);
     for await (const key of this.#lostKeys(signal)) yield this.#lossOf(key);
@@ -143,6 +144,16 @@ export class LostRecords {
       ? `lost files: ${fields.files}, and ranges of names: ${ranges}, were given up; unproven records brought back: ${restored}`
       : `lost ranges of names: ${ranges}; they now hold what the other replicas have`;
     events.notice("loss.accepted", message, fields);
+  }
+
+  /** Those that no replica has repaired. To put one back would be to forget a vote, so they count as unreadable. */
+  *#unprovenWithReplicas(): Generator<FileLoss> {
+    const { disk, replica } = this.#options;
+    for (const key of keysOfUnproven(disk)) {
+      if (replica.repair.classify(key).kind !== "forgotten" || this.#isLost(key)) continue;
+      const loss = this.#lossOf(key);
+      if (loss.isUnproven) yield { ...loss, kind: LossKind.LOSS_KIND_UNREADABLE, lostBytes: loss.size };
+    }
   }
 
   #bucketsWithLoss(files: readonly FileId[]): readonly number[] {

@@ -47,7 +47,8 @@ export class Mirror {
     const hasLostRange = isSettled && doubted.length === 1 && Boolean(doubted[0]?.load?.damage.lost);
     const mayRefillRanges =
       hasLostRange && (await cluster.buckets.list({ signal })).every(({ writeQuorum }) => writeQuorum === 2);
-    if (hasRefilled || mayRefillRanges) await cluster.recovery.finish({ signal });
+    // An unproven file that the whole disk lacks has been deleted.
+    if (hasRefilled || mayRefillRanges) await cluster.recovery.finish({ signal, dropUnproven: mayRefillRanges });
     const swapped = ready ? undefined : nodes.find((node) => isSwapped(node, nodes));
     if (!swapped) return doubted.length === 0 ? this.#takeBack(nodes) : undefined;
     const plan = await cluster.recovery.plan([swapped.id], { signal });

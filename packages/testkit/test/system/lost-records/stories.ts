@@ -4,7 +4,7 @@ import { Buffer } from "node:buffer";
 import { partitionOf } from "@quorumfs/core";
 import { planRebuild, recordKey, unprovenWrite } from "@quorumfs/test-support/datanode-internals";
 import { all, large, play } from "../recovery/disaster.js";
-import { lose } from "./lose.js";
+import { acceptLoss, lose } from "./lose.js";
 import { walkStories } from "./walk-stories.js";
 
 const dataNode = { tombstoneGraceMs: 1000, uploadLeaseMs: 4000, retireAfterMs: 1000, quarantineMs: 2000 };
@@ -125,6 +125,26 @@ function withUnprovenRecord(story): Promise<void> {
   });
 }
 
+/** Plays a story on two replicas that have both lost a range, and on which `box/plan` is unproven. */
+function withUnprovenPair(story): Promise<void> {
+  return play({ nodes: 2, replicas: 2, partitions: 1, dataNode }, async (disaster) => {
+    const { fs, world } = disaster;
+    const { bytes } = recordKey((await fs.buckets.create("box")).id, "plan");
+    await fs.put("box/plan", "plan");
+    for (const node of [1, 2]) await lose(disaster, ["b", "c"], { node });
+    for (const node of disaster.cluster.dataNodes) {
+      await node.stop();
+      const value = Buffer.from(node.volume.rows("records").get(bytes));
+      const { table, key } = unprovenWrite({ table: (name) => ({ name }) }, { key: bytes, value });
+      node.volume.rows(table.name).set(key.toString("latin1"), value);
+      node.volume.rows("records").set(bytes.toString("latin1"), Buffer.alloc(0));
+    }
+    await disaster.restart(1, 2);
+    await world.sleep(3000);
+    await story({ disaster, fs });
+  });
+}
+
 export const stories = {
   ...walkStories,
 
@@ -138,6 +158,24 @@ export const stories = {
     withUnprovenRecord(async ({ disaster, fs }) => {
       await fs.recovery.finish({ dropUnproven: true });
       assert.equal(await disaster.read("files/plan"), "not_found", "it is there again");
+    }),
+
+  "a file that is unproven on all replicas is not given up unasked": () =>
+    withUnprovenPair(async ({ fs }) => {
+      assert.equal(await codeOf(fs.recovery.finish()), "precondition_failed", "it is gone");
+      const { value } = await fs.recovery.report().next();
+      assert.deepEqual([value.name, value.isUnproven], ["box/plan", true]);
+      await fs.recovery.finish({ dropUnproven: true });
+    }),
+
+  "a file that is unproven on all replicas comes back from one of them alone": () =>
+    withUnprovenPair(async ({ disaster, fs }) => {
+      await codeOf(fs.recovery.finish());
+      await disaster.kill(2);
+      await disaster.recover(2);
+      await acceptLoss(disaster);
+      assert.equal(await disaster.read("box/plan"), "plan", "it is gone");
+      await disaster.untilLayoutSettled();
     }),
 
   "one of two replicas gets a damaged record back from the other": () =>

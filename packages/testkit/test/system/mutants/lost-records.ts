@@ -24,6 +24,16 @@ const patches: Record<
   ],
   "an unproven record comes back when the loss is accepted": [lostRecords, "dropUnproven ? 0", "true ? 0"],
   "an unproven record stays away if the operator declines it": [lostRecords, "dropUnproven ? 0", "false ? 0"],
+  "a file that is unproven on all replicas is not given up unasked": [
+    lostRecords,
+    "if (loss.isUnproven)",
+    "if (false)",
+  ],
+  "a file that is unproven on all replicas comes back from one of them alone": [
+    "client/src/admin/recovery.ts",
+    "damaged.length > 0",
+    "false",
+  ],
   "a lost file is not reported as absent": inRange,
   "the chunks of a lost file stay": inRange,
   "a listing does not pass over a lost file": [`${records}/range-reader.ts`, "request.skipsLost !== true", "false"],

@@ -141,7 +141,7 @@ export interface FileLoss {
   range?:
     | LostPaths
     | undefined;
-  /** For POSSIBLY_OLD: this version has survived damage intact, but is not served until the loss is accepted. */
+  /** This version has survived damage intact, but is not served. If POSSIBLY_OLD, accepting the loss brings it back. */
   isUnproven?: boolean | undefined;
 }
 
