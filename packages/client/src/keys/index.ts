@@ -1,5 +1,6 @@
-/** Named keys, for the servers and the command line. Not a part of the SDK's public interface. */
+/** Keys, for the servers and the command line. Not a part of the SDK's public interface. */
 export { encryptionFor, type NamedEncryption } from "@quorumfs/core";
+export { storedBytesOf } from "../model/access-key.js";
 export { AcceptedKeys } from "./accepted-keys.js";
 export { encryptContent } from "./encrypted-content.js";
 export {

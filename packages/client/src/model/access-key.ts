@@ -1,5 +1,10 @@
 import type { RoleTrust } from "@quorumfs/core";
-import type { AccessKey, AccessKeySecrets, KeyIdentity, RoleTrust as RoleTrustMessage } from "@quorumfs/proto";
+import {
+  type AccessKey,
+  AccessKeySecrets,
+  type KeyIdentity,
+  type RoleTrust as RoleTrustMessage,
+} from "@quorumfs/proto";
 import { roleTrustOf } from "@quorumfs/security";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import { required } from "./required.js";
@@ -104,6 +109,14 @@ export function fromExportedAccessKey(key: ExportedAccessKey): AccessKeySecrets 
   };
   const secrets = new Map(pairs.map(({ accessKey, secretKey }) => [accessKey, secretKey]));
   return { key: { ...rest, rules: [...allow], pairs: [...pairs], ...(hasIdentity && { identity }) }, secrets };
+}
+
+/** What the key counts against `accessBytesMax`. */
+export function storedBytesOf(key: ExportedAccessKey): number {
+  const stored = fromExportedAccessKey(key);
+  // The SuperNode fills this in, with a time of the same length.
+  if (stored.key?.identity?.parent) stored.key.identity.parentCreatedAtMs = key.createdAtMs;
+  return AccessKeySecrets.encode(stored).finish().length;
 }
 
 /** A role for logins trusts every subject unless it names some, since its groups decide. */

@@ -18,6 +18,7 @@ import {
   standInName,
 } from "@quorumfs/core";
 import type { Destination } from "../stored-json.js";
+import { type Account, type AccountWrite, checkAccountLimits } from "./account-limits.js";
 import { isSame, type Item, type Ledger } from "./ledger.js";
 import type { MinioAccounts, MinioServiceAccount, MinioUser } from "./minio-accounts.js";
 import { accountPolicyOf, policyRefusingAll } from "./policies.js";
@@ -29,8 +30,7 @@ const reservedKeyName = new RegExp(`^(${rootName}|${anonymousName}|gateway-.*)$`
 const rootRules = ["all:*", "bypass:*"];
 const callerName = /aws:user(name|id)/i;
 
-export interface AccountItem extends Item {
-  readonly subject: string;
+export interface AccountItem extends Item, AccountWrite {
   readonly write: () => Promise<unknown>;
 }
 
@@ -38,6 +38,8 @@ export interface AccountChanges {
   /** In the order in which they can be written. */
   readonly items: readonly AccountItem[];
   readonly counts: Readonly<Record<"users" | "serviceAccounts" | "groups" | "policies", number>>;
+  /** @throws QuorumError `precondition_failed` if the cluster would refuse one of the items */
+  readonly checkLimits: () => void;
 }
 
 interface AccountsOptions extends Destination {
@@ -96,10 +98,21 @@ class AccountPlanner {
     for (const user of source.users) this.#planUser(user);
     const serviceAccounts = source.serviceAccounts.filter((account) => this.#planServiceAccount(account)).length;
     const { keys, documents } = this.#removals();
+    const items = [...keys, ...this.#items.values(), ...documents];
     return {
-      items: [...keys, ...this.#items.values(), ...documents],
+      items,
+      checkLimits: () => this.#checkLimits(items),
       counts: { users: this.#parents.size, serviceAccounts, groups: this.#groups.size, policies: this.#policies.size },
     };
+  }
+
+  #checkLimits(items: readonly AccountItem[]): void {
+    const { keys: key, groups: group, policies: policy } = this.#present;
+    const present = new Map<string, Account>();
+    for (const [kind, accounts] of Object.entries({ key, group, policy }))
+      for (const [name, account] of accounts) present.set(`${kind}/${name}`, account);
+    const writes = items.filter((item) => this.#options.ledger.verdict(item) === "write");
+    checkAccountLimits(present, writes);
   }
 
   #planPolicy(sourceName: string, document: unknown, isAttached: boolean): void {
@@ -114,7 +127,7 @@ class AccountPlanner {
     const name = this.#nameFor("policy", sourceName, say, (one) => (policies.get(one) ?? text) === text);
     this.#policies.set(sourceName, { name, text });
     const write = () => cluster.access.setPolicy(name, text, call);
-    this.#add({ id: `policy/${name}`, subject, present: policies.get(name), wanted: text, write });
+    this.#add({ id: `policy/${name}`, subject, present: policies.get(name), wanted: text, account: text, write });
     if (!isAttached) return;
     const allowing = compileStoredPolicy(text, { title: subject }).filter(({ effect }) => effect === "Allow");
     if (allowing.some((statement) => /"admin:/.test(statement.text))) say("its admin: actions apply to this cluster");
@@ -135,7 +148,7 @@ class AccountPlanner {
     const name = this.#nameFor("group", sourceName, sayTo(remarks, subject), (one) => !stateOf(one));
     this.#groups.set(sourceName, name);
     const write = () => cluster.access.setGroup(name, wanted, call);
-    this.#add({ id: `group/${name}`, subject, present: stateOf(name), wanted, write });
+    this.#add({ id: `group/${name}`, subject, present: stateOf(name), wanted, account: wanted, write });
   }
 
   /** The export lacks the root user. It is known only if the import signs with its key, which is no other account's. */
@@ -225,6 +238,7 @@ class AccountPlanner {
       subject,
       present: this.#stateOf(existing),
       wanted: this.#stateOf(key),
+      account: this.#dated(key),
       via: key.parent ? [undefined] : states.map((state) => this.#stateOf(state)),
       write: () => this.#writeKey(key, existing),
     };
@@ -236,8 +250,8 @@ class AccountPlanner {
   }
 
   async #writeKey(key: Key, existing: ExportedAccessKey | undefined): Promise<void> {
-    const { cluster, call, nowMs } = this.#options;
-    const { name, enabled, groups = [], policies = [], expiresAtMs = 0 } = key;
+    const { cluster, call } = this.#options;
+    const { name, enabled, groups = [], policies = [] } = key;
     if (existing && !existing.parent && !key.parent) {
       if (!enabled) await cluster.keys.disable(name, call);
       await cluster.keys.set(name, { ...call, groups, policies, pair: key.pairs[0] });
@@ -246,8 +260,13 @@ class AccountPlanner {
     }
     // A service account cannot be given another parent, or an expiry that has passed.
     if (existing) await cluster.keys.delete(name, call);
-    const pairs = key.pairs.map((pair) => ({ ...pair, createdAtMs: nowMs, expiresAtMs }));
-    await cluster.keys.import({ ...key, pairs, createdAtMs: nowMs, revokedAtMs: 0 }, call);
+    await cluster.keys.import(this.#dated(key), call);
+  }
+
+  #dated(key: Key): ExportedAccessKey {
+    const { nowMs: createdAtMs } = this.#options;
+    const pairs = key.pairs.map((pair) => ({ ...pair, createdAtMs, expiresAtMs: key.expiresAtMs ?? 0 }));
+    return { ...key, pairs, createdAtMs, revokedAtMs: 0 };
   }
 
   /** The ledger's digests must not help to guess a weak secret, so each secret is keyed with the source's. */

@@ -220,7 +220,9 @@ export class SettingsImport {
         ...items.filter((item) => item.verdict === "same" || !isSame(item.present, bucket.interim[item.kind])),
       );
     }
-    const accountItems = (await this.#accounts(reading))?.items ?? [];
+    const accounts = await this.#accounts(reading);
+    accounts?.checkLimits();
+    const accountItems = accounts?.items ?? [];
     // The evidence is gathered last, so that it covers a source that was exchanged while it was read.
     const id = await store.deploymentId();
     const identity = ledger.identityOf(id);

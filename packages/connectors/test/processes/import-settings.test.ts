@@ -86,6 +86,11 @@ describeWith("minio", "mc")("from MinIO", () => {
     );
   });
 
+  test("a dry run finds that the cluster has no room for the policies", async () => {
+    jest.spyOn(fs.access, "policies").mockResolvedValueOnce([{ name: "own", policy: " ".repeat(3 * 2 ** 20) }]);
+    await expect(fromMinio().check([])).rejects.toThrow("policies and groups would take more than 3 MiB");
+  });
+
   test("settings that would disturb the copy begin only at the end, also after an interruption", async () => {
     const keys = { ...fs.keys, import: () => Promise.reject(new Error("interrupted")) };
     const interrupted = new Proxy(fs, {

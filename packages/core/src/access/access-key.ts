@@ -6,6 +6,11 @@ import { type AccessRule, everyBucket, formatAccessRule } from "./access-rule.js
 /** The key name whose rules apply to requests without a key. */
 export const anonymousName = "anonymous";
 
+/** The groups of a key, and the policies of a key or a group. Every request is compared with all of their statements. */
+export const attachedNamesMax = 100;
+/** The keys are listed in one message, which is limited to 4 MiB, and so are the documents. This is 15,000 users. */
+export const accessBytesMax = 3 * 1024 * 1024;
+
 const namePattern = /^[A-Za-z0-9][A-Za-z0-9._@+-]{0,63}$/;
 // Other stores issue keys of 3 to 32 characters. `=` and `,` delimit the key in a signature, so MinIO excludes them too.
 const accessKeyPattern = /^(?!.*[=,])[!-~]{3,128}$/;

@@ -3,6 +3,7 @@
  * what is new by comparing references.
  */
 import {
+  accessBytesMax,
   type AccessDocument,
   addingMark,
   type Clock,
@@ -19,9 +20,6 @@ import { type AccessKey, AccessKeySecrets } from "@quorumfs/proto";
 import { Notifier } from "../notifier.js";
 import { takesNothingAway } from "./change-effect.js";
 import { type AccessChange, documentKeyOf, type Tombstone, KeyStore } from "./key-store.js";
-
-/** The keys are listed in one message, which is limited to 4 MiB, and so are the documents. This is 15,000 users. */
-const bytesMax = 3 * 1024 * 1024;
 
 /** A key with the secret of each of its pairs. */
 export interface StoredKey extends AccessKeySecrets {
@@ -116,7 +114,7 @@ export class AccessState {
   }
 
   freeBytes(kind: "keys" | "documents"): number {
-    return bytesMax - this.#bytes[kind];
+    return accessBytesMax - this.#bytes[kind];
   }
 
   /** See `SiteUsers.ifUnchanged`. The replicator writes through ordinary calls, so it cannot hold the lock itself. */
@@ -139,7 +137,7 @@ export class AccessState {
       ["keys", "access keys"],
       ["documents", "policies and groups"],
     ] as const) {
-      if (bytes[kind] <= Math.max(bytesMax, this.#bytes[kind]) || document?.kind === "revocation") continue;
+      if (bytes[kind] <= Math.max(accessBytesMax, this.#bytes[kind]) || document?.kind === "revocation") continue;
       const message = `the cluster has no room for more ${what}; delete some that are no longer needed`;
       throw new QuorumError({ code: "resource_exhausted", message });
     }

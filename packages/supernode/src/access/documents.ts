@@ -1,6 +1,7 @@
 /** Named policies, groups, and the revocations of sessions. */
 import {
   type AccessDocument,
+  attachedNamesMax,
   checkKeyName,
   compilePolicy,
   formatAccessRule,
@@ -15,7 +16,7 @@ import {
 import type { SetAccessDocumentRequest } from "@quorumfs/proto";
 import type { Notice } from "../events/event-log.js";
 import type { AccessState } from "./access-state.js";
-import { namesMax, requireDocument } from "./key-identity.js";
+import { requireDocument } from "./key-identity.js";
 import { documentKeyOf } from "./key-store.js";
 
 export interface DocumentsOptions {
@@ -83,7 +84,8 @@ export class Documents {
     const disabled = group.disabled ?? (before !== "" && parseGroup(before).disabled);
     const rules = [...new Set(group.rules.map((rule) => formatAccessRule(parseAccessRule(rule))))].sort();
     const policies = [...new Set(group.policies)].sort();
-    if (policies.length > namesMax) throw invalidArgument(`a group can have at most ${namesMax} policies`);
+    if (policies.length > attachedNamesMax)
+      throw invalidArgument(`a group can have at most ${attachedNamesMax} policies`);
     for (const policy of policies) requireDocument(this.#options.access, "policy", policy);
     return JSON.stringify({ rules, policies, ...(disabled && { disabled }) });
   }

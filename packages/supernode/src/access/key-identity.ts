@@ -1,12 +1,10 @@
 /** Checks and applies changes to what a key has besides its rules. */
 import { isDeepStrictEqual } from "node:util";
-import { anonymousName, compilePolicy, invalidArgument, QuorumError } from "@quorumfs/core";
+import { anonymousName, attachedNamesMax, compilePolicy, invalidArgument, QuorumError } from "@quorumfs/core";
 import { type AccessKey, KeyIdentity, type KeyIdentityChange, type NameChange, type RoleTrust } from "@quorumfs/proto";
 import { checkIssuerUrl, checkJwks } from "@quorumfs/security";
 import type { AccessState } from "./access-state.js";
 
-/** Every request of a key is compared with all of its statements. */
-export const namesMax = 100;
 const trustTextMax = 500;
 const nothing = KeyIdentity.fromPartial({});
 
@@ -61,7 +59,8 @@ function changedNames(
   const { add = [], remove = [], replaces = false } = change ?? {};
   for (const name of add) requireDocument(state, kind, name);
   const names = [...new Set([...(replaces ? [] : before), ...add])].filter((name) => !remove.includes(name));
-  if (names.length > namesMax) throw invalidArgument(`a key can have at most ${namesMax} groups, and as many policies`);
+  if (names.length > attachedNamesMax)
+    throw invalidArgument(`a key can have at most ${attachedNamesMax} groups, and as many policies`);
   return names.sort();
 }
 
