@@ -216,6 +216,7 @@ export class Client implements QuorumFs {
     this.#versions = new Versions(this.#calls, random);
     const dataKeys = new DataKeys({
       ...options,
+      files: this.#calls,
       control: this.#control,
       view: () => this.#clusterWatch.view ?? view(),
     });

@@ -97,6 +97,18 @@ afterAll(async () => {
   await cluster?.close();
 });
 
+test("without TLS, the command and doctor say that plain text replaces an encrypted file", async () => {
+  await a.put("replaced");
+  writeFileSync(at("plain"), "plain");
+  const put = () => quorumfs(`put ${at("plain")} files/replaced`);
+  expect(await put()).toMatchObject({ code: 0, err: expect.stringContaining("storing plain text in bucket files") });
+  expect((await put()).err).not.toContain("plain text");
+  await cluster.admin.delete("files/replaced");
+  await waitUntil("doctor says so", async () =>
+    /replace\s+encrypted\s+files/.test((await quorumfs("doctor --no-disk")).out),
+  );
+});
+
 test("a wrong key stops only encrypted writes, also in a store without a record, and everybody says so", async () => {
   await a.program.stop();
   await cluster.admin.delete(".named-keys/record");

@@ -6,6 +6,7 @@ import {
   hasEnvelope,
   invalidArgument,
   isInternalBucket,
+  keyRecordFile,
   type Log,
   type Method,
   type NamedEncryption,
@@ -16,10 +17,11 @@ import {
   s3EnvelopeAttribute,
   Semaphore,
 } from "@quorumfs/core";
-import { isOtherAttempt, objectKeyBytes, storedMarkOf } from "@quorumfs/platform";
+import { isOtherAttempt, objectKeyBytes, storedMarkOf, type WriteIdentity } from "@quorumfs/platform";
 import { AccessServiceService } from "@quorumfs/proto";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
+import type { FileCalls } from "../files/file-calls.js";
 import type { FileInfo } from "../model/file.js";
 import { backoffMs } from "../retry/backoff.js";
 import { toHex } from "../model/hex.js";
@@ -39,14 +41,19 @@ interface KeyCall {
   readonly signal?: AbortSignal | undefined;
 }
 
+type VersionCall = KeyCall & { readonly versionId?: string | undefined };
+
 interface Attempt {
   readonly requestId: Uint8Array;
   /** Absent for parts that were described without their hashes. */
   readonly contentHash?: Uint8Array;
   readonly envelope: string;
+  /** Whether the caller has said that there may have been an earlier one. */
+  readonly mayHaveRun: boolean | undefined;
 }
 
 interface DataKeysOptions {
+  readonly files: Pick<FileCalls, "stat">;
   readonly control: ControlPlane;
   readonly view: () => ClusterView;
   readonly hasTls: boolean;
@@ -125,7 +132,9 @@ export class DataKeys {
   concerns(name: string): boolean {
     const { view, hasTls, useNamedKeys } = this.#options;
     if (!useNamedKeys) return false;
-    const mayHaveKeys = this.encryptsByDefault || view().namedKeys !== undefined || (hasTls && view().hasEnvelopes);
+    // Snapshots also set `hasEnvelopes`. Without TLS, only a warning is at stake, so that alone is not worth a stat.
+    const mayHaveUsedKeys = hasTls ? view().hasEnvelopes : view().bucketId(keyRecordFile.bucket) !== undefined;
+    const mayHaveKeys = this.encryptsByDefault || view().namedKeys !== undefined || mayHaveUsedKeys;
     return mayHaveKeys && !isInternalBucket(parseFileName(name).bucket);
   }
 
@@ -180,10 +189,7 @@ export class DataKeys {
    * @param call.versionId as in the read that has found the file
    * @returns undefined if the file has been replaced or rewrapped since then
    */
-  async open(
-    file: FileInfo,
-    call: KeyCall & { readonly versionId?: string | undefined },
-  ): Promise<FileKey | undefined> {
+  async open(file: FileInfo, call: VersionCall): Promise<FileKey | undefined> {
     const { name, bucket, path } = file;
     const envelope = file.attributes[s3EnvelopeAttribute] ?? "";
     const cached = this.#cached.get(name + envelope);
@@ -216,7 +222,8 @@ export class DataKeys {
       throw invalidArgument(`an earlier write with this id has stored other content as ${name}; use a new id`);
   }
 
-  async #differs(file: FileInfo, { requestId, contentHash, envelope }: Attempt, call: KeyCall): Promise<boolean> {
+  async #differs(file: FileInfo, attempt: Attempt, call: KeyCall): Promise<boolean> {
+    const { requestId, contentHash, envelope } = attempt;
     const { bucket, path, versionId } = file;
     const isOfEarlierAttempt = file.attributes[s3EnvelopeAttribute] !== envelope;
     if (!contentHash || !storedMarkOf(file)) {
@@ -229,11 +236,32 @@ export class DataKeys {
     } catch (thrown) {
       if (QuorumError.from(thrown).code !== "internal") throw thrown;
       // A SuperNode of 0.6.0 lacks this call, but gives the data key to a caller that may read.
-      if (!isOfEarlierAttempt) return false;
-      const key = await this.open(file, call);
-      if (!key) throw thrown;
-      return isOtherAttempt(file, key.dataKey, write);
+      if (isOfEarlierAttempt) return this.#compareHere(file, write, call);
+      const stored = await this.#lookUp(file, attempt, call);
+      if (!stored || !hasEnvelope(stored) || stored.attributes[s3EnvelopeAttribute] === envelope) return false;
+      return this.#compareHere(stored, write, { ...call, versionId });
     }
+  }
+
+  async #lookUp(
+    { name, versionId }: FileInfo,
+    { mayHaveRun }: Attempt,
+    { timeoutMs, signal }: KeyCall,
+  ): Promise<FileInfo | undefined> {
+    try {
+      return (await this.#options.files.stat(name, { versionId, timeoutMs, ...(signal && { signal }) })).file;
+    } catch (thrown) {
+      const { code } = QuorumError.from(thrown);
+      // A caller that may only write must still be able to complete an upload for the first time.
+      if (code === "not_found" || (code === "permission_denied" && !mayHaveRun)) return undefined;
+      throw thrown;
+    }
+  }
+
+  async #compareHere(file: FileInfo, write: WriteIdentity, call: VersionCall): Promise<boolean> {
+    const key = storedMarkOf(file) && (await this.open(file, call));
+    if (!key) throw invalidArgument("the file has changed since");
+    return isOtherAttempt(file, key.dataKey, write);
   }
 
   /** @throws QuorumError `permission_denied` */

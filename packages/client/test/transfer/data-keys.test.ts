@@ -6,13 +6,14 @@ import { DataKeys } from "../../src/keys/data-keys.js";
 const call = { timeoutMs: 0 };
 
 /** A client of a cluster with auto-encryption. */
-function setUp({ view = {}, hasTls = true } = {}) {
+function setUp({ view = {}, hasTls = true, stat = jest.fn() } = {}) {
   const ask = jest.fn(async () => ({ envelope: "wrapped" }));
   const warn = jest.fn();
   const nowMs = jest.fn(() => 0);
   const usual = { namedKeys: { encryptsByDefault: true }, acceptsOwnUploads: true };
   const keys = new DataKeys({
     control: { ask },
+    files: { stat },
     view: () => ({ ...usual, bucketId: () => 1, encryptionOf: () => undefined, ...view }),
     hasTls,
     useNamedKeys: true,
@@ -54,6 +55,10 @@ test.each([
 
 const dataKey = new Uint8Array(32);
 const attemptOf = (content) => ({ requestId: new Uint8Array(16), contentHash: Buffer.from(content), envelope: "own" });
+const fileWith = (envelope, sealed) => ({
+  name: "files/a",
+  attributes: { "s3:envelope": envelope, "s3:sealed": JSON.stringify(sealed) },
+});
 const mark = writeMarkOf(dataKey, attemptOf("first"));
 
 test.each([
@@ -68,8 +73,29 @@ test.each([
     if (typeof answer === "string") ask.mockRejectedValueOnce(new QuorumError({ code: answer, message: answer }));
     else ask.mockResolvedValueOnce(answer);
   }
-  const file = { name: "files/a", attributes: { "s3:envelope": "earlier", "s3:sealed": JSON.stringify(sealed) } };
+  const file = fileWith("earlier", sealed);
   const failure = await keys.requireSameContent(file, attemptOf(content), call).catch(({ code }) => code);
+  expect(failure ?? "ok").toBe(expected);
+});
+
+test.each([
+  ["has stored the file itself", "ok", { envelope: "own", content: "other" }],
+  ["follows a change", "ok", { mark }],
+  ["follows a change, with other content", "invalid_argument", { mark, content: "other" }],
+  ["follows a change that has dropped the mark", "unknown_outcome", {}],
+  ["follows a delete", "ok", { refusal: "not_found" }],
+  ["a mere writer repeats", "unknown_outcome", { refusal: "permission_denied", mayHaveRun: true }],
+  ["is a mere writer's first", "ok", { refusal: "permission_denied" }],
+])("under a leader of 0.6.0, a write that %s ends with %s", async (_, expected, given) => {
+  const { envelope = "earlier", content = "first", refusal, mayHaveRun, ...sealed } = given;
+  const stat = jest.fn(async () => ({ file: fileWith(envelope, sealed) }));
+  if (refusal) stat.mockRejectedValue(new QuorumError({ code: refusal, message: refusal }));
+  const { keys, ask } = setUp({ stat });
+  ask.mockRejectedValueOnce(new QuorumError({ code: "internal", message: "no such call" }));
+  ask.mockResolvedValueOnce({ dataKey });
+  const attempt = { ...attemptOf(content), mayHaveRun };
+  const echoed = fileWith("own", { mark: writeMarkOf(dataKey, attempt) });
+  const failure = await keys.requireSameContent(echoed, attempt, call).catch(({ code }) => code);
   expect(failure ?? "ok").toBe(expected);
 });
 

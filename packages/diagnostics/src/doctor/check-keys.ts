@@ -1,9 +1,12 @@
 import { missingKeys } from "@quorumfs/client/keys";
+import { isInternalBucket } from "@quorumfs/core";
 import type { Facts } from "./facts.js";
 import { type CheckResult, error, faultsOrOk, warning } from "./finding.js";
 
+const plaintextAdvice = "require TLS, or give each bucket a default encryption, which refuses plain text";
+
 /** Says nothing while no object has had a named key. */
-export function checkNamedKeys({ gatewayKeys = [] }: Facts): readonly CheckResult[] {
+export function checkNamedKeys({ gatewayKeys = [], status }: Facts): readonly CheckResult[] {
   if (!gatewayKeys.some(({ isUp, keys }) => isUp && keys?.versions.some(({ isNeeded }) => isNeeded))) return [];
   const faults = missingKeys(gatewayKeys).map(({ key, version, text }) =>
     error(
@@ -11,7 +14,11 @@ export function checkNamedKeys({ gatewayKeys = [] }: Facts): readonly CheckResul
       `put it back; quorumfs kms status shows what needs it. If it is gone for good, run quorumfs kms forget ${key} ${version}`,
     ),
   );
-  return faultsOrOk(faults, "no S3 gateway lacks a named key that objects need");
+  const results = faultsOrOk(faults, "no S3 gateway lacks a named key that objects need");
+  if (status.tls === "required" || status.buckets.every(({ name, encryption }) => encryption ?? isInternalBucket(name)))
+    return results;
+  const text = "without TLS, the SDK and the command line replace encrypted files with plain text";
+  return [...results, warning(text, plaintextAdvice)];
 }
 
 /** Says nothing unless the cluster or a gateway has auto-encryption. */
@@ -35,8 +42,7 @@ export function checkAutoEncryption({ autoEncryption, gateways = [], status }: F
     error(`the cluster has auto-encryption, but ${text}`, `${remedy}, or run quorumfs kms end-auto-encryption`),
   );
   if (status.tls !== "required") {
-    const advice = "require TLS, or give each bucket a default encryption, which refuses plain text";
-    faults.push(warning(`despite auto-encryption, ${plaintext} without TLS`, advice));
+    faults.push(warning(`despite auto-encryption, ${plaintext} without TLS`, plaintextAdvice));
   }
   return faultsOrOk(faults, "auto-encryption is on; clients before 0.6.0 still store plain text");
 }

@@ -127,9 +127,10 @@ async function putUnderKey(
     },
   };
   const result = await putContent(context, name, ciphertext, { options: stored, lifetime });
-  const mayBeEarlier = options.mutation.mayHaveRun || result.file.attributes[s3EnvelopeAttribute] !== key.envelope;
+  const { mayHaveRun } = options.mutation;
+  const mayBeEarlier = mayHaveRun || result.file.attributes[s3EnvelopeAttribute] !== key.envelope;
   if (options.requestId !== undefined && !options.ownUpload && mayBeEarlier)
-    await dataKeys.requireSameContent(result.file, { ...write(), envelope: key.envelope }, options);
+    await dataKeys.requireSameContent(result.file, { ...write(), envelope: key.envelope, mayHaveRun }, options);
   return { ...result, file: withPlaintextSize(result.file) };
 }
 

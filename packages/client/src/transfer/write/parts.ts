@@ -96,7 +96,7 @@ export class PartUploads implements Uploads {
     try {
       return await this.#withScope(name, options, async (scope) => {
         const call = { mutation, attributes, lock, ciphertext, timeoutMs: scope.timeoutMs, ...(signal && { signal }) };
-        if (dataKey) return completeEncrypted(this.#context, scope, parts, { ...call, dataKey });
+        if (dataKey) return completeEncrypted(this.#context, scope, parts, { ...call, dataKey, mayHaveRun });
         const result = await completeUpload(this.#context, scope, parts, call);
         this.#context.dataKeys.noteStored(result.file, "an upload in parts is encrypted only if it has a dataKey");
         return result;
@@ -251,7 +251,7 @@ async function completeEncrypted(
   context: TransferContext,
   scope: UploadScope,
   parts: readonly UploadedPart[],
-  { dataKey, ...call }: CheckedPutOptions & { readonly dataKey: Uint8Array },
+  { dataKey, mayHaveRun, ...call }: CheckedPutOptions & { readonly dataKey: Uint8Array },
 ): Promise<PutResult> {
   const { dataKeys } = context;
   const replaced = await replacedEncryption(context, scope.name, call);
@@ -270,7 +270,7 @@ async function completeEncrypted(
   const result = await completeUpload(context, scope, parts, { ...call, ciphertext: true, attributes });
   const { etag, attributes: stored } = result.file;
   const hasTheseParts = stored[s3EnvelopeAttribute] !== key.envelope && etag === toHex(etagOfParts(parts));
-  const attempt = { requestId: scope.upload, ...write, envelope: key.envelope };
+  const attempt = { requestId: scope.upload, ...write, envelope: key.envelope, mayHaveRun };
   if (!hasTheseParts) await dataKeys.requireSameContent(result.file, attempt, call);
   return { ...result, file: withPlaintextSize(result.file) };
 }
