@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { describe, expect, test } from "@jest/globals";
 import { eventKinds } from "@quorumfs/core";
 import { alertName, runbookOf } from "../src/alert-rules.js";
@@ -56,6 +56,13 @@ describe("documents", () => {
     const sections = parts.flatMap((path) => read(path).match(/(?<=^##+ ).*/gm) ?? []);
     expect(sections).toContain("Receipts");
     expect(sections.filter((section) => !index?.includes(section))).toEqual([]);
+  });
+
+  test("the folders of code that the protocol names exist", () => {
+    const parts = documents.filter((path) => /^docs\/protocol/i.test(path));
+    const folders = parts.flatMap((path) => read(path).match(/(?<=`)[\w-]+\/src\/[\w/-]+(?=`)/g) ?? []);
+    expect(folders).toContain("core/src/register");
+    expect(folders.filter((folder) => !existsSync(new URL(`../../packages/${folder}`, import.meta.url)))).toEqual([]);
   });
 
   test("alerts and dashboards have unique names", () => {

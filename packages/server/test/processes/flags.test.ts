@@ -283,6 +283,11 @@ const likeMinio: Cases = {
 
 const withoutAStart: Cases = {
   help: [true, () => expect(help).toContain("Options:")],
+  // `threads.test.ts` runs them.
+  "s3-threads": [
+    "2",
+    () => expect(configOf("--s3-threads=2", "--s3-processes=2")).rejects.toThrow("cannot be combined"),
+  ],
   "kms-secret-key": ["a", () => expect(configOf("--kms-secret-key=a")).rejects.toThrow("QUORUMFS_KMS_SECRET_KEY")],
   "kms-secret-key-file": [
     at("kms.keys"),
