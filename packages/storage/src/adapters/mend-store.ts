@@ -151,14 +151,16 @@ class Mender {
   }
 
   *#unprovenWrites(tables: Tables, lost: readonly LostRows[]): Generator<TableWrite> {
-    const { directory, keys, unprovenWrite } = this.#options;
+    const { directory, keys, rowChecks, unprovenWrite } = this.#options;
     if (!unprovenWrite || lost.length === 0) return;
     const lastKnown = new SealedTable(tables.table(journalTable));
     const changes = allChangesIn({ segments: readSegments(directory), keys, lastKnown });
     for (const range of lost) {
       for (const [name, value] of changes.get(range.table) ?? []) {
         const key = Buffer.from(name, "latin1");
-        if (value && isInRange(key, range)) yield unprovenWrite(tables, { key, value });
+        // The row that stands for an earlier loss must not replace what has survived that.
+        if (value && isInRange(key, range) && rowChecks[range.table]?.(key, value) !== false)
+          yield unprovenWrite(tables, { key, value });
       }
     }
   }

@@ -241,12 +241,12 @@ describe.each([
     expect(await losses()).not.toContain(500);
   });
 
-  test("hands over the copy of a lost row that its journal still has", async () => {
+  test("hands over the copy of a lost row that its journal still has, if that is intact", async () => {
     zero(offsets["records"][500].leaf);
-    await write("records", [500], recordOf);
+    await write("records", [499, 500, 501], (index) => (index === 500 ? recordOf(index) : Buffer.alloc(0)));
     expect(await mend()).toBe(true);
     using store = readDamagedStore({ directory, keys });
-    expect([100, 500].map((index) => store.table("unproven").get(keyOf(index))?.length)).toEqual([undefined, 1]);
+    expect([...store.table("unproven").rows()].map(({ key }) => key)).toEqual([keyOf(500)]);
   });
 
   test("can replace a large value whose first sector is bad", async () => {
