@@ -7,6 +7,7 @@
  */
 import { Buffer } from "node:buffer";
 import type { Disk, TableWrite } from "@quorumfs/core";
+import type { SalvagedTable } from "@quorumfs/storage";
 import { pagesOf, type RowEntry } from "../store/chunks/row-range.js";
 import { rawKey } from "../store/records/record-key.js";
 import { classifyRow } from "./classify.js";
@@ -24,6 +25,18 @@ export function unprovenKey(recordKey: Buffer): Buffer {
 export function* keysOfUnproven(disk: Pick<Disk, "table">): Generator<Buffer> {
   for (const page of pagesOf(disk.table(unprovenTable), rowsPerCommit))
     for (const { key } of page) yield key.subarray(keyPrefix.length);
+}
+
+/** The records in what is left of the table, under their own keys. */
+export function unprovenRecordsOf(table: SalvagedTable): SalvagedTable {
+  return {
+    lost: [],
+    get: (key) => table.get(unprovenKey(Buffer.from(key))),
+    *rows(isWanted = () => true) {
+      const recordKeyOf = (key: Buffer) => key.subarray(keyPrefix.length);
+      for (const row of table.rows((key) => isWanted(recordKeyOf(key)))) yield { ...row, key: recordKeyOf(row.key) };
+    },
+  };
 }
 
 export function unprovenWrite(disk: Pick<Disk, "table">, { key, value }: RowEntry): TableWrite {

@@ -1,9 +1,9 @@
 /** What a damaged store still has of its lost files outside of its trees: in pages that a scan finds, or in its journal. */
 import type { Buffer } from "node:buffer";
 import { compareBallots } from "@quorumfs/core";
-import { type DamagedStore, isLost, type RebuiltStore } from "@quorumfs/storage";
+import { type DamagedStore, isLost, type RebuiltStore, type SalvagedTable } from "@quorumfs/storage";
 import { classifyRow } from "../damage/classify.js";
-import { unprovenKey, unprovenTable } from "../damage/unproven-records.js";
+import { unprovenKey, unprovenRecordsOf, unprovenTable } from "../damage/unproven-records.js";
 import { rawKey } from "../store/records/record-key.js";
 import type { StoredRecord } from "../store/records/record.js";
 
@@ -11,9 +11,9 @@ type Remains = Pick<DamagedStore, "table" | "unproven" | "unreplayed">;
 
 /** The keys of the lost records that have an unproven one. A plain tombstone would bring nothing back. */
 export function* survivorKeys(remains: Remains): Generator<Buffer> {
-  const [scanned, journaled] = [remains.unproven("records"), remains.unreplayed("records")];
-  for (const rows of [scanned.rows(), journaled.rows((key) => !scanned.get(key))]) {
-    for (const { key } of rows) {
+  const sources = sourcesOf(remains);
+  for (const [index, source] of sources.entries()) {
+    for (const { key } of source.rows((one) => !sources.slice(0, index).some((other) => other.get(one)))) {
       const record = isLost(remains.table("records"), key) ? survivorOf(remains, key) : undefined;
       if (record && (!record.isTombstone || record.isVersioned)) yield key;
     }
@@ -37,10 +37,14 @@ export function* survivorWrites(remains: Remains, keys: readonly Buffer[]): Rebu
     yield* contentWrites(key, remains.table("records").get(key));
 }
 
-/** The newest record whose content is intact too. An earlier rebuild may have left it. */
+/** The last has what an earlier mend or rebuild has left. */
+function sourcesOf(remains: Remains): readonly SalvagedTable[] {
+  return [remains.unproven("records"), remains.unreplayed("records"), unprovenRecordsOf(remains.table(unprovenTable))];
+}
+
+/** The newest record whose content is intact too. */
 function survivorOf(remains: Remains, key: Buffer): StoredRecord | undefined {
-  const earlier = remains.table(unprovenTable).get(unprovenKey(key));
-  const candidates = [remains.unproven("records").get(key), remains.unreplayed("records").get(key), earlier];
+  const candidates = sourcesOf(remains).map((source) => source.get(key));
   const found = candidates.flatMap((candidate) =>
     [remains.table("contents"), remains.unreplayed("contents")].flatMap((contents) => {
       const row = classifyRow(rawKey(key), candidate, { contents });

@@ -1,11 +1,13 @@
 /** One bad sector in the store of a DataNode (PROTOCOL.md, "Lost records"). */
-import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { bucketId, entryPath, twinBucketId } from "@quorumfs/core";
+import { bucketId, entryPath, noop, twinBucketId } from "@quorumfs/core";
+import { readDamagedStore } from "@quorumfs/storage";
 import { startCluster } from "@quorumfs/test-support";
 import { isSoak } from "@quorumfs/test-support/suite";
+import { salvage } from "../../src/salvage/adapters/salvage.js";
 import { recordKey } from "../../src/store/records/record-key.js";
 import { all, codeOf, destroyRow, isReported, lostFiles, noise, overwriteSector } from "../support/bad-sectors.js";
 
@@ -147,6 +149,30 @@ test("unproven files are named, and come back with attributes and locks once the
     lock: { legalHold: true },
   });
   expect(await all(client.recovery.report())).toEqual([]);
+});
+
+test("an unproven file outlives the original store and further damage, for salvage and for the cluster", async () => {
+  const { cluster, directory } = await startDamaged(loseAllRoots);
+  await cluster.close();
+  rmSync(join(directory, "set-aside-1"), { recursive: true });
+  const path = join(directory, "records/data.mdb");
+  {
+    using store = readDamagedStore({ directory: dirname(path) });
+    const [{ place }] = store.table("records").rows((key) => key.equals(recordKey(ids.files, "a/122").bytes));
+    writeFileSync(path, readFileSync(path).fill(0, place.leaf * 4096, (place.leaf + 1) * 4096));
+  }
+  const output = join(root, "salvaged");
+  const { signal } = new AbortController();
+  const callbacks = { onFinding: () => Promise.resolve(), onProgress: noop };
+  const sources = { directories: [directory], metadataDirectories: [], keySources: [] };
+  await salvage({ ...sources, output, withVersions: false, signal, ...callbacks });
+  expect(readFileSync(join(output, "files/a/122"))).toEqual(files.get("files/a/122"));
+
+  await using again = await startCluster({ ...settings, dataDir: dirname(directory) });
+  const client = await again.client();
+  await again.waitUntil("the status shows the loss", async () => !!(await client.nodes())[0]?.load?.damage.lost);
+  await client.recovery.finish();
+  expect(await lostFiles(client, files)).toEqual([]);
 });
 
 test("a file whose content is destroyed is reported before anyone reads it, and can be replaced", async () => {

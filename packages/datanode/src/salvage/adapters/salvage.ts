@@ -14,6 +14,7 @@ import {
   readDataKeys,
   unsealed,
 } from "@quorumfs/storage";
+import { unprovenRecordsOf, unprovenTable } from "../../damage/unproven-records.js";
 import { voteRowChecks } from "../../store/records/row-checks.js";
 import { rowSearch } from "../../store/records/row-search.js";
 import { type Finding, isLoss } from "../finding.js";
@@ -136,8 +137,12 @@ export async function salvage(options: SalvageOptions): Promise<SalvageSummary> 
 function doubtfulPartsOf(store: Omit<FoundStore, "tables">, tables: DamagedStore): readonly FoundStore[] {
   const scanned = (name: string) => (name === "records" ? tables.unproven(name) : tables.table(name));
   const journaled = (name: string) => (name === "node" ? tables.table(name) : tables.unreplayed(name));
+  // A mend, or a rebuild that had no room for the original, leaves no other copy of these.
+  const kept = (name: string) =>
+    name === "records" ? unprovenRecordsOf(tables.table(unprovenTable)) : tables.table(name);
   return [
     { ...store, kind: "unproven", tables: { ...tables, table: scanned } },
+    { ...store, kind: "unproven", tables: { ...tables, table: kept } },
     { ...store, kind: "unreplayed", tables: { ...tables, table: journaled } },
   ];
 }
