@@ -513,6 +513,12 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
           copy = await tornCopyOf(tablesPath(), machine.admin);
         }
         writeFileSync(tablesPath(), copy);
+        if (isEncrypted) {
+          // A large store is checked at its start only with the marks that RECOVERY.md asks for.
+          truncateSync(tablesPath(), 33 * 2 ** 20);
+          for (const name of filesOfVolume().filter((one) => one.endsWith("data.mdb")))
+            writeFileSync(inVolume(`${name}.damaged`), "");
+        }
         const { lost, saved } = await outcomeOf("a torn copy");
         if (isSoak)
           process.stdout.write(`${title}, torn: ${lost.length} not served at first, ${saved.length} rescued\n`);
@@ -531,7 +537,8 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
         writeFileSync(tablesPath(), readFileSync(tablesPath()).fill(0, page * pageBytes, (page + 1) * pageBytes));
         // Too large to be checked at the start.
         truncateSync(tablesPath(), 33 * 2 ** 20);
-        const saved = await salvagedOf(stored, flags());
+        // The run that meets the damage first writes over a part of the journal. Which part is a matter of timing.
+        const saved = await withoutJournal(() => salvagedOf(stored, flags()));
         {
           await using server = new Program(binary("server"), [...serverArgs(), ...flags()]);
           const statuses = new Set<number>();
