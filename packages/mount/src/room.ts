@@ -52,6 +52,8 @@ const retryAfterMs = 60_000;
 const reportLagMs = 1200;
 /** The SuperNode answers with an earlier count of a bucket if a new one takes long. */
 const usageAgeMsMax = 60_000;
+/** DataNodes free deleted content after five seconds, unless it is being read. Their own writers wait this long. */
+const freeingMsMax = 15_000;
 const pollMs = 20;
 /** A DataNode is full once the largest chunk would not fit. */
 const marginBytes = chunkBytesMax + 2 ** 20;
@@ -97,11 +99,21 @@ export class Room {
     if (this.#figures.leastFreeBytes < this.#unsentBytes + nearBytes) await this.#awaitUpload(writer, call);
     if (!this.#refusalOf(demand)) return;
     for (const other of [...this.#writers]) await this.#awaitUpload(other, call);
-    await this.#pause(reportLagMs, call);
-    await this.#measure();
-    this.#budgetBytes = this.#spareBytes;
+    await this.#renewBudget(call);
     const errno = this.#refusalOf(demand);
     if (errno) throw new SystemError(errno);
+  }
+
+  /** Waits for deleted content that would make the difference, as after `rm yesterday` on a full disk. */
+  async #renewBudget(call: Call): Promise<void> {
+    const { clock } = this.#options;
+    for (const untilMs = clock.nowMs() + freeingMsMax; clock.nowMs() < untilMs;) {
+      await this.#pause(reportLagMs, call);
+      await this.#measure();
+      this.#budgetBytes = this.#spareBytes;
+      const { reclaimableBytes = 0 } = this.#figures;
+      if (this.#budgetBytes >= 0 || reclaimableBytes < -this.#budgetBytes) return;
+    }
   }
 
   #refusalOf(demand: Demand): Errno | undefined {

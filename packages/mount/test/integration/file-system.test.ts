@@ -376,11 +376,12 @@ describe("when the cluster refuses writes", () => {
 
   /** A client whose DataNodes report this much room, less what `put` has sent. */
   function withRoom(roomBytes, reclaimableBytes = 0) {
-    const disk = { sentBytes: 0 };
+    const disk = { sentBytes: 0, reports: 0, freedAtReport: Infinity };
     const methods = {
       async status() {
         const status = await client.status();
         const load = { diskUsedBytes: 0, diskFreeBytes: roomBytes - disk.sentBytes, reclaimableBytes };
+        if ((disk.reports += 1) >= disk.freedAtReport) load.diskFreeBytes += reclaimableBytes;
         // All but one are down, which takes no room away.
         const nodes = Array.from({ length: status.replicas }, (_, at) => ({
           role: "active",
@@ -416,6 +417,13 @@ describe("when the cluster refuses writes", () => {
     const { a } = withRoom(6 * MiB, 2 * MiB);
     const file = await a.open("image", "w");
     expect([await outcome(a.write(file, 2 * MiB, "x")), await outcome(a.close(file))]).toEqual(["ok", "ok"]);
+  });
+
+  test("on a full disk, a write waits for the room of a file that has just been deleted", async () => {
+    const { a, disk } = withRoom(MiB, 20 * MiB);
+    disk.freedAtReport = 3;
+    const file = await a.open("today", "w");
+    expect([await outcome(a.write(file, 0, Buffer.alloc(MiB))), await outcome(a.close(file))]).toEqual(["ok", "ok"]);
   });
 
   test("df shows a quota, and a write beyond it fails, unless it replaces as much", async () => {
