@@ -200,10 +200,18 @@ test.each(["kms", "aes"])("a repeat with other content is refused in %s, also fo
   }
 });
 
-test("a resumed put of a small plain file with other content is refused", async () => {
-  const options = { requestId: newId(), resume: true };
-  for (const content of ["first", "first"]) await keyless.put("auto/small", content, options);
-  await expect(keyless.put("auto/small", "other", options)).rejects.toThrow("has stored other content");
+test("a repeat with other content is refused also for a plain file that has no chunks to compare", async () => {
+  const [requestId, uploadId] = [newId(), newId()];
+  const put = (content) => keyless.put("auto/small", content, { requestId, resume: true });
+  async function complete(content) {
+    const parts = [await keyless.uploads.part("auto/small-part", { uploadId, number: 1, content })];
+    return keyless.uploads.complete("auto/small-part", { uploadId, parts });
+  }
+  for (const store of [put, complete]) {
+    for (const content of ["first", "first"]) await store(content);
+    await expect(store("other")).rejects.toThrow("has stored other content");
+  }
+  await expect(put(medium)).rejects.toThrow("has stored other content");
 });
 
 test("a policy that demands a key admits the restore and new attributes of just the versions with one", async () => {

@@ -109,7 +109,8 @@ async function completeInline(
       throw QuorumError.from(refusal).code === "precondition_failed" ? thrown : refusal;
     });
   }
-  return putBytes(context.calls, scope.name, content, { ...call, hasUnusedChunks: true });
+  // Any completion may be a repeat. Ciphertext differs each time, and so cannot be compared.
+  return putBytes(context.calls, scope.name, content, { ...call, hasUnusedChunks: true, resume: !call.ciphertext });
 }
 
 /** @throws QuorumError `precondition_failed` if the upload has not been completed */

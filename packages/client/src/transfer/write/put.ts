@@ -67,12 +67,14 @@ export function putBytes(
     signal,
     tracer,
   });
-  if (!options.resume) return putting;
-  // A DataNode compares chunks with those of an earlier attempt, but no content within a record.
-  return putting.then((result) => {
-    if (result.file.etag === toHex(etag)) return result;
-    throw invalidArgument(`an earlier write with this id has stored other content as ${name}; use a new id`);
-  });
+  return options.resume ? putting.then((result) => requireEtag(result, etag)) : putting;
+}
+
+/** A DataNode compares only chunks that an earlier attempt has also sent: no further ones, and nothing in a record. */
+function requireEtag(result: PutResult, etag: Uint8Array): PutResult {
+  const { file } = result;
+  if (file.etag === toHex(etag)) return result;
+  throw invalidArgument(`an earlier write with this id has stored other content as ${file.name}; use a new id`);
 }
 
 /** Runs the caller's last callbacks; after this the put may take effect. */
@@ -131,6 +133,7 @@ export async function putContent(
   const ids = uploadIdsOf(context, options);
   const scope = { name, owner, upload: ids.upload, timeoutMs, lifetime, progress, resume: options.resume };
   const upload = new Upload(context, { ...scope, shortLease: options.keepOnFailure === false || undefined });
+  let result: PutResult, etag: Uint8Array;
   try {
     using hash = streamingHash("sha256", context.hashOnThreads ? source.size : undefined);
     const sinceMs = context.clock.nowMs();
@@ -142,18 +145,19 @@ export async function putContent(
       sinceMs,
       `${size} bytes in ${extent?.checksums.length ?? 0} chunks are stored on W replicas each`,
     );
-    const etag = await hash.digest();
+    etag = await hash.digest();
     const attributes = attributesToCommit(options, { size, etag });
     const mutation = ids.finalMutation();
     const version = { extents, size, etag, hashState: new Uint8Array(0), lock: options.lock };
-    const result = await commit(context, upload, { ...version, attributes, mutation, timeoutMs, signal, tracer });
+    result = await commit(context, upload, { ...version, attributes, mutation, timeoutMs, signal, tracer });
     progress.finish();
-    return result;
   } catch (thrown) {
     const error = QuorumError.from(thrown);
     if (!keepsChunksAfter(error, options)) await freeFailedUpload(context, scope, error);
     throw error;
   }
+  // This refusal frees nothing, since the earlier attempt's version has chunks of the same upload.
+  return options.resume ? requireEtag(result, etag) : result;
 }
 
 /**
