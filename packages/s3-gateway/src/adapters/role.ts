@@ -166,6 +166,7 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
     started.threads = new ThreadGroup({
       range,
       settings: () => ({
+        version,
         config: { ...config.gateway, kms: undefined },
         cluster: { ...cluster, endpoints: fs.superNodes.known() },
         tlsNames: config.tls.names,

@@ -3,7 +3,7 @@
  * knows. So it needs a SuperNode to start, though not to go on.
  */
 import { parentPort, workerData } from "node:worker_threads";
-import { assert, noop } from "@quorumfs/core";
+import { assert, noop, QuorumError } from "@quorumfs/core";
 import { installedVersion, systemClock, systemRandom } from "@quorumfs/platform";
 import { callOtherThread } from "@quorumfs/rpc";
 import { conserveMemory } from "@quorumfs/service/process";
@@ -21,6 +21,12 @@ import { remoteLogOf, remotePartsOf } from "./shared-parts.js";
 
 assert(parentPort !== null, "only a gateway starts this");
 const given = workerData as ThreadStart;
+const version = installedVersion();
+// An upgrade replaces the files before it restarts the service. What the threads tell each other may change with them.
+if (version !== given.version) {
+  const message = `version ${version} has been installed, but ${given.version} is still running; restart the service`;
+  throw new QuorumError({ code: "precondition_failed", message });
+}
 conserveMemory();
 for (const link of given.links) callOtherThread(link);
 
@@ -44,9 +50,14 @@ const shared = remotePartsOf(main, given.defaultKeyName);
 const started = start();
 
 async function start(): Promise<Serving & { close(): Promise<void> }> {
-  const version = installedVersion();
   const tracing = await openTracing({ environment: process.env, serviceName: "quorumfs-s3", version, log });
   const fs = await connectToCluster(given.cluster, { certificate: secrets.forCluster, tracer: tracing.tracer, log });
+  // A SuperNode that has lost its store runs a new cluster, in which this thread would find none of the buckets.
+  const { clusterId } = await fs.status();
+  if (clusterId !== given.secrets.keys.clusterId) {
+    const message = `the SuperNode now belongs to a different cluster: ${clusterId} instead of ${given.secrets.keys.clusterId}`;
+    throw new QuorumError({ code: "permission_denied", message });
+  }
   const closing = new AbortController();
   const clock = followClusterTime({ time: fs.time, machine: systemClock(), log, signal: closing.signal });
   const limits = new LimitTable(given.limitCells);

@@ -32,6 +32,8 @@ export interface Secrets {
 }
 
 export interface ThreadSettings {
+  /** That of the main thread. The thread of a later release reads this too, so it must keep its name. */
+  readonly version: string;
   readonly config: S3GatewayConfig;
   readonly cluster: ClusterSettings;
   readonly tlsNames: readonly string[];
