@@ -4,12 +4,13 @@
  * deadline. Users take turns, and so do the requests of one user.
  */
 import { KeyedQueue, Semaphore, type ShareCounts, type Sharer, Shares } from "@quorumfs/core";
+import { withinMemoryLimit } from "@quorumfs/platform";
 import { S3Error } from "../s3-error.js";
 
 /** Enough to fill the DataNodes' commits. Another request waits behind at most this many changes. */
 const changesAtOnce = 128;
-/** Bounds the memory of the batches that wait. */
-const admittedKeysMax = 64_000;
+/** Bounds the memory of the batches that wait: up to 3 KiB for each key of the greatest length. */
+const admittedKeysMax = withinMemoryLimit(64_000);
 
 export class FanOuts {
   readonly #slots = new Semaphore({ unitsMax: changesAtOnce });

@@ -1,5 +1,6 @@
 import { expect, test } from "@jest/globals";
 import { pause, QuorumError } from "@quorumfs/core";
+import { withinMemoryLimit } from "@quorumfs/platform";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { deleteObjects } from "../../src/objects/delete-objects.js";
 import { Call } from "../../src/operations/call.js";
@@ -64,7 +65,7 @@ test("a user with one batch gets as many turns as one with twenty", async () => 
 test("beyond the limit, a user's batch is refused as a whole, and another user's is not", () => {
   const fanOuts = new FanOuts();
   const admit = (user) => fanOuts.admit({ user, isOperator: () => false }, 1000);
-  const [end] = Array.from({ length: 64 }, () => admit("app"));
+  const [end] = Array.from({ length: Math.ceil(withinMemoryLimit(64_000) / 1000) }, () => admit("app"));
   expect(() => admit("app")).toThrow(expect.objectContaining({ code: "SlowDown" }));
   admit("other")();
   end();
