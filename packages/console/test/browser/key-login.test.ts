@@ -18,7 +18,7 @@ import {
 } from "@quorumfs/test-support";
 import { describeOnLinux, testWith } from "@quorumfs/test-support/needs";
 import { isSoak } from "@quorumfs/test-support/suite";
-import type { Browser, Page } from "playwright-core";
+import type { Browser, Page, Route } from "playwright-core";
 import { expectAccessible, expectAccessibleInSoak, expectAccessibleOnAllScreens } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage } from "./watched-page.js";
@@ -89,7 +89,11 @@ test("over TLS, the page shows only what a key may see, explains what is hidden,
   expect(kept).not.toContain(ci.secretKey);
   expect(JSON.stringify(await page.context().cookies())).not.toContain(ci.secretKey);
 
+  // The answer to a logout loads the page anew, so until then it must offer no form.
+  const logout = new Promise<Route>((resolve) => void page.route("**/api/logout", resolve, { times: 1 }));
   await page.getByRole("button", { name: "Log out" }).click();
+  await page.getByText("Logging out").waitFor();
+  await (await logout).continue();
   await logIn(cluster.adminKey);
   await page.getByRole("heading", { name: "Activity" }).waitFor();
   await page.getByRole("link", { name: "Files", exact: true }).click();

@@ -77,6 +77,9 @@ import type {
 /** True while the server requires a token or an access key; the login form is shown meanwhile. */
 export const loginNeeded = signal(false);
 
+/** True from the start of a key's logout until the page has been replaced. */
+export const isLoggingOut = signal(false);
+
 /** Guards against cross-site request forgery: forms and other sites' pages cannot send this header. */
 const consoleHeader = { "X-QuorumFS-Console": "1" };
 

@@ -1,16 +1,20 @@
 /** The page's entry point: shows the login form if one is needed, and otherwise the console. */
 import { effect } from "alien-signals";
-import { api, loginNeeded } from "./api.js";
+import { api, isLoggingOut, loginNeeded } from "./api.js";
 import { homePage } from "./rights.js";
 import { startRouter } from "./router.js";
 import { about, ownKey } from "./store.js";
 import { startPolling, startStream, stopStream } from "./stream.js";
 import { keyed } from "./ui/dynamic.js";
+import { h } from "./ui/h.js";
 import { startTheme } from "./ui/theme.js";
 import { toastRegion } from "./ui/toast.js";
 import { isVisible } from "./ui/visibility.js";
 import { appFrame } from "./views/frame.js";
 import { loginForm } from "./views/login.js";
+
+/** The session ends before the server answers. A login form would lose its input, or its new cookie, to that answer. */
+const logoutNote = (): HTMLElement => h("main", { class: "login" }, h("p", { role: "status" }, "Logging out…"));
 
 async function start(): Promise<void> {
   startTheme();
@@ -28,8 +32,8 @@ async function start(): Promise<void> {
   });
   document.body.append(
     keyed(
-      () => loginNeeded(),
-      (isNeeded) => (isNeeded ? loginForm() : appFrame()),
+      () => (isLoggingOut() ? logoutNote : loginNeeded() ? loginForm : appFrame),
+      (build) => build(),
     ),
     toastRegion(),
   );

@@ -1,6 +1,6 @@
 /** The links to the views, and who is logged in. A phone shows the first four, and the rest behind "More". */
 import { effect } from "alien-signals";
-import { api, loginNeeded } from "../api.js";
+import { api, isLoggingOut, loginNeeded } from "../api.js";
 import { homePage, mayInCluster } from "../rights.js";
 import { linkTo, route, type ViewName } from "../router.js";
 import { about, cluster, ownKey } from "../store.js";
@@ -113,6 +113,7 @@ function account(): DocumentFragment {
 }
 
 export async function logOut(): Promise<void> {
+  isLoggingOut(about()?.keyNeeded === true);
   await api.logout().catch(() => undefined);
   // Load the page anew, so that the next key does not see data that was fetched for this one.
   if (about()?.keyNeeded) location.replace(location.pathname);
