@@ -33,7 +33,8 @@ export function argon2Key(
 async function compute(password: string, salt: Uint8Array): Promise<Uint8Array> {
   const library = createRequire(import.meta.url).resolve("hash-wasm");
   const workerData = { library, password, salt: Uint8Array.from(salt) };
-  const worker = new Worker(script, { eval: true, execArgv: [], workerData });
+  // Without what the process was told to preload.
+  const worker = new Worker(script, { eval: true, execArgv: [], env: {}, workerData });
   try {
     const key: unknown = (await once(worker, "message"))[0];
     assert(key instanceof Uint8Array, "the thread answers with the key");
