@@ -1,7 +1,7 @@
 import { type Clock, pause, QuorumError } from "@quorumfs/core";
 
 /** The pause grows with the wait: asking a cluster 50 times a second takes the processor from the awaited work. */
-const polling = { shortestMs: 20, longestMs: 400, shareOfWait: 0.04 };
+const polling = { shortestMs: 20, longestMs: 400, shareOfWait: 0.1 };
 
 /**
  * Polls `condition` until it holds. A condition that throws counts as false.
