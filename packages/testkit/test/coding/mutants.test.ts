@@ -1,7 +1,7 @@
 /** Mutation tests for PROTOCOL.md, "Erasure coding": removing any one of its rules must cause a failure. */
 import { describe, expect, test } from "@jest/globals";
 import { isSoak } from "@quorumfs/test-support/suite";
-import { loadPatched, mutantLoader } from "../patched-sources.js";
+import { mutantLoader } from "../patched-sources.js";
 import { playOneChunk } from "./one-chunk.js";
 import { scripts } from "./scripts.js";
 
@@ -57,7 +57,7 @@ const wrongCodec = {
   replace: "{ computeShards(scheme, data, parity); for (const shard of parity.values()) shard[5] ^= 1; }",
 };
 
-test.each([
+const scriptMutants = [
   {
     rule: "only chunks that the chosen version names are coded",
     script: "spreadsReplacedChunk",
@@ -102,9 +102,14 @@ test.each([
     replace:
       "((look) => Promise.resolve(look({ keptAtMs: () => 1, rows: (table, range) => [...table.range(range)] })))((change) => ({",
   },
-])("the scenario $script fails without this rule: $rule", async ({ script, given = [], file, find, replace }) => {
-  const load = async (patches) =>
-    patches.length > 0 ? (await loadPatched("testkit/test/coding/scripts.ts", patches)).scripts : scripts;
-  expect(await (await load(given))[script]()).toBe(false);
-  expect(await (await load([...given, { file, find, replace }]))[script]()).toBe(true);
+].map(({ rule, script, given = [], ...patch }) => ({ rule, script, given, patches: [...given, patch] }));
+const loadScripts = mutantLoader(
+  "testkit/test/coding/scripts.ts",
+  scriptMutants.flatMap(({ given, patches }) => [given, patches]),
+);
+
+test.each(scriptMutants)("the scenario $script fails without this rule: $rule", async ({ script, given, patches }) => {
+  const withRule = given.length > 0 ? (await loadScripts(given)).scripts : scripts;
+  expect(await withRule[script]()).toBe(false);
+  expect(await (await loadScripts(patches)).scripts[script]()).toBe(true);
 });
