@@ -20,7 +20,7 @@ import { repository } from "./manual/blocks.js";
 import { ServerMachine } from "./server-machine.js";
 import { commandTimeoutMs, timeoutMs } from "./shell.js";
 
-const release = "43314cad";
+const release = "a1a557dc2";
 const hosts = ["127.0.0.11", "127.0.0.12", "127.0.0.13"];
 const objectLock = { defaultRetention: { mode: "compliance", days: 30 } };
 const ready = /^ready /m;
@@ -35,8 +35,12 @@ export function describeUpgrade(installation: Installation): void {
 }
 
 function scenario(installation: Installation): void {
-  const build = `git -C "$0" archive --prefix=release/ ${release} | tar x && node release/scripts/setup.mjs`;
-  const released = installation.further((empty) => empty.run("bash", ["-c", build, repository]));
+  // Bundles take most of a build's time, so those of the commands that do not run here are left out.
+  const build = `
+    git -C "$0" archive --prefix=release/ ${release} | tar x
+    sed -i.whole -E '/name: "quorumfs-(catalog|local|workload)"/d' release/scripts/bundle-command.mjs
+    node release/scripts/setup.mjs`;
+  const released = installation.further((empty) => empty.run("bash", ["-ec", build, repository]));
   const variables = installation.fastStart();
   const load = new Load({ largeEvery: 4 });
   let machines: ServerMachine[] = [];
