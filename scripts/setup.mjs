@@ -84,8 +84,9 @@ function buildFingerprint(install) {
     if (!existsSync(join(root, folder))) continue;
     for (const path of readdirSync(join(root, folder), { recursive: true }).map(String).sort()) {
       if (/^(dist|node_modules)\b/.test(path)) continue;
-      const { size, mtimeMs } = statSync(join(root, folder, path));
-      hash.update(`${folder} ${path} ${size} ${mtimeMs}\n`);
+      // A copy that keeps the times of files, in milliseconds, needs no new build.
+      const stats = statSync(join(root, folder, path));
+      if (stats.isFile()) hash.update(`${folder} ${path} ${stats.size} ${Math.round(stats.mtimeMs)}\n`);
     }
   }
   return hash.digest("hex");

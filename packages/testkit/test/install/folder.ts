@@ -77,8 +77,12 @@ export class Folder implements AsyncDisposable {
     return this.run("tsc", ["--noEmit", "--types", "node", ...flags, "typed.ts"]);
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  async stopJobs(): Promise<void> {
     await Promise.all(this.#jobs.map((job) => job.stop("SIGINT")));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stopJobs();
     await this.#directory.remove();
   }
 

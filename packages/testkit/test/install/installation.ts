@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { buildOnce } from "@quorumfs/test-support";
 import { Folder } from "./folder.js";
 import { block, repository } from "./manual/blocks.js";
 import { bash, Job, npmSettings } from "./shell.js";
@@ -14,6 +15,8 @@ const kept = process.env["QUORUMFS_TEST_INSTALLATION"];
 export class Installation {
   readonly directory = kept ?? join(tmpdir(), `quorumfs-installation-${randomUUID()}`);
   readonly clone = join(this.directory, "clone");
+  /** A repository with one commit, which has the sources of the clone. */
+  readonly gitDirectory = join(this.directory, "quorumfs.git");
   /** The install prefix, in place of /usr/local. */
   readonly prefix = join(this.directory, "prefix");
   readonly package = join(this.prefix, "lib/node_modules/quorumfs");
@@ -64,10 +67,29 @@ export class Installation {
   }
 
   async #packAndInstall(): Promise<void> {
-    for (const path of dockerContext()) cpSync(join(repository, path), join(this.clone, path));
+    buildOnce();
+    const copy = (path: string) =>
+      cpSync(join(repository, path), join(this.clone, path), { recursive: true, preserveTimestamps: true });
+    dockerContext().forEach(copy);
+    this.#commitClone();
+    // The install from git builds these sources, so the clone may take over the build that exists.
+    builtFolders().forEach(copy);
+    copy("node_modules/.quorumfs-build");
     const env = { ...process.env, ...npmSettings, npm_config_prefix: this.prefix, NODE_OPTIONS: "" };
     const [shell, ...flags] = bash;
     await new Job(shell, [...flags, packAndInstall.text], { cwd: this.clone, env }).succeed();
+  }
+
+  /** npm clones a repository three times, which is fastest without history and compression. */
+  #commitClone(): void {
+    execFileSync("git", ["init", "--quiet", "--bare", this.gitDirectory]);
+    const git = (...args: string[]) =>
+      execFileSync("git", ["--git-dir", this.gitDirectory, ...args], { cwd: this.clone });
+    const settings = { "core.compression": "0", "pack.window": "0", "gc.auto": "0", "commit.gpgsign": "false" };
+    const author = { "user.name": "Test", "user.email": "test@example.com" };
+    for (const setting of Object.entries({ ...settings, ...author })) git("config", ...setting);
+    git("--work-tree=.", "add", "--all", "--force");
+    git("--work-tree=.", "commit", "--quiet", "--no-verify", "--message=The working tree");
   }
 
   /**
@@ -76,7 +98,7 @@ export class Installation {
    */
   fastStart(prefix = this.prefix): { NODE_OPTIONS: string; TEST_PACKAGES: string } {
     const preload = JSON.stringify(join(this.directory, "scripts/test-preload.cjs"));
-    const options = `--experimental-vm-modules --disable-warning=ExperimentalWarning --require=${preload}`;
+    const options = `--experimental-vm-modules --disable-warning=ExperimentalWarning --use-openssl-ca --require=${preload}`;
     return {
       NODE_OPTIONS: process.version.startsWith("v20.") ? options : "",
       TEST_PACKAGES: join(prefix, "lib/node_modules/quorumfs/packages"),
@@ -98,7 +120,12 @@ export class Installation {
   }
 }
 
-/** The files in the Docker build context, so that one pack tests both the Dockerfile's build step and the README's. */
+function builtFolders(): readonly string[] {
+  const ofPackages = readdirSync(join(repository, "packages")).map((name) => `packages/${name}/dist`);
+  return ["cjs", "packages/console/web/dist", ...ofPackages].filter((path) => existsSync(join(repository, path)));
+}
+
+/** The files in the Docker build context, so that one build shows that they suffice for the Dockerfile's too. */
 function dockerContext(): readonly string[] {
   const ignored = readFileSync(join(repository, ".dockerignore"), "utf8").trim().split("\n");
   const excludes = ignored.flatMap((pattern) => [`:(exclude,glob)${pattern}`, `:(exclude,glob)${pattern}/**`]);

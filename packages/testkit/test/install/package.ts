@@ -1,7 +1,7 @@
 /** Tests the package, installed in each way that the README describes. These tests use the npm registry. */
 import { existsSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { beforeAll, describe, expect, test } from "@jest/globals";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type Folder, typeScript } from "./folder.js";
 import type { Installation } from "./installation.js";
 import { block, repository } from "./manual/blocks.js";
@@ -10,7 +10,7 @@ import { timeoutMs } from "./shell.js";
 /** What the package of the last release offered. */
 const released = JSON.parse(readFileSync(join(repository, "compat/0.6.0/installed.json"), "utf8"));
 const { commands } = released;
-const installFromGit = block("README.md", "git+URL").fill({ URL: `file://${repository}` });
+const installFromGit = block("README.md", "git+URL");
 
 /** The relative links in a package's pages whose target is not in the package. */
 function brokenLinks(directory: string): readonly string[] {
@@ -43,9 +43,11 @@ export function describePackage(installation: Installation): void {
   });
 
   describe("installed as a dependency", () => {
-    /** The last commit. npm builds it with the dependencies of the root package alone, as nothing else does. */
-    const installedFromGit = installation.further((folder) => folder.run("bash", ["-c", installFromGit.text]));
-    /** A link to the global installation, which has the working tree, spares a third one. */
+    /** npm builds it with the dependencies of the root package alone, as nothing else does. */
+    const installedFromGit = installation.further((folder) =>
+      folder.run("bash", ["-c", installFromGit.fill({ URL: `file://${installation.gitDirectory}` }).text]),
+    );
+    /** A link to the global installation spares a third one. */
     const linkedProject = installation.further(async (folder) => {
       await folder.run("npm", ["install", ...typeScript]);
       symlinkSync(installation.package, join(folder.path, "node_modules/quorumfs"));
@@ -58,6 +60,7 @@ export function describePackage(installation: Installation): void {
       [fromGit, project] = await Promise.all([installedFromGit(), linkedProject()]);
       address = await fromGit.startCluster();
     }, timeoutMs);
+    afterAll(() => fromGit?.stopJobs(), timeoutMs);
 
     test("from a git URL, it provides all commands, and they put and get a file", async () => {
       expect(readdirSync(join(fromGit.path, "node_modules/.bin"))).toEqual(expect.arrayContaining(commands));
