@@ -1,25 +1,25 @@
 import { connect, type QuorumFs } from "@quorumfs/client";
-import { type Cluster, localPorts, startCluster } from "@quorumfs/test-support";
+import { localPorts } from "@quorumfs/test-support";
+import { RoleHost, type Server } from "./role-host.js";
 import { until, untilInSync } from "./until.js";
-import { background, binaryScript } from "./clone.js";
 
 /**
- * Runs the current binaries on the subdirectories `supernode`, `datanode-1` and so on, whether new or existing. A
- * DataNode takes any free port, since its store identifies it. It keeps that for restarts, because a move takes 30 s.
+ * Runs today's servers on the subdirectories `supernode`, `datanode-1` and so on, whether new or existing. A DataNode
+ * takes any free port, since its store identifies it. It keeps that for restarts, because a move takes 30 s.
  */
 export class ServerCluster {
-  readonly client: QuorumFs;
+  client: QuorumFs;
   /** The SuperNode's `host:port`. */
-  readonly endpoint: string;
-  readonly consoleUrl: string;
-  readonly #servers: Cluster<"manual">;
+  endpoint: string;
+  consoleUrl: string;
+  readonly #directory: string;
+  readonly #host = new RoleHost();
+  readonly #ports = new Map<number, number>();
+  readonly #running = new Map<number, Server>();
+  #superNode: Server | undefined;
 
-  private constructor(client: QuorumFs, servers: Cluster<"manual">) {
-    const { address, consoleUrl } = servers.programs.get("supernode");
-    this.client = client;
-    this.endpoint = address;
-    this.consoleUrl = consoleUrl;
-    this.#servers = servers;
+  private constructor(directory: string) {
+    this.#directory = directory;
   }
 
   /** Resolves when every node is up and lacks nothing. */
@@ -27,13 +27,10 @@ export class ServerCluster {
     readonly directory: string;
     readonly nodes: readonly number[];
   }): Promise<ServerCluster> {
-    const { directory, nodes } = options;
-    const servers = await startCluster({ kind: "manual", directory });
-    const args = ["--port", "0", "--console-port", "0", "--initial-nodes", String(nodes.length)];
-    const superNode = await servers.run(binaryScript("quorumfs-supernode"), "supernode", args, background);
-    const cluster = new ServerCluster(await connect({ endpoints: [superNode.address] }), servers);
+    const cluster = new ServerCluster(options.directory);
     try {
-      await Promise.all(nodes.map((id) => cluster.startNode(id)));
+      await cluster.#startSuperNode(options.nodes.length);
+      await Promise.all(options.nodes.map((id) => cluster.startNode(id)));
       await untilInSync(cluster.client);
       return cluster;
     } catch (error) {
@@ -42,25 +39,42 @@ export class ServerCluster {
     }
   }
 
+  async #startSuperNode(nodeCount: number): Promise<void> {
+    const consolePort = await localPorts(1);
+    const args = ["--port", "0", "--console-port", String(consolePort), "--initial-nodes", String(nodeCount)];
+    this.#superNode = await this.#host.start(this.#directory, "supernode", args);
+    this.endpoint = this.#superNode.address;
+    this.consoleUrl = `http://127.0.0.1:${consolePort}`;
+    this.client = await connect({ endpoints: [this.endpoint] });
+  }
+
   async startNode(id: number, capacity = "1GiB"): Promise<void> {
-    const port = this.#servers.programs.get(`datanode-${id}`)?.address.split(":")[1] ?? String(await localPorts(1));
+    const port = this.#ports.get(id) ?? (await localPorts(1));
+    this.#ports.set(id, port);
     const args = [
-      ...["--supernode", this.endpoint, "--node-id", String(id), "--port", port, "--metrics-port", "0"],
+      ...["--supernode", this.endpoint, "--node-id", String(id), "--port", String(port), "--metrics-port", "0"],
       ...["--zone", `rack-${id}`, "--capacity", capacity],
     ];
-    await this.#servers.run(binaryScript("quorumfs-datanode"), `datanode-${id}`, args, background);
+    this.#running.set(id, await this.#host.start(this.#directory, `datanode-${id}`, args));
   }
 
   /** Resolves when the other nodes have noticed. */
   async stopNode(id: number): Promise<void> {
-    await this.#servers.programs.get(`datanode-${id}`)?.stop();
+    await this.#running.get(id)?.stop();
+    this.#running.delete(id);
     await until(`DataNode ${id} is down`, async () =>
       (await this.client.nodes()).some((node) => node.id === id && node.state === "down"),
     );
   }
 
   async close(): Promise<void> {
-    await this.client.close();
-    await this.#servers.close();
+    try {
+      await this.client?.close();
+      await Promise.all([...this.#running.values()].map((server) => server.stop()));
+      // It stops last, since the others say goodbye to it.
+      await this.#superNode?.stop();
+    } finally {
+      await this.#host.close();
+    }
   }
 }
