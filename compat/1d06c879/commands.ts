@@ -28,7 +28,6 @@ export const commands: readonly (readonly string[])[] = [
   [
     `quorumfs cp -r work/www files/copy --literal --dry-run=false --if-absent ${filters} -o json`,
     `quorumfs cp work/www/index.html files/none --if-match ${otherEtag} --repeat ${requestId} --explain -o json`,
-    "quorumfs cp work/www/index.html files/none --if-version 999 -o json",
     `quorumfs get -r work/www again -p --literal -n ${filters} -o json`,
     "quorumfs cat work/www/index.html --literal",
     "quorumfs stat work/www/index.html --literal -o json",
@@ -46,13 +45,15 @@ export const commands: readonly (readonly string[])[] = [
     "quorumfs key rotate ci --grace 1h -o json",
     "quorumfs context unset -o json",
   ],
+  // Each runs alone: a change that has competed with another for the file may not name the current version.
+  ["quorumfs cp work/www/index.html files/none --if-version 999 -o json"],
+  ["quorumfs mv work/www/index.html files/none --if-version 999 -o json"],
   [
     "quorumfs replicate work files/replica --once --delete --overwrite --state-file replica.json -o json",
     // Nothing changes below this prefix, so nothing is sent.
     "quorumfs watch work/none/ --once --cursor-file cursor.txt --webhook http://localhost/ --webhook-secret-file token.txt --webhook-batch 5",
     `quorumfs mv -r files/copy files/moved --literal --dry-run=false --if-absent ${filters} -o json`,
     `quorumfs mv work/www/index.html files/none --if-match ${otherEtag} --explain -o json`,
-    "quorumfs mv work/www/index.html files/none --if-version 999 -o json",
     `quorumfs sync ./site files/site -p --allow-empty ${filters} -o json`,
     "quorumfs bucket list --all -o json",
     "quorumfs key list -o json",
