@@ -12,9 +12,12 @@ if (isNode20) setFlagsFromString("--interrupt-budget=1000000");
 
 const pathOf = (name) => fileURLToPath(new URL(name, import.meta.url));
 const preload = `--require=${JSON.stringify(pathOf("test-preload.cjs"))}`;
-/** These make the start of a process cheaper. */
+/**
+ * These make the start of a process cheaper. Without `--use-openssl-ca`, Node.js 20 would parse all public authorities, even
+ * for a connection that trusts only the cluster's.
+ */
 const fastStart = isNode20
-  ? { NODE_OPTIONS: `--experimental-vm-modules --disable-warning=ExperimentalWarning ${preload}` }
+  ? { NODE_OPTIONS: `--experimental-vm-modules --disable-warning=ExperimentalWarning --use-openssl-ca ${preload}` }
   : { NODE_COMPILE_CACHE: pathOf("../node_modules/.cache/test-bytecode") };
 
 export default class WorkerEnvironment {
@@ -35,7 +38,11 @@ export default class WorkerEnvironment {
     Error.stackTraceLimit = 20;
     // Node.js spends 0.1 s on these certificates at each start. Only tests that install packages need them.
     if (!["install", "soak"].includes(this.#project)) delete process.env.NODE_EXTRA_CA_CERTS;
-    if (["processes", "faults"].includes(this.#project)) Object.assign(process.env, fastStart);
+    if (["processes", "faults"].includes(this.#project)) {
+      Object.assign(process.env, fastStart);
+      // OpenSSL would parse all of this file.
+      delete process.env.SSL_CERT_FILE;
+    }
   }
 
   teardown() {

@@ -22,8 +22,9 @@ const timesFile = "node_modules/.cache/test-times.tsv";
 const allCores = availableParallelism();
 // Node.js never frees a module, so that a worker keeps the data of all its test files.
 const memoryLimit = "--workerIdleMemoryLimit=800MB";
-// Much of their time goes into collecting garbage. The compiler and lint's typed rules are written in Go.
-const check = (title, script) => ({ title, script, background: true, environment: { GOGC: "300" } });
+// Programs in Go spend much of their time collecting garbage: the compiler, lint's typed rules, esbuild, podman and MinIO.
+process.env.GOGC ??= "300";
+const check = (title, script) => ({ title, script, background: true });
 // Each full collection walks all the code that a worker has loaded, so they should be rare.
 const heapFlags = [
   "--initial-old-space-size=512",
@@ -227,7 +228,6 @@ function run(command, args, step) {
   return new Promise((resolve) => {
     const child = spawn(command, args, {
       cwd: root,
-      env: { ...step.environment, ...process.env },
       // A step that runs beside others prints its output when it has ended.
       stdio: step.background ? ["ignore", "pipe", "pipe"] : "inherit",
       timeout: stepTimeoutMs,

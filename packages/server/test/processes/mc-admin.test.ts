@@ -14,6 +14,7 @@ import { binaryScript, freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { binary, buildOnce, buildTimeoutMs, clone, connectAs, fastStart, waitUpTo } from "@quorumfs/test-support";
 import { describeWith } from "@quorumfs/test-support/needs";
+import { withoutAuthorities } from "@quorumfs/test-support/s3";
 import { Client } from "minio";
 import { eventsOfListener, partSize, resultsOfCalls } from "../support/minio-js-calls.js";
 import { stepsOfMinio } from "../support/minio-steps.js";
@@ -121,7 +122,7 @@ describeWith("minio", "mc")("mc", () => {
     const prelude = `as() { export MC_HOST_user="http://$1:$2@${host}:${store === "ours" ? ports.second : ports.minio}"; }
       mc() { echo "> $*"; command mc --config-dir config --json "$@" 2>&1; echo "< $?"; }`;
     const MC_HOST_store = `http://${root.accessKey}:${root.secretKey}@${host}:${ports[store]}`;
-    const env = { PATH: process.env["PATH"], HOME: cwd, MC_HOST_store };
+    const env = { PATH: process.env["PATH"], HOME: cwd, MC_HOST_store, ...withoutAuthorities };
     const { stdout } = await promisify(execFile)("bash", ["-c", `${prelude}\n${script}`], { cwd, env });
     return [...stdout.matchAll(/^> (.*)\n([^]*?)^< (\d+)$/gm)].map(([, command, text, code]) => ({
       command,

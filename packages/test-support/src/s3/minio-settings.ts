@@ -31,6 +31,9 @@ export function statement(Effect: string, action: string, resource: string, more
   return { Effect, Action: [`s3:${action}`], Resource: [`arn:aws:s3:::${resource}`], ...more };
 }
 
+/** `mc` would spend half of its start on the machine's certificates. */
+export const withoutAuthorities = { SSL_CERT_FILE: "/dev/null", SSL_CERT_DIR: "/dev/null" };
+
 /** Runs `mc` with the store as the alias `m`. An argument that is a list of statements becomes a file with that policy. */
 export async function mc(
   { url, environment }: Pick<OtherStore, "url" | "environment">,
@@ -41,7 +44,7 @@ export async function mc(
     const file = join(directory.path, "policy.json");
     await writeFile(file, JSON.stringify({ Version: "2012-10-17", Statement: args.find(Array.isArray) }));
     const alias = url.replace("//", `//${environment["AWS_ACCESS_KEY_ID"]}:${environment["AWS_SECRET_ACCESS_KEY"]}@`);
-    const env = { PATH: process.env["PATH"], HOME: directory.path, MC_HOST_m: alias };
+    const env = { PATH: process.env["PATH"], HOME: directory.path, MC_HOST_m: alias, ...withoutAuthorities };
     const words = args.map((arg) => (typeof arg === "string" ? arg : file));
     return (await promisify(execFile)("mc", ["--config-dir", directory.path, ...words], { env })).stdout;
   } finally {
