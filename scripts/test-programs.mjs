@@ -11,12 +11,10 @@ export const imageNode = "26";
 const debian = {
   aws: "awscli",
   busybox: "busybox",
-  caddy: "caddy",
   chromium: "chromium",
   curl: "curl",
   faketime: "faketime",
   gcc: "build-essential",
-  haproxy: "haproxy",
   initdb: "postgresql",
   ip: "iproute2",
   jq: "jq",
@@ -44,12 +42,14 @@ const debianContainers = {
   podman: "podman",
   runc: "runc",
 };
-/** Only the soak suite starts a Kubernetes node, the recipes' applications, and the benchmark against NATS. */
+/** Only the soak suite starts a Kubernetes node, the recipes' applications, further proxies and stores, and NATS. */
 const debianSoak = {
+  caddy: "caddy",
   conntrack: "conntrack",
   containerd: "containerd",
   dnsmasq: "dnsmasq-base",
   "docker-registry": "docker-registry",
+  haproxy: "haproxy",
   "host-local": "containernetworking-plugins",
   "nats-server": "nats-server",
 };
@@ -60,7 +60,6 @@ const condaForge = {
   garage: "garage",
   grpcurl: "grpcurl",
   helm: "kubernetes-helm",
-  "kube-apiserver": "kubernetes-server",
   mc: "minio-client",
   minio: "minio-server",
   "node@20.19": "nodejs=20.19",
@@ -68,8 +67,14 @@ const condaForge = {
   "python3.13": "python=3.13",
   "python@boto3": "boto3",
   s5cmd: "s5cmd",
-  traefik: "traefik",
   vault: "vault",
+};
+const condaForgeSoak = {
+  gitea: "gitea",
+  "kube-apiserver": "kubernetes-server",
+  kubectl: "kubernetes-client",
+  litestream: "litestream",
+  traefik: "traefik",
   weed: "seaweedfs",
 };
 
@@ -87,7 +92,7 @@ export async function installTestPrograms({ isSoak = false } = {}) {
   const containers = { ...debianContainers, ...(isSoak && debianSoak) };
   const fromConda = {
     ...condaForge,
-    ...(isSoak && { gitea: "gitea", kubectl: "kubernetes-client", litestream: "litestream" }),
+    ...(isSoak && condaForgeSoak),
   };
   const fromDebian = async () => {
     await installFromDebian(debian);
