@@ -27,11 +27,11 @@ testOnLinux(
   runTimeoutMs,
 );
 
-// The DataNode's foreign-disks.test.ts starts a clone.
+// The DataNode's foreign-disks.test.ts starts a clone, and the server's health.test.ts freezes a disk.
 testOnLoopDevice(
   `a single machine keeps its files, and its health checks tell the truth (seed ${seed})`,
   async () => {
-    await survive("--servers 1 --clients 1 --ops-rate 6 --minutes 0.05 --faults power-loss,freeze,no-volume");
+    await survive("--servers 1 --clients 1 --ops-rate 6 --minutes 0.05 --faults power-loss,no-volume");
   },
   runTimeoutMs,
 );
