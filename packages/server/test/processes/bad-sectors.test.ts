@@ -11,6 +11,7 @@ import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
   cpSync,
+  existsSync,
   lstatSync,
   mkdirSync,
   mkdtempSync,
@@ -340,9 +341,13 @@ async function salvagedOf(stored: readonly Stored[], flags: readonly string[]): 
   const outdated = stored.filter(
     ({ name, versionId, content }) => !versionId && files[name] && files[name] !== (content && hashOf(content)),
   );
+  // Without the journal of a killed server, nothing can tell which files have changed, so the warning has no name.
+  const hasJournal = existsSync(inVolume("datanode/records/journal-0"));
+  const isAbout = (name: string, finding: Record<string, string>) =>
+    finding["name"] === name || (!hasJournal && finding["reason"].endsWith("any file may be old"));
   const isAnnounced = ({ name }: Stored) =>
     written.get(name).some((content) => hashOf(content) === files[name]) &&
-    findings.some((finding) => finding["kind"] === "possibly old" && finding["name"] === name);
+    findings.some((finding) => finding["kind"] === "possibly old" && isAbout(name, finding));
   expect(outdated.filter((one) => !isAnnounced(one)).map(({ name }) => name)).toEqual([]);
   const live = stored.filter(({ content }) => content);
   const hashes = new Set(
