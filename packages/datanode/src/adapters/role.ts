@@ -18,6 +18,7 @@ import { openTracing } from "@quorumfs/service/tracing";
 import {
   isLargeStore,
   isMarkedDamaged,
+  markIfRestored,
   type KeyRing,
   openContentFiles,
   openDiskProbe,
@@ -88,6 +89,7 @@ async function startNode(config: BinaryConfig, { number, count, disk }: Slot, ho
   const storesDirectory = await locateStore({ dataDirectory, metadataDirectory, mayBeNew: disk !== undefined, log });
   requireOwnData(storesDirectory, [mainStore]);
   const directory = join(storesDirectory, mainStore);
+  markIfRestored(directory);
   if (isShared && [directory, join(dataDirectory, spareStore)].some(isMarkedDamaged)) throw ownProcessNeededError();
   releaseBallastIfFull(storesDirectory);
   const releaseDirectory = ownDirectory(dataDirectory, { stores: [directory] });
@@ -138,7 +140,7 @@ async function startNode(config: BinaryConfig, { number, count, disk }: Slot, ho
 /** A repair blocks its thread. If that also answers the server's `/healthz`, a liveness probe kills it halfway. */
 function ownProcessNeededError(cause?: QuorumError): QuorumError {
   const message =
-    "its store needs a repair. That would block the other roles, so it needs a process of its own, " +
+    "its store needs a check or a repair. That would block the other roles, so it needs a process of its own, " +
     "which starts now and logs its progress";
   return new QuorumError({ code: "unavailable", message, cause });
 }

@@ -21,6 +21,7 @@ import {
   rmSync,
   statSync,
   truncateSync,
+  utimesSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -518,6 +519,9 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
           copy = await tornCopyOf(tablesPath(), machine.admin);
         }
         writeFileSync(tablesPath(), copy);
+        // As `tar` restores a store that is too large to be checked at every start.
+        truncateSync(tablesPath(), 33 * 2 ** 20);
+        utimesSync(tablesPath(), 1e9, 1e9);
         if (isEncrypted) {
           // A large store is checked at its start only with the marks that RECOVERY.md asks for.
           truncateSync(tablesPath(), 33 * 2 ** 20);

@@ -1,18 +1,19 @@
 /** A large store that meets a bad leaf is mended there, without reading the rest. */
 import { createHash } from "node:crypto";
-import fs, { cpSync, existsSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import fs, { cpSync, existsSync, readFileSync, rmSync, truncateSync, utimesSync, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { type Disk, silentLog } from "@quorumfs/core";
 import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
+import { waitUntil } from "@quorumfs/test-support";
 import { countBit, inMemory, pathTo } from "@quorumfs/test-support/disks";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { testKeys } from "@quorumfs/test-support/test-keys";
 import { readDamagedStore } from "../../src/adapters/damaged-store.js";
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
-import { checkedAtStartBytesMax, isMarkedDamaged } from "../../src/adapters/lmdb-page-file.js";
+import { checkedAtStartBytesMax, isMarkedDamaged, markIfRestored } from "../../src/adapters/lmdb-page-file.js";
 import { mendStore } from "../../src/adapters/mend-store.js";
 import { ShrinkingTables } from "../../src/adapters/shrinking-tables.js";
 import { mendNotesIn } from "../../src/mend/mend-notes.js";
@@ -147,6 +148,19 @@ describe.each([
     expect(lost.filter((index) => !isKnown(index))).toEqual([]);
     return lost;
   }
+
+  test("is checked whole before its first write if it was restored with its times", async () => {
+    zero(offsets["records"][500].leaf);
+    markIfRestored(directory);
+    expect(isMarkedDamaged(directory)).toBe(false);
+    await waitUntil("the file's status has changed after its creation", () => {
+      utimesSync(join(directory, file), 1e9, 1e9);
+      const { birthtimeMs, ctimeMs } = fs.statSync(join(directory, file));
+      return ctimeMs > birthtimeMs;
+    });
+    markIfRestored(directory);
+    expect(open).toThrow("damaged");
+  });
 
   test("is marked by a bad leaf, whose check and survey read no content", async () => {
     zero(offsets["records"][500].leaf);
