@@ -519,12 +519,10 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
           copy = await tornCopyOf(tablesPath(), machine.admin);
         }
         writeFileSync(tablesPath(), copy);
-        // As `tar` restores a store that is too large to be checked at every start.
+        // So large a store is checked only if it has kept its time, as with `tar`, or has the marks from RECOVERY.md.
         truncateSync(tablesPath(), 33 * 2 ** 20);
-        utimesSync(tablesPath(), 1e9, 1e9);
-        if (isEncrypted) {
-          // A large store is checked at its start only with the marks that RECOVERY.md asks for.
-          truncateSync(tablesPath(), 33 * 2 ** 20);
+        if (!isEncrypted) utimesSync(tablesPath(), 1e9, 1e9);
+        else {
           for (const name of filesOfVolume().filter((one) => one.endsWith("data.mdb")))
             writeFileSync(inVolume(`${name}.damaged`), "");
         }
