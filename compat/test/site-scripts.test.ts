@@ -30,7 +30,8 @@ async function at(site: Site, line: string, retries = 3): Promise<string> {
     return stderr + stdout;
   } catch (error) {
     // On a busy machine, a server can miss a ping. All of these commands are safe to repeat.
-    if (retries > 0 && error.message.includes("no SuperNode answers")) return at(site, line, retries - 1);
+    if (retries > 0 && /no SuperNode answers|Connection dropped/.test(error.message))
+      return at(site, line, retries - 1);
     throw error;
   }
 }
