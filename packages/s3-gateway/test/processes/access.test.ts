@@ -34,6 +34,7 @@ beforeAll(async () => {
   owner = cluster.s3Client();
   guestKey = cluster.admin.keys.create("guest", { allow: [`read,write,delete,list:${Bucket}/mine/`] });
   const { accessKey: accessKeyId, secretKey: secretAccessKey } = await guestKey;
+  await cluster.admin.keys.confirm();
   guest = cluster.s3Client({ credentials: { accessKeyId, secretAccessKey } });
   await cluster.admin.buckets.create("secrets");
   await owner.send(new PutObjectCommand({ Bucket, Key: "theirs/a", Body: "secret" }));

@@ -27,10 +27,7 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 
 test("the audit log names the S3 user, not the gateway", async () => {
   await cluster.admin.buckets.create("builds", { audit: "all" });
-  const { accessKey: accessKeyId, secretKey: secretAccessKey } = await cluster.admin.keys.create("alice", {
-    allow: ["all:builds"],
-  });
-  const alice = cluster.s3Client({ credentials: { accessKeyId, secretAccessKey } });
+  const alice = await cluster.s3ClientThatMay("alice", "all:builds");
   const file = { Bucket: "builds", Key: "a" };
   await alice.send(new PutObjectCommand({ ...file, Body: "hers" }));
   await (await alice.send(new GetObjectCommand(file))).Body?.transformToString();
@@ -54,6 +51,7 @@ async function entriesOf(bucket: string): Promise<readonly AuditEntry[]> {
 test("a form upload is logged under the key that signed the form", async () => {
   await cluster.admin.buckets.create("forms", { audit: "writes" });
   const { accessKey, secretKey } = await cluster.admin.keys.create("signer", { allow: ["write:forms"] });
+  await cluster.admin.keys.confirm();
   const document = { expiration: "2100-01-01T00:00:00Z", conditions: [{ bucket: "forms" }, { key: "a" }] };
   const policy = Buffer.from(JSON.stringify(document)).toString("base64");
   const signature = createHmac("sha1", secretKey).update(policy).digest("base64");

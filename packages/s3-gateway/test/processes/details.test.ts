@@ -7,7 +7,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { GetObjectCommand, ListBucketsCommand, PutObjectCommand, type S3Client } from "@aws-sdk/client-s3";
+import { GetObjectCommand, PutObjectCommand, type S3Client } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import { Client as MinioClient } from "minio";
 import { pack } from "tar-stream";
@@ -506,13 +506,7 @@ describe("minio-js listens to a bucket", () => {
     const key = await cluster.admin.keys.create("listener", {
       allow: [`list:${Bucket}/heard/`, `read:${Bucket}/heard/open/`],
     });
-    const isKnown = () =>
-      cluster.s3Client({ credentials: { accessKeyId: key.accessKey, secretAccessKey: key.secretKey } });
-    await waitUntil("the key is known", () =>
-      isKnown()
-        .send(new ListBucketsCommand({}))
-        .then(Boolean, () => false),
-    );
+    await cluster.admin.keys.confirm();
     using listener = listen(key, "heard/");
     await waitUntil("it listens", async () => (await put("heard/first.jpg", "a"), listener.objects.length > 0));
     for (const name of ["unheard.jpg", "heard/a.txt", "heard/closed.jpg", "heard/open/a.jpg"]) {
@@ -538,6 +532,7 @@ describe("minio-js listens to a bucket", () => {
 
   test("the response ends when the right is taken away", async () => {
     const key = await cluster.admin.keys.create("brief", { allow: [`list:${Bucket}`] });
+    await cluster.admin.keys.confirm();
     const { hostname: endPoint, port } = new URL(cluster.s3Url);
     const client = new MinioClient({
       endPoint,

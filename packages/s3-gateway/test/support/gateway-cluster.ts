@@ -33,6 +33,7 @@ async function startInProcess(size: { nodes: number; superNodes: number }) {
     s3Client,
     async s3ClientThatMay(name: string, ...allow: readonly string[]): Promise<S3Client> {
       const { accessKey: accessKeyId, secretKey: secretAccessKey } = await admin.keys.create(name, { allow });
+      await admin.keys.confirm();
       return s3Client({ credentials: { accessKeyId, secretAccessKey } });
     },
     /** Starts a further gateway, as a process. Reusing a name reuses the data. */

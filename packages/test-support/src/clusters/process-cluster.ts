@@ -62,6 +62,7 @@ export async function startProcesses({ s3, ...options }: Partial<ProcessClusterO
     s3Client,
     async s3ClientThatMay(name: string, ...allow: readonly string[]) {
       const { accessKey: accessKeyId, secretKey: secretAccessKey } = await admin.keys.create(name, { allow });
+      await admin.keys.confirm();
       return s3Client({ credentials: { accessKeyId, secretAccessKey } });
     },
     dataNode(id: number) {
