@@ -132,6 +132,18 @@ test("without a gateway, a share link leads to the console, and can last a month
   await page.getByRole("button", { name: "Create link" }).click();
   const link = await page.getByRole("group", { name: "Link" }).locator("pre").innerText();
   expect([new URL(link).origin, await (await fetch(link)).text()]).toEqual([cluster.consoleUrl, "1"]);
+  await page.getByText("It works only on this machine.").waitFor();
+  expect(await page.getByText("must trust the cluster's").count()).toBe(0);
+  await page.keyboard.press("Escape");
+});
+
+test("the note of a link with HTTPS names the certificate", async () => {
+  const json = { url: "https://box.test:9000/builds/logs/one", expiresAtMs: Date.now(), key: "admin" };
+  await page.route(/\/api\/files\/share/, (route) => route.fulfill({ json }), { times: 1 });
+  await page.getByRole("button", { name: "Share" }).click();
+  await page.getByRole("button", { name: "Create link" }).click();
+  await page.getByText("must trust the cluster's").waitFor();
+  expect(await page.getByText("It works only on this machine.").count()).toBe(0);
   await page.keyboard.press("Escape");
 });
 

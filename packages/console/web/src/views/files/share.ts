@@ -89,7 +89,7 @@ function linkEditor(): { readonly request: () => ShareRequest; readonly element:
   return { request, element };
 }
 
-function showLink(title: string, { expiresAtMs, key }: ShareView, box: Child): Promise<string> {
+function showLink(title: string, { url, expiresAtMs, key }: ShareView, box: Child): Promise<string> {
   const expiryText = [
     `It works until ${formatTime(expiresAtMs)}, but no longer than the key `,
     h("code", {}, key),
@@ -98,6 +98,16 @@ function showLink(title: string, { expiresAtMs, key }: ShareView, box: Child): P
   return openDialog({
     title,
     isWide: true,
-    build: () => [box, h("p", { class: "second" }, expiryText), dialogButtons("Done")],
+    build: () => [box, h("p", { class: "second" }, expiryText), ...reachNotes(new URL(url)), dialogButtons("Done")],
   });
+}
+
+/** What may keep somebody else from opening the link. */
+function reachNotes({ hostname, protocol }: URL): Child[] {
+  const isLocal = /^(localhost|127\.[\d.]+|\[::1\])$/.test(hostname);
+  return [
+    isLocal && "It works only on this machine. For other machines, start the server with --public-url.",
+    protocol === "https:" &&
+      "Unless the server has a public certificate, whoever opens the link must trust the cluster's authority, which quorumfs cert authority saves.",
+  ].map((text) => text && h("p", { class: "second" }, text));
 }
