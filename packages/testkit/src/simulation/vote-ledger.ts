@@ -26,6 +26,8 @@ interface Proposal {
 interface CastVote {
   readonly from: number;
   readonly until: number;
+  /** It counts for no layout from this one on: the replica had voted again when that was published. */
+  readonly replacedBefore?: number;
 }
 
 interface PublishedLayout {
@@ -38,12 +40,14 @@ interface PublishedLayout {
  * checks while the history runs, so a violation is caught when it happens, not when a client first notices.
  *
  * A value is chosen when it has the write quorum of some layout, counting votes under that layout or older ones. A
- * value with votes from only the new group is therefore chosen at the moment that group takes over.
+ * value with votes from only the new group is therefore chosen at the moment that group takes over. But that group
+ * never promised the ballot of a vote from before the move, so such a vote counts only if it is still held then.
  */
 export class VoteLedger {
   readonly #quorum: QuorumSettings;
   readonly #layouts: PublishedLayout[] = [];
   readonly #proposals = new Map<string, Proposal>();
+  readonly #lastVotes = new Map<NodeId, Proposal>();
   readonly #chosenProposals: Proposal[] = [];
   readonly #chosenVersions = new Set<string>();
 
@@ -54,8 +58,15 @@ export class VoteLedger {
 
   onPublished(assignment: PartitionAssignment): void {
     const published = { layout: assignment.layout, voters: votersOf(assignment, this.#quorum) };
+    const previous = this.#layouts.at(-1)?.layout ?? 0;
     this.#layouts.push(published);
-    for (const proposal of this.#proposals.values()) this.#checkIfChosen(proposal, published);
+    for (const proposal of this.#proposals.values()) {
+      for (const [node, castVote] of proposal.votes) {
+        if (castVote.from >= previous || this.#lastVotes.get(node) === proposal) continue;
+        proposal.votes.set(node, { replacedBefore: published.layout, ...castVote });
+      }
+      this.#checkIfChosen(proposal, published);
+    }
   }
 
   onVote(vote: { node: NodeId; ballot: Ballot; value: Value; layout: number }): void {
@@ -73,6 +84,7 @@ export class VoteLedger {
       this.#proposals.set(key, proposal);
     }
     if (proposal.votes.get(node)?.until !== Infinity) proposal.votes.set(node, { from: layout, until: Infinity });
+    this.#lastVotes.set(node, proposal);
     for (const published of this.#layouts) if (published.layout >= layout) this.#checkIfChosen(proposal, published);
   }
 
@@ -95,7 +107,9 @@ export class VoteLedger {
     const { votes } = proposal;
     const hasValidVote = (node: NodeId) => {
       const castVote = votes.get(node);
-      return castVote !== undefined && castVote.from <= layout && layout < castVote.until;
+      if (!castVote) return false;
+      const { from, until, replacedBefore = Infinity } = castVote;
+      return from <= layout && layout < Math.min(until, replacedBefore);
     };
     if (!hasQuorum(voters, "write", hasValidVote)) return;
     proposal.chosen = true;

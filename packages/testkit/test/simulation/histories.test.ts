@@ -83,6 +83,10 @@ describe(`histories of one file that moves, seeds from ${firstSeed}`, () => {
     }
   });
 
+  test("a vote that its replica has replaced is not chosen when that replica becomes the only one", () => {
+    expect(runHistory(drawResizingPlan(216, { replicas: 3, read: 1, write: 3 })).violation).toBeUndefined();
+  });
+
   test("two runs of the same seed produce the same trace", () => {
     for (let seed = 1; seed <= 30; seed += 1) {
       const plan = drawMovingPlan(seed, { replicas: 3, read: 2, write: 2 });

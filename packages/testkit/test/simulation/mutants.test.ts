@@ -23,7 +23,7 @@ const knownSeeds: Readonly<Record<string, number>> = {
   "retry: its mark may have been erased with a collected tombstone": 982,
   "mutation: a version's counter is above its predecessor's": 1_187,
   "PREPARE: any two promise quorums intersect": 1_289,
-  "joining: a node first drops what it held of the partition": 2_435,
+  "joining: a node first drops what it held of the partition": 5_086,
   "takeover: R of the old group are asked, not one": 2_666,
   "retry: every attempt creates a version above the one that its client has seen": 8_741,
   "ceiling: promises raise it as well as votes": 7_638,
