@@ -17,9 +17,12 @@ import {
   isAlive,
   Program,
   startCluster,
+  useFewPartitions,
   waitUntil,
 } from "@quorumfs/test-support";
 import { runAsUser } from "@quorumfs/test-support/cli";
+
+useFewPartitions();
 
 const files = Array.from({ length: 10 }, (_, index) => ({
   name: `files/${index}`,
@@ -108,7 +111,8 @@ test("a single DataNode that is restarted with a second process keeps its id and
   await b[Symbol.asyncDispose]();
   b = await start("b", "--processes", "2");
   await quorumfs("layout", "apply", "--yes");
-  expect((await client.layout.show()).shares.map(({ partitions }) => partitions)).toEqual([512, 512, 512, 512]);
+  const { shares } = await client.layout.show();
+  expect(shares.map(({ partitions }) => partitions)).toEqual(Array(4).fill(shares[0].partitions));
   await expectFilesOn("a", generatedName());
   expect(await quorumfs("node", "list")).toMatch(new RegExp(`^${generatedName()} +3,4 `, "m"));
 });
