@@ -1,7 +1,7 @@
 # promtool test rules deploy/prometheus/alerts.test.yml
 rule_files:
   - alerts.yml
-evaluation_interval: 15s
+evaluation_interval: 30s
 tests:
   - name: an unreachable process raises its alert only after the delay
     interval: 5s
