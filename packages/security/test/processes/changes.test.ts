@@ -14,51 +14,88 @@ async function codeOf(work: Promise<unknown>): Promise<string> {
   );
 }
 
-test("a reseed disables the keys that were withdrawn after the snapshot, but not the last operator's", async () => {
-  await using cluster = await startCluster({ kind: "secure", nodes: 1 });
-  const login = await cluster.login();
-  const store = join(cluster.directory, "supernode");
-  const admin = await cluster.client(login);
-  const deleted = await admin.keys.create("deleted", { allow: ["read:files"] });
-  for (const name of ["anonymous", "disabled", "kept", "limited", "rotated", "widened"]) {
-    await admin.keys.create(name, { allow: ["read:files"] });
-  }
-  const policyFor = (bucket) =>
-    JSON.stringify({ Statement: { Effect: "Allow", Action: "s3:*", Resource: `arn:aws:s3:::${bucket}/*` } });
-  for (const name of ["narrowed", "same"]) {
-    await admin.access.setPolicy(name, policyFor("*"));
-    await admin.access.setGroup(name, { policies: [name] });
-    await admin.keys.create(name, { groups: [name] });
-  }
-  await cluster.stop("supernode");
-  await cp(store, `${store}-snapshot`, { recursive: true });
-  await cluster.startSuperNode();
-  await cluster.ready();
-  const { keys, access } = await cluster.client(login);
-  const thief = await cluster.client({ ...login, key: deleted });
-  await access.setPolicy("narrowed", policyFor("public"));
-  await keys.disable("disabled");
-  await keys.set("limited", { allow: ["read:files/public/"] });
-  await keys.set("widened", { allow: ["read,write:*"] });
-  for (const name of ["admin", "rotated"]) await keys.rotate(name, { graceMs: 3_600_000 });
-  for (const name of ["anonymous", "deleted"]) await keys.delete(name);
-  await waitUntil("the DataNode knows", async () => (await codeOf(thief.stat("files/a"))) === "permission_denied");
+// The second test goes on with the cluster that the first has left.
+describe("a cluster of one node", () => {
+  let cluster: Cluster<"secure">;
 
-  await cluster.stop("supernode");
-  await rm(store, { recursive: true });
-  await rename(`${store}-snapshot`, store);
-  await cluster.startSuperNode();
-  // With one DataNode, it reseeds by itself.
-  await cluster.program("supernode").said("WORKS AGAIN");
-  await cluster.ready(login);
-  const operator = await cluster.client(login);
-  const { events } = await operator.events();
-  const warnings = events.find(({ kind }) => kind === "supernode.reseeded")?.message.replaceAll("; ", "\n");
-  expect(warnings).toMatch(/key deleted .* is now disabled/);
-  expect(warnings).toMatch(/key admin .* WORKS AGAIN/);
-  const enabled = (await operator.keys.list()).filter((key) => key.enabled);
-  expect(enabled.map(({ name }) => name)).toEqual(["admin", "kept", "same", "widened"]);
-}, 240_000);
+  beforeAll(async () => {
+    cluster = await startCluster({ kind: "secure", nodes: 1 });
+  });
+
+  afterAll(() => cluster.close());
+
+  test("a reseed disables the keys that were withdrawn after the snapshot, but not the last operator's", async () => {
+    const login = await cluster.login();
+    const store = join(cluster.directory, "supernode");
+    const admin = await cluster.client(login);
+    const deleted = await admin.keys.create("deleted", { allow: ["read:files"] });
+    for (const name of ["anonymous", "disabled", "kept", "limited", "rotated", "widened"]) {
+      await admin.keys.create(name, { allow: ["read:files"] });
+    }
+    const policyFor = (bucket) =>
+      JSON.stringify({ Statement: { Effect: "Allow", Action: "s3:*", Resource: `arn:aws:s3:::${bucket}/*` } });
+    for (const name of ["narrowed", "same"]) {
+      await admin.access.setPolicy(name, policyFor("*"));
+      await admin.access.setGroup(name, { policies: [name] });
+      await admin.keys.create(name, { groups: [name] });
+    }
+    await cluster.stop("supernode");
+    await cp(store, `${store}-snapshot`, { recursive: true });
+    await cluster.startSuperNode();
+    await cluster.ready();
+    const { keys, access } = await cluster.client(login);
+    const thief = await cluster.client({ ...login, key: deleted });
+    await access.setPolicy("narrowed", policyFor("public"));
+    await keys.disable("disabled");
+    await keys.set("limited", { allow: ["read:files/public/"] });
+    await keys.set("widened", { allow: ["read,write:*"] });
+    for (const name of ["admin", "rotated"]) await keys.rotate(name, { graceMs: 3_600_000 });
+    for (const name of ["anonymous", "deleted"]) await keys.delete(name);
+    await waitUntil("the DataNode knows", async () => (await codeOf(thief.stat("files/a"))) === "permission_denied");
+
+    await cluster.stop("supernode");
+    await rm(store, { recursive: true });
+    await rename(`${store}-snapshot`, store);
+    await cluster.startSuperNode();
+    // With one DataNode, it reseeds by itself.
+    await cluster.program("supernode").said("WORKS AGAIN");
+    await cluster.ready(login);
+    const operator = await cluster.client(login);
+    const { events } = await operator.events();
+    const warnings = events.find(({ kind }) => kind === "supernode.reseeded")?.message.replaceAll("; ", "\n");
+    expect(warnings).toMatch(/key deleted .* is now disabled/);
+    expect(warnings).toMatch(/key admin .* WORKS AGAIN/);
+    const enabled = (await operator.keys.list()).filter((key) => key.enabled);
+    expect(enabled.map(({ name }) => name)).toEqual(["admin", "kept", "same", "widened"]);
+  }, 240_000);
+
+  test("the certificate authority outlives a SuperNode's lost store; if both are lost, DataNodes can restart with --insecure", async () => {
+    const before = await cluster.client(await cluster.login());
+    await before.put("files/kept", "for ever");
+    const directory = join(cluster.directory, "supernode");
+    const reseed = ["--reseed-from", cluster.addressOf(1)];
+
+    await cluster.stop("supernode", "SIGKILL");
+    for (const name of ["control", "control-copy"]) await rm(join(directory, name), { recursive: true });
+    await expect(cluster.startSuperNode()).rejects.toThrow("--reseed-from");
+    await cluster.startSuperNode(...reseed);
+    await cluster.ready();
+    const after = await cluster.client(await cluster.login());
+    // The administrator's key is new, so wait until the DataNode has fetched the keys, just after it has joined.
+    await waitUntil("the key is known", async () => (await codeOf(after.stat("files/kept"))) !== "permission_denied");
+    expect((await after.get("files/kept")).content.length).toBe(8);
+
+    await cluster.stop("supernode", "SIGKILL");
+    await rename(directory, `${directory}-lost`);
+    await cluster.stop(1);
+    // The DataNode can start without a SuperNode, since it has the layout.
+    await cluster.startNode(1, "--insecure");
+    await cluster.startSuperNode(...reseed);
+    await cluster.ready(false);
+    const open = await cluster.client(false);
+    expect((await open.get("files/kept")).content.length).toBe(8);
+  }, 180_000);
+});
 
 // Each test goes on with the cluster that the one before has left.
 describe("a running cluster of three nodes", () => {
@@ -104,10 +141,6 @@ describe("a running cluster of three nodes", () => {
     await secured.performed(20);
     await secured.expectNoFailure();
     expect(await codeOf(connect({ endpoints: [cluster.endpoint], login: false }))).toBe("permission_denied");
-    // Nodes keep their settings and certificates across a restart without the flags.
-    await cluster.stop(1);
-    await cluster.startNode(1);
-    await cluster.ready();
     await admin.put("files/afterwards", "x");
   });
 
@@ -122,6 +155,7 @@ describe("a running cluster of three nodes", () => {
     await thief.put("files/a", "still mine");
     await cluster.stop(3);
     expect(await admin.keys.revoke("leaked")).toEqual({ unreached: [0, 3] });
+    // A node keeps its settings and its certificate across a restart without the flags.
     await cluster.startNode(3);
     await cluster.program(3).said("access.revoked");
     await waitUntil(
@@ -222,33 +256,5 @@ describe("the certificate authority", () => {
     const open = await cluster.client(false);
     await open.put("files/kept", "still");
     await after.put("files/kept", "by key");
-  }, 180_000);
-
-  test("outlives a SuperNode's lost store; if both are lost, DataNodes can restart with --insecure", async () => {
-    await using cluster = await startCluster({ kind: "secure", nodes: 1 });
-    const before = await cluster.client(await cluster.login());
-    await before.put("files/kept", "for ever");
-    const directory = join(cluster.directory, "supernode");
-    const reseed = ["--reseed-from", cluster.addressOf(1)];
-
-    await cluster.stop("supernode", "SIGKILL");
-    for (const name of ["control", "control-copy"]) await rm(join(directory, name), { recursive: true });
-    await expect(cluster.startSuperNode()).rejects.toThrow("--reseed-from");
-    await cluster.startSuperNode(...reseed);
-    await cluster.ready();
-    const after = await cluster.client(await cluster.login());
-    // The administrator's key is new, so wait until the DataNode has fetched the keys, just after it has joined.
-    await waitUntil("the key is known", async () => (await codeOf(after.stat("files/kept"))) !== "permission_denied");
-    expect((await after.get("files/kept")).content.length).toBe(8);
-
-    await cluster.stop("supernode", "SIGKILL");
-    await rename(directory, `${directory}-lost`);
-    await cluster.stop(1);
-    // The DataNode can start without a SuperNode, since it has the layout.
-    await cluster.startNode(1, "--insecure");
-    await cluster.startSuperNode(...reseed);
-    await cluster.ready(false);
-    const open = await cluster.client(false);
-    expect((await open.get("files/kept")).content.length).toBe(8);
   }, 180_000);
 });
