@@ -5,6 +5,7 @@ import { type KeyPair, publicAccessBlock } from "@quorumfs/core";
 import { startCluster, waitUntil } from "@quorumfs/test-support";
 import { describeWith } from "@quorumfs/test-support/needs";
 import {
+  addUser,
   allowedRequests,
   fillSettings,
   mc,
@@ -12,6 +13,7 @@ import {
   type OtherStore,
   s3At,
   send,
+  setPolicy,
   settingsBuckets,
   startInProcessGateway,
   startOtherStore,
@@ -24,13 +26,11 @@ let fs: QuorumFs;
 let gatewayUrl: string;
 
 beforeAll(async () => {
-  const cluster = await startCluster({ kind: "manual" });
+  const cluster = await startCluster({ kind: "machine" });
   started.push(cluster);
-  await cluster.startSuperNode("--tls", "required", "--replicas", "1");
-  await cluster.startNode(1, "--join", cluster.joinToken);
-  fs = await cluster.client(await cluster.login());
+  fs = await cluster.client();
   await waitUntil("the cluster is ready", async () => (await fs.status()).ready);
-  gatewayUrl = (await cluster.startGateway()).url;
+  gatewayUrl = cluster.s3Url;
 });
 
 afterAll(async () => {
@@ -134,9 +134,9 @@ describeWith("minio", "mc")("from MinIO", () => {
     await run("tag set m/reports team=theirs");
     await run("anonymous set none m/site/public/");
     await run("admin user remove m disabled");
-    await run("admin user add m alice another-secret");
+    await addUser(store, { accessKey: "alice", secretKey: "another-secret" });
     await run("admin user svcacct disable m alice-reader");
-    await run("admin policy detach m readonly --user", minioKeys.odd.accessKey);
+    await setPolicy(store, "", { user: minioKeys.odd.accessKey });
 
     const lines = linesOf(await fromMinio().finish(settingsBuckets));
     expect(lines).toContain("bucket reports: what was set in this cluster stays, and differs from the source: tags");
@@ -162,11 +162,10 @@ describeWith("minio", "mc")("from MinIO", () => {
     await run("admin policy create m by-ldap", [allow, ...enforced]);
     await run("admin policy create m not-by-ldap", [deny]);
     await run("admin policy create m home", [statement("Allow", "GetObject", "site/${aws:username}/*")]);
-    await run("admin user add m writer writer-secret");
-    await run("admin user add m a/ö slash-secret");
-    await run("admin policy attach m by-ldap --user writer");
-    await run("admin policy attach m not-by-ldap --user alice");
-    await run("admin policy attach m home --user admin");
+    await addUser(store, { accessKey: "writer", secretKey: "writer-secret" }, "by-ldap");
+    await addUser(store, { accessKey: "a/ö", secretKey: "slash-secret" });
+    await setPolicy(store, "not-by-ldap", { user: "alice" });
+    await setPolicy(store, "readwrite,home", { user: "admin" });
     await run(
       "anonymous set-json",
       [statement("Allow", "GetObject", "site/*", everybody), { ...deny, ...everybody }],

@@ -9,6 +9,8 @@ import type { KeyPair } from "@quorumfs/core";
 import { binary, clone, Program, waitUntil } from "@quorumfs/test-support";
 import { describeWith } from "@quorumfs/test-support/needs";
 import {
+  addServiceAccount,
+  addUser,
   mc,
   type OtherStore,
   s3At,
@@ -91,10 +93,8 @@ describeWith("minio", "mc")("docs/FROM-MINIO.md", () => {
     const rights = [statement("Allow", "Get*", "*"), statement("Allow", "List*", "*")];
     const admin = { Effect: "Allow", Action: ["admin:ExportIAM", "admin:GetBucketQuota"] };
     await mc(minio, "admin", "policy", "create", "m", "read-all", [...rights, admin]);
-    await mc(minio, "admin", "user", "add", "m", reader.accessKey, reader.secretKey);
-    await mc(minio, "admin", "policy", "attach", "m", "read-all", "--user", reader.accessKey);
-    const account = ["--access-key", ofRoot.accessKey, "--secret-key", ofRoot.secretKey];
-    await mc(minio, "admin", "user", "svcacct", "add", "m", minio.environment["AWS_ACCESS_KEY_ID"], ...account);
+    await addUser(minio, reader, "read-all");
+    await addServiceAccount(minio, minio.environment["AWS_ACCESS_KEY_ID"], ofRoot);
 
     for (const Bucket of ["reports", "site", "paused"]) await source.createBucket({ Bucket });
     await setVersioning("reports", "Enabled");

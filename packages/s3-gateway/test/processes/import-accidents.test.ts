@@ -5,7 +5,7 @@ import { S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { binary, Program, waitUntil } from "@quorumfs/test-support";
 import { describeWith } from "@quorumfs/test-support/needs";
-import { mc, type OtherStore, startOtherStore, statement } from "@quorumfs/test-support/s3";
+import { addUser, mc, type OtherStore, startOtherStore, statement } from "@quorumfs/test-support/s3";
 import { runCommand } from "../support/command.js";
 import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
@@ -76,8 +76,7 @@ describeWith("minio", "mc")("an import whose source has had an accident", () => 
     await source.createBucket({ Bucket: "sealed", ObjectLockEnabledForBucket: true });
     await admin("tag set m/app team=web");
     await admin("admin policy create m reading", [statement("Allow", "Get*", "*"), statement("Allow", "List*", "*")]);
-    await admin(`admin user add m reader ${reader.AWS_SECRET_ACCESS_KEY}`);
-    await admin("admin policy attach m reading --user reader");
+    await addUser(minio, { accessKey: "reader", secretKey: reader.AWS_SECRET_ACCESS_KEY }, "reading");
     for (const key of "abcdefgh") await put("app", key);
     await put("sealed", "other");
     await source.putObject({ Bucket: "sealed", Key: "held", Body: "x", ObjectLockLegalHoldStatus: "ON" });

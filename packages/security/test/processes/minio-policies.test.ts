@@ -7,7 +7,15 @@ import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { type KeyPair, noop, type SigningKey } from "@quorumfs/core";
 import { type Cluster, startCluster } from "@quorumfs/test-support";
 import { describeWith } from "@quorumfs/test-support/needs";
-import { mc, type OtherStore, sessionOf, startOtherStore, stsAt } from "@quorumfs/test-support/s3";
+import {
+  addServiceAccount,
+  addUser,
+  mc,
+  type OtherStore,
+  sessionOf,
+  startOtherStore,
+  stsAt,
+} from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { accountPolicyOf, SettingsImport } from "@quorumfs/test-support/connectors-internals";
 import {
@@ -65,13 +73,12 @@ describeWith("minio", "mc")("beside a real MinIO", () => {
     const environment = { AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey };
     ours = { url: (await cluster.startGateway()).url, environment };
     await run(minio, "mb --with-versioning", ...buckets.map((bucket) => `m/${bucket}`));
-    await run(minio, "admin user add m", bystander, "the-secret");
+    await addUser(minio, pairOf(bystander));
     await run(minio, "admin group add m", bystander, bystander);
     await savePolicies(minio, rounds[0]);
     await addUsers(minio);
     await run(minio, "admin policy create m", vendor, everything.slice(0, 1));
-    await run(minio, "admin user add m", vendor, "the-secret");
-    await run(minio, "admin policy attach m", vendor, "--user", vendor);
+    await addUser(minio, pairOf(vendor), vendor);
     for (const store of [minio, ours]) {
       await run(store, "mb --with-lock", `m/${lockedBucket}`);
       await isAllowed(store.url, rootOf(store), { operation: "putLocked", target: lockedObject });
@@ -88,9 +95,8 @@ describeWith("minio", "mc")("beside a real MinIO", () => {
 
   async function addUsers(store: Store): Promise<void> {
     for (const [user, name] of userNames.entries()) {
-      await run(store, "admin user add m", name, "the-secret");
-      await run(store, `admin policy attach m policy-${user} --user`, name);
-      await run(store, `admin user svcacct add m ${name} --access-key account-${user} --secret-key the-secret`);
+      await addUser(store, pairOf(name), `policy-${user}`);
+      await addServiceAccount(store, name, accountOf(user));
     }
   }
 

@@ -1,4 +1,4 @@
-/** Fills a real MinIO with bucket settings and accounts through `mc`, and asks any store what those accounts may do. */
+/** Fills a real MinIO with bucket settings and accounts, and asks any store what those accounts may do. */
 import { execFile } from "node:child_process";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -7,6 +7,7 @@ import type { KeyPair } from "@quorumfs/core";
 import { temporaryDirectory } from "@quorumfs/local-cluster";
 import { send } from "./sdk-model.js";
 import { s3At } from "./gateway.js";
+import { addServiceAccount, addUser, setPolicy } from "./minio-accounts.js";
 import type { OtherStore } from "./other-stores.js";
 
 export const settingsBuckets = ["reports", "site", "guarded", "sealed", "paused"];
@@ -74,28 +75,25 @@ export async function fillSettings(store: OtherStore): Promise<void> {
   };
   const fillAccounts = async () => {
     const { alice, admin, odd, disabled, inDisabledGroup, reader, retired, ofRoot } = minioKeys;
-    for (const { accessKey, secretKey } of [alice, admin, odd, disabled, inDisabledGroup]) {
-      await run("admin user add m", accessKey, secretKey);
-    }
+    await addUser(store, alice);
+    await addUser(store, odd, "readonly");
+    for (const user of [admin, disabled, inDisabledGroup]) await addUser(store, user, "readwrite");
     const keepAll = [statement("Allow", "*", "reports/*"), statement("Deny", "DeleteObject", "reports/*")];
     await run("admin policy create m keep-all", keepAll);
     await run("admin group add m", "finance team", alice.accessKey);
-    await run("admin policy attach m keep-all --group", "finance team");
-    await run("admin policy attach m readonly --user", odd.accessKey);
-    for (const { accessKey } of [admin, disabled, inDisabledGroup])
-      await run("admin policy attach m readwrite --user", accessKey);
+    await setPolicy(store, "keep-all", { group: "finance team" });
     await run("admin user disable m", disabled.accessKey);
     await run("admin group add m former", inDisabledGroup.accessKey);
     await run("admin group disable m former");
-    const addAccount = (parent: string, { accessKey, secretKey }: KeyPair, ...more: (string | readonly object[])[]) =>
-      run("admin user svcacct add m", parent, "--access-key", accessKey, "--secret-key", secretKey, ...more);
-    const expiry = new Date(Date.now() + 30 * 86_400_000).toISOString().slice(0, 10);
-    await addAccount(alice.accessKey, reader, "--expiry", expiry, "--name", "reader", "--policy", [
-      statement("Allow", "GetObject", "*"),
-    ]);
-    await addAccount(alice.accessKey, retired);
+    await addServiceAccount(store, alice.accessKey, {
+      ...reader,
+      name: "reader",
+      expiration: new Date(Date.now() + 30 * 86_400_000),
+      policy: { Version: "2012-10-17", Statement: [statement("Allow", "GetObject", "*")] },
+    });
+    await addServiceAccount(store, alice.accessKey, retired);
     await run("admin user svcacct disable m", retired.accessKey);
-    await addAccount(store.environment["AWS_ACCESS_KEY_ID"], ofRoot);
+    await addServiceAccount(store, store.environment["AWS_ACCESS_KEY_ID"], ofRoot);
   };
   await Promise.all([fillBuckets(), fillAccounts()]);
 }
