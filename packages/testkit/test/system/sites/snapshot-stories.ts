@@ -38,7 +38,12 @@ export async function halfWay(a, b): Promise<void> {
   await a.snapshot("half");
   await a.write(all("now"));
   heal();
-  while ((await b.read("box/39")) !== "now") await b.world.sleep(100);
+  await new Promise<void>((resolve) => {
+    b.cluster.network.observe = (path, { update }) => {
+      if (!path.endsWith("/WatchLayout") || update?.$case !== "cluster") return;
+      if (update.value.buckets.some(({ snapshots }) => snapshots?.list.some(({ arrivesAs }) => arrivesAs))) resolve();
+    };
+  });
   // The first snapshot of a bucket has epoch 0.
   while ((await hidden(b))?.size !== "then".length) await b.world.sleep(1);
 }
