@@ -26,7 +26,12 @@ export {
 } from "./adapters/installation.js";
 export { parseKeyText, readKey, readKeyFile } from "./adapters/key-source.js";
 export { isInTheWay, isMissing, isNodeError, localError } from "./adapters/local-error.js";
-export { isMemoryScarce, memoryLimitBytes, withinMemoryLimit } from "./adapters/memory-limit.js";
+export {
+  isMemoryScarce,
+  memoryLimitBytes,
+  severalDataNodesEnvironment,
+  withinMemoryLimit,
+} from "./adapters/memory-limit.js";
 export {
   canTransferSockets,
   compactHeap,

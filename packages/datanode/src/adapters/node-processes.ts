@@ -8,6 +8,7 @@ import {
   lockDirectory,
   ownDirectory,
   requireOwnData,
+  severalDataNodesEnvironment,
   systemClock,
   systemRandom,
   usableCores,
@@ -60,7 +61,7 @@ export class NodeProcesses implements Supervised {
    */
   constructor(config: BinaryConfig, values: Promise<Values>, environment: NodeJS.ProcessEnv = {}) {
     this.#config = config;
-    this.#environment = environment;
+    this.#environment = { ...environment, ...severalDataNodesEnvironment };
     this.log = openLog(config, `${config.node.port}-main`);
     this.ready = config.disks.length > 0 ? this.#startDisks(values) : this.#startProcesses(values);
     this.exited = this.ready

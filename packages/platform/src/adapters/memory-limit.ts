@@ -14,7 +14,11 @@ export const isMemoryScarce = memoryLimitBytes < ampleBytes;
 /** Whether this is one of a gateway's further threads, which divide its requests among them. */
 export const isOneOfSeveral = (workerData as { readonly isOneOfSeveral?: unknown } | null)?.isOneOfSeveral === true;
 /** With less, a single transfer would no longer overlap its steps. */
-const shareMax = isOneOfSeveral ? 1 / 2 : 1;
+const threadShareMax = isOneOfSeveral ? 1 / 2 : 1;
+
+/** For each of a machine's several DataNodes. If memory is scarce, their code leaves them only the least budgets. */
+export const severalDataNodesEnvironment = { IS_ONE_OF_SEVERAL_QUORUMFS_DATANODES: "1" };
+const shareMax = isMemoryScarce && process.env["IS_ONE_OF_SEVERAL_QUORUMFS_DATANODES"] ? shareMin : threadShareMax;
 
 /** A budget, in any unit, scaled down to the limit. */
 export function withinMemoryLimit(budget: number): number {
