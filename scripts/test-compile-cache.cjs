@@ -56,9 +56,7 @@ function wrap(library) {
 
 function compile(url) {
   // `import()` fails in a module that is made from cached bytecode.
-  let source = readFileSync(new URL(url), "utf8").replaceAll(/\bimport\((?=\s*")/g, "import.meta.load(");
-  // For `useFewPartitions`. No flag sets this default of a SuperNode.
-  if (process.env.TEST_FEW_PARTITIONS) source = source.replace(/(?<=replicas:0,partitions:)\w+/, "32");
+  const source = readFileSync(new URL(url), "utf8").replaceAll(/\bimport\((?=\s*")/g, "import.meta.load(");
   const options = {
     identifier: url,
     initializeImportMeta: (meta) => Object.assign(meta, { url, load: (specifier) => run(moduleFor(specifier, url)) }),

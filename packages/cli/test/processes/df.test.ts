@@ -7,11 +7,10 @@ import { beforeAll, expect, test } from "@jest/globals";
 import type { BucketParts, QuorumFs } from "@quorumfs/client";
 import { temporaryDirectory } from "@quorumfs/local-cluster";
 import { systemClock } from "@quorumfs/platform";
-import { buildOnce, buildTimeoutMs, startCluster, useFewPartitions, waitUntil } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, startCluster, waitUntil } from "@quorumfs/test-support";
 import { CliBench } from "@quorumfs/test-support/cli";
 
 beforeAll(buildOnce, buildTimeoutMs);
-useFewPartitions();
 
 const mebibyte = 2 ** 20;
 const contentOf = (mebibytes: number) => randomBytes(mebibytes * mebibyte);

@@ -17,12 +17,9 @@ import {
   isAlive,
   Program,
   startCluster,
-  useFewPartitions,
   waitUntil,
 } from "@quorumfs/test-support";
 import { runAsUser } from "@quorumfs/test-support/cli";
-
-useFewPartitions();
 
 const files = Array.from({ length: 10 }, (_, index) => ({
   name: `files/${index}`,
@@ -111,8 +108,7 @@ test("a single DataNode that is restarted with a second process keeps its id and
   await b[Symbol.asyncDispose]();
   b = await start("b", "--processes", "2");
   await quorumfs("layout", "apply", "--yes");
-  const { shares } = await client.layout.show();
-  expect(shares.map(({ partitions }) => partitions)).toEqual(Array(4).fill(shares[0].partitions));
+  expect((await client.layout.show()).shares.map(({ partitions }) => partitions)).toEqual([512, 512, 512, 512]);
   await expectFilesOn("a", generatedName());
   expect(await quorumfs("node", "list")).toMatch(new RegExp(`^${generatedName()} +3,4 `, "m"));
 });

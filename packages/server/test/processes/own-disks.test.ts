@@ -11,22 +11,12 @@ import { diskToleranceText, emptyDownNodes } from "@quorumfs/diagnostics";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
-import {
-  binary,
-  buildOnce,
-  buildTimeoutMs,
-  clone,
-  connectAs,
-  Program,
-  useFewPartitions,
-  waitUpTo,
-} from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, clone, connectAs, Program, waitUpTo } from "@quorumfs/test-support";
 import { runAsUser } from "@quorumfs/test-support/cli";
 import { testOnLinux } from "@quorumfs/test-support/needs";
 import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 
 jest.setTimeout(600_000);
-useFewPartitions();
 
 const root = { accessKey: "admin", secretKey: "root password" };
 const policy = JSON.stringify({

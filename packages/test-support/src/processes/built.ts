@@ -22,14 +22,6 @@ export const fastStart = {
   NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"],
 };
 
-/**
- * Lets the servers of this test file found clusters with 32 partitions instead of 1,024, which makes moves and catching up
- * much cheaper. It has no effect in the soak suite or after Node.js 20, so a test must pass with either number.
- */
-export function useFewPartitions(): void {
-  if (process.env["QUORUMFS_TEST_SUITE"] !== "soak") process.env["TEST_FEW_PARTITIONS"] = "true";
-}
-
 export const buildTimeoutMs = 180_000;
 
 export function binary(name: "local" | "workload" | "datanode" | "supernode" | "server" | "client"): string {
