@@ -62,7 +62,8 @@ test.each(isSoak ? [false, true] : [false])(
     const { peak, intact, steps } = JSON.parse(stdout);
     expect(steps).toEqual(["searching pages", "reading rows", "searching rows", "checking pages"]);
     expect(intact).toBeGreaterThanOrEqual(rows - 3);
-    expect(peak).toBeLessThan(5 * 2 ** 20);
+    // An encrypted store takes about 6 MiB, also with four times as many rows.
+    expect(peak).toBeLessThan((isEncrypted ? 8 : 5) * 2 ** 20);
   },
   900_000,
 );
