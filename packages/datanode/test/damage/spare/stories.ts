@@ -19,6 +19,10 @@ import { CountingRandom, SmallCluster } from "../../support/small-cluster.js";
 
 const bytes = noise(140_000, 1);
 
+/** On Node.js 26, a failing `deepEqual` would take over 20 GB to describe the difference. */
+const assertWhole = (read: unknown, message = "it has other content", content = bytes) =>
+  assert.ok(read instanceof Uint8Array && Buffer.compare(read, content) === 0, message);
+
 class MemorySpare implements SpareDirectory {
   disk: MemoryDisk | undefined;
   isFull = false;
@@ -274,7 +278,7 @@ export const stories: Readonly<Record<string, () => Promise<void>>> = {
       spare.disk = lagging;
       await start(await restored(), spare);
       assert.deepEqual(await client.held(0, "paged", 1, 3), [0, 1, 2], "the chunks were not taken back");
-      assert.deepEqual(await client.read("a"), Buffer.from(bytes));
+      assertWhole(await client.read("a"));
       await assert.rejects(cluster.files(0).get("small"), { code: "corrupt" }, "a lost file reads as absent");
       const { file } = await cluster.files(0).put("a", "next");
       assert.ok((file?.version ?? 0) > lostVersion, "a version number was given out twice");
@@ -285,7 +289,7 @@ export const stories: Readonly<Record<string, () => Promise<void>>> = {
       await client.write("a", 1, bytes);
       await start(garble(await stop(), "a"), spare);
       await client.get("a").catch(() => wait());
-      assert.deepEqual(await client.read("a").catch(String), Buffer.from(bytes), "it was not put back");
+      assertWhole(await client.read("a").catch(String), "it was not put back");
       assert.doesNotMatch(reports()[0]?.message ?? "may be", /may be/);
     }),
 
@@ -332,7 +336,7 @@ export const stories: Readonly<Record<string, () => Promise<void>>> = {
       }
       await start(disk, spare);
       assert.deepEqual(spare.paths.slice(-3), ["a", "b", "c"], "the spare has lost a row");
-      for (const path of ["a", "b"]) assert.deepEqual(await client.read(path), Buffer.from(bytes));
+      for (const path of ["a", "b"]) assertWhole(await client.read(path));
     }),
 
   "a record from a spare that may have lagged is reported as possibly old": () =>
@@ -344,7 +348,7 @@ export const stories: Readonly<Record<string, () => Promise<void>>> = {
       const disk = await stop();
       spare.disk = lagging;
       await start(garble(disk, "a"), spare);
-      assert.deepEqual(await client.read("a"), Buffer.from(bytes));
+      assertWhole(await client.read("a"));
       assert.match(reports()[0]?.message ?? "", /replaced or deleted after 2023-/, "it came back unannounced");
     }),
 
@@ -368,7 +372,7 @@ export const stories: Readonly<Record<string, () => Promise<void>>> = {
         await start(old, spare);
         await wait(10);
         for (const path of ["new", "replaced"])
-          assert.deepEqual(await client.read(path).catch(String), Buffer.from(later), "a later file is lost");
+          assertWhole(await client.read(path).catch(String), "a later file is lost", later);
         assert.equal((await cluster.files(0).get("small")).file?.size, 1);
         assert.deepEqual(spare.paths, ["new", "replaced"]);
         assert.match(reports()[0]?.message ?? "", /old copy.*: 2\./);
