@@ -1,6 +1,6 @@
 // Decides how many test files run at once. Some keep two processors busy, and others wait for minutes, so any fixed number
 // of workers either wastes the machine or starves its clusters. Two files always run. Another one starts only while the
-// running ones leave processor time unused.
+// running ones leave processor time unused, and one that ends is replaced at once unless the processors were full.
 //
 // This is a reporter because Jest waits for those before it starts a file.
 import { cpus } from "node:os";
@@ -8,7 +8,8 @@ import { cpus } from "node:os";
 const filesMin = 2;
 /** Long enough for a file that has just started to show what it needs. */
 const sampleMs = 1500;
-const spareShareMin = 0.3;
+const spareShareToAdd = 0.3;
+const spareShareToReplace = 0.08;
 
 /** Steps in the background give way at once, so their time is spare too. */
 function processorTimes() {
@@ -20,6 +21,8 @@ export default class Admission {
   #running = 0;
   #waiting = [];
   #timer;
+  /** In the last sample. */
+  #spareShare = 0;
   #readTimes;
 
   constructor(_config, { readTimes = processorTimes } = {}) {
@@ -35,7 +38,7 @@ export default class Admission {
 
   onTestFileResult() {
     this.#running -= 1;
-    this.#admit();
+    this.#admit(this.#spareShare >= spareShareToReplace);
   }
 
   #admit(hasSpareTime = false) {
@@ -43,13 +46,17 @@ export default class Admission {
       this.#running += 1;
       this.#waiting.shift()();
     }
-    clearTimeout(this.#timer);
-    if (this.#waiting.length === 0) return;
+    if (this.#waiting.length > 0 && this.#timer === undefined) this.#sample();
+  }
+
+  #sample() {
     const before = this.#readTimes();
     this.#timer = setTimeout(() => {
+      this.#timer = undefined;
       const after = this.#readTimes();
       const [spareMs, usedMs] = [after.spareMs - before.spareMs, after.usedMs - before.usedMs];
-      this.#admit(spareMs / (spareMs + usedMs) >= spareShareMin);
+      this.#spareShare = spareMs / (spareMs + usedMs);
+      this.#admit(this.#spareShare >= spareShareToAdd);
     }, sampleMs);
   }
 }

@@ -5,13 +5,15 @@
 // or in `test-support` are loaded anew. Jest still finds, runs and reports the tests.
 // (jest-light-runner does the same, but has no timeouts.)
 const asyncHooks = require("node:async_hooks");
-const { register } = require("node:module");
+const { register, registerHooks } = require("node:module");
 const { pathToFileURL } = require("node:url");
 const { ModernFakeTimers } = require("@jest/fake-timers");
 const { ModuleMocker } = require("jest-mock");
-const { sourceMapOf } = require("./test-loader.mjs");
+const { load, resolve, sourceMapOf } = require("./test-loader.mjs");
 
-register("./test-loader.mjs", pathToFileURL(__filename));
+// Node.js 26 warns of `register`, but 20 has nothing else.
+if (Number.parseInt(process.versions.node) >= 26) registerHooks({ load, resolve });
+else register("./test-loader.mjs", pathToFileURL(__filename));
 
 // Where jest-circus keeps these.
 const eventHandlers = Symbol.for("EVENT_HANDLERS");

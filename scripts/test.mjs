@@ -8,7 +8,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { availableParallelism, constants, cpus, setPriority, tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { parseArgs } from "node:util";
-import { installTestPrograms } from "./test-programs.mjs";
+import { installImageNode, installTestPrograms } from "./test-programs.mjs";
 import { countsOf, resultOf, summaryOf } from "./test-results.mjs";
 import { root, setUp } from "./setup.mjs";
 import { filesOfParts, soakFiles, soakParts } from "./soak-parts.mjs";
@@ -38,13 +38,15 @@ const computing = {
   flags: [memoryLimit],
   nodeFlags: [...heapFlags, "--single-threaded-gc"],
 };
+// Node.js 26 has one more compiler than 20, and simulates in two thirds of the time. Short tests and servers gain nothing.
+const simulating = { ...computing, prefersImageNode: true };
 const unit = { workers: allCores, flags: [memoryLimit], nodeFlags: heapFlags };
-const clusters = { workers: 2, nodeFlags: heapFlags };
-const processes = {
-  ...clusters,
-  workers: 5,
+const clusters = {
+  workers: 3,
   flags: ["--reporters=./scripts/test-admission.mjs", "--reporters=default"],
+  nodeFlags: heapFlags,
 };
+const processes = { ...clusters, workers: 5 };
 
 /**
  * A step runs a script of package.json, or the project of jest.config.ts that has its name. A step that `joins` another shares
@@ -65,7 +67,7 @@ const suites = {
     unit: { title: "other unit tests", ...unit },
   },
   long: {
-    mutants: { title: "mutation tests, and simulations of whole clusters", ...computing },
+    mutants: { title: "mutation tests, and simulations of whole clusters", ...simulating },
     costly: { title: "costly unit tests", ...unit, joins: "unit" },
     clusters: { title: "other integration tests", ...clusters, joins: "integration" },
     alone: { title: "tests that need the machine for themselves", workers: 1 },
@@ -123,6 +125,8 @@ const total = { passed: 0, failures: [], skips: [] };
 process.env.TEST_TIMES_FILE = join(root, timesFile);
 mkdirSync(dirname(process.env.TEST_TIMES_FILE), { recursive: true });
 writeFileSync(process.env.TEST_TIMES_FILE, "");
+// Before any step starts, so that no two install it at once.
+const imageNode = chosen.some((name) => steps[name].prefersImageNode) ? await installImageNode() : undefined;
 try {
   // Some checks use only one processor, so they run beside the tests, not before them.
   const checks = performAll(chosen.filter((name) => steps[name].script));
@@ -210,7 +214,8 @@ async function runJest(project, step) {
   tests.push("--testSequencer=./scripts/test-sequencer.cjs");
   const workers = [`--maxWorkers=${step.workers}`, ...(step.flags ?? [])];
   const args = ["node_modules/jest/bin/jest.js", ...tests, ...workers, "--json", `--outputFile=${report}`];
-  const { failure } = await run(process.execPath, [...(step.nodeFlags ?? []), ...args], step);
+  const node = (step.prefersImageNode && imageNode) || process.execPath;
+  const { failure } = await run(node, [...(step.nodeFlags ?? []), ...args], step);
   const stepFailure = (message) => ({ name: `step ${project}: ${failure ?? "no report"}`, message });
   try {
     const parsed = JSON.parse(readFileSync(report, "utf8"));
