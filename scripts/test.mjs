@@ -41,12 +41,12 @@ const computing = {
 // Node.js 26 has one more compiler than 20, and simulates in two thirds of the time. Short tests and servers gain nothing.
 const simulating = { ...computing, prefersImageNode: true };
 const unit = { workers: allCores, flags: [memoryLimit], nodeFlags: heapFlags };
-const clusters = {
-  workers: 3,
+const clusters = { workers: 2, nodeFlags: heapFlags };
+const processes = {
+  ...clusters,
+  workers: 5,
   flags: ["--reporters=./scripts/test-admission.mjs", "--reporters=default"],
-  nodeFlags: heapFlags,
 };
-const processes = { ...clusters, workers: 5 };
 
 /**
  * A step runs a script of package.json, or the project of jest.config.ts that has its name. A step that `joins` another shares
