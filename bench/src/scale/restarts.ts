@@ -65,6 +65,12 @@ async function measureRealStart(chunks: number) {
     return { cpuMs: (cpuMicroseconds([pid]) ?? NaN) / 1000, ownBytes: residentMemory(pid)?.ownBytes ?? NaN };
   };
   const counting = await restart((directory) => writeStore(directory, generatePhotos(bucketId(id), chunks)));
+  // That start also owes the digests of the records. The next one must not inherit this work.
+  const isDigesting = async () =>
+    (await client.jobs.list()).nodes.some(({ jobs }) =>
+      jobs.some(({ name, state }) => name === "digests" && state !== "idle"),
+    );
+  while (await isDigesting()) await sleep(500);
   return { counting, start: await restart() };
 }
 
