@@ -3,8 +3,8 @@
  * step, all of them must agree with one model, and the disks must hold no content that should be encrypted.
  */
 import { spawnSync } from "node:child_process";
-import { randomBytes } from "node:crypto";
-import { mkdir, statfs, writeFile } from "node:fs/promises";
+import { randomBytes, randomUUID } from "node:crypto";
+import { mkdir, stat, statfs, writeFile } from "node:fs/promises";
 import { afterAll, beforeAll, expect } from "@jest/globals";
 import { sample, sha256, startCluster, waitUntil } from "@quorumfs/test-support";
 import { canMountIn } from "@quorumfs/test-support/fuse";
@@ -296,9 +296,17 @@ if (isSoak)
     await writeFile(`${volume.path}/filler`, "");
     await waitUntil("the disk has room", async () => !(await isFull()));
     await using bucket = await openBucket(`${kind}-tight`, kind, "root");
-    const { bavail, bsize } = await statfs(volume.path);
-    spawnSync("fallocate", ["--length", String(bavail * bsize - 16 * 2 ** 20), `${volume.path}/filler`]);
-    await waitUntil("the disk is full", isFull);
+    await admin.buckets.create(`${kind}-probes`);
+    // The content that earlier tests have replaced gives way to a write, so the disk may have to be filled again.
+    await waitUntil("the disk stays full", async () => {
+      const [{ bavail, bsize }, { size }] = [await statfs(volume.path), await stat(`${volume.path}/filler`)];
+      spawnSync("fallocate", ["--length", String(size + bavail * bsize - 16 * 2 ** 20), `${volume.path}/filler`]);
+      if (!(await isFull())) return false;
+      return admin.put(`${kind}-probes/${randomUUID()}`, Buffer.alloc(200_000)).then(
+        () => false,
+        (error) => refusals.disk.test(`${error.code} ${error}`),
+      );
+    });
     await bucket.expectRefused(["write", "append"], "disk");
     await bucket.play(["delete"]);
   });
