@@ -13,3 +13,13 @@ export async function untilInSync(client: QuorumFs, chunks: number): Promise<voi
   }
   throw new Error("the DataNodes did not get in sync");
 }
+
+/** Resolves when no DataNode has work left for this background job. */
+export async function untilIdle(client: QuorumFs, job: string): Promise<void> {
+  const sinceMs = Date.now();
+  for (; Date.now() - sinceMs < timeoutMs; await sleep(pollMs)) {
+    const jobs = (await client.jobs.list()).nodes.flatMap((node) => node.jobs);
+    if (jobs.every(({ name, state }) => name !== job || state === "idle")) return;
+  }
+  throw new Error(`the job ${job} did not end`);
+}

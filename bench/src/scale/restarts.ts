@@ -9,7 +9,7 @@ import { open } from "lmdb";
 import { BenchCluster } from "../bench-cluster.js";
 import { sleep } from "../load.js";
 import { cpuMicroseconds, residentMemory } from "../proc.js";
-import { untilInSync } from "./in-sync.js";
+import { untilIdle, untilInSync } from "./in-sync.js";
 
 const goal = 1.5;
 const tablesMax = 32;
@@ -66,11 +66,7 @@ async function measureRealStart(chunks: number) {
   };
   const counting = await restart((directory) => writeStore(directory, generatePhotos(bucketId(id), chunks)));
   // That start also owes the digests of the records. The next one must not inherit this work.
-  const isDigesting = async () =>
-    (await client.jobs.list()).nodes.some(({ jobs }) =>
-      jobs.some(({ name, state }) => name === "digests" && state !== "idle"),
-    );
-  while (await isDigesting()) await sleep(500);
+  await untilIdle(client, "digests");
   return { counting, start: await restart() };
 }
 
