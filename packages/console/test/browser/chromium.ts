@@ -6,6 +6,27 @@ import { type Browser, chromium } from "playwright-core";
 /** Chromium's names in distributions and vendors' packages. */
 const names = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
 
+const disabledFeatures = [
+  // Chromium draws parts of its own window as web pages, which cost more than ours although nobody sees them.
+  "WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,InitialWebUI,WebUIReloadButton,PreloadTopChromeWebUI",
+  "SpareRendererForSitePerProcess",
+  // Our list replaces Playwright's. These of it would delay input, change requests, or ask other hosts.
+  "AvoidUnnecessaryBeforeUnloadCheckSync,PaintHolding,HttpsUpgrades,HttpsFirstBalancedModeAutoEnable",
+  "AimEnabled,LensOverlay,MediaRouter,NetworkTimeServiceQuerying,OptimizationHints,PreconnectToSearch",
+];
+
+const args = [
+  // Chromium's sandbox refuses root, and containers often lack what it needs; only our own page is opened.
+  "--no-sandbox",
+  "--disable-gpu",
+  "--disable-dev-shm-usage",
+  "--disable-quic",
+  `--disable-features=${disabledFeatures.join()}`,
+  // Whatever features a later version adds, they reach no other host.
+  "--no-proxy-server",
+  "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.*",
+];
+
 /** Enough to update the package lists and install 100 MB. */
 export const chromiumTimeoutMs = 300_000;
 
@@ -23,11 +44,7 @@ export function launchChromium(): Promise<Browser> {
         "install it (apt-get install chromium), or name one by the environment: CHROMIUM=/path/to/chrome",
     );
   }
-  // Chromium's sandbox refuses root, and containers often lack what it needs; only our own page is opened.
-  return chromium.launch({
-    executablePath,
-    args: ["--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--disable-quic"],
-  });
+  return chromium.launch({ executablePath, args });
 }
 
 function onPath(): string | undefined {
