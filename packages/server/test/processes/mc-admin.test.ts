@@ -14,7 +14,7 @@ import { binaryScript, freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { binary, buildOnce, buildTimeoutMs, clone, connectAs, fastStart, waitUpTo } from "@quorumfs/test-support";
 import { describeWith } from "@quorumfs/test-support/needs";
-import { withoutAuthorities } from "@quorumfs/test-support/s3";
+import { addServiceAccount, addUser, withoutAuthorities } from "@quorumfs/test-support/s3";
 import { Client } from "minio";
 import { eventsOfListener, partSize, resultsOfCalls } from "../support/minio-js-calls.js";
 import { stepsOfMinio } from "../support/minio-steps.js";
@@ -114,6 +114,13 @@ describeWith("minio", "mc")("mc", () => {
   const addKey = (name: string, options: object) =>
     fs.keys.create(name, { ...options, pair: { accessKey: name, secretKey: `${name}-secret` } });
   const outcomesOf = (steps) => steps.map(({ output }) => output[0].error?.cause.error.Code ?? output[0].status);
+  /** For the calls that `mc` would be slow to encrypt. */
+  const gatewayAs = (name: string) => ({
+    url: `http://${host}:${ports.second}`,
+    environment: { AWS_ACCESS_KEY_ID: name, AWS_SECRET_ACCESS_KEY: `${name}-secret` },
+  });
+  const withOtherSecret = (accessKey: string) => ({ accessKey, secretKey: "other-secret" });
+  const denied = '"Code":"AccessDenied"';
 
   /** @returns what each `mc` command printed, and its exit code */
   async function run(script: string, store: "minio" | "ours" = "ours") {
@@ -170,25 +177,26 @@ describeWith("minio", "mc")("mc", () => {
     const Action = ["admin:*ServiceAccount", "admin:*User", "admin:ServerInfo"];
     await fs.access.setPolicy("accounts", JSON.stringify({ Statement: { Effect: "Allow", Action } }));
     await addKey("staff", { policies: ["accounts"] });
-    const steps = await run(`mc admin user svcacct add store rootuser --access-key deputy --secret-key deputy-secret
+    await addKey("deputy", { parent: "root" });
+    // The first call returns once the gateways know the new keys.
+    const steps = await run(`mc admin user enable store staff
       as app app-secret
       mc quota set user/logs --size 1GiB
-      mc admin user add user app other-secret
-      mc admin accesskey create user
       as staff staff-secret
-      mc admin user svcacct add user app
-      mc admin user svcacct add user rootuser
       mc admin user svcacct edit user deputy --secret-key other-secret
-      mc admin user add user deputy other-secret
       mc admin user disable user rootuser
       as staff wrong-secret
       mc admin user ls user`);
     expect(outcomesOf(steps)).toEqual([
-      "success",
-      ...["success", "AccessDenied", "AccessDenied"],
-      ...["success", "AccessDenied", "AccessDenied", "XMinioInvalidIAMCredentials", "XMinioAdminNoSuchUser"],
-      "SignatureDoesNotMatch",
+      ...["success", "success"],
+      ...["AccessDenied", "XMinioAdminNoSuchUser", "SignatureDoesNotMatch"],
     ]);
+    const [app, staff] = ["app", "staff"].map(gatewayAs);
+    await expect(addUser(app, withOtherSecret("app"))).rejects.toThrow(denied);
+    await expect(addServiceAccount(app, undefined, {})).rejects.toThrow(denied);
+    await addServiceAccount(staff, "app", {});
+    await expect(addServiceAccount(staff, root.accessKey, {})).rejects.toThrow(denied);
+    await expect(addUser(staff, withOtherSecret("deputy"))).rejects.toThrow("XMinioInvalidIAMCredentials");
   });
 
   test("a single admin action does not reach a user or a group that operates in any other way", async () => {
@@ -202,11 +210,11 @@ describeWith("minio", "mc")("mc", () => {
     const steps = await run(`mc admin user enable store front
       as front front-secret
       mc admin group add user others front
-      mc admin user svcacct add user oncall
-      mc admin user svcacct add user chief
-      mc admin user add user oncall other-secret
       mc admin group add user operators front`);
-    expect(outcomesOf(steps)).toEqual([...Array(2).fill("success"), ...Array(4).fill("AccessDenied")]);
+    expect(outcomesOf(steps)).toEqual(["success", "success", "AccessDenied"]);
+    const front = gatewayAs("front");
+    for (const user of ["oncall", "chief"]) await expect(addServiceAccount(front, user, {})).rejects.toThrow(denied);
+    await expect(addUser(front, withOtherSecret("oncall"))).rejects.toThrow(denied);
   });
 
   test("a proxy that is not trusted does not lend its allowed address to the calls of its clients", async () => {
@@ -255,21 +263,19 @@ describeWith("minio", "mc")("mc", () => {
       });
     await addKey("plain", { groups: [] });
     await addKey("narrow", { parent: "root", limit: policy("s3:GetObject") });
-    const steps = await run(`echo '${policy("s3:*", "admin:*")}' > wide.json
-      mc admin user enable store plain
-      as plain plain-secret
-      mc admin accesskey create user --access-key wide --secret-key wide-secret --policy wide.json
+    await run("mc admin user enable store plain");
+    const wide = policy("s3:*", "admin:*");
+    const account = { accessKey: "wide", secretKey: "wide-secret", policy: JSON.parse(wide) };
+    await addServiceAccount(gatewayAs("plain"), undefined, account);
+    const steps = await run(`echo '${wide}' > wide.json
       as wide wide-secret
       mc admin info user
       mc quota clear user/logs
       mc mb user/mine
       as narrow narrow-secret
-      mc admin accesskey edit user narrow --policy wide.json
-      mc admin accesskey create user`);
-    expect(steps.slice(0, 2).map(({ code }) => code)).toEqual([0, 0]);
-    expect(steps.slice(2).map(({ output }) => /Access ?Denied/.test(JSON.stringify(output)))).toEqual(
-      Array(5).fill(true),
-    );
+      mc admin accesskey edit user narrow --policy wide.json`);
+    expect(steps.map(({ output }) => /Access ?Denied/.test(JSON.stringify(output)))).toEqual(Array(4).fill(true));
+    await expect(addServiceAccount(gatewayAs("narrow"), undefined, {})).rejects.toThrow(denied);
   });
 
   test("a refused call is logged, and for a quota it is in the bucket's audit log", async () => {
