@@ -35,19 +35,18 @@ function run(style: keyof typeof styles, volumes: Readonly<Record<string, string
   return new Container({ scratch, volumes, ...styles[style] });
 }
 
-async function storeNote(container: Container): Promise<void> {
-  await container.said(ready);
-  await container.s3("PUT", "notes");
-  await container.s3("PUT", "notes/a", "Bring milk.");
-}
-
+// image-volume.test.ts checks the choice of the volume for both commands.
 testAsRoot(
-  "a second container on a volume waits until the first has stopped, even if the lock files are deleted",
+  "a second container on a volume at MinIO's path waits, even if the lock files are deleted, and then has the data",
   async () => {
     const volume = newVolume(scratch, imagePaths.minio, "shared");
     const volumes = { [imagePaths.minio]: volume };
-    await using first = run("minio", volumes);
-    await storeNote(first);
+    await using first = run("ours", volumes);
+    await first.said(ready);
+    await first.s3("PUT", "notes");
+    await first.s3("PUT", "notes/a", "Bring milk.");
+    expect(first.output).toContain("so the data is in /data/_quorumfs");
+    expect(readdirSync(join(volume, "_quorumfs/logs"))).toContain("server.log");
     await using second = run("minio", volumes);
     await second.said(/another server uses \/data\/_quorumfs \(process 1 on c\d+\)/);
     await expect(second.s3("GET", "notes/a")).rejects.toThrow("onnect");
@@ -55,7 +54,7 @@ testAsRoot(
 
     // To a newcomer, this is also what a server of 0.3.0 looks like: only its stores have kernel locks.
     execFileSync("find", [volume, "-iname", "lock", "-delete"]);
-    await using third = run("minio", volumes);
+    await using third = run("ours", volumes);
     await third.said(/another server uses/);
     await first.s3("PUT", "notes/b", "Written while the other waits.");
     expect(third.output).not.toMatch(/datanode|supernode/);
@@ -64,20 +63,6 @@ testAsRoot(
     expect(await third.s3("GET", "notes/[a-b]")).toBe("Bring milk.Written while the other waits.");
   },
 );
-
-// image-volume.test.ts checks the choice of the volume for both commands.
-testAsRoot("a recreated container with our variables keeps its data on a volume at MinIO's path", async () => {
-  const volume = newVolume(scratch, imagePaths.minio, "recreated");
-  const volumes = { [imagePaths.minio]: volume };
-  await using first = run("ours", volumes);
-  await storeNote(first);
-  await first.stop("SIGTERM");
-  expect(first.output).toContain("so the data is in /data/_quorumfs");
-  expect(readdirSync(join(volume, "_quorumfs/logs"))).toContain("server.log");
-  await using second = run("ours", volumes);
-  await second.said(ready);
-  expect(await second.s3("GET", "notes/a")).toBe("Bring milk.");
-});
 
 testAsRoot("a container stops if it may not write to the only volume that is mounted", async () => {
   const volume = newVolume(scratch, imagePaths.minio, "of-root");
