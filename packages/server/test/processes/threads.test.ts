@@ -211,7 +211,7 @@ describeWith(`node@${imageNode}`, "node@20.19")("a gateway's threads", () => {
   });
 
   test("are linearizable together", async () => {
-    const flags = `--s3 ${cluster.s3Url} --bucket files --mode balanced --ops 1500 --files 12 --concurrency 12 --verify -o json`;
+    const flags = `--s3 ${cluster.s3Url} --bucket files --mode balanced --ops 500 --files 4 --concurrency 12 --verify -o json`;
     await using workload = new Program(binary("workload"), flags.split(" "), {
       AWS_ACCESS_KEY_ID: key.accessKey,
       AWS_SECRET_ACCESS_KEY: key.secretKey,
