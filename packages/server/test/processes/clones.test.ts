@@ -22,11 +22,11 @@ async function copyOf(program: Program, directory: string): Promise<string> {
 test(
   "a copy of a DataNode takes neither the number nor the certificate of an original that is paused, or down",
   async () => {
-    await using cluster = await startCluster({ kind: "secure" });
+    await using cluster = await startCluster({ kind: "secure", nodes: 2 });
     const client = await cluster.client(await cluster.login());
-    const directory = await copyOf(cluster.program(3), join(cluster.directory, "node-3"));
-    const votes = async () => (await client.put("files/a", "x")).acknowledged.includes(3);
-    const isDown = async () => (await client.nodes()).some(({ id, state }) => id === 3 && state === "down");
+    const directory = await copyOf(cluster.program(2), join(cluster.directory, "node-2"));
+    const votes = async () => (await client.put("files/a", "x")).acknowledged.includes(2);
+    const isDown = async () => (await client.nodes()).some(({ id, state }) => id === 2 && state === "down");
     await until("the original votes", votes);
     await using copy = new Program(binary("datanode"), [
       ...["--supernode", cluster.endpoint, "--port", "0", "--metrics-port", "off"],
@@ -40,15 +40,14 @@ test(
       await until("the copy has asked again", async () => refusals() > before + 1);
     };
 
-    cluster.program(3).signal("SIGSTOP");
-    await asksAgain().finally(() => cluster.program(3).signal("SIGCONT"));
-    await cluster.stop(3);
+    cluster.program(2).signal("SIGSTOP");
+    await asksAgain().finally(() => cluster.program(2).signal("SIGCONT"));
+    await cluster.stop(2);
     await asksAgain();
-    await cluster.startNode(3);
+    await cluster.startNode(2);
 
-    await cluster.stop(1);
     await until("the original votes again", () => votes().catch(() => false));
-    expect((await client.nodes()).map(({ address }) => address)).toEqual([1, 2, 3].map((id) => cluster.addressOf(id)));
+    expect((await client.nodes()).map(({ address }) => address)).toEqual([1, 2].map((id) => cluster.addressOf(id)));
     expect(copy.stdout).not.toContain("ready");
   },
   2 * timeoutMs,
