@@ -221,25 +221,20 @@ test("the command's script passes on variables whose names a shell does not acce
   expect(minio.webhooks).toMatchObject([{ name: "my-hook" }]);
 });
 
-test("a SuperNode that starts without any operator enables the key of its secret", async () => {
-  await using cluster = await startCluster({ kind: "manual" });
+test("a SuperNode without any operator enables the key of its secret, which the machines keep while it is down", async () => {
+  await using cluster = await startCluster({ kind: "manual", nodes: 1 });
   const { key: pair } = ClusterSecret.read(secretFile);
-  await cluster.startSuperNode();
+  await cluster.startSuperNode("--replicas", "1");
   const { keys } = await cluster.client(false);
   await keys.create("admin", { allow: ["all,operate:*"], pair });
   await keys.disable("admin");
   await cluster.stop("supernode");
   await cluster.startSuperNode("--tls", "required", "--secret-file", secretFile);
-  const admin = await cluster.client(await logIn(cluster.endpoint, pair));
-  expect(await admin.keys.list()).toMatchObject([{ name: "admin", enabled: true }]);
-});
+  const login = await logIn(cluster.endpoint, pair);
+  const operator = await cluster.client(login);
+  expect(await operator.keys.list()).toMatchObject([{ name: "admin", enabled: true }]);
 
-test("the machines keep their key while no SuperNode is up", async () => {
-  await using cluster = await startCluster({ kind: "manual", nodes: 1 });
-  await cluster.startSuperNode("--tls", "required", "--replicas", "1", "--secret-file", secretFile);
-  const login = await logIn(cluster.endpoint, ClusterSecret.read(secretFile).key);
-  const { keys } = await cluster.client(login);
-  await keys.create("ada", { allow: ["all,operate:*"] });
+  await operator.keys.create("ada", { allow: ["all,operate:*"] });
   await cluster.startNode(1, "--join", cluster.joinToken);
   await cluster.ready(login);
   const admin = await cluster.client(login);
