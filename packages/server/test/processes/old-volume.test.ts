@@ -11,6 +11,7 @@ import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { binary, buildOnce, buildTimeoutMs, clone, fastStart } from "@quorumfs/test-support";
 import { describeWith } from "@quorumfs/test-support/needs";
+import { addUser } from "@quorumfs/test-support/s3";
 
 jest.setTimeout(buildTimeoutMs + 300_000);
 
@@ -66,9 +67,10 @@ describeWith("minio")("compose.from-minio.yaml", () => {
     const stopFirstLife = start("old", "minio");
     start("new", binary("server"));
     const fill = `mc ready old; mc alias set m http://${addresses.old} admin "old password"
-      mc mb --with-versioning m/notes; echo "Bring milk." | mc pipe m/notes/a
-      mc admin user add m app app-secret; mc admin policy attach m readonly --user app`;
+      mc mb --with-versioning m/notes; echo "Bring milk." | mc pipe m/notes/a`;
     await run(["sh", "-ec", fill], services.import.environment);
+    const old = { url: `http://${addresses.old}`, environment: services.import.environment };
+    await addUser(old, { accessKey: "app", secretKey: "app-secret" }, "readonly");
     await stopFirstLife();
 
     start("old", "minio");
