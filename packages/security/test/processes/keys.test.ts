@@ -146,30 +146,37 @@ test("a key that may only read a bucket can share a file of its snapshot", async
   expect(String(await download.toArray())).toBe("old");
 });
 
-test.each([
-  ["revoked", (name: string) => admin.keys.revoke(name)],
-  ["limited", (name: string) => admin.keys.set(name, { allow: ["list:files"] })],
-])("running S3 transfers end when their key is %s", async (name, change) => {
-  await admin.buckets.create(name, { audit: "writes" });
-  // More than the sockets can buffer.
-  await admin.put(`${name}/down`, new Uint8Array(24 * mebibyte));
-  const key = await admin.keys.create(name, { allow: [`read,write:${name}`] });
-  await untilGatewaySays(key, "ok");
-  const client = await cluster.client(await logIn(cluster.endpoint, key));
-  const link = async (path: string, upload: boolean) => (await client.share(`${name}/${path}`, { upload })).url;
-  const tls = { ca: (await cluster.login()).authority };
-  const [download]: IncomingMessage[] = await once(request(await link("down", false), tls).end(), "response");
-  const headers = { "Content-Length": 2, Expect: "100-continue" };
-  const upload = request(await link("up", true), { ...tls, method: "PUT", headers });
-  const endings = Promise.allSettled([finished(download), once(upload, "response")]);
-  await once(upload, "continue");
-  upload.write("1");
-  await change(name);
-  expect(await audited({ bucket: name, key: name }, 2)).toEqual(["get permission_denied", "put permission_denied"]);
-  upload.end("2");
-  download.resume();
-  expect(await endings).toMatchObject([{ status: "rejected" }, { status: "rejected" }]);
-  await expect(admin.stat(`${name}/up`)).rejects.toMatchObject({ code: "not_found" });
+describe("running S3 transfers", () => {
+  const bucket = "running";
+
+  beforeAll(async () => {
+    await admin.buckets.create(bucket, { audit: "writes" });
+    // More than the sockets can buffer.
+    await admin.put(`${bucket}/down`, new Uint8Array(24 * mebibyte));
+  });
+
+  test.each([
+    ["revoked", (name: string) => admin.keys.revoke(name)],
+    ["limited", (name: string) => admin.keys.set(name, { allow: ["list:files"] })],
+  ])("end when their key is %s", async (name, change) => {
+    const key = await admin.keys.create(name, { allow: [`read,write:${bucket}`] });
+    await untilGatewaySays(key, "ok");
+    const client = await cluster.client(await logIn(cluster.endpoint, key));
+    const link = async (path: string, upload: boolean) => (await client.share(`${bucket}/${path}`, { upload })).url;
+    const tls = { ca: (await cluster.login()).authority };
+    const [download]: IncomingMessage[] = await once(request(await link("down", false), tls).end(), "response");
+    const headers = { "Content-Length": 2, Expect: "100-continue" };
+    const upload = request(await link("up", true), { ...tls, method: "PUT", headers });
+    const endings = Promise.allSettled([finished(download), once(upload, "response")]);
+    await once(upload, "continue");
+    upload.write("1");
+    await change(name);
+    expect(await audited({ bucket, key: name }, 2)).toEqual(["get permission_denied", "put permission_denied"]);
+    upload.end("2");
+    download.resume();
+    expect(await endings).toMatchObject([{ status: "rejected" }, { status: "rejected" }]);
+    await expect(admin.stat(`${bucket}/up`)).rejects.toMatchObject({ code: "not_found" });
+  });
 });
 
 test("a certificate does not work for a later key of its name, and one from just after a revocation works", async () => {
