@@ -65,10 +65,7 @@ describeWith("minio", "mc")("beside a real MinIO", () => {
   const answersOfMinio = new Map<MinioCase, boolean[]>();
 
   beforeAll(async () => {
-    [cluster, minio] = await Promise.all([
-      startCluster({ kind: "secure", nodes: 1, console: true }),
-      startOtherStore("minio"),
-    ]);
+    [cluster, minio] = await Promise.all([startCluster({ kind: "secure", nodes: 1 }), startOtherStore("minio")]);
     const { accessKey, secretKey } = cluster.adminKey;
     const environment = { AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey };
     ours = { url: (await cluster.startGateway()).url, environment };
