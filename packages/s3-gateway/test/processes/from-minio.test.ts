@@ -17,10 +17,10 @@ import {
   S3Program,
   send,
   startOtherStore,
-  startProxy,
   statement,
 } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
+import { type AlteringProxy, startAlteringProxy } from "../support/altering-proxy.js";
 import { objectsOf, putInParts } from "../support/bucket-contents.js";
 import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
@@ -39,17 +39,20 @@ describeWith("minio", "mc")("docs/FROM-MINIO.md", () => {
   let minio: OtherStore;
   let source: S3;
   let target: S3;
+  let proxy: AlteringProxy;
 
   beforeAll(async () => {
     [cluster, minio] = await Promise.all([startGatewayCluster(), startOtherStore("minio")]);
     const { AWS_ACCESS_KEY_ID: accessKey = "", AWS_SECRET_ACCESS_KEY: secretKey = "" } = minio.environment;
     source = clientOf(minio.url, { accessKey, secretKey });
     target = clientOf(cluster.s3Url, { accessKey, secretKey });
+    proxy = await startAlteringProxy(minio.url);
   });
 
   afterAll(async () => {
     source?.destroy();
     target?.destroy();
+    proxy?.close();
     await minio?.[Symbol.asyncDispose]();
     await cluster?.[Symbol.asyncDispose]();
   });
@@ -174,10 +177,10 @@ describeWith("minio", "mc")("docs/FROM-MINIO.md", () => {
   test("after an import with writes and a kill, the same keys see the same objects and are refused the same", async () => {
     const { older, purged, tagged, marker, sealed, held, released, governed, bypassed } = await fill();
     // The first run cannot get this object, so it is certain to be killed before it has copied everything.
-    let isWithheld = true;
-    await using proxy = await startProxy(minio.url, {
-      refuse: ({ url = "" }) => (isWithheld && url.startsWith("/sealed/evidence?versionId") ? 503 : undefined),
-    });
+    proxy.alter = ({ url = "" }, answer) => {
+      if (url.startsWith("/sealed/evidence?versionId"))
+        Object.assign(answer, { status: 503, headers: {}, body: Buffer.alloc(0) });
+    };
     const values = { MINIO_URL: proxy.url, MINIO_KEY: reader.accessKey, MINIO_SECRET: reader.secretKey };
     const has = (name: string) =>
       cluster.admin.stat(name).then(
@@ -196,7 +199,7 @@ describeWith("minio", "mc")("docs/FROM-MINIO.md", () => {
       first.signal("SIGKILL");
       await first.ended;
       expect(await has("sealed/evidence")).toBe(false);
-      isWithheld = false;
+      proxy.alter = undefined;
 
       await using second = startFollowing(proxy.url);
       await second.said(/^following: /m);
@@ -222,7 +225,9 @@ describeWith("minio", "mc")("docs/FROM-MINIO.md", () => {
       expect(second.stderr).toContain("has not ended");
     }
     await put("paused", "a", { Body: "again" });
-    await expect(run(verify, values)).rejects.toThrow(/problem: paused\/a: only the source/);
+    await expect(run(verify, { ...values, MINIO_URL: `${proxy.url} paused` })).rejects.toThrow(
+      /problem: paused\/a: only the source/,
+    );
     // So far the key could only read. The root user and its service accounts need the root user's own.
     const { AWS_ACCESS_KEY_ID: rootKey, AWS_SECRET_ACCESS_KEY: rootSecret } = minio.environment;
     const [exportKey] = plan.split("\n");

@@ -1,12 +1,10 @@
 /** `quorumfs import` from a real MinIO and a real gateway, in the cases that the steps of the manual do not meet. */
 import { randomBytes } from "node:crypto";
-import { once } from "node:events";
-import { createServer, type IncomingMessage, request } from "node:http";
-import type { AddressInfo } from "node:net";
 import { S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { describeWith } from "@quorumfs/test-support/needs";
 import { type OtherStore, startOtherStore } from "@quorumfs/test-support/s3";
+import { type AlteringProxy, startAlteringProxy } from "../support/altering-proxy.js";
 import { objectsOf, putInParts } from "../support/bucket-contents.js";
 import { runCommand } from "../support/command.js";
 import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
@@ -16,7 +14,7 @@ describeWith("minio")("quorumfs import", () => {
   let minio: OtherStore;
   let source: S3;
   let target: S3;
-  let proxy: Awaited<ReturnType<typeof startProxy>>;
+  let proxy: AlteringProxy;
   /** Empty for all. */
   let Bucket: string;
   let buckets = 0;
@@ -25,7 +23,7 @@ describeWith("minio")("quorumfs import", () => {
     [cluster, minio] = await Promise.all([startGatewayCluster(), startOtherStore("minio")]);
     source = clientOf(minio.url, minio.environment);
     target = clientOf(cluster.s3Url, environmentOf(cluster));
-    proxy = await startProxy(minio.url);
+    proxy = await startAlteringProxy(minio.url);
   });
 
   afterAll(async () => {
@@ -406,41 +404,4 @@ function clientOf(endpoint: string, environment: Readonly<Record<string, string>
 
 function replaced(body: Buffer, pattern: RegExp, text: string): Buffer {
   return Buffer.from(body.toString().replace(pattern, text));
-}
-
-interface Answer {
-  status: number;
-  headers: IncomingMessage["headers"];
-  body: Buffer;
-  breaksAfter?: number;
-  waitsFor?: Promise<unknown>;
-}
-
-/** Lets a test change the store's answers, as a damaged disk, a missing right or a bad network would. */
-async function startProxy(storeUrl: string) {
-  const server = createServer((incoming, outgoing) => {
-    const { method = "", url: path, headers } = incoming;
-    proxy.methods.add(method);
-    const forward = async (response: IncomingMessage): Promise<void> => {
-      const { "transfer-encoding": _, ...kept } = response.headers;
-      const body = Buffer.concat(await response.toArray());
-      const answer: Answer = { status: response.statusCode ?? 502, headers: kept, body };
-      proxy.alter?.(incoming, answer);
-      await answer.waitsFor;
-      if (method !== "HEAD") answer.headers["content-length"] = String(answer.body.length);
-      outgoing.writeHead(answer.status, answer.headers);
-      if (answer.breaksAfter === undefined) outgoing.end(answer.body);
-      else outgoing.write(answer.body.subarray(0, answer.breaksAfter), () => outgoing.socket?.end());
-    };
-    const forwarded = request(storeUrl, { method, path, headers, agent: false }, (response) => void forward(response));
-    incoming.pipe(forwarded.on("error", () => outgoing.destroy()));
-  }).listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const proxy = {
-    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-    methods: new Set<string>(),
-    alter: undefined as ((request: IncomingMessage, answer: Answer) => void) | undefined,
-    close: () => server.close().closeAllConnections(),
-  };
-  return proxy;
 }
