@@ -2,6 +2,7 @@
 import { expect, test } from "@jest/globals";
 import { ListObjectVersionsCommand, PutObjectCommand } from "@aws-sdk/client-s3";
 import { buildTimeoutMs, startCluster, waitUntil } from "@quorumfs/test-support";
+import { s3At } from "@quorumfs/test-support/s3";
 
 const object = { Bucket: "history", Key: "often" };
 /** More than a file remembers. */
@@ -10,14 +11,15 @@ const earlierVersions = 12;
 test(
   "a PUT succeeds once although its gateway is new to the key, and a restarted DataNode misses the first attempt",
   async () => {
-    await using cluster = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+    await using cluster = await startCluster({ kind: "processes", nodes: 1 });
     await cluster.admin.buckets.create(object.Bucket, { versioning: "enabled" });
     for (let count = 0; count < earlierVersions; count += 1) await cluster.admin.put("history/often", `${count}`);
     const node = cluster.dataNode(1);
     await node.stop();
     await cluster.start(node);
+    const key = await cluster.admin.keys.create("app", { allow: ["all:history"] });
     const { url, program } = await cluster.startGateway("new", "--log-level", "debug");
-    const client = cluster.s3Client({ endpoint: url, maxAttempts: 1 });
+    const client = s3At(url, key);
     const put = (Key: string) => client.send(new PutObjectCommand({ ...object, Key, Body: "last" }));
     await waitUntil("the gateway serves", () => put("other").then(Boolean, () => false), buildTimeoutMs);
 

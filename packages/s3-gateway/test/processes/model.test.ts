@@ -285,8 +285,12 @@ async function expectRefused(operation: string, input: Record<string, unknown>, 
   expect((await cluster.admin.stat(name)).file).toEqual(before.file);
 }
 
-async function expectEffect(operation: string, member: string, effect: Effect): Promise<void> {
-  const input = { ...(await prepare(operation, member)), ...effect.with, [member]: effect.value };
+/** @param plain a minimal request that is shared with others, and so serves only if nothing is to change */
+async function expectEffect(operation: string, member: string, effect: Effect, plain: object): Promise<void> {
+  const isRead = /^(Get|Head|List)/.test(operation);
+  const mayShare = isRead || (effect.error !== undefined && !member.startsWith("Checksum"));
+  const request = mayShare ? plain : await prepare(operation, member);
+  const input: Record<string, unknown> = { ...request, ...effect.with, [member]: effect.value };
   const answer = await outcome(operation, input);
   const error = effect.error === undefined ? "" : expect.stringContaining(effect.error);
   expect({ [member]: answer }).toMatchObject({ [member]: { ...effect.answer, error } });
@@ -315,9 +319,9 @@ test.each(modelOperations.filter(({ name }) => name in supported))(
     const plain = await prepare(operation);
     for (const { name, sample } of members.filter(({ wire }) => wire !== undefined)) {
       const effect = effects[`${operation}.${name}`] ?? effects[name];
-      if (effect) await expectEffect(operation, name, effect);
+      if (effect) await expectEffect(operation, name, effect, plain);
       else await expectRefused(operation, { ...plain, [name]: sample });
-      if (name in onlyValues) await expectEffect(operation, name, holds(onlyValues[name]));
+      if (name in onlyValues) await expectEffect(operation, name, holds(onlyValues[name]), plain);
     }
     for (const later of laterClients) await expectRefused(operation, plain, later);
     expect(await outcome(operation, await prepare(operation))).toMatchObject({ error: "" });

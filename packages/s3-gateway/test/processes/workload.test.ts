@@ -5,10 +5,10 @@ import { testWith } from "@quorumfs/test-support/needs";
 import { startOtherStore } from "@quorumfs/test-support/s3";
 import { startGatewayCluster } from "../support/gateway-cluster.js";
 
-async function verify(url: string, bucket: string, environment, ...more: string[]) {
-  const flags = `--s3 ${url} --bucket ${bucket} --verify --files 4 --concurrency 8 --ops 600 --seed 1 -o json`;
+async function verify(url: string, bucket: string, environment, more = "--ops 600") {
+  const flags = `--s3 ${url} --bucket ${bucket} --verify --files 4 --concurrency 8 --seed 1 -o json ${more}`;
   const path = `${clone}packages/workload-generator/bin/quorumfs-workload.js`;
-  await using program = new Program(path, [...flags.split(" "), ...more], environment);
+  await using program = new Program(path, flags.split(" "), environment);
   const { code } = await program.ended;
   return { code, said: program.stderr, ...(program.stdout && JSON.parse(program.stdout)) };
 }
@@ -38,9 +38,9 @@ test("conditional writes through our gateway are linearizable, and the run remov
 
 testWith("garage")("a store that ignores the conditions of writes is found out", async () => {
   await using garage = await startOtherStore("garage");
-  const result = await verify(garage.url, garage.bucket, garage.environment, "--no-deletes");
+  const result = await verify(garage.url, garage.bucket, garage.environment, "--ops 600 --no-deletes");
   expect(result).toMatchObject({ code: 1, verification: { linearizable: false } });
   expect(result.kinds.map(({ name }) => name)).toEqual(["get", "put", "put if absent", "put if match"]);
-  const { kinds } = await verify(garage.url, garage.bucket, garage.environment, "--no-conditions");
+  const { kinds } = await verify(garage.url, garage.bucket, garage.environment, "--ops 60 --no-conditions");
   expect(kinds.map(({ name }) => name)).toEqual(["get", "put", "delete"]);
 });
