@@ -79,17 +79,18 @@ test("every command and flag is there, with its short name, type, choices and de
 });
 
 test("settings mean the same as flags and from the environment", () => {
-  const configsOf = (isVariable: (flag: string) => boolean) => {
-    const calls = settings.map((line) => {
+  const calls = [isSecret, () => true].flatMap((isVariable: (flag: string) => boolean) =>
+    settings.map((line) => {
       const [binary = "", ...flags] = line.split(" ");
       const words = [binary, ...flags.filter((flag) => !isVariable(flag)), "--print-config"];
       return { words, environment: environmentOf(flags.filter(isVariable)) };
-    });
-    const configs = outputsOf(calls).map((text) => JSON.parse(text.replaceAll(directory, "DIRECTORY")));
-    return Object.fromEntries(settings.map((line, index) => [line, configs[index]]));
-  };
-  const now = configsOf(isSecret);
-  expect(configsOf(() => true)).toEqual(now);
+    }),
+  );
+  const configs = outputsOf(calls).map((text) => JSON.parse(text.replaceAll(directory, "DIRECTORY")));
+  const [now, fromVariables] = [0, settings.length].map((first) =>
+    Object.fromEntries(settings.map((line, index) => [line, configs[first + index]])),
+  );
+  expect(fromVariables).toEqual(now);
   for (const old of recorded<object>("settings.json", now)) expect(now).toMatchObject(old);
 });
 
