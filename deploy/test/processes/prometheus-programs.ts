@@ -60,9 +60,11 @@ function download(suite: "installed" | "sid"): void {
         "Etc::sourceparts": "none",
         "State::lists": "lists",
         Cache: "",
+        // Images for containers turn this off, and each call would then parse the lists again.
+        "Cache::pkgcache": "pkgcache.bin",
       };
       const options = Object.entries(paths).flatMap(([name, path]) => ["-o", `Dir::${name}=${join(draft, path)}`]);
-      if (apt(...options, "-o", "Acquire::Languages=none", "update"))
+      if (apt(...options, "-o", "Acquire::Languages=none", "-o", "Acquire::GzipIndexes=false", "update"))
         apt(...options, "download", "prometheus", "promtool");
     }
     const archives = readdirSync(draft).filter((name) => name.endsWith(".deb"));
