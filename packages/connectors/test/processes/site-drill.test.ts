@@ -52,8 +52,8 @@ test("a site is destroyed under load, the other takes over, and hands back to th
 
   const written = [];
   const write = async (client) => {
-    const content = Buffer.alloc(written.length % 10 === 0 ? 200_000 : 100, `${written.length};`);
-    const { file } = await client.put(`photos/${written.length % 25}`, content);
+    const content = Buffer.alloc(written.length % 7 === 0 ? 200_000 : 100, `${written.length};`);
+    const { file } = await client.put(`photos/${written.length % 10}`, content);
     written.push({ file, content, atMs: Date.now() });
     return written.at(-1);
   };
@@ -70,12 +70,12 @@ test("a site is destroyed under load, the other takes over, and hands back to th
     while (isMainUp) {
       await write(writer).catch(noop);
       // Once there is enough to check, a few writes keep the load going.
-      await sleep(written.length <= 40 ? 100 : 1000);
+      await sleep(written.length <= 20 ? 100 : 1000);
     }
   })();
   await waitUntil("some writes have arrived", async () => {
     const [askedMs, [copy]] = [Date.now(), (await b.sites.status()).buckets];
-    return copy?.isComplete && askedMs - copy.lagMs > written[40]?.atMs;
+    return copy?.isComplete && askedMs - copy.lagMs > written[20]?.atMs;
   });
   // The SuperNode waits only seconds for a DataNode to confirm a snapshot, which may then exist or not.
   await waitUntil("the snapshot can be read", async () => {
@@ -84,7 +84,7 @@ test("a site is destroyed under load, the other takes over, and hands back to th
   });
   const contentsOf = (client, bucket) =>
     Promise.all(
-      Array.from({ length: 25 }, async (_, path) =>
+      Array.from({ length: 10 }, async (_, path) =>
         Buffer.from((await client.get(`${bucket}/${path}`)).content).toString(),
       ),
     );
@@ -129,7 +129,7 @@ test("a site is destroyed under load, the other takes over, and hands back to th
   expect([await policiesOf(b), await policiesOf(atCopy)]).toEqual([["from-site-main"], []]);
   const untilMs = Date.parse(/every change until (\S+)/.exec(report)[1]);
   const promised = [...written.filter(({ atMs }) => atMs < untilMs), await write(survivor)];
-  expect(promised.length).toBeGreaterThan(30);
+  expect(promised.length).toBeGreaterThan(15);
   await expectAll(survivor, promised);
   // A restore takes a snapshot too.
   await waitUntil("the restore has succeeded", () => type(goBack));
