@@ -8,12 +8,14 @@ import { World } from "../../../src/system/world/world.js";
 
 const policyFor = (Action: string) => JSON.stringify({ Statement: { Effect: "Allow", Action, Resource: "*" } });
 
-/** Keys change while a gateway reaches only one DataNode, which the operator does not reach. */
-export function play(): Promise<void> {
-  const world = new World({ seed: 1, readable: false });
-  return world.run(story(new ControlBed(world)));
-}
+export const stories = {
+  "changes of keys and buckets reach a gateway through the DataNodes": () => {
+    const world = new World({ seed: 1, readable: false });
+    return world.run(story(new ControlBed(world)));
+  },
+};
 
+/** Keys change while a gateway reaches only one DataNode, which the operator does not reach. */
 async function story(bed: ControlBed): Promise<void> {
   const { world, cluster } = bed;
   await bed.start(1);

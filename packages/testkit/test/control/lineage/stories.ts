@@ -34,7 +34,7 @@ async function reseedWithoutDeletions(bed: Bed) {
   return third;
 }
 
-export const stories = {
+const restores = {
   async "a restored machine boots first"(bed: Bed) {
     const [superNode, first, ...others] = await bed.start({ witnessWaitMs: 60_000, deadAfterMs: 60_000 });
     await bed.client.buckets.create("gone");
@@ -276,7 +276,11 @@ export const stories = {
   },
 };
 
-export async function play(story: keyof typeof stories): Promise<void> {
+function play(restore: (bed: Bed) => Promise<void>): Promise<void> {
   const bed = new Bed(new World({ seed: 1, readable: false }));
-  await bed.world.run(stories[story](bed).then(() => bed.expectHealthy()));
+  return bed.world.run(restore(bed).then(() => bed.expectHealthy()));
 }
+
+export const stories = Object.fromEntries(
+  Object.entries(restores).map(([name, restore]) => [name, () => play(restore)]),
+);

@@ -19,6 +19,11 @@ export function fromRows(failure: Mutant["failure"], rows: readonly Row[]): Muta
   return rows.map(([rule, story, file, find, replace]) => ({ rule, story, file, find, replace, failure }));
 }
 
+/** For rules whose stories fail with messages of their own. */
+export function withHarms(rows: readonly (readonly [...Row, harm: RegExp])[]): Mutant[] {
+  return rows.map(([rule, story, file, find, replace, failure]) => ({ rule, story, file, find, replace, failure }));
+}
+
 /** @param rules those that each story needs; without one, the story fails an assertion */
 export function byStory(rules: Readonly<Record<string, readonly RowOfStory[]>>): Mutant[] {
   return Object.entries(rules).flatMap(([story, rows]) =>

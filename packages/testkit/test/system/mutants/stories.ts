@@ -1,4 +1,9 @@
 /** What the mutants' build contains. */
+export { runControl } from "../../../src/system/control/run-control.js";
+export { runSystem } from "../../../src/system/run-system.js";
+export { scenarios as shardScenarios } from "../../coding/at-once-scenarios.js";
+export { stories as keyRights } from "../../control/keys/story.js";
+export { stories as lineage } from "../../control/lineage/stories.js";
 export { stories as fullDisk } from "../full-disk/stories.js";
 export { stories as keys } from "../keys/stories.js";
 export { stories as lostRecords } from "../lost-records/stories.js";

@@ -1,15 +1,12 @@
-import { expect, test } from "@jest/globals";
-import type { ScenarioName } from "../../src/system/control/run-control.js";
-import { mutantLoader, type SourcePatch } from "../patched-sources.js";
-
-const seedsMax = 10;
+import type { ScenarioName } from "../../../src/system/control/run-control.js";
+import type { SourcePatch } from "../../patched-sources.js";
 
 const patch = (file: string, find: string, replace: string): SourcePatch[] => [
   { file: `supernode/src/${file}`, find, replace },
 ];
 
 /** A rule of the control register, the patch that removes it, a scenario, and the violation that must result. */
-const mutants: readonly (readonly [string, SourcePatch[], ScenarioName, RegExp])[] = [
+export const mutants: readonly (readonly [string, SourcePatch[], ScenarioName, RegExp])[] = [
   [
     "a candidate must hold the newest value",
     patch("group/voter.ts", "compareBallots(accepted, this.#state.accepted) < 0", "false"),
@@ -179,17 +176,3 @@ const mutants: readonly (readonly [string, SourcePatch[], ScenarioName, RegExp])
     /elected again/,
   ],
 ];
-
-const load = mutantLoader(
-  "testkit/src/system/control/run-control.ts",
-  mutants.map(([, patches]) => patches),
-);
-
-test.each(mutants)("a scenario fails without this rule: %s", async (_rule, patches, scenario, harm) => {
-  const mutant = await load(patches);
-  const violations: unknown[] = [];
-  for (let seed = 1; seed <= seedsMax && !harm.test(violations.join()); seed += 1) {
-    violations.push((await mutant.runControl(scenario, { seed })).violation?.split("\n")[0]);
-  }
-  expect(violations.join()).toMatch(harm);
-});

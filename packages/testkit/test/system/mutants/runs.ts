@@ -1,7 +1,5 @@
-import { afterAll, describe, expect, test } from "@jest/globals";
 import type { SystemPlan } from "../../../src/system/plan/system-plan.js";
-import { runSystem } from "../../../src/system/run-system.js";
-import { mutantLoader, type SourcePatch } from "../../patched-sources.js";
+import type { SourcePatch } from "../../patched-sources.js";
 import { appends, blackouts, exchanges, replacements, rollbacks, uploads, versions } from "./plans.js";
 
 interface SystemMutant {
@@ -15,7 +13,7 @@ interface SystemMutant {
   readonly knownSeed?: number;
 }
 
-const mutants: readonly SystemMutant[] = [
+export const mutants: readonly SystemMutant[] = [
   {
     rule: "a replica answers only once its vote is on disk",
     patches: [
@@ -130,41 +128,3 @@ const mutants: readonly SystemMutant[] = [
     knownSeed: 9,
   },
 ];
-
-describe("some run fails without this rule", () => {
-  const load = mutantLoader(
-    "testkit/src/system/run-system.ts",
-    mutants.map(({ patches }) => patches),
-  );
-  const caughtBy: string[] = [];
-  afterAll(() => {
-    process.stdout.write(`seed  removed rule\n${caughtBy.join("\n")}\n`);
-  });
-
-  test.each(mutants)("$rule", async ({ rule, patches, plan, seedsMax, knownSeed = 1 }) => {
-    const { runSystem: run } = await load(patches);
-    let caught: { seed: number; violation: string } | undefined;
-    for (let tried = 0; tried < seedsMax && !caught; tried += 1) {
-      const seed = 1 + ((knownSeed - 1 + tried) % seedsMax);
-      const { violation } = await run(plan(seed));
-      if (violation !== undefined) caught = { seed, violation };
-    }
-    if (!caught) throw new Error(`none of ${seedsMax} runs failed`);
-    caughtBy.push(`${String(caught.seed).padStart(4)}  ${rule}: ${caught.violation.split("\n")[0]}`);
-    // The same run passes with the rule in place.
-    expect((await runSystem(plan(caught.seed))).violation).toBeUndefined();
-  });
-
-  test("a disk does not report a write as durable before it is", async () => {
-    let caught: string | undefined;
-    for (let seed = 1; seed <= 20 && caught === undefined; seed += 1) {
-      const { violation } = await runSystem(blackouts(seed), {
-        prepare: ({ dataNodes }) => {
-          for (const { volume } of dataNodes) volume.fakesSync = true;
-        },
-      });
-      caught = violation;
-    }
-    expect(caught).toBeDefined();
-  });
-});
