@@ -2,7 +2,8 @@ import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { type Cluster, startCluster, Workers } from "@quorumfs/test-support";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
+import { pacedWorker } from "./paced-worker.js";
 
 const files = 20;
 const moveTimeoutMs = 60_000;
@@ -45,7 +46,7 @@ async function replaceNode(old: number, replacement: number): Promise<void> {
 describe("while clients write to three DataNodes", () => {
   test("a node whose disk is lost is replaced by a new node", async () => {
     await fill("first");
-    const workers = new Workers({ client, count: 1 });
+    const workers = pacedWorker(client);
     await cluster.replaceDisk(2, "empty");
     expect(nodeIdOf(2)).toBe(4);
     expect(setAside(2)).toEqual([]);
@@ -63,7 +64,7 @@ describe("while clients write to three DataNodes", () => {
     const snapshot = await cluster.snapshotDisk(3);
     await cluster.ready();
     await fill("second");
-    const workers = new Workers({ client, count: 1 });
+    const workers = pacedWorker(client);
     await cluster.replaceDisk(3, { snapshot });
     expect(nodeIdOf(3)).toBe(5);
     expect(setAside(3)).toEqual(["set-aside-1"]);

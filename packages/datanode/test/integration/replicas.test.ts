@@ -1,5 +1,6 @@
 import { expect, test } from "@jest/globals";
-import { same, sample, startCluster, Workers } from "@quorumfs/test-support";
+import { same, sample, startCluster } from "@quorumfs/test-support";
+import { pacedWorker } from "./paced-worker.js";
 
 test("a cluster goes from one copy to three, five and three again, while clients read and write", async () => {
   await using cluster = await startCluster({ nodes: 1, replicas: 1, superNode: { partitions: 16 } });
@@ -18,7 +19,7 @@ test("a cluster goes from one copy to three, five and three again, while clients
   };
   const resize = async (replicas) => {
     while (cluster.nodes.length < replicas) await cluster.addNode();
-    const workers = new Workers({ client, count: 1 });
+    const workers = pacedWorker(client);
     await client.layout.apply([], { replicas });
     await client.put(`files/large-${replicas}`, large);
     await cluster.waitUntil("the layout change has finished", async () => !(await client.layout.show()).change);
