@@ -169,21 +169,15 @@ async function restartWith(index: number, damage: (disks: Disks) => void): Promi
 const none = { recordsDamaged: 0, recordsRepaired: 0, chunksDamaged: 0, chunksRepaired: 0 };
 const oneChunk = { ...none, chunksDamaged: 1, chunksRepaired: 1 };
 const oneRecord = { ...none, recordsDamaged: 1, recordsRepaired: 1 };
+const twoChunks = { ...none, chunksDamaged: 2, chunksRepaired: 2 };
+const twoRecords = { ...none, recordsDamaged: 2, recordsRepaired: 2 };
 
 test("no node finds damage in an intact cluster", async () => {
   for (const index of [0, 1, 2]) expect(await scrub(index)).toEqual(none);
 });
 
 describe.each(chunkDamages)("%s", (_what, damage) => {
-  test("is found by a scrub and repaired if it happened while the node was stopped", async () => {
-    await restartWith(1, damage);
-    expect(await scrub(1)).toEqual(oneChunk);
-    expect(await chunkState(1, 1)).toBe("right");
-    expect(await scrub(1)).toEqual(oneChunk);
-    await contentsAreRight(1);
-  });
-
-  test("never yields wrong bytes, and is repaired at once, if it happens while the node runs", async () => {
+  test("never yields wrong bytes and is repaired: at once while the node runs, and by a scrub after a stop", async () => {
     damage(new Disks(1));
     expect(["right", "corrupt", "not_found"]).toContain(await chunkState(1, 1));
     await settle();
@@ -191,25 +185,29 @@ describe.each(chunkDamages)("%s", (_what, damage) => {
     expect(await chunkState(1, 1)).toBe("right");
     expect(await scrub(1)).toEqual(oneChunk);
     await contentsAreRight(1);
+
+    await restartWith(1, damage);
+    expect(await scrub(1)).toEqual(twoChunks);
+    expect(await chunkState(1, 1)).toBe("right");
+    expect(await scrub(1)).toEqual(twoChunks);
+    await contentsAreRight(1);
   });
 });
 
 describe.each(recordDamages)("%s", (_what, damage) => {
-  test("is found by a scrub and repaired if it happened while the node was stopped", async () => {
+  test("is hidden from clients and repaired, whether it happens while the node is stopped or running", async () => {
     await restartWith(1, damage);
     expect(await scrub(1)).toEqual(oneRecord);
     expect(await scrub(1)).toEqual(oneRecord);
     await contentsAreRight(1);
-  });
 
-  test("is hidden from clients and repaired if it happens while the node runs", async () => {
     damage(new Disks(1));
     await contentsAreRight(1);
-    expect(await scrub(1)).toEqual(oneRecord);
+    expect(await scrub(1)).toEqual(twoRecords);
     await contentsAreRight(1);
     await restartWith(1, () => undefined);
     await contentsAreRight(1);
-    expect(await scrub(1)).toEqual(oneRecord);
+    expect(await scrub(1)).toEqual(twoRecords);
   });
 });
 
