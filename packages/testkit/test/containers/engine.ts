@@ -26,7 +26,7 @@ import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll } from "@jest/globals";
 import { buildOnce, clone, debianRoot, imageNode, isInstalled, pathOf } from "@quorumfs/test-support";
 import { describeIf } from "@quorumfs/test-support/needs";
-import { bash, Job, timeoutMs } from "../install/shell.js";
+import { bash, Job, removeTree, timeoutMs } from "../install/shell.js";
 
 export const baseImage = `node:${imageNode}-bookworm-slim`;
 export const { version } = JSON.parse(readFileSync(`${clone}package.json`, "utf8")) as { version: string };
@@ -102,7 +102,7 @@ export class Engine {
 
   async close(): Promise<void> {
     await this.#sandbox?.finish();
-    if (kept === undefined) rmSync(this.directory, { recursive: true, force: true });
+    if (kept === undefined) await removeTree(this.directory);
   }
 }
 

@@ -1,9 +1,9 @@
-import { cpSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-cluster";
 import { localPorts } from "@quorumfs/test-support";
-import { Job, npmSettings } from "./shell.js";
+import { Job, npmSettings, removeTree, withoutRegistry } from "./shell.js";
 
 const programs = fileURLToPath(new URL("programs", import.meta.url));
 
@@ -11,22 +11,14 @@ export const typeScript = ["typescript@5.9", "@types/node@20"];
 
 /** A new user's empty project folder, outside the clone. */
 export class Folder implements AsyncDisposable {
-  readonly #directory: TemporaryDirectory;
+  readonly path = mkdtempSync(join(tmpdir(), "quorumfs-install-"));
   readonly #jobs: Job[] = [];
+  readonly #variables: object;
 
-  private constructor(directory: TemporaryDirectory) {
-    this.#directory = directory;
-  }
-
-  get path(): string {
-    return this.#directory.path;
-  }
-
-  static async make(): Promise<Folder> {
-    const folder = new Folder(await temporaryDirectory("quorumfs-install-"));
-    writeFileSync(join(folder.path, "package.json"), "{}\n");
-    cpSync(programs, folder.path, { recursive: true });
-    return folder;
+  constructor({ mayDownload = false } = {}) {
+    this.#variables = mayDownload ? npmSettings : withoutRegistry;
+    writeFileSync(join(this.path, "package.json"), "{}\n");
+    cpSync(programs, this.path, { recursive: true });
   }
 
   /**
@@ -83,13 +75,13 @@ export class Folder implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.stopJobs();
-    await this.#directory.remove();
+    await removeTree(this.path);
   }
 
   #options(node: string) {
     const path = [dirname(node), join(this.path, "node_modules/.bin"), process.env.PATH].join(delimiter);
     // Ignore the CLI contexts of the user who runs the tests.
     const own = { PATH: path, NODE_OPTIONS: "", XDG_CONFIG_HOME: this.path };
-    return { cwd: this.path, env: { ...process.env, ...npmSettings, ...own } };
+    return { cwd: this.path, env: { ...process.env, ...this.#variables, ...own } };
   }
 }

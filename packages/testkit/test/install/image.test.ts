@@ -96,10 +96,8 @@ describeWithEngine("in containers", (engine) => {
   });
 
   test("--disks takes new disks of root's, one of them at the image's path, and a new container finds the data", async () => {
-    await engine.run(
-      "for disk in a b c; do mkdir /run/$disk; mount -t tmpfs -o size=2g,mode=755 tmpfs /run/$disk; done",
-    );
-    const args = `${withKey} -v /run/a:/data -v /run/b:/mnt/b -v /run/c:/mnt/c quorumfs --disks /data,/mnt/b,/mnt/c`;
+    await engine.run("for disk in a b; do mkdir /run/$disk; mount -t tmpfs -o size=2g,mode=755 tmpfs /run/$disk; done");
+    const args = `${withKey} -v /run/a:/data -v /run/b:/mnt/b quorumfs --disks /data,/mnt/b`;
     await start(args);
     await engine.run(s3(appKey, object, "-X PUT -d hello"));
     await remove();

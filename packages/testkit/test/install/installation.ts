@@ -1,13 +1,13 @@
 /** Packs QuorumFS and installs it globally, once for all tests. It follows the README, in a fresh clone. */
 import { execFileSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buildOnce } from "@quorumfs/test-support";
 import { Folder } from "./folder.js";
 import { block, repository } from "./manual/blocks.js";
-import { bash, Job, npmSettings } from "./shell.js";
+import { bash, Job, npmSettings, removeTree } from "./shell.js";
 
 const packAndInstall = block("README.md", "npm run pack");
 const kept = process.env["QUORUMFS_TEST_INSTALLATION"];
@@ -54,7 +54,7 @@ export class Installation {
   further(install: (folder: Folder) => Promise<unknown>): () => Promise<Folder> {
     let installed: Promise<Folder> | undefined;
     const start = async (): Promise<Folder> => {
-      const folder = await Folder.make();
+      const folder = new Folder({ mayDownload: true });
       await install(folder);
       return folder;
     };
@@ -116,7 +116,7 @@ export class Installation {
     for (const folder of await Promise.allSettled(this.#folders)) {
       if (folder.status === "fulfilled") await folder.value[Symbol.asyncDispose]();
     }
-    if (kept === undefined) rmSync(this.directory, { recursive: true, force: true });
+    if (kept === undefined) await removeTree(this.directory);
   }
 }
 

@@ -95,6 +95,9 @@ export class Job {
   }
 }
 
+/** Node.js 20 takes three times as long as `rm`, and an installation has 10,000 files. */
+export const removeTree = (path: string) => new Job("rm", ["-rf", path]).succeed();
+
 /** The shell for scripts, which stops at the first failing command. */
 export const bash = ["bash", "-e", "-o", "pipefail", "-c"] as const;
 

@@ -17,9 +17,7 @@ export function describeSystems(installation: Installation): void {
   describeOnLinux("on other systems", () => {
     const server = join(installation.prefix, "bin/quorumfs-server");
     let folder: Folder;
-    beforeEach(async () => {
-      folder = await Folder.make();
-    });
+    beforeEach(() => void (folder = new Folder()));
     afterEach(() => folder[Symbol.asyncDispose](), timeoutMs);
 
     async function startServer(node: string, variables: readonly string[] = []) {

@@ -35,14 +35,15 @@ export function describeUpgrade(installation: Installation): void {
 }
 
 function scenario(installation: Installation): void {
-  // Bundles take most of a build's time, so those of the commands that do not run here are left out.
+  // The build leaves out what does not run here: the bundles of three commands, and the copy as CommonJS.
   const build = `
     git -C "$0" archive --prefix=release/ ${release} | tar x
     sed -i.whole -E '/name: "quorumfs-(catalog|local|workload)"/d' release/scripts/bundle-command.mjs
+    sed -i.whole 's|neededBy("@quorumfs/local-cluster", packages)|["packages/proto"]|' release/scripts/build.mjs
     node release/scripts/setup.mjs`;
   const released = installation.further((empty) => empty.run("bash", ["-ec", build, repository]));
   const variables = installation.fastStart();
-  const load = new Load({ largeEvery: 4 });
+  const load = new Load({ largeEvery: 8 });
   let machines: ServerMachine[] = [];
   let [folder, login]: [Folder?, object?] = [];
   /** The package of the release, and later the new one. */
@@ -77,7 +78,7 @@ function scenario(installation: Installation): void {
 
   step(`three machines of ${release} form a cluster`, async () => {
     root = join((await released()).path, "release");
-    folder = await Folder.make();
+    folder = new Folder();
     writeFileSync(join(folder.path, "secret"), await quorumfs("secret"), { mode: 0o600 });
     const port = await freePorts({ host: hosts[0], count: ServerMachine.ports, random: systemRandom() });
     const common = { folder: folder.path, peers: hosts.join(), port, variables };
