@@ -1,6 +1,7 @@
 // Third-party programs that the tests run. Missing ones are installed from Debian and conda-forge if possible.
 import { execFile } from "node:child_process";
 import { accessSync, constants, existsSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
+import { constants as system, getPriority, setPriority } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -172,5 +173,9 @@ async function installFromCondaForge(packageOf) {
 
 function succeeds(command, args) {
   const options = { env: { ...process.env, DEBIAN_FRONTEND: "noninteractive" }, maxBuffer: Infinity };
-  return new Promise((resolve) => execFile(command, args, options, (error) => resolve(error === null)));
+  return new Promise((resolve) => {
+    const { pid } = execFile(command, args, options, (error) => resolve(error === null));
+    // Tests with deadlines run meanwhile.
+    if (pid !== undefined) setPriority(pid, Math.max(getPriority(), system.priority.PRIORITY_BELOW_NORMAL));
+  });
 }

@@ -42,10 +42,14 @@ const computing = {
 const simulating = { ...computing, prefersImageNode: true };
 const unit = { workers: allCores, flags: [memoryLimit], nodeFlags: heapFlags };
 const clusters = { workers: 2, nodeFlags: heapFlags };
-const processes = {
+const admission = ["--reporters=./scripts/test-admission.mjs", "--reporters=default"];
+const processes = { ...clusters, workers: 5, flags: admission };
+// Unit tests fill the time in which clusters wait. These need no installed program, so they run during the installation.
+const inProcess = {
   ...clusters,
-  workers: 5,
-  flags: ["--reporters=./scripts/test-admission.mjs", "--reporters=default"],
+  workers: Math.max(4, allCores),
+  flags: [memoryLimit, ...admission],
+  needsNoPrograms: true,
 };
 
 /**
@@ -63,13 +67,13 @@ const suites = {
   short: {
     simulation: { title: "simulations of the vote", ...computing, joins: "virtual" },
     virtual: { title: "unit tests that only compute", ...computing },
-    integration: { title: "integration tests of the main features", ...clusters },
-    unit: { title: "other unit tests", ...unit },
+    integration: { title: "integration tests of the main features", ...inProcess },
+    unit: { title: "other unit tests", ...inProcess, joins: "integration" },
   },
   long: {
     mutants: { title: "mutation tests, and simulations of whole clusters", ...simulating },
-    costly: { title: "costly unit tests", ...unit, joins: "unit" },
-    clusters: { title: "other integration tests", ...clusters, joins: "integration" },
+    costly: { title: "costly unit tests", ...inProcess, joins: "integration" },
+    clusters: { title: "other integration tests", ...inProcess, joins: "integration" },
     alone: { title: "tests that need the machine for themselves", workers: 1 },
     faults: { title: "faults and overload", workers: 1 },
     install: { title: "the installed package and its manual", workers: 1, joins: "processes" },
@@ -115,8 +119,7 @@ const busyMsAtStart = busyMs();
 await setUp();
 // Some tests run in several suites, with other seeds or sizes.
 process.env.QUORUMFS_TEST_SUITE = values.suite;
-const isLong = !["check", "short"].includes(values.suite);
-if (isLong) {
+if (!["check", "short"].includes(values.suite)) {
   // A run that fails prints this seed, and `SEED=... npm run test:long` draws the same random numbers again.
   process.env.SEED ??= String(Math.floor(Math.random() * 2 ** 32));
 }
@@ -132,8 +135,10 @@ try {
   const checks = performAll(chosen.filter((name) => steps[name].script));
   const background = performAll(chosen.filter((name) => steps[name].background && !steps[name].script));
   const foreground = chosen.filter((name) => !steps[name].background);
-  if (isLong && foreground.length > 0) await installTestPrograms({ isSoak: values.suite === "soak" });
-  await Promise.all([checks, background, performAll(foreground)]);
+  const early = foreground.filter((name) => steps[name].needsNoPrograms);
+  const late = foreground.filter((name) => !early.includes(name));
+  await Promise.all([performAll(early), late.length > 0 && installTestPrograms({ isSoak: values.suite === "soak" })]);
+  await Promise.all([checks, background, performAll(late)]);
 } finally {
   rmSync(temporary, { recursive: true, force: true });
 }
