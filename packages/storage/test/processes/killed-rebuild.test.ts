@@ -9,6 +9,7 @@ import { testIf } from "@quorumfs/test-support/needs";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { readDamagedStore } from "../../src/adapters/damaged-store.js";
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
+import { rebuildStore } from "../../src/adapters/rebuild-store.js";
 import { DataKeys } from "../../src/encryption/data-keys.js";
 import { commitIn } from "../../src/lmdb/tree-check.js";
 
@@ -16,25 +17,29 @@ const volume = isInstalled("strace") ? smallVolume({ bytes: 4 * 2 ** 20 }) : und
 beforeAll(buildOnce, buildTimeoutMs);
 afterAll(() => volume?.remove());
 
-/** Like a DataNode's start: rebuilds the store if it cannot be opened. */
+/** Like a DataNode's start: rebuilds the store if it cannot be opened. The process that is killed runs its text. */
+async function start(options: { directory: string; keys: DataKeys | undefined }): Promise<void> {
+  try {
+    const disk = openLmdbDisk(options);
+    await disk.commit([{ table: disk.table("starts"), key: Buffer.of(1), value: Buffer.of(1) }]);
+    await disk.close();
+  } catch (error) {
+    if (error.code !== "corrupt") throw error;
+    const { original } = await rebuildStore(options, (damaged) => ({
+      writes: [...damaged.table("records").rows()].map((row) => ({ table: "records", ...row })),
+      areCommitsLost: damaged.areCommitsLost,
+    }));
+    if (original) throw new Error("the store was copied", { cause: error });
+  }
+}
+
 const script = `
   import { openLmdbDisk } from "./adapters/lmdb-disk.js";
   import { rebuildStore } from "./adapters/rebuild-store.js";
   import { DataKeys } from "./encryption/data-keys.js";
   const [, directory, isEncrypted] = process.argv;
   const keys = isEncrypted === "true" ? new DataKeys([{ number: 1, bytes: Buffer.alloc(32, 1) }]) : undefined;
-  try {
-    const disk = openLmdbDisk({ directory, keys });
-    await disk.commit([{ table: disk.table("starts"), key: Buffer.of(1), value: Buffer.of(1) }]);
-    await disk.close();
-  } catch (error) {
-    if (error.code !== "corrupt") throw error;
-    const { original } = await rebuildStore({ directory, keys }, ({ table, areCommitsLost }) => ({
-      writes: [...table("records").rows()].map((row) => ({ table: "records", ...row })),
-      areCommitsLost,
-    }));
-    if (original) throw new Error("the store was copied");
-  }`;
+  await (${String(start)})({ directory, keys });`;
 
 const cases = [
   { fate: "replayed", isEncrypted: true },
@@ -59,8 +64,6 @@ testIf(volume !== undefined, "strace, and the right to mount a tmpfs").each(case
     writeFileSync(path, fate === "replayed" ? bytes : bytes.fill(0));
 
     const node = [process.execPath, "--input-type=module", "-e", script, join(home, "store"), String(isEncrypted)];
-    const run = ([command, ...args]: readonly string[]) =>
-      spawnSync(command, args, { cwd: join(import.meta.dirname, "../../dist"), encoding: "utf8" });
     const rowIn = (name: string): string | undefined => {
       const search = { byCheck: { records: () => false }, byHash: {} };
       using store = readDamagedStore({ directory: join(home, name), keys, search });
@@ -71,12 +74,13 @@ testIf(volume !== undefined, "strace, and the right to mount a tmpfs").each(case
       for (let nth = 1; ; nth += 1, kills += 1) {
         rmSync(home, { recursive: true, force: true });
         cpSync(crashed, join(home, "store"), { recursive: true });
-        const { signal } = run(["strace", "-o/dev/null", `-einject=${call}:signal=KILL:when=${nth}`, ...node]);
-        const { status, stderr } = run(node);
-        expect({ call, nth, failure: status === 0 ? "" : stderr, rows: readdirSync(home).sort().map(rowIn) }).toEqual({
+        const kill = ["-o/dev/null", `-einject=${call}:signal=KILL:when=${nth}`];
+        const { signal } = spawnSync("strace", [...kill, ...node], { cwd: join(import.meta.dirname, "../../dist") });
+        const failure = await start({ directory: join(home, "store"), keys }).catch(String);
+        expect({ call, nth, failure, rows: readdirSync(home).sort().map(rowIn) }).toEqual({
           call,
           nth,
-          failure: "",
+          failure: undefined,
           rows: fate === "replayed" ? ["journaled"] : ["journaled", undefined],
         });
         if (signal !== "SIGKILL") break;
