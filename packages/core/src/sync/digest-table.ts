@@ -58,9 +58,10 @@ export class DigestTable {
   /** Digest of the partition: 8 bytes, low byte first. */
   digestOf(partition: number): Uint8Array {
     const bytes = new Uint8Array(bytesPerDigest);
-    const view = new DataView(bytes.buffer);
-    view.setUint32(0, this.#partitionDigests[partition * 2] ?? 0, true);
-    view.setUint32(4, this.#partitionDigests[partition * 2 + 1] ?? 0, true);
+    // A DataView would make V8 move so small an array out of its heap, which costs far more than all this.
+    for (let at = 0; at < bytesPerDigest; at += 1) {
+      bytes[at] = (this.#partitionDigests[partition * 2 + Math.floor(at / 4)] ?? 0) >>> ((at % 4) * 8);
+    }
     return bytes;
   }
 
