@@ -40,6 +40,8 @@ const computing = {
 };
 // Node.js 26 has one more compiler than 20, and simulates in two thirds of the time. Short tests and servers gain nothing.
 const simulating = { ...computing, prefersImageNode: true };
+// Each simulated DataNode allocates megabytes outside the heap. Without this, every 64 MiB of them cause a full collection.
+const imageNodeFlags = ["--external-memory-accounted-in-global-limit"];
 const unit = { workers: allCores, flags: [memoryLimit], nodeFlags: heapFlags };
 const clusters = { workers: 2, nodeFlags: heapFlags };
 const admission = ["--reporters=./scripts/test-admission.mjs", "--reporters=default"];
@@ -219,8 +221,8 @@ async function runJest(project, step) {
   tests.push("--testSequencer=./scripts/test-sequencer.cjs");
   const workers = [`--maxWorkers=${step.workers}`, ...(step.flags ?? [])];
   const args = ["node_modules/jest/bin/jest.js", ...tests, ...workers, "--json", `--outputFile=${report}`];
-  const node = (step.prefersImageNode && imageNode) || process.execPath;
-  const { failure } = await run(node, [...(step.nodeFlags ?? []), ...args], step);
+  const [node, ...ownFlags] = step.prefersImageNode && imageNode ? [imageNode, ...imageNodeFlags] : [process.execPath];
+  const { failure } = await run(node, [...ownFlags, ...(step.nodeFlags ?? []), ...args], step);
   const stepFailure = (message) => ({ name: `step ${project}: ${failure ?? "no report"}`, message });
   try {
     const parsed = JSON.parse(readFileSync(report, "utf8"));
