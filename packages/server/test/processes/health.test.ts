@@ -143,10 +143,10 @@ class Machine {
   }
 
   /** Boots on an empty directory until `isFarEnough` resolves, and stops with the real one back in place. */
-  async bootWithoutVolume(isFarEnough: () => Promise<void>): Promise<void> {
+  async bootWithoutVolume(isFarEnough: () => Promise<void>, environment = {}): Promise<void> {
     await this.stop();
     renameSync(this.data, `${this.data}.real`);
-    this.start();
+    this.start({ environment });
     await isFarEnough();
     await this.stop();
     rmSync(this.data, { recursive: true });
@@ -301,6 +301,7 @@ describe("three machines", () => {
   let [first, second, third]: Machine[] = [];
   let volume: FreezableVolume | undefined;
   let admin: QuorumFs;
+  let lockedKey: string;
 
   const threeVoters = () =>
     until("three SuperNodes vote", async () => {
@@ -435,11 +436,19 @@ describe("three machines", () => {
     await until("it has followed the server", () => !isAlive(orphan));
   });
 
-  test("mend the gateway, the DataNode and the SuperNode of one that has booted without its volume", async () => {
-    await third.bootWithoutVolume(async () => {
+  testOnLinux("end the child process of one that is stopped while that hangs, after a boot without its volume", () =>
+    third.bootWithoutVolume(async () => {
       await third.ready();
       await threeVoters();
-    });
+      const hanging = third.pidOf("storage");
+      process.kill(hanging, "SIGSTOP");
+      third.program?.signal("SIGTERM");
+      expect(await third.program?.ended).toMatchObject({ code: 0 });
+      expect(isAlive(hanging)).toBe(false);
+    }, smallPool),
+  );
+
+  testOnLinux("mend its gateway, its DataNode and its SuperNode when the volume is back", async () => {
     third.start();
     await expectWhole(third, "after-a-boot");
   });
@@ -460,20 +469,6 @@ describe("three machines", () => {
     await expectWhole(third, "after-a-late-start");
   });
 
-  test("report a gateway that an operator has locked out, also after a restart", async () => {
-    const keys = (await admin.keys.list()).filter(({ name, enabled }) => enabled && name.startsWith("gateway-"));
-    const { name } = keys.reduce((a, b) => (a.createdAt > b.createdAt ? a : b));
-    await admin.keys.disable(name);
-    await third.untilAll(/^503 .*refuses this gateway's certificate or key/);
-    await second.ready();
-    await third.stop();
-    third.start({ environment: smallPool });
-    await third.program?.said("tls.locked-out");
-    await third.untilAll(/^503 .*refuses this gateway's certificate or key/);
-    await admin.keys.enable(name);
-    await third.ready();
-  });
-
   testOnLinux("keep the DataNode of one running when its SuperNode is removed", async () => {
     const { children } = second;
     await threeVoters();
@@ -492,12 +487,12 @@ describe("three machines", () => {
     await first.putWithRetries("two-of-three");
   });
 
-  testOnLinux("end the child process of one that is stopped while that hangs", async () => {
-    const hanging = third.pidOf("storage");
-    process.kill(hanging, "SIGSTOP");
-    third.program?.signal("SIGTERM");
-    expect(await third.program?.ended).toMatchObject({ code: 0 });
-    expect(isAlive(hanging)).toBe(false);
+  test("report a gateway that an operator has locked out", async () => {
+    const keys = (await admin.keys.list()).filter(({ name, enabled }) => enabled && name.startsWith("gateway-"));
+    lockedKey = keys.reduce((a, b) => (a.createdAt > b.createdAt ? a : b)).name;
+    await admin.keys.disable(lockedKey);
+    await third.untilAll(/^503 .*refuses this gateway's certificate or key/);
+    await first.ready();
   });
 
   test("are not ready without two of them, until one returns", async () => {
@@ -510,10 +505,17 @@ describe("three machines", () => {
     await first.ready();
   });
 
-  testOnThread("end one that is stopped while its thread hangs", async () => {
+  test("keep that gateway locked out after its restart, until its key is enabled", async () => {
+    await third.program?.said("tls.locked-out");
+    await third.untilAll(/^503 .*refuses this gateway's certificate or key/);
+    await admin.keys.enable(lockedKey);
     await third.ready();
+  });
+
+  testOnThread("end one that is stopped while its thread hangs", async () => {
     await third.order("block");
     third.program?.signal("SIGTERM");
+    await first.stop();
     expect(await third.program?.ended).toMatchObject({ signal: "SIGKILL" });
     expect(third.program?.stderr).toContain("its thread hangs");
   });
