@@ -109,9 +109,8 @@ afterAll(() => rmSync(home, { recursive: true, force: true }));
 
 const serverArgs = () => ["server", volume(), `--address=127.0.0.1:${port + 181}`, `--port=${port}`];
 
-const launch = (flags: readonly string[]) => new Program(binary("server"), [...serverArgs(), ...flags]);
-
-async function start(flags: readonly string[], server = launch(flags)) {
+async function start(flags: readonly string[]) {
+  const server = new Program(binary("server"), [...serverArgs(), ...flags]);
   try {
     const condition = () => {
       if (server.stderr.split("server.process-exited").length > 4) throw new Error("a process keeps failing");
@@ -416,19 +415,18 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
   /**
    * Starts the server, and rescues what it can. A failure names the damage.
    *
-   * @param options.running a server that has already met the damage
-   * @param options.salvagedEarlier before that server's start
+   * @param options.salvagedEarlier if a server has already run on the damaged store
    * @param options.mayHitOnlyValues then no cure runs, and only salvage would look for an old copy in the journal
    * @returns the objects that were not served at first, and those that salvage has found before
    */
   async function outcomeOf(
     damage: string,
-    { running = undefined, salvagedEarlier = undefined, withBackup = isSoak, mayHitOnlyValues = false } = {},
+    { salvagedEarlier = undefined, withBackup = isSoak, mayHitOnlyValues = false } = {},
   ) {
     try {
       const saved = salvagedEarlier ?? (await salvagedOf(stored, flags()));
       const inTables = mayHitOnlyValues ? await withoutJournal(() => salvagedOf(stored, flags())) : saved;
-      await using machine = await start(flags(), running);
+      await using machine = await start(flags());
       const lost = await lossesOf(machine, stored, isKilled);
       const live = stored.filter(({ content }) => content);
       const served = live.filter((one) => !lost.includes(one));
@@ -548,21 +546,22 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
         truncateSync(tablesPath(), 33 * 2 ** 20);
         // The run that meets the damage first writes over a part of the journal. Which part is a matter of timing.
         const saved = await withoutJournal(() => salvagedOf(stored, flags()));
-        await using server = launch(flags());
-        const statuses = new Set<number>();
-        const isServing = async () => {
-          statuses.add((await s3("GET", victim.name)).status);
-          return /store\.(mended|rebuilding)/.test(server.stderr) && (await s3("GET", other.name)).status === 200;
-        };
-        await waitUntil("the store is mended, and serves again", isServing, 200_000).catch((cause: unknown) => {
-          throw new Error(`page ${page}, statuses ${[...statuses].join()}:\n${server.stderr}`, { cause });
-        });
-        expect([...statuses].filter((status) => status < 500)).toEqual([]);
-        // In about one layout in a hundred, the pointer to the leaf crosses a sector, and the mend must give way.
-        if (server.stderr.includes("a pointer that may be garbled")) return;
-        expect(server.stderr).not.toContain("store.rebuilding");
-        await waitUntil("it is ready again", async () => (await fetch(`http://127.0.0.1:${port + 90}/readyz`)).ok);
-        const { lost } = await outcomeOf(`page ${page}`, { running: server, salvagedEarlier: saved, withBackup: true });
+        {
+          await using server = new Program(binary("server"), [...serverArgs(), ...flags()]);
+          const statuses = new Set<number>();
+          const isServing = async () => {
+            statuses.add((await s3("GET", victim.name)).status);
+            return /store\.(mended|rebuilding)/.test(server.stderr) && (await s3("GET", other.name)).status === 200;
+          };
+          await waitUntil("the store is mended, and serves again", isServing, 200_000).catch((cause: unknown) => {
+            throw new Error(`page ${page}, statuses ${[...statuses].join()}:\n${server.stderr}`, { cause });
+          });
+          expect([...statuses].filter((status) => status < 500)).toEqual([]);
+          // In about one layout in a hundred, the pointer to the leaf crosses a sector, and the mend must give way.
+          if (server.stderr.includes("a pointer that may be garbled")) return;
+          expect(server.stderr).not.toContain("store.rebuilding");
+        }
+        const { lost } = await outcomeOf(`page ${page}`, { salvagedEarlier: saved, withBackup: true });
         expect(lost).toContain(victim);
         expect(lost.length).toBeLessThanOrEqual(isEncrypted ? 100 : 30);
       },

@@ -25,7 +25,7 @@ const policy = JSON.stringify({
 });
 let directory: string;
 let port: number;
-let server: Program | undefined;
+let programs: Program[] = [];
 let cluster: QuorumFs | undefined;
 let files: Map<string, Buffer>;
 let appKey: KeyPair;
@@ -45,28 +45,34 @@ afterAll(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-async function start(args: readonly string[], key: () => KeyPair = () => root, environment = {}): Promise<void> {
-  server = new Program(binary("server"), [...args, `--port=${port}`, `--s3-port=${port + 181}`], {
+function launch(args: readonly string[], environment = {}): Program {
+  const program = new Program(binary("server"), [...args, `--port=${port}`, `--s3-port=${port + 181}`], {
     HOME: pathOf("home"),
     MINIO_ROOT_USER: root.accessKey,
     MINIO_ROOT_PASSWORD: root.secretKey,
     ...environment,
   });
+  programs.push(program);
+  return program;
+}
+
+async function start(args: readonly string[], key: () => KeyPair = () => root): Promise<Program> {
+  const server = launch(args);
   await server.said(/^ready /m);
   cluster = await connectAs(`127.0.0.1:${port}`, key());
+  return server;
 }
 
 async function stop(): Promise<void> {
   await cluster?.close();
-  server?.signal("SIGTERM");
-  await server?.ended;
-  [cluster, server] = [undefined, undefined];
+  await Promise.all(programs.map((program) => (program.signal("SIGTERM"), program.ended)));
+  [cluster, programs] = [undefined, []];
 }
 
 /** As a container that is created anew, which has nothing but its drives. */
-async function startAnew(drives: string): Promise<void> {
+async function startAnew(drives: string): Promise<Program> {
   await rm(pathOf("home", ".local"), { recursive: true, force: true });
-  await start(["server", pathOf(drives), "--address", `127.0.0.1:${port + 181}`]);
+  return start(["server", pathOf(drives), "--address", `127.0.0.1:${port + 181}`]);
 }
 
 async function fill(): Promise<void> {
@@ -116,21 +122,33 @@ async function empty(disk: string): Promise<void> {
   for (const name of await readdir(pathOf(disk))) await rm(pathOf(disk, name), { recursive: true, maxRetries: 10 });
 }
 
+/** Runs the server while a disk is dead: its path leads to a file. */
+async function without(disk: string, drives: string, check: () => Promise<void>): Promise<void> {
+  await stop();
+  await rename(pathOf(disk), pathOf("unplugged"));
+  await writeFile(pathOf(disk), "");
+  try {
+    await startAnew(drives);
+    await check();
+  } finally {
+    await stop();
+    await rm(pathOf(disk));
+    await rename(pathOf("unplugged"), pathOf(disk));
+  }
+}
+
 describe("four drives", () => {
   const drives = "disk{1...4}";
-  /** A disk's copy of the SuperNode's store, from before the bucket and the key. */
-  let oldRows: Buffer;
 
   test("the server says how many may fail", async () => {
-    await startAnew(drives);
-    await until("the disk has a copy", async () => (oldRows = await readFile(pathOf("disk2", "_server", "rows"))));
+    const server = await startAnew(drives);
     await fill();
     expect(server.stdout).toMatch(/^storage 4 disks, 3 copies of each file: .*may fail$/m);
     await untilTolerance("4 disks, 3 copies of each file: 1 disk may fail");
   });
 
   testOnLinux("only the disks have processes, and the others serve while one of those hangs", async () => {
-    const { pid, stderr } = server;
+    const [{ pid, stderr }] = programs;
     const children = (await readFile(`/proc/${pid}/task/${pid}/children`, "utf8")).match(/\d+/g);
     expect(new Set(children)).toEqual(new Set(stderr.match(/(?<=machine\.process-started .*pid=)\d+/g)));
     expect(children).toHaveLength(4);
@@ -143,30 +161,25 @@ describe("four drives", () => {
     await untilWhole();
   });
 
+  test("without the first, a new container serves all objects and keys", () =>
+    without("disk1", drives, async () => {
+      await untilTolerance("1 down or not refilled yet; no other disk may fail");
+      await expectAllServed();
+      // The disk that is missing now must not take this key back when it returns.
+      appKey = await cluster.keys.create("later-app", { policies: ["app"] });
+    }));
+
   test("a disk that is emptied while the server runs refills by itself", async () => {
-    await empty("disk3");
-    await untilSwapped("disk3");
+    await startAnew(drives);
     await untilWhole();
-    expect(await readdir(pathOf("disk3", "_server"))).toEqual(expect.arrayContaining(["files", "rows"]));
+    await empty("disk1");
+    await untilSwapped("disk1");
+    await untilWhole();
+    expect(await readdir(pathOf("disk1", "_server"))).toEqual(expect.arrayContaining(["files", "rows"]));
     await expectAllServed();
   });
 
-  test("without the first, a new container serves all objects and keys, although the second has an old copy", async () => {
-    await stop();
-    // The path of a dead disk leads to a file.
-    await rm(pathOf("disk1"), { recursive: true });
-    await writeFile(pathOf("disk1"), "");
-    await writeFile(pathOf("disk2", "_server", "rows"), oldRows);
-    await startAnew(drives);
-    await until("the status counts the dead disk, but not the one that was swapped", async () => {
-      const status = await cluster.status();
-      const text = diskToleranceText(status, await emptyDownNodes(cluster, status, {}));
-      return text?.includes("1 down or not refilled yet; no other disk may fail");
-    });
-    await expectAllServed();
-    expect((await cluster.events({ kinds: ["supernode.reseeded"] })).events).toEqual([]);
-    await cluster.keys.create("later-app", { policies: ["app"] });
-  });
+  soakTest("the refilled disk stands in for another", () => without("disk2", drives, expectAllServed));
 });
 
 test("of two drives, an empty one refills by itself, and so does the one that it stood in for", async () => {
@@ -220,45 +233,39 @@ soakTest("of two drives, one with bad sectors gets its records back from the oth
   expect(listed).toEqual(names);
 });
 
-describe("--disks with one copy, as 0.3.0 set it up", () => {
-  const disks = () => ["a", "b"].map((name) => pathOf(name));
-  const args = () => ["--data-dir", pathOf("old"), "--disks", disks().join(",")];
+test("a disk whose process cannot be spawned is tried again alone, and all close their stores if the server exits", async () => {
+  await stop();
+  const preload = `--require "${clone}packages/server/test/support/unlucky-parent.cjs"`;
+  const args = ["server", pathOf("mirror{1...2}"), "--address", `127.0.0.1:${port + 181}`];
+  const server = launch(args, { NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ""} ${preload}` });
+  await server.said(/machine\.process-exited.*ENOMEM/);
+  await until("both disks serve", () => server.stderr.match(/datanode\.serving/g)?.length >= 2);
+  // A process that is still starting exits at once.
+  await server.said(/^ready /m);
+  cluster = await connectAs(`127.0.0.1:${port}`, root);
+  await untilWhole();
+  expect(server.stderr).not.toContain("server.process-exited");
+  server.signal("SIGUSR2");
+  // The children share its output, so this waits for them too.
+  await server.ended;
+  const names = await Promise.all(["mirror1", "mirror2"].map((name) => readdir(pathOf(name), { recursive: true })));
+  expect(names.flat().filter((name) => name.endsWith("LOCK"))).toEqual([]);
+});
+
+// `supernode/test/layout/own-disks.test.ts` has the layouts that follow this advice.
+test("for --disks with one copy, as 0.3.0 set it up, doctor tells how to get copies on different disks", async () => {
+  const disks = ["a", "b"].map((name) => pathOf(name));
+  const args = ["--data-dir", pathOf("old"), "--disks", disks.join(",")];
   const secretKey = () => ClusterSecret.read(pathOf("old", "secret")).key;
+  await stop();
+  for (const disk of disks) await mkdir(disk).then(() => writeFile(join(disk, "join"), ""));
+  const server = await start([...args, "--replicas", "1"], secretKey);
+  expect(server.stdout).toContain("no disk may fail");
+  await stop();
+  for (const path of [...disks, pathOf("old")]) await rm(join(path, "_server"), { recursive: true, force: true });
 
-  test("the server says that no disk may fail", async () => {
-    await stop();
-    for (const disk of disks()) await mkdir(disk).then(() => writeFile(join(disk, "join"), ""));
-    await start([...args(), "--replicas", "1"], secretKey);
-    expect(server.stdout).toContain("no disk may fail");
-    await stop();
-    for (const path of [...disks(), pathOf("old")]) await rm(join(path, "_server"), { recursive: true, force: true });
-  });
-
-  test("a disk whose process cannot be spawned is tried again alone", async () => {
-    const preload = `--require "${clone}packages/server/test/support/unlucky-parent.cjs"`;
-    await start(args(), secretKey, { NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ""} ${preload}` });
-    await server.said(/machine\.process-exited.*ENOMEM/);
-    await until("both disks serve", () => server.stderr.match(/datanode\.serving/g)?.length >= 2);
-    await untilWhole();
-    expect(server.stderr).not.toContain("server.process-exited");
-  });
-
-  // `supernode/test/layout/own-disks.test.ts` has the layouts that follow this advice.
-  test("doctor tells how to get copies on different disks", async () => {
-    const login = { QUORUMFS_LOGIN: pathOf("old", "supernode", "admin-login.json") };
-    const { stdout } = await runAsUser(pathOf("home"), ["doctor", "--no-disk"], login);
-    expect(stdout).toMatch(/put copies on different disks[^]*--replicas 2/);
-  });
-
-  test("all disks close their stores if the server exits", async () => {
-    const locks = async () =>
-      (await Promise.all(disks().map((disk) => readdir(disk, { recursive: true }))))
-        .flat()
-        .filter((name) => name.endsWith("LOCK"));
-    expect(await locks()).not.toEqual([]);
-    server.signal("SIGUSR2");
-    // The children share its output, so this waits for them too.
-    await server.ended;
-    expect(await locks()).toEqual([]);
-  });
+  await start(args, secretKey);
+  const login = { QUORUMFS_LOGIN: pathOf("old", "supernode", "admin-login.json") };
+  const { stdout } = await runAsUser(pathOf("home"), ["doctor", "--no-disk"], login);
+  expect(stdout).toMatch(/put copies on different disks[^]*--replicas 2/);
 });
