@@ -318,8 +318,8 @@ describe("in a cluster that has rotated away from a key", () => {
     rmSync(store, { recursive: true });
     cpSync(at("before-the-record"), store, { recursive: true });
     await site.restart("supernode");
-    await waitUntil("the SuperNode finds that it went back", async () => Boolean((await site.admin.status()).outdated));
-    expect(await run("supernode reseed")).toMatchObject({ code: 0 });
+    const reseeds = async () => (await site.admin.events({ kinds: ["supernode.reseeded"] })).events;
+    await waitUntil("the single machine has reseeded itself", async () => (await reseeds()).length > 0);
     await gateway.give(wrong);
     await expect(gateway.put("refused")).rejects.toThrow(`needs version ${third.version}`);
     await gateway.give(third, fourth);
