@@ -1,9 +1,9 @@
 /** Packs QuorumFS and installs it globally, once for all tests. It follows the README, in a fresh clone. */
 import { execFileSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
+import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { buildOnce } from "@quorumfs/test-support";
 import { Folder } from "./folder.js";
 import { block, repository } from "./manual/blocks.js";
@@ -33,6 +33,10 @@ export class Installation {
       cpSync(join(repository, script), join(this.directory, script));
     mkdirSync(this.bytecode, { recursive: true });
     chmodSync(this.bytecode, 0o777);
+    // Otherwise each host would fill the cache of `quorumfs` anew.
+    const ownCache = join(this.package, "node_modules/.cache/quorumfs-bytecode");
+    mkdirSync(dirname(ownCache), { recursive: true });
+    if (!existsSync(ownCache)) symlinkSync(this.bytecode, ownCache);
     // Skip the extra installs for a kept installation, which is used to run a few tests that may not need them.
     if (kept === undefined) this.#installing = this.#installFurther();
   }
