@@ -45,11 +45,11 @@ const imageNodeFlags = ["--external-memory-accounted-in-global-limit"];
 const unit = { workers: allCores, flags: [memoryLimit], nodeFlags: heapFlags };
 const clusters = { workers: 2, nodeFlags: heapFlags };
 const admission = ["--reporters=./scripts/test-admission.mjs", "--reporters=default"];
-const processes = { ...clusters, workers: 5, flags: admission };
+const processes = { ...clusters, workers: 4, flags: admission };
 // Unit tests fill the time in which clusters wait. These need no installed program, so they run during the installation.
 const inProcess = {
   ...clusters,
-  workers: Math.max(4, allCores),
+  workers: Math.max(3, allCores),
   flags: [memoryLimit, ...admission],
   needsNoPrograms: true,
 };
@@ -103,6 +103,7 @@ const suites = {
 };
 // In one run, the background steps of all suites can use all the time that their other steps spend waiting.
 suites.ci = { ...suites.check, ...suites.short, ...suites.long };
+for (const name of ["simulation", "virtual"]) suites.ci[name] = { ...suites.ci[name], joins: "mutants" };
 
 const { values, positionals: paths } = parseArguments();
 if (!Object.hasOwn(suites, values.suite)) usage(`there is no suite "${values.suite}"`);
