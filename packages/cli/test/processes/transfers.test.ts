@@ -90,8 +90,6 @@ test("a failed condition, a missing file and a bad name have distinct exit codes
 
 describe("large files", () => {
   const content = sample(4 * mebibyte + 12_345, seed);
-  /** The file that the resumed put has stored. */
-  let stored: { readonly name: string; readonly large: Uint8Array };
 
   test(`can be uploaded from standard input and read in a range across chunks (seed ${seed})`, async () => {
     await writeFile(at("in"), content);
@@ -140,24 +138,24 @@ describe("large files", () => {
       expect(JSON.parse(resumed.stdout)).toMatchObject([{ etag: sha256(large), resumedBytes: expect.any(Number) }]);
       expect(same((await client.get(`files/killed-${bytes}`)).content, large)).toBe("same");
       expect(await readdir(at("state/quorumfs/uploads"))).toEqual([]);
-      stored = { name: `files/killed-${bytes}`, large };
       return;
     }
   }, 300_000);
 
   test("a get interrupted by a signal leaves no temporary file", async () => {
-    const { name, large } = stored;
+    const large = sample(64 * mebibyte, seed + 2);
+    await client.put("files/interrupted", large);
     const directory = at("downloads");
     await mkdir(directory);
     const target = join(directory, "out");
-    await using program = new Program(binary("client"), ["get", name, target], environment);
+    await using program = new Program(binary("client"), ["get", "files/interrupted", target], environment);
     let ended = false;
     void program.ended.then(() => (ended = true));
     await waitUntil("the download has started or ended", () => ended || readdirSync(directory).length > 0);
     program.signal("SIGQUIT");
     // After the signal, the command gets half a second in which it may still finish.
     expect([131, 0]).toContain((await program.ended).code);
-    expect((await readdir(directory)).filter((entry) => entry !== "out")).toEqual([]);
+    expect((await readdir(directory)).filter((name) => name !== "out")).toEqual([]);
     if (existsSync(target)) expect(same(await readFile(target), large)).toBe("same");
   });
 
