@@ -77,7 +77,7 @@ test.each(harmlessChanges)("$story: the story holds while $change", async (row) 
 
 test.each(shardMutants)("$scenario goes wrong without this rule: $rule", async ({ scenario, patches }) => {
   const { shardScenarios } = await load(patches);
-  expect(await shardScenarios[scenario]().catch(String)).not.toEqual(expectations[scenario][1]);
+  expect(await shardScenarios[scenario]()).not.toEqual(expectations[scenario][1]);
 });
 
 test.each(controlMutants)("a scenario fails without this rule: %s", async (_rule, patches, scenario, harm) => {
