@@ -8,16 +8,13 @@ import { cpus } from "node:os";
 const filesMin = 2;
 /** Long enough for a file that has just started to show what it needs. */
 const sampleMs = 1500;
-const spareShareToAdd = 0.12;
-const spareShareToReplace = 0.03;
+const spareShareToAdd = 0.3;
+const spareShareToReplace = 0.08;
 
-/** Steps in the background give way at once. But they have to end too, so only a part of their time counts as spare. */
-const spareShareOfBackground = 0.3;
-
+/** Steps in the background give way at once, so their time is spare too. */
 function processorTimes() {
   const sum = (msOf) => cpus().reduce((ms, { times }) => ms + msOf(times), 0);
-  const spareMs = sum(({ idle, nice }) => idle + nice * spareShareOfBackground);
-  return { spareMs, usedMs: sum(({ idle, nice, user, sys, irq }) => idle + nice + user + sys + irq) - spareMs };
+  return { spareMs: sum(({ idle, nice }) => idle + nice), usedMs: sum(({ user, sys, irq }) => user + sys + irq) };
 }
 
 export default class Admission {

@@ -27,7 +27,7 @@ test("a file that ends is replaced at once while some processor time is spare", 
   const admission = new Admission({}, { readTimes: () => ({ ...times }) });
   let started = 0;
   for (let file = 0; file < 6; file += 1) void admission.onTestFileStart().then(() => (started += 1));
-  for (const spareMs of [3000, 200]) {
+  for (const spareMs of [3000, 500]) {
     times.spareMs += spareMs;
     times.usedMs += 3000 - spareMs;
     await jest.advanceTimersByTimeAsync(1500);
