@@ -30,24 +30,12 @@ const installed = [...ofPackage, "@quorumfs/client"];
 const entryPoints = [...new Set([...installed, ...recorded<Exports>("exports.json").flatMap(Object.keys)])];
 
 let exported: Exports;
-let resultsOfFirst: object;
 
-// The program of 0.1.0 ends its process, and also uses the packages in `compat/`. That process first lists the exports,
-// since loading the built packages takes more than a second.
-beforeAll(async () => {
+beforeAll(() => {
   buildOnce();
-  const [outfile, listFile] = ["0.1.0.mjs", "exports.json"].map((name) => join(built, name));
-  const listing = `{
-    const all = ${JSON.stringify(entryPoints)}.map(async (name) => [name, Object.keys(await import(name)).sort()]);
-    const text = JSON.stringify(Object.fromEntries(await Promise.all(all)));
-    process.getBuiltinModule("node:fs").writeFileSync(${JSON.stringify(listFile)}, text);
-  }`;
-  await build({
-    ...{ entryPoints: [join(compatDirectory, "0.1.0/program/main.ts")], outfile, bundle: true, packages: "external" },
-    ...{ platform: "node", format: "esm", target: "node20", logLevel: "silent", banner: { js: listing } },
-  });
-  resultsOfFirst = runNode([outfile]) as object;
-  exported = JSON.parse(readFileSync(listFile, "utf8"));
+  const listing = `const all = ${JSON.stringify(entryPoints)}.map(async (name) => [name, Object.keys(await import(name)).sort()]);
+    console.log(JSON.stringify(Object.fromEntries(await Promise.all(all))));`;
+  exported = runNode(["--input-type=module", "--eval", listing]) as Exports;
 });
 
 afterAll(() => rmSync(built, { recursive: true, force: true }));
@@ -99,7 +87,17 @@ test("the program of 0.1.0 uses every export of that release", () => {
   expect(released.filter((name) => !used.has(name))).toEqual([]);
 });
 
-/** The later programs run in the test's process, which has loaded the SDK and the servers already. */
+/** This one ends its process, and also uses the packages in `compat/`. */
+async function runFirstProgram(): Promise<object> {
+  const outfile = join(built, "0.1.0.mjs");
+  await build({
+    ...{ entryPoints: [join(compatDirectory, "0.1.0/program/main.ts")], outfile, bundle: true, packages: "external" },
+    ...{ platform: "node", format: "esm", target: "node20", logLevel: "silent" },
+  });
+  return runNode([outfile]) as object;
+}
+
+/** The later ones run in the test's process, which has loaded the SDK and the servers already. */
 async function runProgram(release: string): Promise<object> {
   const log = jest.spyOn(console, "log").mockImplementation(() => undefined);
   try {
@@ -111,7 +109,7 @@ async function runProgram(release: string): Promise<object> {
 }
 
 test.each(releases)("the program of %s gets the results that it got", async (release) => {
-  const now = release === "0.1.0" ? resultsOfFirst : await runProgram(release);
+  const now = await (release === "0.1.0" ? runFirstProgram() : runProgram(release));
   if (recording === release) writeRecorded(release, "program-output.json", now);
   expect(now).toMatchObject(readRecorded<object>(release, "program-output.json"));
 });
