@@ -38,7 +38,7 @@ const computing = {
   flags: [memoryLimit],
   nodeFlags: [...heapFlags, "--single-threaded-gc"],
 };
-// Node.js 26 has one more compiler than 20, and simulates in two thirds of the time. Short tests and servers gain nothing.
+// Node.js 26 has one more compiler than 20, and simulates in two thirds of the time. Servers gain nothing.
 const simulating = { ...computing, prefersImageNode: true };
 // Each simulated DataNode allocates megabytes outside the heap. Without this, every 64 MiB of them cause a full collection.
 const imageNodeFlags = ["--external-memory-accounted-in-global-limit"];

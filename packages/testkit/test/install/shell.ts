@@ -95,7 +95,7 @@ export class Job {
   }
 }
 
-/** Node.js 20 takes three times as long as `rm`, and an installation has 10,000 files. */
+/** An installation has thousands of files, and Node.js 20 removes each in JavaScript. */
 export const removeTree = (path: string) => new Job("rm", ["-rf", path]).succeed();
 
 /** The shell for scripts, which stops at the first failing command. */
