@@ -38,6 +38,21 @@ testOnLinux("on a terminal, SIGHUP stops a service in good order, even if it com
   });
 });
 
+test.each([
+  ["start", 0],
+  ["", 130],
+])("with the npm script %j, two SIGINTs at once end a service with code %d", (npm_lifecycle_event, status) => {
+  // The clock stands still, and the service closes only once the second signal has arrived.
+  const close = `new Promise((resolve) => {
+    process.once("SIGINT", resolve).kill(process.pid, "SIGINT");
+    setInterval(() => undefined, 1000);
+  }).then(() => process.exit(0))`;
+  const program = `performance.now = () => 0; ${serviceThatGets("SIGINT").replace('console.log("closed")', close)}`;
+  const args = ["--input-type=module", "--eval", program];
+  const env = { ...process.env, npm_lifecycle_event };
+  expect(spawnSync(process.execPath, args, { ...options, env })).toMatchObject({ status });
+});
+
 test("a service does not start on a 32-bit system", () => {
   const program = `await import(${JSON.stringify(library)}); Object.defineProperty(process, "arch", { value: "arm" });`;
   expect(run(program + serviceThatGets("SIGTERM"))).toMatchObject({

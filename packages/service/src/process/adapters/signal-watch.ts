@@ -4,6 +4,9 @@ import { noop } from "@quorumfs/core";
 
 type StopSignal = "SIGINT" | "SIGTERM" | "SIGHUP";
 
+/** npm passes on the SIGINT that the terminal has sent to both of us, so one Ctrl-C arrives twice within this time. */
+const echoMs = ["start", "npx"].includes(process.env["npm_lifecycle_event"] ?? "") ? 500 : 0;
+
 /**
  * Handles this process's signals. Its listeners stay installed throughout, because Node.js drops a signal that arrives
  * while one listener is being replaced by another.
@@ -14,6 +17,7 @@ export class SignalWatch {
   /** Set while the service runs, and so can stop in good order. */
   #onStop: ((reason: string) => void) | undefined;
   #isClosing = false;
+  #interruptedAtMs = -Infinity;
 
   /** @param name of the command */
   constructor(name: string) {
@@ -50,6 +54,10 @@ export class SignalWatch {
   }
 
   #onSignal(signal: StopSignal): void {
+    if (signal === "SIGINT") {
+      if (performance.now() - this.#interruptedAtMs < echoMs) return;
+      this.#interruptedAtMs = performance.now();
+    }
     const reason =
       signal === "SIGHUP" ? "it got SIGHUP; to outlive its terminal, start it with nohup" : `it got ${signal}`;
     if (this.#onStop) return this.#onStop(reason);
