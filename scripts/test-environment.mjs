@@ -1,14 +1,17 @@
 // Test files run in the worker's own context; see test-runtime.cjs. This prepares it for each file.
+import { execFileSync } from "node:child_process";
 import { appendFileSync } from "node:fs";
 import { relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { setFlagsFromString } from "node:v8";
 import { cpuSeconds } from "./cpu-time.mjs";
 
-const isNode20 = process.version.startsWith("v20.");
-
 // Much code runs only in one short test, and optimizing it would not pay off. Later versions lack this flag.
-if (isNode20) setFlagsFromString("--interrupt-budget=1000000");
+if (process.version.startsWith("v20.")) setFlagsFromString("--interrupt-budget=1000000");
+
+// The programs that tests start may run on another Node.js than the tests; see test.mjs.
+if (process.env.TEST_PROGRAMS_NODE) Object.assign(process, { execPath: process.env.TEST_PROGRAMS_NODE, execArgv: [] });
+const areProgramsOnNode20 = execFileSync(process.execPath, ["--version"], { encoding: "utf8" }).startsWith("v20.");
 
 const pathOf = (name) => fileURLToPath(new URL(name, import.meta.url));
 const preload = `--require=${JSON.stringify(pathOf("test-preload.cjs"))}`;
@@ -16,7 +19,7 @@ const preload = `--require=${JSON.stringify(pathOf("test-preload.cjs"))}`;
  * These make the start of a process cheaper. Without `--use-openssl-ca`, Node.js 20 would parse all public authorities, even
  * for a connection that trusts only the cluster's.
  */
-const fastStart = isNode20
+const fastStart = areProgramsOnNode20
   ? { NODE_OPTIONS: `--experimental-vm-modules --disable-warning=ExperimentalWarning --use-openssl-ca ${preload}` }
   : { NODE_COMPILE_CACHE: pathOf("../node_modules/.cache/test-bytecode") };
 

@@ -38,14 +38,12 @@ const computing = {
   flags: [memoryLimit],
   nodeFlags: [...heapFlags, "--single-threaded-gc"],
 };
-// Node.js 26 has one more compiler than 20, and simulates in two thirds of the time. Servers gain nothing.
-const simulating = { ...computing, prefersImageNode: true };
 // Each simulated DataNode allocates megabytes outside the heap. Without this, every 64 MiB of them cause a full collection.
 const imageNodeFlags = ["--external-memory-accounted-in-global-limit"];
 const unit = { workers: allCores, flags: [memoryLimit], nodeFlags: heapFlags };
 const clusters = { workers: 2, nodeFlags: heapFlags };
 const admission = ["--reporters=./scripts/test-admission.mjs", "--reporters=default"];
-const processes = { ...clusters, workers: 4, flags: admission };
+const processes = { ...clusters, workers: 5, flags: admission };
 // Unit tests fill the time in which clusters wait. These need no installed program, so they run during the installation.
 const inProcess = {
   ...clusters,
@@ -73,11 +71,11 @@ const suites = {
     unit: { title: "other unit tests", ...inProcess, joins: "integration" },
   },
   long: {
-    mutants: { title: "mutation tests, and simulations of whole clusters", ...simulating },
+    mutants: { title: "mutation tests, and simulations of whole clusters", ...computing },
     costly: { title: "costly unit tests", ...inProcess, joins: "integration" },
     clusters: { title: "other integration tests", ...inProcess, joins: "integration" },
     alone: { title: "tests that need the machine for themselves", workers: 1 },
-    faults: { title: "faults and overload", workers: 1 },
+    faults: { title: "faults and overload", workers: 1, joins: "alone" },
     install: { title: "the installed package and its manual", workers: 1, joins: "processes" },
     processes: { title: "tests of processes and other programs", ...processes },
   },
@@ -131,8 +129,11 @@ const total = { passed: 0, failures: [], skips: [] };
 process.env.TEST_TIMES_FILE = join(root, timesFile);
 mkdirSync(dirname(process.env.TEST_TIMES_FILE), { recursive: true });
 writeFileSync(process.env.TEST_TIMES_FILE, "");
-// Before any step starts, so that no two install it at once.
-const imageNode = chosen.some((name) => steps[name].prefersImageNode) ? await installImageNode() : undefined;
+// Node.js 26 has one more compiler than 20, which saves Jest's long-lived workers a quarter of their time. The programs that
+// tests start would gain nothing. They stay on this Node.js, so that one run tests both versions.
+const usesImageNode = ["ci", "long"].includes(values.suite) && chosen.some((name) => !steps[name].script);
+const imageNode = usesImageNode ? await installImageNode() : undefined;
+if (imageNode) process.env.TEST_PROGRAMS_NODE = process.execPath;
 try {
   // Some checks use only one processor, so they run beside the tests, not before them.
   const checks = performAll(chosen.filter((name) => steps[name].script));
@@ -222,7 +223,7 @@ async function runJest(project, step) {
   tests.push("--testSequencer=./scripts/test-sequencer.cjs");
   const workers = [`--maxWorkers=${step.workers}`, ...(step.flags ?? [])];
   const args = ["node_modules/jest/bin/jest.js", ...tests, ...workers, "--json", `--outputFile=${report}`];
-  const [node, ...ownFlags] = step.prefersImageNode && imageNode ? [imageNode, ...imageNodeFlags] : [process.execPath];
+  const [node, ...ownFlags] = imageNode ? [imageNode, ...imageNodeFlags] : [process.execPath];
   const { failure } = await run(node, [...ownFlags, ...(step.nodeFlags ?? []), ...args], step);
   const stepFailure = (message) => ({ name: `step ${project}: ${failure ?? "no report"}`, message });
   try {

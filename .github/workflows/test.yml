@@ -31,3 +31,6 @@ jobs:
         run: bash -c "$COMMAND"
         env:
           COMMAND: ${{ inputs.command || 'bash .ci/run' }}
+      # `.ci/run` runs Jest itself on the image's Node.js.
+      - if: ${{ !inputs.command }}
+        run: npm test

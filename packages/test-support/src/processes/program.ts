@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { threadPool } from "@quorumfs/platform";
 
 export interface Ending {
@@ -9,6 +9,11 @@ export interface Ending {
 /** Keeps the QuorumFS settings of the person who runs the tests away from the programs that they start. */
 export function ownEnvironment(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(QUORUMFS_|JEST)/.test(name)));
+}
+
+/** The version of the Node.js that runs the programs, like `v20.19.0`. In CI, the tests themselves run on another. */
+export function programsNodeVersion(): string {
+  return execFileSync(process.execPath, ["--version"], { encoding: "utf8" }).trim();
 }
 
 /** A program that runs alongside the test, with its output captured. */
