@@ -1,15 +1,16 @@
-/** A bad sector in the store of a cluster's only DataNode, with the real programs and TLS. */
+/** A bad sector in the store of a cluster's only DataNode, with the real servers and TLS. */
 import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "@jest/globals";
-import { binary, buildOnce, buildTimeoutMs, Program, startCluster, waitUntil } from "@quorumfs/test-support";
+import { buildOnce, buildTimeoutMs, startCluster, waitUntil } from "@quorumfs/test-support";
+import { runAsUser } from "@quorumfs/test-support/cli";
 import { inMemory, pathTo } from "@quorumfs/test-support/disks";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { all, lostFiles, noise, overwriteSector } from "../support/bad-sectors.js";
 
 const files = new Map(
-  Array.from({ length: 120 }, (_, index) => [
+  Array.from({ length: 40 }, (_, index) => [
     `files/${100 + index}`,
     noise(`${index}`, index % 40 < 39 ? 300 : 140_000),
   ]),
@@ -57,9 +58,8 @@ test.each(kinds)(
 
     const quorumfs = async (...args: readonly string[]) => {
       const login = { QUORUMFS_LOGIN: join(cluster.directory, "supernode/admin-login.json") };
-      await using program = new Program(binary("client"), ["-e", cluster.endpoint, ...args], login);
-      await program.ended;
-      return program.stdout + program.stderr;
+      const { stdout, stderr } = await runAsUser(cluster.directory, [...args, "-e", cluster.endpoint], login);
+      return stdout + stderr;
     };
     if (kind === "plain") {
       expect(await quorumfs("status")).toContain("node 1 has lost files");

@@ -4,7 +4,7 @@
  */
 import { readFile, truncate } from "node:fs/promises";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { DamageInfo, QuorumFs } from "@quorumfs/client";
 import { chunksOf, silentLog } from "@quorumfs/core";
 import { FileServiceService } from "@quorumfs/proto";
@@ -112,68 +112,45 @@ async function expectIntact(): Promise<void> {
   expect(await damageOf()).toEqual(before);
 }
 
+const largestFile = async () => (await chunkFiles(directory()))[0];
+
+async function expectRepairedSince(before: DamageInfo): Promise<DamageInfo> {
+  await readEverything();
+  await scrub();
+  const after = await damageOf();
+  expect(after.chunksRepaired).toBeGreaterThan(before.chunksRepaired);
+  await readEverything();
+  await expectIntact();
+  return after;
+}
+
 // scrubbed-damage.test.ts tries every kind of damage in memory.
-describe("a chunk's file", () => {
-  const largestFile = async () => (await chunkFiles(directory()))[0];
-
-  test("is repaired if it is cut off at rest", async () => {
-    const before = await damageOf();
-    await cluster.stop(victim);
-    await truncate(await largestFile(), 2 * mebibyte);
-    await cluster.restart(victim);
-    await cluster.ready();
-    await readEverything();
-    await scrub();
-    const after = await damageOf();
-    expect(after.chunksRepaired).toBeGreaterThan(before.chunksRepaired);
-    await readEverything();
-    await expectIntact();
-  });
-
-  test("is repaired if a bit flips while the node runs", async () => {
-    await readEverything();
-    const before = await damageOf();
-    await flipByte(await largestFile(), 100_000);
-    await readEverything();
-    await scrub();
-    const after = await damageOf();
-    expect(after.chunksRepaired).toBeGreaterThan(before.chunksRepaired);
-    await readEverything();
-    await expectIntact();
-  });
-});
-
-test("records are repaired after a bit has flipped in each while the node was stopped", async () => {
+test("a chunk's file that is cut off, and a flipped bit in each record, are repaired after a stop", async () => {
+  const before = await damageOf();
   await cluster.stop(victim);
+  await truncate(await largestFile(), 2 * mebibyte);
   expect(await damageTable(directory(), "records")).toBeGreaterThan(0);
   await cluster.restart(victim);
   await cluster.ready();
-  await readEverything();
-  await scrub();
-  await readEverything();
-  await expectIntact();
+  await expectRepairedSince(before);
 });
 
-describe("rows that are damaged while the node is running", () => {
-  test("are repaired after a bit flip in a small file's content", async () => {
-    // LMDB moves a page whenever one of its rows is written, so the flip could hit an abandoned page. This content has
-    // pages of its own, and is written only once.
-    const content = sample(20_000, 5);
-    files.set("files/flipped", content);
-    await client.put("files/flipped", content);
-    await cluster.waitUntil("the file is on all three nodes", isComplete);
-    // A clean stop moves it from the journal to the tables.
-    await cluster.stop(victim);
-    await cluster.restart(victim);
-    await cluster.ready();
-    await readEverything();
-    const data = join(directory(), "records", "data.mdb");
-    const [bytes, needle] = [await readFile(data), content.subarray(100, 200)];
-    const before = await damageOf();
-    for (let at = bytes.indexOf(needle); at >= 0; at = bytes.indexOf(needle, at + 1)) await flipByte(data, at + 50);
-    await readEverything();
-    await scrub();
-    expect((await damageOf()).recordsRepaired).toBeGreaterThan(before.recordsRepaired);
-    await expectIntact();
-  });
+test("bits that flip in a chunk's file and in a small file's content are repaired while the node runs", async () => {
+  // LMDB moves a page whenever one of its rows is written, so the flip could hit an abandoned page. This content has
+  // pages of its own, and is written only once.
+  const content = sample(20_000, 5);
+  files.set("files/flipped", content);
+  await client.put("files/flipped", content);
+  await cluster.waitUntil("the file is on all three nodes", isComplete);
+  // A clean stop moves it from the journal to the tables.
+  await cluster.stop(victim);
+  await cluster.restart(victim);
+  await cluster.ready();
+  await readEverything();
+  const data = join(directory(), "records", "data.mdb");
+  const [bytes, needle] = [await readFile(data), content.subarray(100, 200)];
+  const before = await damageOf();
+  for (let at = bytes.indexOf(needle); at >= 0; at = bytes.indexOf(needle, at + 1)) await flipByte(data, at + 50);
+  await flipByte(await largestFile(), 100_000);
+  expect((await expectRepairedSince(before)).recordsRepaired).toBeGreaterThan(before.recordsRepaired);
 });

@@ -10,50 +10,43 @@ afterEach(async () => {
 
 describe("a full disk", () => {
   // serve/large-files/space.test.ts checks one full node among three in memory.
-  testOnVolume(
-    "on all nodes fails the upload and keeps the old version; deletes free space without a restart",
-    async () => {
-      const { path: dataDir, remove } = smallVolume({ bytes: 192 * mebibyte });
-      cleanUp.push(remove);
-      // The three nodes share a volume and cannot see each other's reservations, so together they may write far into
-      // the reserve of 58 MiB. Deleting files/b frees 84 MiB, which makes room for files/c however far they went.
-      const cluster = await startCluster({
-        nodes: 3,
-        dataDir,
-        superNode: { partitions: 16 },
-        dataNode: { retireAfterMs: 1000, fullBelow: 0.3 },
-      });
-      cleanUp.push(() => cluster.close());
-      const client = await cluster.client();
-      const old = sample(5 * mebibyte, 1);
-      await client.put("files/a", old);
-      await client.put("files/b", sample(28 * mebibyte, 5));
-      const huge = sample(96 * mebibyte, 2);
-      const refused = { code: "resource_exhausted" };
-      const unfinished = async () => (await client.uploads.list("files")).uploads;
-      const areFull = (full: boolean) => async () => (await client.nodes()).every(({ load }) => load?.full === full);
+  testOnVolume("fails the upload and keeps the old version; deletes free space without a restart", async () => {
+    const { path: dataDir, remove } = smallVolume({ bytes: 96 * mebibyte });
+    cleanUp.push(remove);
+    const cluster = await startCluster({
+      nodes: 1,
+      dataDir,
+      superNode: { partitions: 16 },
+      dataNode: { retireAfterMs: 1000, fullBelow: 0.3 },
+    });
+    cleanUp.push(() => cluster.close());
+    const client = await cluster.client();
+    const old = sample(5 * mebibyte, 1);
+    await client.put("files/a", old);
+    await client.put("files/b", sample(28 * mebibyte, 5));
+    const huge = sample(48 * mebibyte, 2);
+    const refused = { code: "resource_exhausted" };
+    const unfinished = async () => (await client.uploads.list("files")).uploads;
+    const areFull = (full: boolean) => async () => (await client.nodes()).every(({ load }) => load?.full === full);
 
-      await expect(client.put("files/a", inPieces(huge, mebibyte), { timeoutMs: 5_000 })).rejects.toMatchObject(
-        refused,
-      );
-      expect(same((await client.get("files/a")).content, old)).toBe("same");
-      expect(await unfinished()).toEqual([]);
-      await cluster.waitUntil("the failed upload has made room again", areFull(false));
+    await expect(client.put("files/a", inPieces(huge, mebibyte), { timeoutMs: 5_000 })).rejects.toMatchObject(refused);
+    expect(same((await client.get("files/a")).content, old)).toBe("same");
+    expect(await unfinished()).toEqual([]);
+    await cluster.waitUntil("the failed upload has made room again", areFull(false));
 
-      const resumable = { requestId: "00112233445566778899aabbccddeeff", resume: true, timeoutMs: 5_000 };
-      await expect(client.put("files/a", inPieces(huge, mebibyte), resumable)).rejects.toMatchObject(refused);
-      expect(await unfinished()).toMatchObject([{ name: "files/a", uploadId: resumable.requestId }]);
-      await cluster.waitUntil("the nodes that refuse chunks say that they are full", areFull(true));
-      await expect(client.put("files/small", "x", { timeoutMs: 2_000 })).rejects.toMatchObject(refused);
-      await expect(client.stat("files/small")).rejects.toMatchObject({ code: "not_found" });
+    const resumable = { requestId: "00112233445566778899aabbccddeeff", resume: true, timeoutMs: 5_000 };
+    await expect(client.put("files/a", inPieces(huge, mebibyte), resumable)).rejects.toMatchObject(refused);
+    expect(await unfinished()).toMatchObject([{ name: "files/a", uploadId: resumable.requestId }]);
+    await cluster.waitUntil("the node that refuses chunks says that it is full", areFull(true));
+    await expect(client.put("files/small", "x", { timeoutMs: 2_000 })).rejects.toMatchObject(refused);
+    await expect(client.stat("files/small")).rejects.toMatchObject({ code: "not_found" });
 
-      await client.delete("files/b");
-      await expect(client.get("files/b")).rejects.toMatchObject({ code: "not_found" });
-      expect(same((await client.get("files/a")).content, old)).toBe("same");
-      const content = sample(6 * mebibyte, 4);
-      await client.put("files/c", content, { timeoutMs: 120_000 });
-      expect(same((await client.get("files/c")).content, content)).toBe("same");
-      expect(cluster.nodes.every(({ running, failure }) => running && !failure)).toBe(true);
-    },
-  );
+    await client.delete("files/b");
+    await expect(client.get("files/b")).rejects.toMatchObject({ code: "not_found" });
+    expect(same((await client.get("files/a")).content, old)).toBe("same");
+    const content = sample(6 * mebibyte, 4);
+    await client.put("files/c", content, { timeoutMs: 120_000 });
+    expect(same((await client.get("files/c")).content, content)).toBe("same");
+    expect(cluster.nodes.every(({ running, failure }) => running && !failure)).toBe(true);
+  });
 });

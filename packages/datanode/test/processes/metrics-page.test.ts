@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { connect as connectSocket } from "node:net";
+import { connect as connectSocket, createServer } from "node:net";
 import { join } from "node:path";
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
@@ -51,6 +51,7 @@ describe("a DataNode's metrics page", () => {
     const superNode = ["--port", String(superNodePort), "--replicas", "1", "--console-port", "off"];
     await using _superNode = new Program(binary("supernode"), [...superNode, ...ownDirectories("supernode")]);
     await dataNode.said("ready ");
+    expect(dataNode.stderr).not.toContain("http.port-taken");
     await waitUntil(
       "the node reports that it is healthy",
       async () => (await page(metricsPort, "/healthz"))?.status === 200,
@@ -87,9 +88,8 @@ describe("a DataNode's metrics page", () => {
   test("treats an occupied port as an error only if it was set explicitly", async () => {
     const random = systemRandom();
     const port = await freePorts({ host, count: 1, random });
-    const node = ["--supernode", `${host}:1`, ...ownDirectories("datanode")];
-    await using holder = new Program(binary("datanode"), [...node, "--port", "0", "--metrics-port", String(port)]);
-    await waitUntil("the port is taken", async () => (await page(port, "/healthz")) !== undefined);
+    await using holder = createServer().listen(port, host);
+    await once(holder, "listening");
     const other = ["--supernode", `${host}:1`, ...ownDirectories("other")];
     await using refused = new Program(binary("datanode"), [...other, "--port", "0", "--metrics-port", String(port)]);
     expect(await refused.ended).toEqual({ code: 5, signal: null });
@@ -97,7 +97,6 @@ describe("a DataNode's metrics page", () => {
     await using moved = new Program(binary("datanode"), [...other, "--port", String(port - 100)]);
     await moved.said("http.port-taken");
     await moved.said("metrics.serving");
-    expect(holder.stderr).not.toContain("http.port-taken");
   }, 60_000);
 });
 

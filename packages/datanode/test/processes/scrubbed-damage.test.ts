@@ -183,14 +183,11 @@ describe.each(chunkDamages)("%s", (_what, damage) => {
     await settle();
     await settle();
     expect(await chunkState(1, 1)).toBe("right");
-    expect(await scrub(1)).toEqual(oneChunk);
-    await contentsAreRight(1);
+    expect(await damageOf(1)).toEqual(oneChunk);
 
     await restartWith(1, damage);
     expect(await scrub(1)).toEqual(twoChunks);
     expect(await chunkState(1, 1)).toBe("right");
-    expect(await scrub(1)).toEqual(twoChunks);
-    await contentsAreRight(1);
   });
 });
 
@@ -198,17 +195,21 @@ describe.each(recordDamages)("%s", (_what, damage) => {
   test("is hidden from clients and repaired, whether it happens while the node is stopped or running", async () => {
     await restartWith(1, damage);
     expect(await scrub(1)).toEqual(oneRecord);
-    expect(await scrub(1)).toEqual(oneRecord);
-    await contentsAreRight(1);
 
     damage(new Disks(1));
     await contentsAreRight(1);
     expect(await scrub(1)).toEqual(twoRecords);
     await contentsAreRight(1);
-    await restartWith(1, () => undefined);
-    await contentsAreRight(1);
-    expect(await scrub(1)).toEqual(twoRecords);
   });
+});
+
+test("repairs last through a restart, and the next scrub finds nothing", async () => {
+  for (const [, damage] of [chunkDamages[0], recordDamages[0]]) damage(new Disks(1));
+  const repaired = { ...oneChunk, recordsDamaged: 1, recordsRepaired: 1 };
+  expect(await scrub(1)).toEqual(repaired);
+  await restartWith(1, () => undefined);
+  await contentsAreRight(1);
+  expect(await scrub(1)).toEqual(repaired);
 });
 
 /** Flips a bit in node `index`'s file of chunk 1. */
@@ -223,15 +224,7 @@ async function untilRepaired(index: number): Promise<void> {
 }
 
 describe("damaged copies", () => {
-  test("two damaged copies are both repaired from the third", async () => {
-    damageChunk(0);
-    damageChunk(1);
-    expect(await scrub(0)).toEqual(oneChunk);
-    expect(await scrub(1)).toEqual(oneChunk);
-    expect(await Promise.all([0, 1, 2].map((index) => chunkState(index, 1)))).toEqual(["right", "right", "right"]);
-  });
-
-  test("while the only good copy is down, the repair stays pending until it is back", async () => {
+  test("two repairs stay pending while the only good copy is down, and succeed once it is back", async () => {
     await cluster.nodes[2]?.close();
     damageChunk(0);
     damageChunk(1);

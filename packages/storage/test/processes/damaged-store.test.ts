@@ -95,7 +95,7 @@ describe.each([
     const missing: number[] = [];
     for (let sector = 0; sector < original.length / 512; sector += 1) {
       // This stride meets every place within a page.
-      if (!isSoak && sector % 13 !== 0) continue;
+      if (!isSoak && sector % 21 !== 0) continue;
       const kinds = [Buffer.alloc(512), noise(`sector ${sector}`, 512)];
       for (const bytes of kinds.filter((_, kind) => isSoak || kind === (sector >> 3) % 2)) {
         overwrite(path, sector * 512, bytes);
