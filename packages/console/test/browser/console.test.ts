@@ -1,9 +1,11 @@
 import { randomBytes } from "node:crypto";
 import { readFile } from "node:fs/promises";
+import { setTimeout } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { buildOnce, type Cluster, startCluster } from "@quorumfs/test-support";
 import type { Browser, Locator, Page, Request } from "playwright-core";
+import { consoleFor } from "../support/own-console.js";
 import { expectAccessible, screens, useScreen } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage, type WatchedPage } from "./watched-page.js";
@@ -401,21 +403,18 @@ describe("console: when things break", () => {
   });
 
   test("requires the token if one is set, and reports when the server is gone", async () => {
-    await using guarded = await startCluster({
-      nodes: 1,
-      console: { token: "correct-horse-battery" },
-    });
-    await page.goto(`${guarded.consoleUrl ?? ""}/#/overview`);
+    await using guarded = await consoleFor(cluster, { config: { port: 0, token: "correct-horse-battery" } });
+    await page.goto(`${guarded.url}/#/overview`);
     await page.getByLabel("Token").fill("wrong-horse-battery");
     await page.getByRole("button", { name: "Log in" }).click();
     await page.getByText("Wrong token.").waitFor();
     await page.getByLabel("Token").fill("correct-horse-battery");
     await page.keyboard.press("Enter");
-    await page.getByText("1 of 1").waitFor();
+    await page.getByText("3 of 3").waitFor();
     await page.getByRole("button", { name: "Log out" }).click();
     await page.getByLabel("Token").fill("correct-horse-battery");
     await page.keyboard.press("Enter");
-    await page.getByText("1 of 1").waitFor();
+    await page.getByText("3 of 3").waitFor();
     await guarded.close();
     await page.getByText(/The console server does not answer/).waitFor();
   });
@@ -429,5 +428,8 @@ async function setHidden(page: Page, hidden: boolean): Promise<void> {
 
 /** A little traffic on a few files. */
 async function writeUntil(stop: AbortSignal): Promise<void> {
-  for (let index = 0; !stop.aborted; index++) await client.put(`files/moving/${index % 5}`, `content ${index}`);
+  for (let index = 0; !stop.aborted; index++) {
+    await client.put(`files/moving/${index % 5}`, `content ${index}`);
+    await setTimeout(20);
+  }
 }

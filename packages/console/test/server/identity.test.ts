@@ -1,15 +1,19 @@
-/** Single sign-on, the browser's address, and the API for policies, users and links, on real processes with a real provider. */
-import { writeFile } from "node:fs/promises";
+/** Logins, the browser's address, and the API for policies, users and links, on real processes with a real provider. */
+import { readdir, readFile, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import type { KeyPair } from "@quorumfs/core";
 import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { buildOnce, buildTimeoutMs, waitUntil } from "@quorumfs/test-support";
-import { ask, askRaw } from "@quorumfs/test-support/console-requests";
+import { ask, askJson, askRaw } from "@quorumfs/test-support/console-requests";
+import type { BucketList } from "../../src/api/index.js";
 import { EventStream } from "../support/event-stream.js";
 import { startSignOnCluster } from "../support/sign-on-cluster.js";
 
 let cluster: Awaited<ReturnType<typeof startSignOnCluster>>;
 let home: TemporaryDirectory;
+let ci: KeyPair;
 let operator: ReturnType<typeof browser>;
 
 const elsewhere = "127.0.0.2";
@@ -64,6 +68,100 @@ afterAll(async () => {
   await home?.remove();
 });
 
+describe("a login with a key", () => {
+  let url: string;
+
+  beforeAll(async () => {
+    ({ consoleUrl: url } = cluster);
+    for (const bucket of ["builds", "secrets"]) {
+      await cluster.admin.buckets.create(bucket);
+      await cluster.admin.put(`${bucket}/a`, bucket);
+    }
+    ci = await cluster.keyFor("ci", "read,write,list:builds");
+  });
+
+  const logIn = async (key: KeyPair) => (await withKey(key)).cookieHeader();
+
+  test("is required even on loopback", async () => {
+    const about = {
+      version: null,
+      clusterId: null,
+      tokenNeeded: false,
+      keyNeeded: true,
+      authorised: false,
+      hasSecret: true,
+    };
+    expect((await ask(url, "/api/about")).json).toEqual(about);
+    for (const path of ["/api/cluster", "/api/buckets", "/api/files/content?bucket=builds&path=a", "/api/workload"]) {
+      expect([path, (await ask(url, path)).status]).toEqual([path, 401]);
+    }
+    const wrong = { ...ci, secretKey: `${ci.secretKey}x` };
+    const refused = await askJson(url, "/api/login", "POST", wrong);
+    expect([refused.status, refused.headers["set-cookie"]]).toEqual([403, undefined]);
+  });
+
+  test("gives concurrent keys only their own rights", async () => {
+    const [limited, all] = [await logIn(ci), await logIn(cluster.adminKey)];
+    const statusOf = async (path: string, headers: Readonly<Record<string, string>>, method = "GET") =>
+      (await ask(url, path, { headers, method })).status;
+    const buckets = async (headers: Readonly<Record<string, string>>) =>
+      ((await ask(url, "/api/buckets", { headers })).json as BucketList).buckets.map(({ name }) => name);
+    expect(await buckets(limited)).toEqual(["builds"]);
+    expect(await buckets(all)).toEqual(expect.arrayContaining(["builds", "secrets"]));
+    const file = (bucket: string) => `/api/files/content?bucket=${bucket}&path=a`;
+    expect((await ask(url, file("builds"), { headers: limited })).text).toBe("builds");
+    expect((await ask(url, file("secrets"), { headers: all })).text).toBe("secrets");
+    expect(await statusOf(file("secrets"), limited)).toBe(403);
+    expect(await statusOf(file("builds"), limited, "DELETE")).toBe(403);
+    expect([await statusOf("/api/events", limited), await statusOf("/api/events", all)]).toEqual([403, 200]);
+    await using own = await EventStream.open(url, limited);
+    await using others = await EventStream.open(url, all);
+    await waitUntil("the smaller key was told what is hidden", () => own.last("hidden")?.length === 3);
+    await waitUntil("the other one was told everything", () => (others.last("layout")?.number ?? 0) > 0);
+    expect([own.all("layout"), own.all("events"), others.last("hidden")]).toEqual([[], [], []]);
+    expect(own.last("nodes")).toMatchObject({ connected: true });
+  });
+
+  test("lets a key that may only write upload a large file, but not replace it unasked", async () => {
+    const headers = { ...(await logIn(await cluster.keyFor("dropper", "write:builds"))), "If-None-Match": "*" };
+    const request = { method: "PUT", headers, body: "x".repeat(2_000_000) };
+    const upload = async () => (await ask(url, "/api/files/content?bucket=builds&path=dropped", request)).status;
+    expect([await upload(), await upload()]).toEqual([201, 412]);
+  });
+
+  test("does not end a session by rotating its own key", async () => {
+    const headers = { ...(await logIn(cluster.adminKey)), "Content-Type": "application/json" };
+    const body = JSON.stringify({ name: "admin", graceMs: 0 });
+    expect((await ask(url, "/api/keys/rotate", { method: "POST", headers, body })).text).toContain("would log you out");
+  });
+
+  test("closes open streams on logout and when the key is revoked", async () => {
+    const key = await cluster.keyFor("leaver", "read:builds");
+    const [first, second] = [await logIn(key), await logIn(key)];
+    await using leaving = await EventStream.open(url, first);
+    await using staying = await EventStream.open(url, second);
+    expect((await ask(url, "/api/logout", { method: "POST", headers: first })).status).toBe(204);
+    await waitUntil("the stream of the browser that logged out ended", () => leaving.ended);
+    expect((await ask(url, "/api/cluster", { headers: first })).status).toBe(401);
+    expect([staying.ended, (await ask(url, "/api/cluster", { headers: second })).status]).toEqual([false, 200]);
+    await cluster.admin.keys.revoke("leaver");
+    await waitUntil("the stream of the revoked key ended", () => staying.ended);
+    expect((await ask(url, "/api/cluster", { headers: second })).status).toBe(401);
+  });
+
+  test("serves the page, a Secure cookie and metrics over TLS", async () => {
+    const ca = cluster.authority;
+    const secure = url.replace("http:", "https:");
+    expect((await ask(secure, "/", { ca })).text).toContain("<!doctype html>");
+    const headers = { "Content-Type": "application/json" };
+    const login = await ask(secure, "/api/login", { method: "POST", headers, body: JSON.stringify(ci), ca });
+    expect(login.headers["set-cookie"]?.[0]).toMatch(/^__Host-quorumfs-console=.*; Secure/);
+    for (const from of [secure, cluster.metricsUrl.replace("http:", "https:")]) {
+      expect((await ask(from, "/metrics", { ca })).text).toMatch(/^quorumfs_build_info\{/m);
+    }
+  });
+});
+
 test("a condition on the address must hold for the browser, for its cookie elsewhere, and for its workload", async () => {
   await cluster.admin.buckets.create("office");
   const Condition = { IpAddress: { "aws:SourceIp": "127.0.0.1/32" } };
@@ -82,6 +180,8 @@ test("a condition on the address must hold for the browser, for its cookie elsew
   };
   expect([await uploadFor("127.0.0.1"), await uploadFor("192.0.2.1")]).toEqual([200, 403]);
 
+  const logins = async () => (await readdir(tmpdir())).filter((name) => name.startsWith("quorumfs-login-"));
+  const before = await logins();
   const workload = async (from?: string) => {
     await send("POST /api/workload", { mode: "balanced", operations: 20, files: 2, bucket: "office" }, from);
     const view = async () => (await send("GET /api/workload", undefined, from)).json;
@@ -89,6 +189,7 @@ test("a condition on the address must hold for the browser, for its cookie elsew
     return (await view()).finished[0].state;
   };
   expect([await workload(), await workload(elsewhere)]).toEqual(["done", "failed"]);
+  expect(await logins()).toEqual(before);
 });
 
 test("a person logs in at the provider, returns to the same view, and is led to their own folder", async () => {
@@ -508,4 +609,13 @@ test("the console serves links of any lifetime, under its published port, and on
   expect(await status(link)).toBe(403);
   await cluster.admin.keys.delete("librarian");
   expect(await status(upload, put)).toBe(403);
+});
+
+test("keeps secrets out of the logs", async () => {
+  const logs = join(cluster.directory, "logs");
+  const names = (await readdir(logs, { recursive: true, withFileTypes: true })).filter((entry) => entry.isFile());
+  const texts = await Promise.all(names.map(({ parentPath, name }) => readFile(join(parentPath, name), "utf8")));
+  const all = [...texts, cluster.program("supernode").stdout, cluster.program("supernode").stderr].join("\n");
+  expect(all).toContain("console.login");
+  for (const { secretKey } of [ci, cluster.adminKey]) expect(all).not.toContain(secretKey);
 });
