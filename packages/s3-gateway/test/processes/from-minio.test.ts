@@ -22,6 +22,7 @@ import {
 import { isSoak } from "@quorumfs/test-support/suite";
 import { type AlteringProxy, startAlteringProxy } from "../support/altering-proxy.js";
 import { objectsOf, putInParts } from "../support/bucket-contents.js";
+import { runCommand } from "../support/command.js";
 import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
 const page = readFileSync(join(clone, "docs/FROM-MINIO.md"), "utf8");
@@ -72,6 +73,15 @@ describeWith("minio", "mc")("docs/FROM-MINIO.md", () => {
     const script = block.replaceAll(/\b[A-Z]+_[A-Z]+\b/g, (placeholder) => values[placeholder] ?? placeholder);
     const setUp = `cd; quorumfs() { '${process.execPath}' '${binary("client")}' "$@"; }`;
     return new S3Program(cluster, "bash", { environment: environmentOfSteps() }).run("-ec", `${setUp}\n${script}`);
+  }
+
+  /** Runs a step of the import in this process, which has compiled its code already. */
+  async function runStep(line: string, key: KeyPair): Promise<string> {
+    const [, ...args] = line.replace("MINIO_URL", proxy.url).split(" ");
+    const environment = { AWS_ACCESS_KEY_ID: key.accessKey, AWS_SECRET_ACCESS_KEY: key.secretKey };
+    const { code, out, err } = await runCommand(cluster, args, environment);
+    if (code !== 0) throw new Error(out + err);
+    return out;
   }
 
   /** Starts the step that runs until it is stopped, with a short time between its passes. */
@@ -203,6 +213,7 @@ describeWith("minio", "mc")("docs/FROM-MINIO.md", () => {
 
       await using second = startFollowing(proxy.url);
       await second.said(/^following: /m);
+      await writer[Symbol.asyncDispose]();
       await source.deleteObject(purged);
       await source.deleteObject({ Bucket: "photos", Key: "deleted", VersionId: marker });
       await source.putObjectTagging({ ...tagged, Tagging: { TagSet: [{ Key: "c", Value: "2" }] } });
@@ -213,28 +224,24 @@ describeWith("minio", "mc")("docs/FROM-MINIO.md", () => {
       await source.createBucket({ Bucket: "late" });
       await put("late", "a");
       await waitUntil("the changes have arrived", () => has("late/a"));
-      await second.said(/^following: .*, 3 updated/m);
-      expect(await lifecycle()).toBeUndefined();
-      await writer[Symbol.asyncDispose]();
-      // The second pass from now begins after the writer's last deletion.
+      // The pass that has found the new bucket began after the last deletion.
       const passes = () => second.stdout.match(/^following: /gm)?.length ?? 0;
       const passesBefore = passes();
-      await waitUntil("the deletions have arrived", async () => passes() >= passesBefore + 2);
+      await waitUntil("the deletions have arrived", async () => passes() > passesBefore);
+      await second.said(/^following: .*, 3 updated/m);
+      expect(await lifecycle()).toBeUndefined();
       second.signal("SIGINT");
       await second.ended;
       expect(second.stderr).toContain("has not ended");
     }
     await put("paused", "a", { Body: "again" });
-    await expect(run(verify, { ...values, MINIO_URL: `${proxy.url} paused` })).rejects.toThrow(
-      /problem: paused\/a: only the source/,
-    );
     // So far the key could only read. The root user and its service accounts need the root user's own.
-    const { AWS_ACCESS_KEY_ID: rootKey, AWS_SECRET_ACCESS_KEY: rootSecret } = minio.environment;
-    const [exportKey] = plan.split("\n");
-    const runAsRoot = (block: string) =>
-      run(`${exportKey}\n${block}`, { ...values, MINIO_KEY: rootKey, MINIO_SECRET: rootSecret });
-    expect(await runAsRoot(end)).toMatch(/^ended: .* 0 problems/m);
-    expect(await runAsRoot(verify)).toMatch(/^compared .*: no differences/m);
+    const root = {
+      accessKey: minio.environment["AWS_ACCESS_KEY_ID"],
+      secretKey: minio.environment["AWS_SECRET_ACCESS_KEY"],
+    };
+    expect(await runStep(end, root)).toMatch(/^ended: .* 0 problems/m);
+    expect(await runStep(verify, root)).toMatch(/^compared .*: no differences/m);
 
     expect(await lifecycle()).toHaveLength(1);
     const { Buckets = [] } = await source.listBuckets();

@@ -105,34 +105,22 @@ describeWith("minio", "mc")("an import whose source has had an accident", () => 
     await waitUntil("the import has gone on", async () => (await held()).versions.length === 14);
   });
 
-  test("a later run stops too, also with a ledger of 0.3.0, which has no deployment id", async () => {
-    await restore("empty", { keepAs: "later" });
-    await expectStop(/is another MinIO/, ["--accept-losses", "100"]);
-
-    const name = `.imports/settings/${encodeURIComponent(new URL(minio.url).host)}.json`;
-    const entries: [string, unknown][] = JSON.parse(Buffer.from((await cluster.admin.get(name)).content).toString());
-    await cluster.admin.put(name, JSON.stringify(entries.filter(([id]) => id !== "source")));
-    await expectStop(/nothing proves that it is the store/);
-  });
-
   test("a key that is not told the deployment id follows a deletion, since other objects are still there", async () => {
-    await restore("later");
     await source.deleteObject({ Bucket: "app", Key: "a" });
     expect(await run(["app"], reader)).toMatchObject({ code: 0 });
     expect((await held()).versions).toHaveLength(13);
   });
 
   test("the same MinIO stops the import if it is restored from a backup, even in a dry run", async () => {
-    await restore("backup", { keepAs: "newest" });
+    await restore("backup");
     await expectStop(/lacks the newest versions that were imported in bucket app/);
     await expectStop(/--accept-losses 4/, ["--dry-run"]);
   });
 
   test("an object is not replaced by an older one, and a version under legal hold is not purged", async () => {
-    await restore("newest");
     await put("app", "b", "newer");
-    expect(await run()).toMatchObject({ code: 0 });
-    await restore("newest", { change: (data) => rm(join(data, "sealed", "held"), { recursive: true }) });
+    expect(await run(["--accept-losses", "4"])).toMatchObject({ code: 0 });
+    await restore("backup", { change: (data) => rm(join(data, "sealed", "held"), { recursive: true }) });
     await expectStop(/1 object in bucket app in an older state .* 1 version under legal hold in bucket sealed/);
   });
 
@@ -142,13 +130,23 @@ describeWith("minio", "mc")("an import whose source has had an accident", () => 
       await mkdir(join(data, "app"));
       await rm(join(data, ".minio.sys", "config", "iam"), { recursive: true });
     };
-    await restore("newest", { change });
-    await expectStop(/lacks 11 of the 11 imported .* app, and lacks 2 of the 3 imported accounts.* --accept-losses 13/);
-    await expectStop(/--accept-losses 13/, ["--accept-losses", "12"]);
+    await restore("backup", { change });
+    await expectStop(/lacks 8 of the 8 imported .* app, and lacks 2 of the 3 imported accounts.* --accept-losses 10/);
+    await expectStop(/--accept-losses 10/, ["--accept-losses", "9"]);
 
-    expect(await run(["--accept-losses", "13"])).toMatchObject({ code: 0 });
+    expect(await run(["--accept-losses", "10"])).toMatchObject({ code: 0 });
     const { versions, keys } = await held();
     expect(versions).toHaveLength(2);
     expect(keys).not.toContain("reader");
+  });
+
+  test("a later run stops too, also with a ledger of 0.3.0, which has no deployment id", async () => {
+    await restore("empty");
+    await expectStop(/is another MinIO/, ["--accept-losses", "100"]);
+
+    const name = `.imports/settings/${encodeURIComponent(new URL(minio.url).host)}.json`;
+    const entries: [string, unknown][] = JSON.parse(Buffer.from((await cluster.admin.get(name)).content).toString());
+    await cluster.admin.put(name, JSON.stringify(entries.filter(([id]) => id !== "source")));
+    await expectStop(/nothing proves that it is the store/);
   });
 });

@@ -51,7 +51,9 @@ describeWith("minio")("quorumfs import", () => {
     return { code, problems: problems.sort(), events, last: events.at(-1), stderr: err };
   }
 
-  const run = (...flags: string[]) => runFrom(proxy.url, minio.environment, "--again", ...flags);
+  // Accounts make each run costly, and `import-settings.test.ts` of the connectors has their tests.
+  const runPlainly = (...flags: string[]) => runFrom(proxy.url, minio.environment, "--no-accounts", ...flags);
+  const run = (...flags: string[]) => runPlainly("--again", ...flags);
   const put = (Key: string, Body: string | Buffer = Key, s3 = source) => s3.putObject({ Bucket, Key, Body });
   const textOf = async (Key: string) => (await target.getObject({ Bucket, Key })).Body?.transformToString();
   const succeeds = { code: 0, problems: [], stderr: "" };
@@ -70,7 +72,7 @@ describeWith("minio")("quorumfs import", () => {
     expect(events[1]).toMatchObject({ event: "remark", message: expect.stringMatching(/^unfinished .* begun/) });
     await expect(cluster.admin.buckets.info(Bucket)).rejects.toMatchObject({ code: "not_found" });
 
-    expect(await run()).toMatchObject({ ...succeeds, last: { copied: 2 } });
+    expect(await runFrom(proxy.url, minio.environment)).toMatchObject({ ...succeeds, last: { copied: 2 } });
     expect([...proxy.methods].filter((method) => method !== "HEAD")).toEqual(["GET"]);
   });
 
@@ -198,7 +200,6 @@ describeWith("minio")("quorumfs import", () => {
   });
 
   test("once an import has ended, another run changes nothing unless it is asked to go on", async () => {
-    const runPlainly = (...flags: string[]) => runFrom(proxy.url, minio.environment, ...flags);
     await newBucket("plain");
     await put("only-copy");
     expect(await runPlainly()).toMatchObject(succeeds);
@@ -347,7 +348,7 @@ describeWith("minio")("quorumfs import", () => {
     proxy.alter = ({ url }, answer) => {
       if (url === "/") answer.body = replaced(answer.body, /<Bucket>.*<\/Bucket>/, "");
     };
-    const emptied = await run("--verify", "--no-accounts");
+    const emptied = await run("--verify");
     expect(emptied.code).toBe(9);
     expect(emptied.events).toContainEqual(expect.objectContaining({ event: "problem", subject }));
   });
