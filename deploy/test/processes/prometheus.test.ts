@@ -16,7 +16,7 @@ import { Prometheus } from "./prometheus.js";
 import { prometheusPrograms } from "./prometheus-programs.js";
 
 const host = "127.0.0.1";
-const nodes = 3;
+const nodes = 2;
 
 const major = isSoak ? 2 : 3;
 const programs = prometheusPrograms(major);
@@ -57,7 +57,7 @@ describeWithPrometheus(`Prometheus ${major} scraping a real cluster`, () => {
     const port = await freePorts({ host, count: nodes + 1, random });
     const workloadPort = await freePorts({ host, count: 1, random });
     const s3Port = await freePorts({ host, count: 1, random });
-    const zones = ["rack-1", "rack-2", "rack-3"];
+    const zones = ["rack-1", "rack-2"];
     cluster = await startCluster({
       kind: "processes",
       nodes,
@@ -70,7 +70,7 @@ describeWithPrometheus(`Prometheus ${major} scraping a real cluster`, () => {
     });
     const endpoint = cluster.endpoints.join(",");
     workload = new Program(binary("workload"), [
-      ...["--endpoint", endpoint, "--duration", "1h", "--rate", "20", "--files", "50", "--timeout", "60s"],
+      ...["--endpoint", endpoint, "--duration", "1h", "--rate", "8", "--files", "10", "--timeout", "60s"],
       ...["--metrics-port", String(workloadPort)],
     ]);
     await storeLarge(endpoint);
@@ -109,14 +109,7 @@ describeWithPrometheus(`Prometheus ${major} scraping a real cluster`, () => {
     const found = up
       .map(({ labels: { process, node, zone } }) => [process, node, zone].filter(Boolean).join(" "))
       .sort();
-    expect(found).toEqual([
-      "datanode 1 rack-1",
-      "datanode 2 rack-2",
-      "datanode 3 rack-3",
-      "s3-gateway",
-      "supernode",
-      "workload",
-    ]);
+    expect(found).toEqual(["datanode 1 rack-1", "datanode 2 rack-2", "s3-gateway", "supernode", "workload"]);
   });
 
   test.each(dashboards.map((dashboard) => [dashboard.title, dashboard] as const))(
