@@ -12,7 +12,7 @@ testOnLinux(
   async () => {
     const cluster = "--tls --encrypt --supernodes 3 --gateways 1 --nodes 3";
     // Enough operations for an upload in parts, which only three in a hundred are.
-    const load = "--clients 1 --ops-rate 14 --minutes 0.3";
+    const load = "--clients 1 --ops-rate 21 --minutes 0.2";
     const report = await survive(`${cluster} ${load} --faults kill,scheme,supernode,gateway`);
     expect(Object.keys(report.answeredByS3)).toEqual(expect.arrayContaining(["get", "put", "list", "put in parts"]));
     expect(report.control?.layouts).toBeGreaterThan(0);
