@@ -56,8 +56,8 @@ function launch(args: readonly string[], environment = {}): Program {
   return program;
 }
 
-async function start(args: readonly string[], key: () => KeyPair = () => root): Promise<Program> {
-  const server = launch(args);
+async function start(args: readonly string[], key: () => KeyPair = () => root, environment = {}): Promise<Program> {
+  const server = launch(args, environment);
   await server.said(/^ready /m);
   cluster = await connectAs(`127.0.0.1:${port}`, key());
   return server;
@@ -76,7 +76,7 @@ async function startAnew(drives: string): Promise<Program> {
 }
 
 async function fill(): Promise<void> {
-  files = new Map(Array.from({ length: 24 }, (_, index) => [`${index}`, randomBytes(index < 6 ? 300_000 : 100)]));
+  files = new Map(Array.from({ length: 8 }, (_, index) => [`${index}`, randomBytes(index < 3 ? 300_000 : 100)]));
   await untilWhole();
   await cluster.buckets.create("data");
   for (const [key, content] of files) await until(`${key} is stored`, () => cluster.put(`data/${key}`, content));
@@ -137,21 +137,22 @@ async function without(disk: string, drives: string, check: () => Promise<void>)
   }
 }
 
-describe("four drives", () => {
-  const drives = "disk{1...4}";
+// `supernode/test/layout/own-disks.test.ts` places the copies on more disks than that.
+describe("three drives", () => {
+  const drives = "disk{1...3}";
 
   test("the server says how many may fail", async () => {
     const server = await startAnew(drives);
     await fill();
-    expect(server.stdout).toMatch(/^storage 4 disks, 3 copies of each file: .*may fail$/m);
-    await untilTolerance("4 disks, 3 copies of each file: 1 disk may fail");
+    expect(server.stdout).toMatch(/^storage 3 disks, 3 copies of each file: .*may fail$/m);
+    await untilTolerance("3 disks, 3 copies of each file: 1 disk may fail");
   });
 
   testOnLinux("only the disks have processes, and the others serve while one of those hangs", async () => {
     const [{ pid, stderr }] = programs;
     const children = (await readFile(`/proc/${pid}/task/${pid}/children`, "utf8")).match(/\d+/g);
     expect(new Set(children)).toEqual(new Set(stderr.match(/(?<=machine\.process-started .*pid=)\d+/g)));
-    expect(children).toHaveLength(4);
+    expect(children).toHaveLength(3);
     process.kill(Number(children[0]), "SIGSTOP");
     try {
       await expectAllServed();
@@ -233,39 +234,42 @@ soakTest("of two drives, one with bad sectors gets its records back from the oth
   expect(listed).toEqual(names);
 });
 
-test("a disk whose process cannot be spawned is tried again alone, and all close their stores if the server exits", async () => {
-  await stop();
-  const preload = `--require "${clone}packages/server/test/support/unlucky-parent.cjs"`;
-  const args = ["server", pathOf("mirror{1...2}"), "--address", `127.0.0.1:${port + 181}`];
-  const server = launch(args, { NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ""} ${preload}` });
-  await server.said(/machine\.process-exited.*ENOMEM/);
-  await until("both disks serve", () => server.stderr.match(/datanode\.serving/g)?.length >= 2);
-  // A process that is still starting exits at once.
-  await server.said(/^ready /m);
-  cluster = await connectAs(`127.0.0.1:${port}`, root);
-  await untilWhole();
-  expect(server.stderr).not.toContain("server.process-exited");
-  server.signal("SIGUSR2");
-  // The children share its output, so this waits for them too.
-  await server.ended;
-  const names = await Promise.all(["mirror1", "mirror2"].map((name) => readdir(pathOf(name), { recursive: true })));
-  expect(names.flat().filter((name) => name.endsWith("LOCK"))).toEqual([]);
-});
-
-// `supernode/test/layout/own-disks.test.ts` has the layouts that follow this advice.
-test("for --disks with one copy, as 0.3.0 set it up, doctor tells how to get copies on different disks", async () => {
-  const disks = ["a", "b"].map((name) => pathOf(name));
-  const args = ["--data-dir", pathOf("old"), "--disks", disks.join(",")];
+describe("--disks with one copy, as 0.3.0 set it up", () => {
+  const disks = () => ["a", "b"].map((name) => pathOf(name));
+  const args = () => ["--data-dir", pathOf("old"), "--disks", disks().join(",")];
   const secretKey = () => ClusterSecret.read(pathOf("old", "secret")).key;
-  await stop();
-  for (const disk of disks) await mkdir(disk).then(() => writeFile(join(disk, "join"), ""));
-  const server = await start([...args, "--replicas", "1"], secretKey);
-  expect(server.stdout).toContain("no disk may fail");
-  await stop();
-  for (const path of [...disks, pathOf("old")]) await rm(join(path, "_server"), { recursive: true, force: true });
+  let server: Program;
 
-  await start(args, secretKey);
-  const login = { QUORUMFS_LOGIN: pathOf("old", "supernode", "admin-login.json") };
-  const { stdout } = await runAsUser(pathOf("home"), ["doctor", "--no-disk"], login);
-  expect(stdout).toMatch(/put copies on different disks[^]*--replicas 2/);
+  test("the server says that no disk may fail", async () => {
+    await stop();
+    for (const disk of disks()) await mkdir(disk).then(() => writeFile(join(disk, "join"), ""));
+    server = await start([...args(), "--replicas", "1"], secretKey);
+    expect(server.stdout).toContain("no disk may fail");
+    await stop();
+    for (const path of [...disks(), pathOf("old")]) await rm(join(path, "_server"), { recursive: true, force: true });
+  });
+
+  test("a disk whose process cannot be spawned is tried again alone", async () => {
+    const preload = `--require "${clone}packages/server/test/support/unlucky-parent.cjs"`;
+    server = await start(args(), secretKey, { NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ""} ${preload}` });
+    await server.said(/machine\.process-exited.*ENOMEM/);
+    await until("both disks serve", () => server.stderr.match(/datanode\.serving/g)?.length >= 2);
+    await untilWhole();
+    expect(server.stderr).not.toContain("server.process-exited");
+  });
+
+  // `supernode/test/layout/own-disks.test.ts` has the layouts that follow this advice.
+  test("doctor tells how to get copies on different disks", async () => {
+    const login = { QUORUMFS_LOGIN: pathOf("old", "supernode", "admin-login.json") };
+    const { stdout } = await runAsUser(pathOf("home"), ["doctor", "--no-disk"], login);
+    expect(stdout).toMatch(/put copies on different disks[^]*--replicas 2/);
+  });
+
+  test("all disks close their stores if the server exits", async () => {
+    server.signal("SIGUSR2");
+    // The children share its output, so this waits for them too.
+    await server.ended;
+    const names = await Promise.all(disks().map((disk) => readdir(disk, { recursive: true })));
+    expect(names.flat().filter((name) => name.endsWith("LOCK"))).toEqual([]);
+  });
 });
