@@ -119,18 +119,16 @@ testOnVolume("a store with holes serves reads and deletes on a volume that stays
   expect(running.stderr).not.toContain("process=datanode");
   rmSync(pathOf("other"));
   await Promise.all(keys.map((key) => cluster.delete(key, { timeoutMs: 240_000 })));
-  await running[Symbol.asyncDispose]();
 });
 
 testOnVolume("a server starts on a volume without a free byte, serves reads and deletes, and recovers", async () => {
-  const first = await start();
   for (const key of largeKeys) await put(key, content);
   await put("note", "Bring milk.");
   await until("there is a ballast", hasBallast);
   // Killed, so that the next start has a journal to replay.
   fillVolume();
-  first.signal("SIGKILL");
-  await first.ended;
+  server?.signal("SIGKILL");
+  await server?.ended;
   fillVolume();
   expect(volumeSpace(pathOf()).freeBytes).toBe(0);
 

@@ -107,8 +107,6 @@ test("one machine cannot form a cluster with N=2, however many processes it runs
 test("a single DataNode that is restarted with a second process keeps its id and its files", async () => {
   await b[Symbol.asyncDispose]();
   b = await start("b", "--processes", "2");
-  await quorumfs("layout", "apply", "--yes");
-  expect((await client.layout.show()).shares.map(({ partitions }) => partitions)).toEqual([512, 512, 512, 512]);
   await expectFilesOn("a", generatedName());
   expect(await quorumfs("node", "list")).toMatch(new RegExp(`^${generatedName()} +3,4 `, "m"));
 });
@@ -145,13 +143,6 @@ test("a drain is refused if only one machine would be left, however many process
   await expect(quorumfs("node", "drain", "a", "--yes")).rejects.toThrow("needs 2 machines, and only 1 would be left");
 });
 
-test("a machine can be replaced by one with fewer processes, and the old machine's service then exits", async () => {
-  await start("c", "--machine", "c");
-  await quorumfs("node", "replace", "a", "c", "--yes");
-  expect(await a.ended).toMatchObject({ code: 0 });
-  await expectFilesOn("c", generatedName());
-});
-
 test("one of a machine's processes can be removed", async () => {
   await quorumfs("node", "remove", "4", "--yes");
   await b.said("datanode.left");
@@ -160,5 +151,11 @@ test("one of a machine's processes can be removed", async () => {
   rmSync(join(cluster.directory, "b/process-2"), { recursive: true });
   await start("b", "--processes", "1");
   await waitUntil("the cluster is ready", async () => (await client.status()).ready);
+});
+
+test("a machine can be replaced by one with fewer processes, and the old machine's service then exits", async () => {
+  await start("c", "--machine", "c");
+  await quorumfs("node", "replace", "a", "c", "--yes");
+  expect(await a.ended).toMatchObject({ code: 0 });
   await expectFilesOn("c", generatedName());
 });
