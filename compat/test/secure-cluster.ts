@@ -4,7 +4,7 @@ import { connect, type Login, parseLogin, type QuorumFs } from "@quorumfs/client
 import { type Cluster, startCluster } from "@quorumfs/test-support";
 import { background, binaryScript } from "./clone.js";
 import { redirectingEnvironment, redirectPorts } from "./redirect-ports.cjs";
-import type { RoleHost, Server } from "./role-host.js";
+import { hostRole, type Server } from "./role-host.js";
 import { until, untilInSync } from "./until.js";
 
 const ids = [1, 2, 3];
@@ -27,20 +27,23 @@ export class SecureCluster {
   client: QuorumFs;
   readonly #directory: string;
   readonly #basePort: number;
-  readonly #host: RoleHost | undefined;
+  readonly #isHosted: boolean;
   #processes: Cluster<"manual"> | undefined;
   #endRedirection = () => undefined;
 
-  /** @param options.host must redirect to `basePort`. Without it, each server has a process, which can be killed */
-  constructor(directory: string, { basePort, host }: { readonly basePort: number; readonly host?: RoleHost }) {
+  /** @param options.isHosted the servers run in this process. Otherwise each has its own, which can be killed */
+  constructor(
+    directory: string,
+    { basePort, isHosted = false }: { readonly basePort: number; readonly isHosted?: boolean },
+  ) {
     this.#directory = directory;
     this.#basePort = basePort;
-    this.#host = host;
+    this.#isHosted = isHosted;
   }
 
   /** Resolves when every node is up and in sync. Call `close` even if it fails. */
   async start(): Promise<void> {
-    if (!this.#host) this.#processes = await startCluster({ kind: "manual", directory: this.#directory });
+    if (!this.#isHosted) this.#processes = await startCluster({ kind: "manual", directory: this.#directory });
     this.#endRedirection = redirectPorts(this.#basePort);
     const loginFile = join(this.#directory, "supernode-1/admin-login.json");
     const isNew = !existsSync(loginFile);
@@ -133,8 +136,9 @@ export class SecureCluster {
   async #start(name: string, flags: readonly string[]): Promise<void> {
     const script = binaryScript(`quorumfs-${name.split("-")[0]}`);
     const environment = { ...background, ...redirectingEnvironment(this.#basePort) };
-    const starting =
-      this.#host?.start(this.#directory, name, flags) ?? this.#processes.run(script, name, flags, environment);
+    const starting = this.#isHosted
+      ? hostRole(this.#directory, name, flags)
+      : this.#processes.run(script, name, flags, environment);
     this.servers.set(name, await starting);
   }
 

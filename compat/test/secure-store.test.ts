@@ -17,8 +17,7 @@ import { answerTo, metricsAt } from "./console.js";
 import { makeSecureStore, someSettings } from "./make-secure-store.js";
 import { readExpected, told, unpackStore } from "./old-store.js";
 import { lostSince, recording } from "./recorded.js";
-import { recordedPorts, redirectingEnvironment } from "./redirect-ports.cjs";
-import { RoleHost } from "./role-host.js";
+import { recordedPorts } from "./redirect-ports.cjs";
 import { askS3, elementIn, shapeOfS3 } from "./s3.js";
 import { SecureCluster } from "./secure-cluster.js";
 import { allOf, changesSince, checkStore, checkVersions, hashOfContent } from "./store-checks.js";
@@ -33,15 +32,11 @@ if (folders.includes(`${recording}/secure`) && !existsSync(join(compatDirectory,
 }
 
 let basePort: number;
-let host: RoleHost;
 
 beforeAll(async () => {
   buildOnce();
   basePort = await localPorts(recordedPorts);
-  host = new RoleHost(redirectingEnvironment(basePort));
 });
-
-afterAll(() => host.close());
 
 describe.each(folders)("the store in %s", (release) => {
   const old = readExpected(release);
@@ -49,7 +44,7 @@ describe.each(folders)("the store in %s", (release) => {
   let cluster: SecureCluster;
 
   beforeAll(async () => {
-    cluster = new SecureCluster(directory, { basePort, host });
+    cluster = new SecureCluster(directory, { basePort, isHosted: true });
     await cluster.start();
   });
 

@@ -1,6 +1,6 @@
 import { connect, type QuorumFs } from "@quorumfs/client";
 import { localPorts } from "@quorumfs/test-support";
-import { RoleHost, type Server } from "./role-host.js";
+import { hostRole, type Server } from "./role-host.js";
 import { until, untilInSync } from "./until.js";
 
 /**
@@ -13,7 +13,6 @@ export class ServerCluster {
   endpoint: string;
   consoleUrl: string;
   readonly #directory: string;
-  readonly #host = new RoleHost();
   readonly #ports = new Map<number, number>();
   readonly #running = new Map<number, Server>();
   #superNode: Server | undefined;
@@ -42,7 +41,7 @@ export class ServerCluster {
   async #startSuperNode(nodeCount: number): Promise<void> {
     const consolePort = await localPorts(1);
     const args = ["--port", "0", "--console-port", String(consolePort), "--initial-nodes", String(nodeCount)];
-    this.#superNode = await this.#host.start(this.#directory, "supernode", args);
+    this.#superNode = await hostRole(this.#directory, "supernode", args);
     this.endpoint = this.#superNode.address;
     this.consoleUrl = `http://127.0.0.1:${consolePort}`;
     this.client = await connect({ endpoints: [this.endpoint] });
@@ -55,7 +54,7 @@ export class ServerCluster {
       ...["--supernode", this.endpoint, "--node-id", String(id), "--port", String(port), "--metrics-port", "0"],
       ...["--zone", `rack-${id}`, "--capacity", capacity],
     ];
-    this.#running.set(id, await this.#host.start(this.#directory, `datanode-${id}`, args));
+    this.#running.set(id, await hostRole(this.#directory, `datanode-${id}`, args));
   }
 
   /** Resolves when the other nodes have noticed. */
@@ -68,13 +67,9 @@ export class ServerCluster {
   }
 
   async close(): Promise<void> {
-    try {
-      await this.client?.close();
-      await Promise.all([...this.#running.values()].map((server) => server.stop()));
-      // It stops last, since the others say goodbye to it.
-      await this.#superNode?.stop();
-    } finally {
-      await this.#host.close();
-    }
+    await this.client?.close();
+    await Promise.all([...this.#running.values()].map((server) => server.stop()));
+    // It stops last, since the others say goodbye to it.
+    await this.#superNode?.stop();
   }
 }

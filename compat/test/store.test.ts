@@ -1,5 +1,5 @@
 /**
- * The store of a cluster of release 0.1.0, opened by today's processes. Its formats: record 1, chunk file 1, SuperNode
+ * The store of a cluster of release 0.1.0, opened by today's servers. Its formats: record 1, chunk file 1, SuperNode
  * store 2. `0.1.0/make-store.mjs` says what is in it.
  */
 import { rmSync } from "node:fs";
