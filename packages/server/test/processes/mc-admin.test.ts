@@ -322,10 +322,11 @@ describeWith("minio", "mc")("mc", () => {
 
   test("the image's mc does what the real one does with MinIO, and prints the same", async () => {
     const script = await readFile(`${clone}packages/server/test/processes/mc-image.sh`, "utf8");
-    const stepsWith = async (store: "minio" | "ours", program: string) => {
+    const stepsWith = async (store: "minio" | "ours", program: string, setUp = "") => {
       const cwd = join(directory, `image-${store}`);
       await mkdir(cwd);
-      const prelude = `real() { command mc --config-dir config "$@"; }
+      const prelude = `${setUp}
+        real() { command mc --config-dir config "$@"; }
         check() { echo "> $*"; "$@" 2> errors || echo "failed: $?"; }
         mc() { echo "> $*"; ${program} --config-dir config "$@" 2> errors || echo "failed: $?"; }`;
       const URL = `http://${host}:${ports[store]}`;
@@ -351,10 +352,19 @@ describeWith("minio", "mc")("mc", () => {
           .sort(),
       );
     };
-    const ourMc = `"${process.execPath}" "${clone}packages/cli/bin/quorumfs.js" mc`;
+    // Only the commands with an input or variables of their own get a process.
+    const defineOurs = `exec 4>&1
+      coproc loop { "${process.execPath}" "${clone}packages/server/test/support/mc-loop.cjs" 3>&1 >&4 2> /dev/null; }
+      ours() {
+        if [ $BASH_SUBSHELL != 0 ] || [ -n "$MC_HOST_d" ]; then
+          "${process.execPath}" "${clone}packages/cli/bin/quorumfs.js" mc "$@"
+        else
+          printf '%s\\0' "$@" > arguments; echo >&\${loop[1]}; read -u \${loop[0]} code && return $code
+        fi
+      }`;
     const minio = await stepsOfMinio("mc-image.sh", () => stepsWith("minio", "command mc"));
     expect(minio.flat().filter((line) => line.startsWith("failed"))).toHaveLength(14);
-    expect(await stepsWith("ours", ourMc)).toEqual(minio);
+    expect(await stepsWith("ours", "ours", defineOurs)).toEqual(minio);
   });
 
   test("the calls of minio-js have the same results as with MinIO, and its listeners hear the same", async () => {
