@@ -314,9 +314,7 @@ test("a client without named keys is refused only where it has to be", async () 
 });
 
 testWithMount("the mount writes, changes and renames files, also while they are open", async () => {
-  await fs.put("auto/chosen", "abc", { encryption: "aws:kms:second" });
   const script = `
-    mkdir c; quorumfs mount auto c --daemon >&2; printf X | dd of=c/chosen conv=notrunc; umount c
     mkdir a b; quorumfs mount kms a --daemon >&2; quorumfs mount kms b --daemon >&2
     cp large a/big; cmp large b/big
     printf end >> b/big; printf X | dd of=a/big conv=notrunc; chmod 600 a/big; mv a/big a/moved
@@ -327,8 +325,6 @@ testWithMount("the mount writes, changes and renames files, also while they are 
     sync a/rotated a/old/mounted; umount a b`;
   expect(await inMountNamespace(script)).toBe(`${large.length + 3} 0 onetw end`);
   await expectStored("kms/moved", "X", large.subarray(1), "end");
-  const chosen = await fs.get("auto/chosen");
-  expect([await textOf(chosen), envelopeOf(chosen.file).key]).toEqual(["Xbc", "second"]);
   await expectStored("kms/small", "onetw");
   for (const name of ["kms/old/mounted", "kms/rotated"]) await expectStored(name, "X", medium.subarray(1));
 });

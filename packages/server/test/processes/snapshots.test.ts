@@ -71,7 +71,8 @@ test("the manual's commands work as typed", async () => {
 test("a restore that is killed together with the server can be repeated and undone, and copies no content", async () => {
   const chunks = `${directory}/data/datanode/chunks`;
   const storedBytes = () => 1024 * parseInt(execFileSync("du", ["-sk", chunks], { encoding: "utf8" }));
-  const putAll = (text) => Promise.all(Array.from({ length: 300 }, (_, at) => fs.put(`many/${at}`, text)));
+  // A restore changes 32 files at once.
+  const putAll = (text) => Promise.all(Array.from({ length: 128 }, (_, at) => fs.put(`many/${at}`, text)));
   const [large, emptyBytes] = [randomBytes(8 * mebibyte), storedBytes()];
   await Promise.all([putAll("old"), fs.put("many/large", large)]);
   await fs.snapshots.create("many", { name: "old" });
@@ -89,5 +90,5 @@ test("a restore that is killed together with the server can be repeated and undo
   expect(await type("quorumfs snapshot diff many old")).toBe("");
   expect(same((await fs.get("many/large")).content, large)).toBe("same");
   expect(Math.round((storedBytes() - emptyBytes) / large.length)).toBe(1);
-  expect(await fs.snapshots.restore("many", "undo1-old")).toMatchObject({ restored: 300, deleted: 1, skipped: 0 });
+  expect(await fs.snapshots.restore("many", "undo1-old")).toMatchObject({ restored: 128, deleted: 1, skipped: 0 });
 });
