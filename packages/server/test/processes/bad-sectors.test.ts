@@ -86,6 +86,9 @@ const bytesOf = (text: string, length: number) =>
 const draw = (text: string, below: number) => bytesOf(text, 4).readUInt32LE() % below;
 const range = (length: number) => Array.from({ length }, (_, index) => index);
 
+/** The figures in RELIABILITY.md are for the larger store. The smaller one has the same kinds of pages. */
+const counts = isSoak ? { plain: 340, history: 40 } : { plain: 140, history: 10 };
+
 /** The files in the snapshot `before`. */
 const pictured: Stored[] = range(20).map((index) => ({
   name: `pictured/object-${index}`,
@@ -140,7 +143,7 @@ async function s3(method: string, path: string, { accessKey, secretKey } = app) 
   return { status: body ? response.status : 500, body: body && Buffer.from(body) };
 }
 
-/** 400 objects and versions, of which 11 are stored in chunks, and 20 deleted files; and the snapshot. */
+/** Objects and versions, of which a few are stored in chunks, some deleted files, and the snapshot. */
 async function fill(admin: QuorumFs): Promise<Stored[]> {
   await admin.buckets.create("plain");
   await admin.buckets.create("history", { versioning: "enabled" });
@@ -158,14 +161,14 @@ async function fill(admin: QuorumFs): Promise<Stored[]> {
     written.set(name, [...(written.get(name) ?? []), content]);
     return { name, content, versionId: (await admin.put(name, content)).file.versionId };
   };
-  const plain = range(340).map(async (index): Promise<Stored> => {
+  const plain = range(counts.plain).map(async (index): Promise<Stored> => {
     const name = `plain/object-${index}`;
     // An older version that must not come back.
     if (index % 4 === 1) await put(name, 77);
     const { content } = await put(name, index % 40 === 0 ? 200_000 : 2 ** (6 + (index % 9)) + index);
     return index % 17 === 5 ? admin.delete(name).then(() => ({ name })) : { name, content };
   });
-  const history = range(40).map(async (index): Promise<Stored[]> => {
+  const history = range(counts.history).map(async (index): Promise<Stored[]> => {
     const name = `history/object-${index}`;
     return [await put(name, index === 0 ? 200_000 : 500), { name, content: (await put(name, 3000)).content }];
   });
@@ -303,7 +306,7 @@ async function tornCopyOf(path: string, admin: QuorumFs): Promise<Buffer> {
   for (const [step, quarter] of [0, 0, 0, 1, 2, 3].entries()) {
     const metaPages = () => readFileSync(path).subarray(0, 2 * pageBytes);
     const before = metaPages();
-    const names = range(30).map((index) => `plain/object-${draw(`torn ${step} ${index}`, 340)}-added`);
+    const names = range(30).map((index) => `plain/object-${draw(`torn ${step} ${index}`, counts.plain)}-added`);
     await Promise.all([...new Set(names)].map((name) => admin.put(name, bytesOf(name, 500))));
     await waitUntil("the tables have changed", () => !metaPages().equals(before));
     const from = Math.max(2, Math.floor((quarter * copy.length) / 4 / pageBytes)) * pageBytes;
@@ -537,7 +540,7 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
       "mends a bad leaf of a large store without a rebuild, and reports its records",
       async () => {
         restore();
-        const [victim, other] = ["plain/object-207", "plain/object-9"].map((name) =>
+        const [victim, other] = ["plain/object-135", "plain/object-9"].map((name) =>
           stored.find((one) => one.name === name),
         );
         const [page] = ownPagesIn(inVolume("datanode"), isEncrypted ? bytesOf("key", 32) : undefined)(victim.content);
