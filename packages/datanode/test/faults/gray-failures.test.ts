@@ -1,6 +1,7 @@
 /**
  * Tests a DataNode whose messages take seconds, although the SuperNode considers it healthy. The tests count the
  * operations that waited for it instead of timing the others, since these delays far exceed what a slow machine adds.
+ * The SDK's slow-nodes.test.ts covers late responses, and the return to a node that has recovered.
  */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
@@ -56,26 +57,13 @@ function delay(slow: number, others: readonly (number | "client")[]): void {
 const stateOf = async (id: number) => (await client.nodes()).find((node) => node.id === id)?.state;
 
 describe("a DataNode that takes seconds to answer", () => {
-  test("reads and writes continue without it, and it coordinates again once it has recovered", async () => {
+  test("reads and writes continue without it", async () => {
     delay(1, [2, 3, "client"]);
     const { readsMs, writesMs } = await timedLoad({ client, operations: 240, files, inFlight, writeEvery: 3 });
     expect(await stateOf(1)).toBe("up");
     expect(countOver(readsMs, delayMs)).toBe(0);
     // At most the writes in flight when the delay began, plus one probe for recovery.
     expect(countOver(writesMs, delayMs)).toBeLessThanOrEqual(2);
-
-    cluster.heal();
-    const again = cluster.delayMessages({ from: "client", to: 1, delayMs: 0 });
-    await cluster.waitUntil(
-      "writes go to node 1 again",
-      async () => {
-        const before = again.hits;
-        // Too large to be pinned: a pin would send all writes to one node, however healthy the others are.
-        for (let index = 0; index < files; index += 1) await client.put(`files/load-${index}`, "x".repeat(8192));
-        return again.hits - before >= 5;
-      },
-      20_000,
-    );
   });
 });
 
@@ -93,12 +81,5 @@ describe("only some of a DataNode's messages are delayed", () => {
     expect(countOver(writesMs, delayMs)).toBeLessThanOrEqual(2);
     // After each timeout, the client avoids the node for twice as long.
     expect(countOver(writesMs, 650)).toBeLessThanOrEqual(4 * inFlight);
-  });
-
-  test("the client asks other nodes when one node's responses are delayed", async () => {
-    cluster.delayMessages({ from: 2, to: "client", delayMs });
-    const { readsMs, writesMs } = await timedLoad({ client, operations: 240, files, inFlight, writeEvery: 3 });
-    expect(countOver(readsMs, delayMs)).toBe(0);
-    expect(countOver(writesMs, delayMs)).toBeLessThanOrEqual(2);
   });
 });
