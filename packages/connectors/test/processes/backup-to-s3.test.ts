@@ -1,11 +1,11 @@
-/** Runs the backup command between two clusters with TLS and keys, and stores the backup in real S3 stores. */
+/** Runs the backup command between two clusters with keys, one of them with TLS, and stores the backup in real S3 stores. */
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { Agent } from "node:https";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { S3 } from "@aws-sdk/client-s3";
+import { S3, type S3ClientConfig } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { formatLogin, type QuorumFs } from "@quorumfs/client";
 import type { KeyPair } from "@quorumfs/core";
@@ -13,7 +13,7 @@ import { binaryScript } from "@quorumfs/local-cluster";
 import { binary, clone, Program, startCluster, waitUntil } from "@quorumfs/test-support";
 import { runAsUser } from "@quorumfs/test-support/cli";
 import { describeWith } from "@quorumfs/test-support/needs";
-import { CuttingProxy, startOtherStore } from "@quorumfs/test-support/s3";
+import { CuttingProxy, startInProcessGateway, startOtherStore } from "@quorumfs/test-support/s3";
 
 const mebibyte = 1024 * 1024;
 
@@ -55,29 +55,47 @@ async function startSite() {
     }),
     /** Only a new process can be told to trust the gateway's authority. */
     overTls: { AWS_ENDPOINT_URL_S3: url, NODE_EXTRA_CA_CERTS: authority },
-    async s3({ accessKey: accessKeyId, secretKey: secretAccessKey }: KeyPair): Promise<S3> {
-      const requestHandler = { httpsAgent: new Agent({ ca: readFileSync(authority) }) };
-      const credentials = { accessKeyId, secretAccessKey };
-      const client = new S3({ endpoint: url, region: "us-east-1", forcePathStyle: true, credentials, requestHandler });
-      clients.push(client);
-      await waitUntil("the gateway knows the key", () => client.listBuckets());
-      return client;
-    },
+    s3: (key: KeyPair) =>
+      clientWith(key, { endpoint: url, requestHandler: { httpsAgent: new Agent({ ca: readFileSync(authority) }) } }),
   };
 }
 
-type Site = Awaited<ReturnType<typeof startSite>>;
+/** The cluster that is backed up. It runs in this process, which costs less. */
+async function startSource() {
+  const cluster = await startCluster({ nodes: 1, superNode: { partitions: 4 } });
+  started.push(cluster);
+  const fs = await cluster.client();
+  const admin = await fs.keys.create("admin", { allow: ["all:*", "operate:*"] });
+  await fs.buckets.create("photos");
+  const app = await fs.keys.create("app", { allow: ["all:photos"] });
+  const gateway = await startInProcessGateway(fs);
+  started.push({ [Symbol.asyncDispose]: () => gateway.close() });
+  return {
+    fs,
+    admin,
+    app,
+    directory: cluster.dataDir,
+    asCluster: { QUORUMFS_ENDPOINT: cluster.endpoints.join(), XDG_CONFIG_HOME: cluster.dataDir },
+    s3: (key: KeyPair) => clientWith(key, { endpoint: gateway.url }),
+  };
+}
 
-let old: Site;
-let fresh: Site;
-let app: KeyPair;
+async function clientWith({ accessKey, secretKey }: KeyPair, config: S3ClientConfig): Promise<S3> {
+  const credentials = { accessKeyId: accessKey, secretAccessKey: secretKey };
+  const client = new S3({ region: "us-east-1", forcePathStyle: true, credentials, ...config });
+  clients.push(client);
+  await waitUntil("the gateway knows the key", () => client.listBuckets());
+  return client;
+}
+
+let old: Awaited<ReturnType<typeof startSource>>;
+let fresh: Awaited<ReturnType<typeof startSite>>;
 let vault: Record<string, string>;
 
 beforeAll(async () => {
-  old = await startSite();
+  old = await startSource();
   fresh = await startSite();
-  await Promise.all([old.fs.buckets.create("photos"), fresh.fs.buckets.create("vault")]);
-  app = await old.fs.keys.create("app", { allow: ["all:photos"] });
+  await fresh.fs.buckets.create("vault");
   const keeper = await fresh.fs.keys.create("keeper", { allow: ["read,write,list,delete:vault"] });
   await fresh.s3(keeper);
   vault = fresh.asStore(keeper);
@@ -114,7 +132,7 @@ async function describeObject(s3: S3, Key: string) {
 }
 
 test("after a restore, S3 clients find the same objects in the new cluster with their old keys", async () => {
-  const before = await old.s3(app);
+  const before = await old.s3(old.app);
   const details = {
     Bucket: "photos",
     ContentType: "image/png",
@@ -146,14 +164,14 @@ test("after a restore, S3 clients find the same objects in the new cluster with 
   expect(await restore()).toMatchObject({ code: 0, restored: 2, keys: ["admin-restored", "app"] });
   expect(await restore()).toMatchObject({ code: 0, unchanged: 2, keys: [] });
 
-  const after = await fresh.s3(app);
+  const after = await fresh.s3(old.app);
   for (const name of ["a//b", "parts"])
     expect(await describeObject(after, name)).toEqual(await describeObject(before, name));
   expect(await after.headObject({ Bucket: "photos", Key: "parts", ChecksumMode: "ENABLED" })).toMatchObject({
     ETag: expect.stringMatching(/-2"$/),
     ChecksumCRC32: expect.stringMatching(/-2$/),
   });
-  await fresh.s3(old.login.key ?? app);
+  await fresh.s3(old.admin);
 });
 
 test("backup create refuses to back up a bucket into itself", async () => {
@@ -163,9 +181,9 @@ test("backup create refuses to back up a bucket into itself", async () => {
 
 test("a key that is limited to one bucket can back up that bucket, but not the secrets", async () => {
   const login = join(old.directory, "app-login.json");
-  writeFileSync(login, formatLogin({ ...old.login, key: app }), { mode: 0o600 });
+  writeFileSync(login, formatLogin({ ...fresh.login, key: old.app }), { mode: 0o600 });
   const create = (...args: string[]) =>
-    backup({ ...old.asCluster, QUORUMFS_LOGIN: login }, "create", join(old.directory, "by-app"), ...args);
+    backup({ ...fresh.asCluster, QUORUMFS_LOGIN: login }, "create", join(old.directory, "by-app"), ...args);
   expect(await create("--plain-secrets")).toMatchObject({ code: 8, stderr: expect.stringContaining("--no-keys") });
   expect(await create("photos")).toMatchObject({ code: 0, secrets: "no keys" });
 });
