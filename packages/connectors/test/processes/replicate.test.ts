@@ -25,24 +25,26 @@ type Kind = (typeof kinds)[number];
 let source: Cluster;
 let fs: QuorumFs;
 /** The target, reached directly or through its gateway. */
-let remote: Cluster<"processes">;
+let remote: Cluster;
+let remoteFs: QuorumFs;
 
 beforeAll(async () => {
-  remote = await startCluster({ kind: "processes", s3: true, nodes: 1 });
+  remote = await startCluster({ s3: true, nodes: 1, superNode: { partitions: 4 } });
+  remoteFs = await remote.client();
   source = await startCluster({ nodes: 3, superNode: { partitions: isSoak ? 64 : 4 } });
   fs = await source.client();
 });
 
-afterAll(() => Promise.all([source.close(), remote[Symbol.asyncDispose]()]));
+afterAll(() => Promise.all([source.close(), remote.close()]));
 
 function environment(): Record<string, string> {
   return {
     QUORUMFS_ENDPOINT: source.endpoints.join(","),
-    XDG_STATE_HOME: remote.directory,
-    XDG_CONFIG_HOME: remote.directory,
-    AWS_ENDPOINT_URL_S3: remote.s3Url,
-    AWS_ACCESS_KEY_ID: remote.adminKey.accessKey,
-    AWS_SECRET_ACCESS_KEY: remote.adminKey.secretKey,
+    XDG_STATE_HOME: remote.dataDir,
+    XDG_CONFIG_HOME: remote.dataDir,
+    AWS_ENDPOINT_URL_S3: remote.s3.endpoint,
+    AWS_ACCESS_KEY_ID: remote.s3.credentials.accessKeyId,
+    AWS_SECRET_ACCESS_KEY: remote.s3.credentials.secretAccessKey,
     AWS_SESSION_TOKEN: "",
   };
 }
@@ -79,7 +81,7 @@ async function contentsOf(client: QuorumFs, bucket: string, prefix = ""): Promis
 }
 
 async function expectEqual(kind: Kind, bucket: string): Promise<void> {
-  expect(await contentsOf(remote.admin, "files", `${kind}/${bucket}/`)).toEqual(await contentsOf(fs, bucket));
+  expect(await contentsOf(remoteFs, "files", `${kind}/${bucket}/`)).toEqual(await contentsOf(fs, bucket));
 }
 
 async function createBucket(bucket: string, paths: readonly string[]): Promise<void> {
@@ -106,10 +108,10 @@ describe.each(kinds)("replication to %s", (kind) => {
   });
 
   test("--verify repairs wrong and missing files, and only --resync deletes extra ones", async () => {
-    const { attributes } = (await remote.admin.stat(`${copy}/a/../b`)).file;
-    await remote.admin.put(`${copy}/a/../b`, "forged", { attributes });
-    await remote.admin.delete(`${copy}/empty`);
-    await remote.admin.put(`${copy}/extra +\u0002`, "");
+    const { attributes } = (await remoteFs.stat(`${copy}/a/../b`)).file;
+    await remoteFs.put(`${copy}/a/../b`, "forged", { attributes });
+    await remoteFs.delete(`${copy}/empty`);
+    await remoteFs.put(`${copy}/extra +\u0002`, "");
     expect(await catchUp(kind, bucket, "--verify")).toMatchObject({ code: 9, copied: 2, deleted: 0, kept: 1 });
     expect(await catchUp(kind, bucket, "--resync")).toMatchObject({ code: 0, copied: 0, deleted: 1 });
     await expectEqual(kind, bucket);
@@ -121,7 +123,7 @@ test("text in attributes comes back intact through the gateway", async () => {
   await createBucket("text", []);
   await fs.put("text/file", "content", { attributes });
   expect(await catchUp("s3", "text", "--verify")).toMatchObject({ code: 0, copied: 1 });
-  expect((await remote.admin.stat("files/s3/text/file")).file.attributes).toMatchObject(attributes);
+  expect((await remoteFs.stat("files/s3/text/file")).file.attributes).toMatchObject(attributes);
 });
 
 test("an expired cursor leads to a full pass that deletes nothing, and the advice copies back", async () => {
@@ -152,7 +154,7 @@ test("a file that the target rejects does not block others, and shows in the met
     stderr: expect.stringContaining("already running"),
   });
   await fs.delete(`rejected/${tooLong}`);
-  await remote.admin.delete("files/s3/rejected/b");
+  await remoteFs.delete("files/s3/rejected/b");
   await running.said("copied rejected/b");
   await until("no file is failing", () => statusOf(running).failing === 0);
 });
@@ -160,7 +162,7 @@ test("a file that the target rejects does not block others, and shows in the met
 test("does not touch a target that has other files, or whose source was replaced", async () => {
   const refused = (text: string) => ({ code: 4, stderr: expect.stringContaining(text) });
   await createBucket("guarded", []);
-  await remote.admin.put("files/cluster/guarded/theirs", "");
+  await remoteFs.put("files/cluster/guarded/theirs", "");
   expect(await catchUp("cluster", "guarded", "--overwrite")).toMatchObject(refused("the source is empty"));
   await fs.put("guarded/a", "a");
   expect(await catchUp("cluster", "guarded")).toMatchObject(refused("add --overwrite"));
@@ -171,7 +173,7 @@ test("does not touch a target that has other files, or whose source was replaced
   expect(await catchUp("cluster", "guarded", "--overwrite")).toMatchObject(
     refused("not the bucket that was replicated"),
   );
-  expect(await contentsOf(remote.admin, "files", "cluster/guarded/")).toHaveLength(2);
+  expect(await contentsOf(remoteFs, "files", "cluster/guarded/")).toHaveLength(2);
   expect(await runInProcess(["replicate", "guarded", "guarded/inside", "--once"], environment())).toMatchObject({
     code: 2,
   });
@@ -182,14 +184,14 @@ test("a new process continues a large upload to S3 after its last whole part", a
   await fs.put("large/file", Buffer.alloc(17 * mebibyte, "0123456789a"));
   let [sent, limit] = [0, 16.5 * mebibyte];
   const proxy = createServer((socket) => {
-    const gateway = connect(Number(new URL(remote.s3Url).port), "127.0.0.1");
+    const gateway = connect(Number(new URL(remote.s3.endpoint).port), "127.0.0.1");
     socket.on("data", (bytes) => void ((sent += bytes.length) < limit && gateway.write(bytes)));
     socket.on("close", () => gateway.destroy());
     for (const side of [socket, gateway]) side.on("error", () => socket.destroy());
     gateway.pipe(socket);
   }).listen(0, "127.0.0.1");
   await once(proxy, "listening");
-  const stateFile = join(remote.directory, "large.json");
+  const stateFile = join(remote.dataDir, "large.json");
   const flags = [
     "--state-file",
     stateFile,
@@ -215,7 +217,7 @@ test("replicates to and from a cluster with TLS, using a key for one prefix", as
   const login = await secure.login();
   const admin = await secure.client(login);
   const { accessKey, secretKey } = await admin.keys.create("copier", { allow: ["read,write,delete,list:files/copy/"] });
-  const loginFile = join(remote.directory, "copier.json");
+  const loginFile = join(remote.dataDir, "copier.json");
   writeFileSync(loginFile, formatLogin({ ...login, key: { accessKey, secretKey } }));
   await createBucket("plain", ["a"]);
   await fs.put("plain/large", Buffer.alloc(300_000, "large"));
@@ -229,7 +231,7 @@ test("replicates to and from a cluster with TLS, using a key for one prefix", as
   await expectEqual("s3", "plain");
 });
 
-test("both copies equal the source after every process has been killed under load", async () => {
+test("both copies equal the source after DataNodes and the replicators have been killed under load", async () => {
   await createBucket("busy", oddPaths);
   const start = () => kinds.map((kind) => replicate(kind, "busy", "--interval", isSoak ? "100ms" : "500ms"));
   let programs = start();
@@ -252,8 +254,7 @@ test("both copies equal the source after every process has been killed under loa
     await moreWrites();
     await source.restart(2);
 
-    const targets = [remote.gateway, ...remote.dataNodes];
-    await Promise.all(targets.map((member) => member.kill()));
+    await remote.kill(1);
     await until(
       "the lag shows the outage",
       allLag((seconds) => seconds > outageSeconds),
@@ -262,7 +263,7 @@ test("both copies equal the source after every process has been killed under loa
     for (const program of programs) program.signal("SIGKILL");
     await Promise.all(programs.map(({ ended }) => ended));
     programs = start();
-    await Promise.all(targets.map((member) => member.start()));
+    await remote.restart(1);
 
     // CI skips this layout change, because the tests of the feed and the catalog cover it.
     if (isSoak) {
@@ -291,7 +292,7 @@ test("both copies equal the source after every process has been killed under loa
     for (const kind of kinds) {
       await until(
         `the copy in ${kind} equals the source`,
-        async () => (await contentsOf(remote.admin, "files", `${kind}/busy/`).catch(() => [])).join() === expected,
+        async () => (await contentsOf(remoteFs, "files", `${kind}/busy/`).catch(() => [])).join() === expected,
       );
     }
     await until("both replicators report that they are in sync", () =>

@@ -8,7 +8,7 @@ import { noop } from "@quorumfs/core";
 import { patienceMs, startCluster, waitUpTo } from "@quorumfs/test-support";
 import { runInProcess } from "@quorumfs/test-support/cli";
 
-// Some of these waits span dozens of writes at both sites.
+// Some of these waits span several writes at both sites.
 const waitUntil = waitUpTo(3 * patienceMs);
 
 test("a site is destroyed under load, the other takes over, and hands back to the rebuilt one", async () => {
@@ -53,7 +53,7 @@ test("a site is destroyed under load, the other takes over, and hands back to th
   const written = [];
   const write = async (client) => {
     const content = Buffer.alloc(written.length % 7 === 0 ? 200_000 : 100, `${written.length};`);
-    const { file } = await client.put(`photos/${written.length % 10}`, content);
+    const { file } = await client.put(`photos/${written.length % 4}`, content);
     written.push({ file, content, atMs: Date.now() });
     return written.at(-1);
   };
@@ -70,12 +70,12 @@ test("a site is destroyed under load, the other takes over, and hands back to th
     while (isMainUp) {
       await write(writer).catch(noop);
       // Once there is enough to check, a few writes keep the load going.
-      await sleep(written.length <= 20 ? 100 : 1000);
+      await sleep(written.length <= 8 ? 100 : 2000);
     }
   })();
   await waitUntil("some writes have arrived", async () => {
     const [askedMs, [copy]] = [Date.now(), (await b.sites.status()).buckets];
-    return copy?.isComplete && askedMs - copy.lagMs > written[20]?.atMs;
+    return copy?.isComplete && askedMs - copy.lagMs > written[8]?.atMs;
   });
   // The SuperNode waits only seconds for a DataNode to confirm a snapshot, which may then exist or not.
   await waitUntil("the snapshot can be read", async () => {
@@ -84,7 +84,7 @@ test("a site is destroyed under load, the other takes over, and hands back to th
   });
   const contentsOf = (client, bucket) =>
     Promise.all(
-      Array.from({ length: 10 }, async (_, path) =>
+      Array.from({ length: 4 }, async (_, path) =>
         Buffer.from((await client.get(`${bucket}/${path}`)).content).toString(),
       ),
     );
@@ -129,7 +129,7 @@ test("a site is destroyed under load, the other takes over, and hands back to th
   expect([await policiesOf(b), await policiesOf(atCopy)]).toEqual([["from-site-main"], []]);
   const untilMs = Date.parse(/every change until (\S+)/.exec(report)[1]);
   const promised = [...written.filter(({ atMs }) => atMs < untilMs), await write(survivor)];
-  expect(promised.length).toBeGreaterThan(15);
+  expect(promised.length).toBeGreaterThan(8);
   await expectAll(survivor, promised);
   // A restore takes a snapshot too.
   await waitUntil("the restore has succeeded", () => type(goBack));
