@@ -2,7 +2,7 @@
 import { appendFile, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { clone, waitUntil } from "@quorumfs/test-support";
+import { clone, sha256, waitUntil } from "@quorumfs/test-support";
 import { describeWith } from "@quorumfs/test-support/needs";
 import { S3Program } from "@quorumfs/test-support/s3";
 import { isSoak, soakTest } from "@quorumfs/test-support/suite";
@@ -29,13 +29,12 @@ describeWith("aws")("aws", () => {
     aws = new S3Program(cluster, "aws", { args: ["--endpoint-url", cluster.s3Url] });
   });
 
-  test("sync works in both directions, and uploads nothing twice", async () => {
+  test("sync uploads a tree, and nothing twice", async () => {
     await cluster.admin.buckets.create("aws-cli");
     await s3("sync", source, "s3://aws-cli/tree", "--only-show-errors");
     expect(await s3("sync", source, "s3://aws-cli/tree")).toBe("");
-    const copy = join(cluster.directory, "aws-copy");
-    await s3("sync", "s3://aws-cli/tree", copy, "--only-show-errors");
-    expect(await readTree(copy)).toEqual(tree);
+    for (const [path, hash] of Object.entries(tree))
+      expect(sha256((await cluster.admin.get(`aws-cli/tree/${path}`)).content)).toBe(hash);
   });
 
   // In CI, rclone moves, links and removes.

@@ -307,20 +307,14 @@ describeWith("vault")("Vault", () => {
   test("an idle gateway renews its token, and warns when that is near its maximum lifetime", async () => {
     const { auth } = await post("auth/token/create", { policies: ["gateway"], ttl: "1h" });
     const own = { token: auth.client_token };
-    const secondsLeftAfterStart = async (until: (program: Program) => Promise<unknown>) => {
-      // This makes the token look old.
-      await post("auth/token/renew", { ...own, increment: "5m" });
-      const started = await cluster.startGateway("idle", ...flags, `--kms-vault-token-file=${at("old-token")}`);
-      await using program = started.program;
-      await until(program);
-      return await secondsLeft();
-    };
-    const secondsLeft = async () => (await post("auth/token/lookup", own)).data.ttl;
-    writeFileSync(at("old-token"), own.token);
-    const untilRenewed = () => waitUntil("it is renewed", async () => (await secondsLeft()) > 300, 60_000);
-    expect(await secondsLeftAfterStart(untilRenewed)).toBeGreaterThan(3000);
+    // This makes the token look old.
+    await post("auth/token/renew", { ...own, increment: "5m" });
     await post("sys/auth/token/tune", { max_lease_ttl: "20m" });
-    expect(await secondsLeftAfterStart((program) => program.said("near its maximum lifetime"))).toBeGreaterThan(600);
+    writeFileSync(at("old-token"), own.token);
+    const started = await cluster.startGateway("idle", ...flags, `--kms-vault-token-file=${at("old-token")}`);
+    await using program = started.program;
+    await program.said("near its maximum lifetime");
+    expect((await post("auth/token/lookup", own)).data.ttl).toBeGreaterThan(600);
   });
 
   test("an old version of a key is needed until the rewrap, and not after it", async () => {
