@@ -127,9 +127,11 @@ describeIf(process.platform === "linux" && isInstalled("jq"), "Linux and jq")("p
     for (const file of ["quorumfs-1.0.0.tgz", "quorumfs-client-1.0.0.tgz"]) expect(read(`npm/${file}`)).toBe(file);
   });
 
-  test.each(["upload", "edit"])("if `gh release %s` fails, nothing is public until a second run", (refused) => {
-    expect(runWorkflow({ settings: allSet, refused })).toEqual({ files: expect.stringContaining("refused") });
-    expect(list("releases/v1.0.0")).toContain("draft");
+  test("if `gh release upload` or `edit` fails, nothing is public until a later run", () => {
+    for (const refused of ["upload", "edit"]) {
+      expect(runWorkflow({ settings: allSet, refused })).toEqual({ files: expect.stringContaining("refused") });
+      expect(list("releases/v1.0.0")).toContain("draft");
+    }
     expect(runWorkflow({ settings: allSet })).toEqual(allPassed);
     expect(list("releases/v1.0.0")).toEqual(wholeRelease);
   });

@@ -96,7 +96,7 @@ describeWith("initdb")("quorumfs-catalog", () => {
 
   afterAll(() => Promise.all([cluster.close(), ...servers.map((server) => server.close())]));
 
-  test("is not ready while its server is a standby, and starts writing when the standby is promoted", async () => {
+  test("waits until its standby is promoted, and reconnects when that becomes read-only or its tables are dropped", async () => {
     const { standbyPort, promote } = await addStandby();
     await using running = catalog(urlOf(standbyPort));
     await running.said("the server is a standby");
@@ -104,11 +104,7 @@ describeWith("initdb")("quorumfs-catalog", () => {
     await promote();
     await running.said(/^ready/m);
     await expectFollowed("promoted");
-  });
 
-  test("reconnects when its server becomes read-only, or its tables are dropped", async () => {
-    await using running = catalog(urlOf(port));
-    await running.said(/^ready/m);
     await postgres.execute("ALTER SYSTEM SET default_transaction_read_only = on");
     await postgres.execute("SELECT pg_reload_conf()");
     await running.said(/catalog\.disconnected.*read-only transaction/);
