@@ -1,6 +1,5 @@
-/** A process that mends a store gets SIGKILL before each of its steps in turn. */
-import { spawnSync } from "node:child_process";
-import { cpSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+/** What a SIGKILL would leave after each step of a process that mends a store. */
+import { cpSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
@@ -16,6 +15,7 @@ import { DataKeys } from "../../src/encryption/data-keys.js";
 import { mendNotesIn } from "../../src/mend/mend-notes.js";
 import { isInRange } from "../../src/salvage/salvaged-table.js";
 import { rowKeyOf } from "../../src/tree/tree-root.js";
+import { crashStates } from "./crash-states.js";
 
 beforeAll(buildOnce, buildTimeoutMs);
 
@@ -28,7 +28,7 @@ const script = `
 
 const names = Array.from({ length: 300 }, (_, index) => Buffer.from(String(1000 + index)));
 
-// Only strace can kill a process at an exact system call.
+// Only strace can stop a process at an exact system call.
 testWith("strace").each(isSoak ? [false, true] : [false])(
   "no kill makes a lost row look absent, or loses another (encrypted: %s)",
   async (isEncrypted) => {
@@ -58,28 +58,24 @@ testWith("strace").each(isSoak ? [false, true] : [false])(
         await disk.close();
       }
     };
-    const node = [process.execPath, "--input-type=module", "-e", script, directory, String(isEncrypted)];
-    let kills = 0;
-    for (const call of ["fdatasync", ...(isSoak ? ["pwrite64"] : [])]) {
-      for (let nth = 1; ; nth += 1, kills += 1) {
-        rmSync(directory, { recursive: true, force: true });
-        cpSync(sound, directory, { recursive: true });
-        writeFileSync(path, readFileSync(path).fill(0, page * 4096, (page + 1) * 4096));
-        truncateSync(path, checkedAtStartBytesMax + 4096);
-        await expect(read()).rejects.toMatchObject({ code: "corrupt" });
-        const kill = ["-o/dev/null", `-einject=${call}:signal=KILL:when=${nth}`];
-        const { signal, status } = spawnSync("strace", [...kill, ...node], {
-          cwd: join(import.meta.dirname, "../../dist"),
-        });
-        await read().catch(() => mendStore({ directory, keys, rowChecks: {}, mayLose: () => true, log: silentLog }));
-        // This makes the start check all trees.
-        writeFileSync(`${path}.damaged`, "");
-        expect({ call, nth, ...(await read()) }).toEqual({ call, nth, isFew: true, unnoted: [] });
-        if (status === 0) break;
-        expect(signal).toBe("SIGKILL");
-      }
+    cpSync(sound, directory, { recursive: true });
+    writeFileSync(path, readFileSync(path).fill(0, page * 4096, (page + 1) * 4096));
+    truncateSync(path, checkedAtStartBytesMax + 4096);
+    await expect(read()).rejects.toMatchObject({ code: "corrupt" });
+    const calls = ["fdatasync", ...(isSoak ? ["pwrite64"] : [])];
+    const args = [directory, String(isEncrypted)];
+    const crashes = await crashStates({ script, args, calls, directory, into: root.path });
+    expect(crashes.length).toBeGreaterThanOrEqual(4);
+    const finished = join(root.path, "finished");
+    renameSync(directory, finished);
+    for (const state of [...crashes, finished]) {
+      renameSync(state, directory);
+      await read().catch(() => mendStore({ directory, keys, rowChecks: {}, mayLose: () => true, log: silentLog }));
+      // This makes the start check all trees.
+      writeFileSync(`${path}.damaged`, "");
+      expect({ state, ...(await read()) }).toEqual({ state, isFew: true, unnoted: [] });
+      rmSync(directory, { recursive: true });
     }
-    expect(kills).toBeGreaterThanOrEqual(4);
     await root.remove();
   },
   900_000,

@@ -1,8 +1,8 @@
-/** A process that rebuilds a store in place gets SIGKILL before each of its steps in turn. */
-import { spawnSync } from "node:child_process";
+/** What a SIGKILL would leave after each step of a process that rebuilds a store in place. */
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect } from "@jest/globals";
+import { temporaryDirectory } from "@quorumfs/local-cluster";
 import { buildOnce, buildTimeoutMs, isInstalled } from "@quorumfs/test-support";
 import { smallVolume } from "@quorumfs/test-support/disks";
 import { testIf } from "@quorumfs/test-support/needs";
@@ -12,12 +12,13 @@ import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
 import { rebuildStore } from "../../src/adapters/rebuild-store.js";
 import { DataKeys } from "../../src/encryption/data-keys.js";
 import { commitIn } from "../../src/lmdb/tree-check.js";
+import { crashStates } from "./crash-states.js";
 
 const volume = isInstalled("strace") ? smallVolume({ bytes: 4 * 2 ** 20 }) : undefined;
 beforeAll(buildOnce, buildTimeoutMs);
 afterAll(() => volume?.remove());
 
-/** Like a DataNode's start: rebuilds the store if it cannot be opened. The process that is killed runs its text. */
+/** Like a DataNode's start: rebuilds the store if it cannot be opened. The process that is traced runs its text. */
 async function start(options: { directory: string; keys: DataKeys | undefined }): Promise<void> {
   try {
     const disk = openLmdbDisk(options);
@@ -63,30 +64,32 @@ testIf(volume !== undefined, "strace, and the right to mount a tmpfs").each(case
       bytes.fill(0, main.root * 4096, (main.root + 1) * 4096);
     writeFileSync(path, fate === "replayed" ? bytes : bytes.fill(0));
 
-    const node = [process.execPath, "--input-type=module", "-e", script, join(home, "store"), String(isEncrypted)];
     const rowIn = (name: string): string | undefined => {
       const search = { byCheck: { records: () => false }, byHash: {} };
       using store = readDamagedStore({ directory: join(home, name), keys, search });
       return (fate === "replayed" ? store.table("records") : store.unreplayed("records")).get(Buffer.of(1))?.toString();
     };
-    let kills = 0;
-    for (const call of ["fdatasync", "/^rename", ...(isSoak ? ["/^unlink", "fsync", "pwrite64"] : [])]) {
-      for (let nth = 1; ; nth += 1, kills += 1) {
-        rmSync(home, { recursive: true, force: true });
-        cpSync(crashed, join(home, "store"), { recursive: true });
-        const kill = ["-o/dev/null", `-einject=${call}:signal=KILL:when=${nth}`];
-        const { signal } = spawnSync("strace", [...kill, ...node], { cwd: join(import.meta.dirname, "../../dist") });
-        const failure = await start({ directory: join(home, "store"), keys }).catch(String);
-        expect({ call, nth, failure, rows: readdirSync(home).sort().map(rowIn) }).toEqual({
-          call,
-          nth,
-          failure: undefined,
-          rows: fate === "replayed" ? ["journaled"] : ["journaled", undefined],
-        });
-        if (signal !== "SIGKILL") break;
-      }
+    const directory = join(home, "store");
+    rmSync(home, { recursive: true, force: true });
+    cpSync(crashed, directory, { recursive: true });
+    const copies = await temporaryDirectory("quorumfs-");
+    const calls = ["fdatasync", "fsync", "/^rename", ...(isSoak ? ["/^unlink", "pwrite64"] : [])];
+    const args = [directory, String(isEncrypted)];
+    const crashes = await crashStates({ script, args, calls, directory: home, into: copies.path });
+    expect(crashes.length).toBeGreaterThanOrEqual(3);
+    const finished = join(copies.path, "finished");
+    cpSync(home, finished, { recursive: true });
+    for (const state of [...crashes, finished]) {
+      rmSync(home, { recursive: true });
+      cpSync(state, home, { recursive: true });
+      const failure = await start({ directory, keys }).catch(String);
+      expect({ state, failure, rows: readdirSync(home).sort().map(rowIn) }).toEqual({
+        state,
+        failure: undefined,
+        rows: fate === "replayed" ? ["journaled"] : ["journaled", undefined],
+      });
     }
-    expect(kills).toBeGreaterThanOrEqual(3);
+    await copies.remove();
   },
   600_000,
 );
