@@ -74,6 +74,7 @@ export const mutants: readonly SystemMutant[] = [
     ],
     plan: uploads,
     seedsMax: 3,
+    knownSeed: 2,
   },
   {
     rule: "an upload that no version references is collected when its lease expires",

@@ -95,6 +95,9 @@ describe("some run fails without this rule", () => {
     process.stdout.write(`seed  removed rule\n${caughtBy.join("\n")}\n`);
   });
 
+  /** The runs that have passed with all rules. Several mutants share one. */
+  const passed = new Set<string>();
+
   test.each(runMutants)("$rule", async ({ rule, patches, plan, seedsMax, knownSeed = 1 }) => {
     const { runSystem } = await load(patches);
     let caught: { seed: number; violation: string } | undefined;
@@ -106,7 +109,10 @@ describe("some run fails without this rule", () => {
     if (!caught) throw new Error(`none of ${seedsMax} runs failed`);
     caughtBy.push(`${String(caught.seed).padStart(4)}  ${rule}: ${caught.violation.split("\n")[0]}`);
     // The same run passes with the rule in place.
+    const run = `${plan.name} ${caught.seed}`;
+    if (passed.has(run)) return;
     expect((await (await load(allRules)).runSystem(plan(caught.seed))).violation).toBeUndefined();
+    passed.add(run);
   });
 
   test("a disk does not report a write as durable before it is", async () => {
