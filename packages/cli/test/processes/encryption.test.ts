@@ -1,4 +1,4 @@
-/** Tests `quorumfs-datanode --encrypt-with`, from encrypting a plaintext store to changing its key. */
+/** Tests `quorumfs-datanode --encrypt-with`, on a plaintext store. The manual's tests change the key. */
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
@@ -67,7 +67,7 @@ async function untilComplete(): Promise<void> {
   await waitUntil("everything is encrypted", async () => (await readFile(path, "utf8")).includes('"isComplete": true'));
 }
 
-test("a running node encrypts its store even if it is killed midway, then refuses other keys and can change its key", async () => {
+test("a running node encrypts its store even if it is killed midway, and then refuses other keys", async () => {
   for (const [path, content] of files) await client.put(path, content);
   await cluster.stop(1);
   expect(await plaintextParts()).toEqual(["chunks", "records", "spare-records"]);
@@ -91,10 +91,4 @@ test("a running node encrypts its store even if it is killed midway, then refuse
     expect((await ended).code).not.toBe(0);
     for (const key of hexKeys) expect(stdout + stderr).not.toContain(key);
   }
-
-  await startNode("--encrypt-with", `cat ${keyFile(1)}`, "--old-key", keyFile(0));
-  await untilComplete();
-  await expectAllFiles();
-  await cluster.stop(1);
-  expect(await plaintextParts()).toEqual([]);
 });

@@ -61,6 +61,8 @@ beforeAll(async () => {
   url = (await cluster.startGateway()).url;
   login = await logIn(cluster.endpoint, cluster.adminKey);
   cli = new CliBench(cluster.admin);
+  // Only a gateway that has reported is asked to confirm keys.
+  await waitUntil("the gateway has reported", async () => (await cluster.admin.gateways.list()).length === 1);
 });
 
 afterAll(async () => {
@@ -100,18 +102,23 @@ async function install(template, settings?) {
   return { policies, targets, bucket, user, key, account };
 }
 
-/** Changes arrive in order, so a new key and a new bucket stand for all that came before. */
+/** The servers confirm keys and policies. Buckets arrive in order, so a new one stands for all changes before it. */
 async function untilArrived() {
-  const name = `last-${(count += 1)}`;
-  const key = await cluster.admin.keys.create(name, { allow: [`all:${name}`] });
-  await cluster.admin.buckets.create(name);
-  const probe = { bucket: name, path: "probe" };
-  await using fs = await open(key);
-  await waitUntil(
-    "the changes have arrived",
-    async () => (await sdkDoor(fs).put(probe)) && s3Door(s3At(url, key)).put(probe),
-  );
+  const { admin, adminKey } = cluster;
+  const probe = { bucket: `last-${(count += 1)}`, path: "probe" };
+  await admin.buckets.create(probe.bucket);
+  await waitUntil("all have confirmed", async () => Object.values(await admin.keys.confirm()).flat().length === 0);
+  await waitUntil("the bucket has arrived", () => s3Door(s3At(url, adminKey)).put(probe));
 }
+
+/** Lends a client to a command, which would close it. A new connection for each command is costly. */
+const lent = (fs) =>
+  new Proxy(fs, {
+    get(_, name) {
+      if (name === "close" || name === Symbol.asyncDispose) return async () => undefined;
+      return typeof fs[name] === "function" ? fs[name].bind(fs) : fs[name];
+    },
+  });
 
 const open = (key) => connect({ endpoints: [cluster.endpoint], login: { ...login, key } });
 
@@ -133,7 +140,7 @@ async function doorsFor({ key, ofConsole }) {
   const s3 = { S3: s3Door(s3At(url, key)), "other S3": otherS3Door(s3At(url, key)) };
   if (!key) return { doors: s3, close: async () => undefined };
   const [fs, { door, logOut }] = await Promise.all([open(key), consoleDoor(cluster.consoleUrl, ofConsole)]);
-  const native = { SDK: sdkDoor(fs), "command line": commandLineDoor(cli, () => open(key)), console: door };
+  const native = { SDK: sdkDoor(fs), "command line": commandLineDoor(cli, async () => lent(fs)), console: door };
   return {
     doors: { ...s3, ...native, mount: mountDoor(fs, cluster.directory) },
     close: () => Promise.all([fs.close(), logOut()]),

@@ -36,7 +36,10 @@ describe.each([
     async () => {
       const before = await memberCount(kind);
       const lost = cluster.loseAnswer(step);
-      await using program = cluster.start(kind, `${kind}-${step}-lost`, "--join", cluster.token(kind));
+      // A DataNode must also get past a first address of its token at which nothing answers.
+      const silent = kind === "datanode" ? `127.0.0.1:${await freePort()},` : "";
+      const token = cluster.token(kind).replace("@", `@${silent}`);
+      await using program = cluster.start(kind, `${kind}-${step}-lost`, "--join", token);
       await Promise.all([lost, ready(program)]);
       expect(await memberCount(kind)).toBe(before + 1);
     },
@@ -61,12 +64,6 @@ describe.each([
     60_000,
   );
 });
-
-test("a node enrols at a later address of its token if nothing answers at the first", async () => {
-  const token = cluster.token("datanode").replace("@", `@127.0.0.1:${await freePort()},`);
-  await using program = cluster.start("datanode", "second-address", "--join", token);
-  await ready(program);
-}, 60_000);
 
 test("a gateway that starts with an empty data directory disables only its own old key", async () => {
   const enabled = async () => (await cluster.admin.keys.list()).filter((key) => key.enabled).map(({ name }) => name);

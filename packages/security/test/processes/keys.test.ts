@@ -9,28 +9,22 @@ import { S3Client } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type AuditEntry, logIn, type NewAccessKey, type QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import { type Cluster, type Program, startCluster, waitUntil } from "@quorumfs/test-support";
+import { type Cluster, startCluster, waitUntil } from "@quorumfs/test-support";
 import { runAsUser } from "@quorumfs/test-support/cli";
 import { send } from "@quorumfs/test-support/s3";
 
 let cluster: Cluster<"secure">;
 let admin: QuorumFs;
-let gateway: Program;
 let url: string;
-let joinToken: string;
 
 beforeAll(async () => {
   cluster = await startCluster({ kind: "secure", nodes: 1 });
-  ({ admin, joinToken } = cluster);
-  await startGateway();
+  ({ admin } = cluster);
+  ({ url } = await cluster.startGateway());
   await quorumfs("login", "--file", join(cluster.directory, "supernode/admin-login.json"));
 });
 
 afterAll(() => cluster.close());
-
-async function startGateway(): Promise<void> {
-  ({ url, program: gateway } = await cluster.startGateway(joinToken));
-}
 
 /** Runs the command as the administrator. @returns its output */
 async function quorumfs(...args: readonly string[]): Promise<string> {
@@ -363,8 +357,8 @@ test("a caller that saves a policy which shuts it out is told so, even if a Data
   await cluster.ready();
 });
 
-// Last, because it stops the SuperNode.
-test("while no SuperNode is up, the command revokes a key, also at a gateway that restarts", async () => {
+// Last, because it stops the SuperNode. sts.test.ts also restarts the gateway after such a revocation.
+test("while no SuperNode is up, the command revokes a key, also at a gateway", async () => {
   const key = await admin.keys.create("leaked", { allow: ["all:files"] });
   await (await cluster.client(await logIn(cluster.endpoint, key))).put("files/leaked", "x");
   await untilGatewaySays(key, "ok");
@@ -373,7 +367,4 @@ test("while no SuperNode is up, the command revokes a key, also at a gateway tha
   await expect(admin.keys.revoke("admin")).rejects.toThrow("nobody could operate this cluster");
   expect(await quorumfs("key", "revoke", "leaked")).toContain("revoked");
   await untilGatewaySays(key, "InvalidAccessKeyId");
-  await gateway[Symbol.asyncDispose]();
-  await startGateway();
-  expect(await s3(key, "ListBuckets", {})).toBe("InvalidAccessKeyId");
 });
