@@ -1,10 +1,10 @@
 /** Packs QuorumFS and installs it globally, once for all tests. It follows the README, in a fresh clone. */
 import { execFileSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
+import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { buildOnce } from "@quorumfs/test-support";
+import { buildOnce, programsNodeVersion } from "@quorumfs/test-support";
 import { Folder } from "./folder.js";
 import { block, repository } from "./manual/blocks.js";
 import { bash, Job, npmSettings, removeTree } from "./shell.js";
@@ -79,6 +79,8 @@ export class Installation {
     // The install from git builds these sources, so the clone may take over the build that exists.
     builtFolders().forEach(copy);
     copy("node_modules/.quorumfs-build");
+    // `npm test` has installed these with the same script.
+    if (await linkLibraries(this.clone)) copy("node_modules/.quorumfs-install");
     const env = { ...process.env, ...npmSettings, npm_config_prefix: this.prefix, NODE_OPTIONS: "" };
     const [shell, ...flags] = bash;
     await new Job(shell, [...flags, packAndInstall.text], { cwd: this.clone, env }).succeed();
@@ -104,7 +106,7 @@ export class Installation {
     const preload = JSON.stringify(join(this.directory, "scripts/test-preload.cjs"));
     const options = `--experimental-vm-modules --disable-warning=ExperimentalWarning --use-openssl-ca --require=${preload}`;
     return {
-      NODE_OPTIONS: process.version.startsWith("v20.") ? options : "",
+      NODE_OPTIONS: programsNodeVersion().startsWith("v20.") ? options : "",
       TEST_PACKAGES: join(prefix, "lib/node_modules/quorumfs/packages"),
     };
   }
@@ -122,6 +124,22 @@ export class Installation {
     }
     if (kept === undefined) await removeTree(this.directory);
   }
+}
+
+/**
+ * Gives a copy of the sources the repository's libraries, as hard links, which is far cheaper than pnpm.
+ *
+ * @returns false if it has to install its own
+ */
+export async function linkLibraries(sources: string): Promise<boolean> {
+  const lockOf = (root: string) => readFileSync(join(root, "pnpm-lock.yaml"), "utf8");
+  const canLink = process.platform === "linux" && statSync(sources).dev === statSync(repository).dev;
+  if (!canLink || lockOf(sources) !== lockOf(repository)) return false;
+  const script = `
+    cp -a --parents --link node_modules/.pnpm "$0"
+    cp -a --parents node_modules/{.bin,*} {packages/*,compat/*,scripts}/node_modules "$0"`;
+  await new Job("bash", ["-ec", script, sources], { cwd: repository }).succeed();
+  return true;
 }
 
 function builtFolders(): readonly string[] {

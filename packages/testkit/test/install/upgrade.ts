@@ -15,7 +15,7 @@ import { waitUntil } from "@quorumfs/test-support";
 import { describeIf } from "@quorumfs/test-support/needs";
 import { contentOf, Load, throughGateway } from "@quorumfs/test-support/upgrade-load";
 import { Folder } from "./folder.js";
-import type { Installation } from "./installation.js";
+import { type Installation, linkLibraries } from "./installation.js";
 import { repository } from "./manual/blocks.js";
 import { ServerMachine } from "./server-machine.js";
 import { commandTimeoutMs, timeoutMs } from "./shell.js";
@@ -35,13 +35,18 @@ export function describeUpgrade(installation: Installation): void {
 }
 
 function scenario(installation: Installation): void {
-  // The build leaves out what does not run here: the bundles of three commands, and the copy as CommonJS.
-  const build = `
-    git -C "$0" archive --prefix=release/ ${release} | tar x
-    sed -i.whole -E '/name: "quorumfs-(catalog|local|workload)"/d' release/scripts/bundle-command.mjs
-    sed -i.whole 's|neededBy("@quorumfs/local-cluster", packages)|["packages/proto"]|' release/scripts/build.mjs
-    node release/scripts/setup.mjs`;
-  const released = installation.further((empty) => empty.run("bash", ["-ec", build, repository]));
+  // The build leaves out what does not run here: tools, three commands, source maps, and the copy as CommonJS.
+  const unpack = `
+    git -C "$0" archive --prefix=release/ ${release} . ':!packages/*/test/*' ':!compat/0.*' \\
+      ':!packages/testkit/src' ':!bench/src' ':!deploy/src' | tar x
+    cd release/scripts
+    sed -i.whole -E '/name: "quorumfs-(catalog|local|workload)"/d; /^ +sourcemap: /d' bundle-command.mjs
+    sed -i.whole 's|neededBy("@quorumfs/local-cluster", packages)|["packages/proto"]|; s|, sourcemap: true||' build.mjs`;
+  const released = installation.further(async (empty) => {
+    await empty.run("bash", ["-ec", unpack, repository]);
+    const hasLibraries = await linkLibraries(join(empty.path, "release"));
+    await empty.run("node", [`release/scripts/${hasLibraries ? "build" : "setup"}.mjs`]);
+  });
   const variables = installation.fastStart();
   const load = new Load({ largeEvery: 8 });
   let machines: ServerMachine[] = [];
