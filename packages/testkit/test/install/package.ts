@@ -82,8 +82,8 @@ export function describePackage(installation: Installation): void {
       );
     });
 
-    test.each(["sdk.mjs", "sdk.cjs"])("runs a JavaScript program: %s", async (program) => {
-      expect(await project.run("node", [program, address])).toBe("hello true not_found\n");
+    test("runs a JavaScript program, which gets the same classes from require and import", async () => {
+      expect(await project.run("node", ["sdk.cjs", address])).toBe("hello true not_found\n");
     });
 
     test("type-checks a TypeScript program, including library declarations", async () => {

@@ -8,7 +8,7 @@ import { describeOnLinux, testWith } from "@quorumfs/test-support/needs";
 import { Folder } from "./folder.js";
 import type { Installation } from "./installation.js";
 import { repository } from "./manual/blocks.js";
-import { timeoutMs } from "./shell.js";
+import { type Job, timeoutMs } from "./shell.js";
 
 const nodeOf = (version: string) => realpathSync(pathOf(`node@${version}`) ?? "");
 const flagsFor = (port: number) => ["--data-dir=data", `--port=${port}`, `--s3-port=${port + 181}`];
@@ -29,32 +29,35 @@ export function describeSystems(installation: Installation): void {
       return { job, port };
     }
 
-    for (const version of ["20.19", imageNode]) {
-      testWith(`node@${version}`, "curl")(`on Node.js ${version}, the CLI reads what S3 has stored`, async () => {
-        const { job, port } = await startServer(nodeOf(version));
-        const script = `
-          ${installation.prefix}/bin/quorumfs login -q 127.0.0.1:${port} --secret-file data/secret
-          for lines in 10 1000000; do
-            seq $lines > object
-            curl -fsS --aws-sigv4 aws:amz:us-east-1:s3 -u app:change-this-secret -T object \\
-              -H x-amz-content-sha256:UNSIGNED-PAYLOAD http://127.0.0.1:${port + 181}/uploads/object
-            ${installation.prefix}/bin/quorumfs cat uploads/object | cmp - object
-          done 2>&1`;
-        expect(await folder.run("bash", ["-ec", script], nodeOf(version))).not.toContain("Warning:");
-        await job.stopLeader();
-        expect(await job.ended).toMatchObject({ code: 0, stderr: expect.not.stringContaining("Warning:") });
-      });
+    /** Also stops the server. Neither it nor the CLI may print a warning of Node.js. */
+    async function expectCliReadsWhatS3Stores(node: string, { job, port }: { job: Job; port: number }): Promise<void> {
+      const script = `
+        ${installation.prefix}/bin/quorumfs login -q 127.0.0.1:${port} --secret-file data/secret
+        for lines in 10 1000000; do
+          seq $lines > object
+          curl -fsS --aws-sigv4 aws:amz:us-east-1:s3 -u app:change-this-secret -T object \\
+            -H x-amz-content-sha256:UNSIGNED-PAYLOAD http://127.0.0.1:${port + 181}/uploads/object
+          ${installation.prefix}/bin/quorumfs cat uploads/object | cmp - object
+        done 2>&1`;
+      expect(await folder.run("bash", ["-ec", script], node)).not.toContain("Warning:");
+      await job.stopLeader();
+      expect(await job.ended).toMatchObject({ code: 0, stderr: expect.not.stringContaining("Warning:") });
     }
+
+    testWith("node@20.19", "curl")("on Node.js 20.19, the CLI reads what S3 has stored", async () => {
+      const node = nodeOf("20.19");
+      await expectCliReadsWhatS3Stores(node, await startServer(node));
+    });
 
     testWith(
       `node@${imageNode}`,
       "gcc",
       "curl",
-    )("large blocks and pages change no volume's size and no store", async () => {
+    )(`on Node.js ${imageNode} too, where large blocks and pages change no volume's size and no store`, async () => {
       await folder.run("gcc", ["-shared", "-fPIC", "-o", "other-system.so", "other-system.c"]);
       const [node, preload] = [nodeOf(imageNode), `LD_PRELOAD=${folder.path}/other-system.so`];
       expect(await folder.run("env", [preload, node, "-p", "String(fs.statfsSync('.').bsize)"])).toBe(`${2 ** 20}\n`);
-      const { port } = await startServer(node, [preload]);
+      const { job, port } = await startServer(node, [preload]);
       const metrics = await folder.run("curl", ["-fsS", `http://127.0.0.1:${port + 101}/metrics`]);
       const sizeBytes = Number(/^quorumfs_datanode_volume_size_bytes\S* (.+)/m.exec(metrics)?.[1]);
       const { blocks, bsize } = statfsSync(folder.path);
@@ -62,6 +65,7 @@ export function describeSystems(installation: Installation): void {
       const stores = (await folder.run("find", [folder.path, "-name", "data.mdb"])).trim().split("\n");
       const pageBytesOffset = 48;
       for (const path of stores) expect(readFileSync(path).readUInt32LE(pageBytesOffset)).toBe(4096);
+      await expectCliReadsWhatS3Stores(node, { job, port });
     });
 
     test("below glibc 2.34, the server says what it needs, without a stack trace", async () => {

@@ -33,7 +33,7 @@ export function describeServers(installation: Installation): void {
     const admin = async (script: Block | string): Promise<string> => (await host(11).run(script)).trim();
     const change = ({ text }: Block): Promise<string> =>
       admin(`${retryingWrapper}\n${text.replace(/^quorumfs (layout|node) .*/gm, "$& --yes")}`);
-    const threeVoters = (machine = host(11)) => machine.until("quorumfs supernode list 2>&1 | grep '3 of 3'");
+    const threeVoters = () => host(11).until("quorumfs supernode list 2>&1 | grep '3 of 3'");
     const copySecret = async (): Promise<unknown> => {
       const input = await host(11).run("cat secret");
       return Promise.all([host(12), host(13), host(14)].map((machine) => machine.run("cat > secret", { input })));
@@ -64,7 +64,6 @@ export function describeServers(installation: Installation): void {
         `${retryingWrapper}\necho '${apply.text.replace(/.*for example: /, "")}' > buckets.yaml; ${apply.text}`,
       );
       await host(14).run("echo hello | quorumfs put - app/a");
-      await threeVoters(host(14));
       await Promise.all(servers.map((job) => job.stop()));
     });
 

@@ -1,4 +1,4 @@
-// Like sdk.mjs, but with require(). It also checks that require() and import load the same copy of each class.
+// Stores and reads a file in the given cluster, and checks that require() and import load the same copy of each class.
 const { connect, QuorumError } = require("quorumfs");
 
 async function main() {
