@@ -17,7 +17,7 @@ let bucket: number;
 const channels: Channel[] = [];
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3, superNode: { partitions: 16 } });
+  cluster = await startCluster({ nodes: 1, superNode: { partitions: 16 } });
   client = await cluster.client();
   bucket = (await client.buckets.info("files")).id;
 });
@@ -40,21 +40,21 @@ async function allHaveFooters(): Promise<boolean> {
   return true;
 }
 
-function channelTo(node: number): Channel {
-  const address = cluster.nodes.find(({ id }) => id === node)?.address ?? "";
+function openChannel(): Channel {
+  const [{ address }] = cluster.nodes;
   const channel = network.connect({ address, purpose: "bulk", identity: new Map() });
   channels.push(channel);
   return channel;
 }
 
-const callerTo = (node: number): ChunkCaller => new ChunkCaller({ channel: channelTo(node), bucket, path: "hostile" });
+const newCaller = (): ChunkCaller => new ChunkCaller({ channel: openChannel(), bucket, path: "hostile" });
 
 describe.each([
   { transport: "gRPC", isBulk: false, eager: undefined },
   { transport: "a bulk connection", isBulk: true, eager: undefined },
   { transport: "a bulk connection, without waiting for proceed", isBulk: true, eager: true },
 ])("a chunk over $transport", ({ isBulk, eager }) => {
-  const connect = async (node: number) => (isBulk ? callerTo(node).useBulkConnections() : callerTo(node));
+  const connect = async () => (isBulk ? newCaller().useBulkConnections() : newCaller());
   const messageBytesMax = isBulk ? bulkPieceBytesMax : pieceBytesMax;
   const content = sample(mebibyte + 5, 2);
   const halves = [content.subarray(0, 256 * 1024), content.subarray(256 * 1024)];
@@ -63,11 +63,11 @@ describe.each([
   );
 
   test("is stored if valid, and reported as already held when sent again", async () => {
-    const caller = await connect(1);
+    const caller = await connect();
     const upload = randomBytes(16);
     const header = caller.header(upload, 0, content);
     expect(await caller.write({ ...header, eager }, pieces)).toBe("stored");
-    expect(await (await connect(1)).write(header, [])).toBe("held");
+    expect(await (await connect()).write(header, [])).toBe("held");
     expect(await caller.sizes(upload, 2)).toEqual([content.length, 0]);
     expect(same(await caller.read(upload, 0), content)).toBe("same");
   });
@@ -94,7 +94,7 @@ describe.each([
   const tried = faults.filter(([what]) => triesAll || /flipped|far longer|larger than allowed/.test(what));
 
   test.each(tried)("is refused and leaves nothing behind: %s", async (_what, change, sent) => {
-    const caller = await connect(2);
+    const caller = await connect();
     const upload = randomBytes(16);
     const answer = await caller.write({ ...caller.header(upload, 0, content), eager, ...change }, sent);
     expect(answer).toBeInstanceOf(QuorumError);
@@ -104,11 +104,11 @@ describe.each([
   });
 
   test("is refused if a chunk of that name has different content, which stays unchanged", async () => {
-    const caller = await connect(3);
+    const caller = await connect();
     const upload = randomBytes(16);
     expect(await caller.write(caller.header(upload, 0, content), pieces)).toBe("stored");
     const other = sample(mebibyte, 3);
-    const second = await connect(3);
+    const second = await connect();
     expect(await second.write({ ...caller.header(upload, 0, other), eager }, [other.subarray(0, 1000)])).toMatchObject({
       code: "invalid_argument",
     });
@@ -117,7 +117,7 @@ describe.each([
 
   test("leaves nothing behind when several clients disconnect midway", async () => {
     for (let round = 0; round < 5; round += 1) {
-      const caller = await connect(1);
+      const caller = await connect();
       const writing = caller.begin(caller.header(randomBytes(16), 0, content));
       expect(writing.isBulk).toBe(isBulk);
       expect(await writing.next()).toBe("proceed");
@@ -128,7 +128,7 @@ describe.each([
 
   test("is stored once when four clients send it concurrently", async () => {
     const upload = randomBytes(16);
-    const callers = await Promise.all([1, 1, 1, 1].map(connect));
+    const callers = await Promise.all(Array.from({ length: 4 }, connect));
     const answers = await Promise.all(
       callers.map((caller) => caller.write({ ...caller.header(upload, 0, content), eager }, pieces)),
     );

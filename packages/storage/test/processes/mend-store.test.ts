@@ -31,11 +31,24 @@ const guardWrites = (tables: Disk) => [{ table: tables.table("guard"), key: keyO
 const unprovenWrite = (tables: Disk, { key }) => ({ table: tables.table("unproven"), key, value: Buffer.of(1) });
 const search = { byCheck: rowChecks, byHash: {} };
 
+const recordsByName = new Map<string, Buffer>();
+
 /** From 1,000 on, an encrypted store keeps each in a row of its own. */
 function recordOf(index: number, run = 1): Buffer {
-  const row = noise(`${index} ${run}`, index < 1000 ? 150 : 1100);
+  const name = `${index} ${run}`;
+  if (recordsByName.has(name)) return recordsByName.get(name);
+  const row = noise(name, index < 1000 ? 150 : 1100);
   row.writeUInt32LE(crc32(row.subarray(4), crc32(keyOf(index))));
+  recordsByName.set(name, row);
   return row;
+}
+
+/** Most of a damaged copy is an empty tail, which is costly to read. */
+function readPart(path: string, position: number, length: number): Buffer {
+  const [descriptor, bytes] = [fs.openSync(path, "r"), Buffer.alloc(length)];
+  fs.readSync(descriptor, bytes, 0, length, position);
+  fs.closeSync(descriptor);
+  return bytes;
 }
 
 /** Reads of one page of a file fail while `action` runs, as they do with a bad sector in it. */
@@ -224,7 +237,7 @@ describe.each([
   test("leaves an unreadable sector as it is, and takes no outdated row from it once it is readable again", async () => {
     const path = join(directory, file);
     spoil(() => undefined);
-    const pageNow = () => readFileSync(path).subarray(offsets["records"][500].leaf).subarray(0, pageBytes);
+    const pageNow = () => readPart(path, offsets["records"][500].leaf, pageBytes);
     const before = pageNow();
     await withUnreadableSector(path, offsets["records"][500].leaf, async () => {
       expect([await scan(), await mend()]).toEqual([true, true]);
@@ -232,14 +245,15 @@ describe.each([
       if (keys) expect([await scan(), await mend()]).toEqual([true, true]);
     });
     await write("records", range(100, 450), (index) => recordOf(index, 2));
-    const bytes = readFileSync(path);
     {
       using store = readDamagedStore({ directory, keys });
       const { leaf } = [...store.table("records").rows()].find(({ key }) => key.equals(keyOf(500))).place;
       const rows = [...(store.file.encryptedRows?.rows() ?? [])];
       const node = rows.find(({ key }) => key.equals(rowKeyOf(leaf)))?.place;
       const at = pageBytes * (node?.value ?? node?.leaf ?? leaf);
-      writeFileSync(path, bytes.fill(0, at, at + pageBytes));
+      const descriptor = fs.openSync(path, "r+");
+      fs.writeSync(descriptor, Buffer.alloc(pageBytes), 0, pageBytes, at);
+      fs.closeSync(descriptor);
     }
     using store = readDamagedStore({ directory, keys, rowChecks, search });
     const records = store.table("records");
@@ -329,9 +343,12 @@ describe.each([
   ])("changes nothing if the branch above a good leaf %s", async (_, change) => {
     spoil((bytes) => change(bytes, pathIn(bytes).at(-2)));
     expect(await scan()).toBe(true);
-    const before = readFileSync(join(directory, file));
+    const path = join(directory, file);
+    const usedBytes = fs.statSync(join(root.path, "sound", file)).size;
+    const [before, { mtimeMs, size }] = [readPart(path, 0, usedBytes), fs.statSync(path)];
     expect(await mend()).toBe(false);
-    expect(readFileSync(join(directory, file)).equals(before)).toBe(true);
+    expect(readPart(path, 0, usedBytes).equals(before)).toBe(true);
+    expect(fs.statSync(path)).toMatchObject({ mtimeMs, size });
     expect(existsSync(join(directory, `${file}.damaged`))).toBe(true);
   });
 
