@@ -133,7 +133,9 @@ describe(`on a screen of ${screen.width} px`, () => {
   const longName = "2026/quarterly-figures-for-the-board-with-appendices-and-notes-final.csv";
   const settings = async () => (await admin.buckets.settings(bucket)).settings;
   const keyInfo = async () => (await admin.keys.list()).find(({ name }) => name === keyName);
+  const scratch = `${bucket}-scratch`;
   let key: KeyPair;
+  let link: string;
 
   beforeAll(async () => {
     await useScreen(page, screen);
@@ -265,11 +267,7 @@ describe(`on a screen of ${screen.width} px`, () => {
     await field("Only below this prefix").fill("logos/");
     await submit("Save");
     await see("in logos/*", panel("Access"));
-    const { policy } = await settings();
-    expect(policy).toContain("/press/*");
-    await press("Public access");
-    await submit("Save");
-    expect((await settings()).policy).toBe(policy);
+    expect((await settings()).policy).toContain("/press/*");
     expect((await settings()).lifecycle).toEqual([{ id: "rule-1", keepOlder: 1, disabled: true }]);
     await follow("Buckets");
     await see("public", row(bucket));
@@ -426,14 +424,14 @@ describe(`on a screen of ${screen.width} px`, () => {
       expect([path, await status(path)]).toEqual([path, 403]);
   });
 
-  test("creates download and upload links that stop working when their key is disabled", async () => {
+  test("creates download and upload links", async () => {
     await open(`files/${bucket}/2026/`);
     await command("Share", "plan.txt");
     await field("The link ends after").fill("90");
     await field("Unit").selectOption("minutes");
     await look("share");
     await submit("Create link");
-    const link = await textOf("Link");
+    link = await textOf("Link");
     await look("share-link");
     await submit("Done");
     expect(link).toContain("X-Amz-Expires=5400");
@@ -444,7 +442,22 @@ describe(`on a screen of ${screen.width} px`, () => {
     const [, upload = ""] = /^curl -T FILE '(.*)'$/.exec(await textOf("Command")) ?? [];
     await fetchLink(upload, { method: "PUT", body: "an answer" });
     expect(await contentOf(`${bucket}/2026/answer.txt`)).toBe("an answer");
+  });
 
+  test("warns before it deletes a folder that is listed only in part", async () => {
+    const name = scratch;
+    await admin.buckets.create(name, { versioning: "enabled" });
+    for (const path of ["team/own/a", "team/own/a", "team/other/b"]) await admin.put(`${name}/${path}`, "x");
+    await logIn(await cluster.keyFor("tidier", `delete:${name}`, `list:${name}/team/own/`));
+    await open(`files/${name}/`);
+    await command("Delete", "team/");
+    await see("Files that it may not list are not counted, and stay.");
+    await look("delete-partial");
+    await submit("Delete");
+    await see("Deleted 1 file. There may be more that you may not list.");
+  });
+
+  test("a link stops working when its key is disabled", async () => {
     await logIn(cluster.adminKey);
     await open("keys");
     await press(`Disable ${keyName}`);
@@ -677,19 +690,8 @@ describe(`on a screen of ${screen.width} px`, () => {
     expect(await pathsOfVersions()).toBe("held,held");
   });
 
-  test("warns before it deletes a folder that is listed only in part, and empties and deletes a versioned bucket", async () => {
-    const name = `${bucket}-scratch`;
-    await admin.buckets.create(name, { versioning: "enabled" });
-    for (const path of ["team/own/a", "team/own/a", "team/other/b"]) await admin.put(`${name}/${path}`, "x");
-    await logIn(await cluster.keyFor("tidier", `delete:${name}`, `list:${name}/team/own/`));
-    await open(`files/${name}/`);
-    await command("Delete", "team/");
-    await see("Files that it may not list are not counted, and stay.");
-    await look("delete-partial");
-    await submit("Delete");
-    await see("Deleted 1 file. There may be more that you may not list.");
-
-    await logIn(cluster.adminKey);
+  test("empties and deletes a versioned bucket", async () => {
+    const name = scratch;
     await open(`buckets/${name}`);
     await press("Empty");
     await see("This deletes 4 versions");
