@@ -191,7 +191,6 @@ describeWith("minio", "mc")("docs/FROM-MINIO.md", () => {
       if (url.startsWith("/sealed/evidence?versionId"))
         Object.assign(answer, { status: 503, headers: {}, body: Buffer.alloc(0) });
     };
-    const values = { MINIO_URL: proxy.url, MINIO_KEY: reader.accessKey, MINIO_SECRET: reader.secretKey };
     const has = (name: string) =>
       cluster.admin.stat(name).then(
         () => true,
@@ -199,7 +198,9 @@ describeWith("minio", "mc")("docs/FROM-MINIO.md", () => {
       );
     const lifecycle = async () => (await cluster.admin.buckets.settings("reports")).settings.lifecycle;
 
-    const planned = await run(plan, values);
+    const [exportKey, dryRun] = plan.split("\n");
+    expect(exportKey).toBe("export AWS_ACCESS_KEY_ID=MINIO_KEY AWS_SECRET_ACCESS_KEY=MINIO_SECRET");
+    const planned = await runStep(dryRun, reader);
     expect(planned).toMatch(/^bucket photos \(new\): 9 versions .*2 delete markers[^]*^plan: /m);
     expect(planned).toMatch(/^remark: .*root-job/m);
     {

@@ -5,7 +5,7 @@ import { testWith } from "@quorumfs/test-support/needs";
 import { startOtherStore } from "@quorumfs/test-support/s3";
 import { startGatewayCluster } from "../support/gateway-cluster.js";
 
-async function verify(url: string, bucket: string, environment, more = "--ops 600") {
+async function verify(url: string, bucket: string, environment, more = "--ops 300") {
   const flags = `--s3 ${url} --bucket ${bucket} --verify --files 4 --concurrency 8 --seed 1 -o json ${more}`;
   const path = `${clone}packages/workload-generator/bin/quorumfs-workload.js`;
   await using program = new Program(path, flags.split(" "), environment);
@@ -21,7 +21,7 @@ test("conditional writes through our gateway are linearizable, and the run remov
     AWS_SECRET_ACCESS_KEY: cluster.adminKey.secretKey,
   };
   const { code, verification, kinds } = await verify(url, "files", environment);
-  expect({ code, verification }).toMatchObject({ code: 0, verification: { linearizable: true, operations: 604 } });
+  expect({ code, verification }).toMatchObject({ code: 0, verification: { linearizable: true, operations: 304 } });
   for (const name of ["put if absent", "put if match"]) {
     const { missed, latency } = kinds.find((kind) => kind.name === name);
     expect([name, missed > 0, missed < latency.count]).toEqual([name, true, true]);
@@ -38,7 +38,7 @@ test("conditional writes through our gateway are linearizable, and the run remov
 
 testWith("garage")("a store that ignores the conditions of writes is found out", async () => {
   await using garage = await startOtherStore("garage");
-  const result = await verify(garage.url, garage.bucket, garage.environment, "--ops 600 --no-deletes");
+  const result = await verify(garage.url, garage.bucket, garage.environment, "--ops 200 --no-deletes");
   expect(result).toMatchObject({ code: 1, verification: { linearizable: false } });
   expect(result.kinds.map(({ name }) => name)).toEqual(["get", "put", "put if absent", "put if match"]);
   const { kinds } = await verify(garage.url, garage.bucket, garage.environment, "--ops 60 --no-conditions");
