@@ -1,20 +1,11 @@
 import { once } from "node:events";
 import { existsSync } from "node:fs";
-import { cp, rm } from "node:fs/promises";
+import { cp, mkdir, rm } from "node:fs/promises";
 import { createServer } from "node:net";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
-import {
-  binary,
-  buildOnce,
-  buildTimeoutMs,
-  isAlive,
-  localPorts,
-  Program,
-  waitUntil,
-  Workers,
-} from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, isAlive, localPorts, Program, waitUntil } from "@quorumfs/test-support";
 import { isPortFree } from "../../src/adapters/free-ports.js";
 import { temporaryDirectory, type TemporaryDirectory } from "../../src/adapters/temporary-directory.js";
 
@@ -25,7 +16,7 @@ let port: number;
 beforeAll(async () => {
   buildOnce();
   directory = await temporaryDirectory("quorumfs-test-");
-  // Up to the metrics port of the gateway, which follows the three DataNodes.
+  // Up to the metrics port of the gateway, which follows the ports of three DataNodes.
   port = await localPorts(105);
 }, buildTimeoutMs);
 
@@ -70,7 +61,8 @@ async function refusal(...args: string[]): Promise<{ code: number | null; line: 
   return { code, line };
 }
 
-describe("quorumfs-local with its default size", () => {
+// The tutorial's test starts the default size, and kills a DataNode by its printed pid.
+describe("quorumfs-local with a gateway", () => {
   const origin = "https://app.example.com";
   const squatter = createServer();
   const s3Port = () => port + 4;
@@ -79,7 +71,7 @@ describe("quorumfs-local with its default size", () => {
   beforeAll(async () => {
     await once(squatter.listen(s3Port() + 100, host), "listening");
     const environment = { QUORUMFS_CORS_ORIGIN: origin, QUORUMFS_TLS: "required" };
-    program = local(["--data-dir", pathOf("main"), "--s3-port", String(s3Port())], environment);
+    program = local(["--nodes", "1", "--data-dir", pathOf("main"), "--s3-port", String(s3Port())], environment);
   });
 
   afterAll(async () => {
@@ -89,11 +81,11 @@ describe("quorumfs-local with its default size", () => {
 
   test("starts although the gateway's metrics port is in use, and prints its addresses and `ready`", async () => {
     await program.said(/^ready /m);
-    expect(pidsOf(program)).toHaveLength(4);
-    for (let index = 0; index < 4; index += 1) expect(program.stdout).toContain(`${host}:${port + index}`);
+    expect(pidsOf(program)).toHaveLength(2);
+    for (let index = 0; index < 2; index += 1) expect(program.stdout).toContain(`${host}:${port + index}`);
     expect(program.stdout).toContain(pathOf("main"));
     expect(program.stdout.trimEnd().split("\n").at(-1)).toMatch(/^ready /);
-    for (const name of ["supernode", "datanode-1", "datanode-2", "datanode-3", "logs"]) {
+    for (const name of ["supernode", "datanode-1", "logs"]) {
       expect(existsSync(pathOf("main", name))).toBe(true);
     }
   });
@@ -106,25 +98,8 @@ describe("quorumfs-local with its default size", () => {
   });
 
   test("keeps a second cluster out of its data directory", async () => {
-    const second = await refusal("--data-dir", pathOf("main"), "--port", String(port + 10));
+    const second = await refusal(...oneNode("main"), "--port", String(port + 10));
     expect(second).toEqual({ code: 5, line: expect.stringContaining("in use") });
-  });
-
-  test("fails no operation when a DataNode is killed by its printed pid, and restarts it", async () => {
-    await using fs = await client();
-    const workers = new Workers({ client: fs, count: 4 });
-    const performed = (more: number) => {
-      const goal = workers.operations + more;
-      return waitUntil(`${goal} operations have ended`, () => workers.operations >= goal);
-    };
-    await performed(20);
-    process.kill(Number(/kill -9 (\d+)/.exec(program.stdout)?.[1]), "SIGKILL");
-    await program.said(/DataNode 3 exited \(SIGKILL\); restarting it/);
-    await performed(40);
-    await workers.stop();
-    expect(workers.failures).toEqual([]);
-    await program.said(/DataNode 3 is back/);
-    await waitUntil("it votes again", async () => (await fs.put("files/a", "x")).acknowledged.includes(3));
   });
 
   test("restarts a killed SuperNode", async () => {
@@ -215,6 +190,7 @@ describe("quorumfs-local refuses", () => {
   });
 
   test("the data of a cluster of a different size", async () => {
+    await mkdir(pathOf("main", "datanode-3"));
     expect(await refusal(...oneNode("main"))).toEqual({ code: 2, line: expect.stringContaining("--nodes 3") });
   });
 
