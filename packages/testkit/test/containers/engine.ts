@@ -52,14 +52,15 @@ export class Engine {
     const release = join(this.directory, "release");
     if (build !== undefined || !existsSync(join(release, "SHA256SUMS"))) {
       const node = realBase ? "" : join(realpathSync(pathOf(`node@${imageNode}`) ?? ""), "../..");
-      // The certificates for downloads slow down every start of Node.js in the image.
+      // The certificates for downloads slow down every start of Node.js in the image, and npm's files its build.
       const mayDownload = build !== undefined || kept !== undefined;
       const makeBase = realBase
         ? `docker load --input '${realBase}'`
-        : `${mayDownload ? "" : "NODE_EXTRA_CA_CERTS= "}bash '${baseScript}' '${debianRoot}' '${node}' ${baseImage}`;
+        : `bash '${baseScript}' '${debianRoot}' '${node}' ${baseImage} ${mayDownload ? "npm" : ""}`;
+      // No later build would use the layers that podman otherwise stores after each step.
       const makeRelease = `
         rm -rf '${release}'
-        node scripts/release.mjs --only image '${release}'
+        BUILDAH_LAYERS=false node scripts/release.mjs --only image '${release}'
         docker tag quorumfs:${version} quorumfs`;
       const script = `docker image inspect ${baseImage} &> /dev/null || ${makeBase}\n${build ?? makeRelease}`;
       await new Job("bash", [sandbox, this.directory, "online", ...bash, script], { env, cwd: clone }).succeed();
@@ -67,7 +68,7 @@ export class Engine {
     this.#sandbox = new Job("bash", [sandbox, this.directory, "offline", "sh", "-c", "echo ready; cat"], { env });
     await this.#sandbox.said(/^ready$/m);
     this.#pid = firstChildOf(firstChildOf(String(this.#sandbox.pid)));
-    await this.clear();
+    if (kept !== undefined) await this.clear();
   }
 
   /** Starts a script, which stops at its first failing command. */
@@ -86,18 +87,25 @@ export class Engine {
   /** Waits until a container's health check passes. @throws with its log if it ends first, or takes eight minutes */
   async healthy(container: string): Promise<void> {
     await this.run(`
-      until state=$(docker inspect --format '{{.State.Status}} {{.State.Health.Status}}' ${container}); [ "$state" = "running healthy" ]; do
+      while sleep 3; do
+        # Podman leaves it to systemd to run health checks.
+        ! command -v podman || podman healthcheck run ${container} || true
+        state=$(docker inspect --format '{{.State.Status}} {{.State.Health.Status}}' ${container})
+        [ "$state" != "running healthy" ] || break
         [[ $state = running* && $SECONDS -lt 480 ]] || { docker logs ${container}; echo "$state" >&2; exit 1; }
-        sleep 1
       done`);
   }
 
   /** Removes all containers and volumes. */
   async clear(): Promise<void> {
     await this.run(`
-      docker ps --quiet | xargs -r docker kill || true
-      docker ps --all --quiet | xargs -r docker rm --force
-      docker volume ls --quiet | xargs -r docker volume rm --force`);
+      if command -v podman; then
+        podman rm --all --force --time 0
+        podman volume rm --all --force
+      else
+        docker ps --all --quiet | xargs -r docker rm --force
+        docker volume ls --quiet | xargs -r docker volume rm --force
+      fi`);
   }
 
   async close(): Promise<void> {

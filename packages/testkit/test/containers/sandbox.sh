@@ -110,10 +110,6 @@ END
   chmod +x "$directory/bin/docker"
   if [ "$network" = offline ]; then
     podman system service --time=0 "$DOCKER_HOST" &> "$directory/engine.log" < /dev/null &
-    # Podman leaves it to systemd to run health checks.
-    while sleep 3; do
-      podman ps --quiet --filter health=starting --filter health=unhealthy | xargs -r -n 1 podman healthcheck run || true
-    done &> /dev/null < /dev/null &
   fi
 else
   echo '{}' > "$directory/daemon.json"

@@ -65,9 +65,9 @@ describeWithEngine("in containers", (engine) => {
     await expectCleanLog();
   });
 
-  test("our command works on a directory of root's, also in a new container; another user is told what to chown", async () => {
-    const args = `${withKey} --volume "$PWD/roots:/var/lib/quorumfs" quorumfs`;
-    await engine.run("mkdir -m 755 roots");
+  test("our command works on a directory of root's; after a chown, another user, port and container's SDK do too", async () => {
+    const args = `--network app ${withKey} --volume "$PWD/roots:/var/lib/quorumfs" quorumfs --port 6000`;
+    await engine.run("mkdir -m 755 roots; docker network inspect app || docker network create app");
     const refusal = { code: 2, stderr: expect.stringContaining("chown -R 12345:12345") };
     expect(await engine.spawn(`docker run --rm --user 12345:12345 ${args}`).finish()).toMatchObject(refusal);
     await start(args);
@@ -75,24 +75,17 @@ describeWithEngine("in containers", (engine) => {
     await remove();
     expect(await engine.spawn(`docker run --rm --user 12345:12345 ${args}`).finish()).toMatchObject(refusal);
     await engine.run("chown -R 12345:12345 roots");
-    await start(`--user 12345:12345 ${args}`);
+    await start(`--user 12345:12345 ${args} --no-one-process`);
     expect(await engine.run(s3(appKey, object))).toBe("hello");
     await expectCleanLog();
-  });
 
-  test("any user can use a new volume, another container the SDK, and the health check another port", async () => {
-    await engine.run("docker network inspect app || docker network create app");
-    await start(
-      `--user 12345 --network app ${withKey} --volume data:/var/lib/quorumfs quorumfs --port 6000 --no-one-process`,
-    );
-    await engine.run(s3(appKey, object, "-X PUT -d hello"));
     const read = "quorumfs login -q store:6000; quorumfs cat uploads/a";
     expect(await engine.run(`docker run --rm --network app ${withKey} quorumfs sh -ec '${read}'`)).toContain("hello");
-    const healthcheck = "docker exec store /opt/quorumfs/deploy/docker/healthcheck.sh";
-    await engine.run(
-      `docker exec store sh -c 'kill -STOP $(grep -la "quorumfs-[d]atanode" /proc/[0-9]*/cmdline | cut -d / -f 3)'`,
-    );
-    expect(await engine.run(`while ${healthcheck}; do sleep 1; done`)).toContain('"waiting"');
+    // The health check fails once the DataNode stands still.
+    const script = `
+          kill -STOP $(grep -la "quorumfs-[d]atanode" /proc/[0-9]*/cmdline | cut -d / -f 3)
+          while /opt/quorumfs/deploy/docker/healthcheck.sh; do sleep 1; done`;
+    expect(await engine.run("docker exec --interactive store sh -e", script)).toContain('"waiting"');
   });
 
   test("--disks takes new disks of root's, one of them at the image's path, and a new container finds the data", async () => {
@@ -106,8 +99,8 @@ describeWithEngine("in containers", (engine) => {
     await expectCleanLog();
   });
 
-  test("at a memory limit of 256 MiB, four parallel uploads or appends of 16 MiB kill no process", async () => {
-    await start(`--memory 256m --memory-swap 256m ${withKey} quorumfs`);
+  test("any user can use a new volume, and at 256 MiB, four parallel uploads or appends of 16 MiB kill no process", async () => {
+    await start(`--user 12345 --memory 256m --memory-swap 256m ${withKey} --volume data:/var/lib/quorumfs quorumfs`);
     await engine.run("head -c 16M /dev/urandom > large");
     for (const flags of ["-T large", `-T large -H x-amz-write-offset-bytes:${16 * 2 ** 20}`])
       await Promise.all([1, 2, 3, 4].map((number) => engine.run(s3(appKey, `${object}${number}`, flags))));
@@ -164,7 +157,7 @@ describeWithEngine("in containers", (engine) => {
       // With the host's network, podman runs the check in that of its caller.
       const healthcheck = `nsenter --net=/run/netns/m${machine} podman healthcheck run m${machine}-quorumfs-1`;
       await engine.run(
-        `until ${healthcheck}; do [ $SECONDS -lt 480 ] || { docker logs m${machine}-quorumfs-1; exit 1; }; sleep 2; done`,
+        `until ${healthcheck}; do [ $SECONDS -lt 480 ] || { docker logs m${machine}-quorumfs-1; exit 1; }; sleep 4; done`,
       );
     }
     const on = (machine: number, script: string) =>
