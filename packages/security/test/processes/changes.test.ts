@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { cp, mkdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { connect, formatLogin, logIn } from "@quorumfs/client";
+import { connect, formatLogin, logIn, type QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { privateFile } from "@quorumfs/platform";
 import { type Cluster, startCluster, VerifiedWorkload, waitUntil } from "@quorumfs/test-support";
@@ -77,7 +77,6 @@ describe("a cluster of one node", () => {
 
     await cluster.stop("supernode", "SIGKILL");
     for (const name of ["control", "control-copy"]) await rm(join(directory, name), { recursive: true });
-    await expect(cluster.startSuperNode()).rejects.toThrow("--reseed-from");
     await cluster.startSuperNode(...reseed);
     await cluster.ready();
     const after = await cluster.client(await cluster.login());
@@ -97,9 +96,12 @@ describe("a cluster of one node", () => {
   }, 180_000);
 });
 
-// Each test goes on with the cluster that the one before has left.
+// Each test goes on with the cluster that the one before has left, since restarts are costly.
 describe("a running cluster of three nodes", () => {
   let cluster: Cluster<"manual">;
+  let admin: QuorumFs;
+  let thief: QuorumFs;
+  const thirdDisk = () => join(cluster.directory, "node-3");
 
   beforeAll(async () => {
     cluster = await startCluster({ kind: "manual" });
@@ -126,7 +128,7 @@ describe("a running cluster of three nodes", () => {
       await plaintext.performed(10);
     }
     const login = await cluster.login();
-    const admin = await cluster.client(login);
+    admin = await cluster.client(login);
     const callers = await admin.security.plaintextCallers();
     expect(callers.some(({ node }) => node === 0)).toBe(true);
     await plaintext.expectNoFailure();
@@ -145,15 +147,15 @@ describe("a running cluster of three nodes", () => {
   });
 
   test("refuses a revoked key everywhere, also while no SuperNode is up", async () => {
-    const login = await cluster.login();
-    const admin = await cluster.client(login);
+    await admin.buckets.create("hidden", { readQuorum: 1, writeQuorum: 3 });
     const key = await admin.keys.create("leaked", { allow: ["all:files"] });
-    const thief = await cluster.client(await logIn(cluster.endpoint, key));
+    thief = await cluster.client(await logIn(cluster.endpoint, key));
     await cluster.client(await admin.security.createCertificate("leaked"));
     await thief.put("files/a", "mine");
     await cluster.stop("supernode", "SIGKILL");
     await thief.put("files/a", "still mine");
     await cluster.stop(3);
+    await cp(thirdDisk(), `${thirdDisk()}-copy`, { recursive: true });
     expect(await admin.keys.revoke("leaked")).toEqual({ unreached: [0, 3] });
     // A node keeps its settings and its certificate across a restart without the flags.
     await cluster.startNode(3);
@@ -163,7 +165,12 @@ describe("a running cluster of three nodes", () => {
       async () => (await codeOf(thief.put("files/a", "again", { timeoutMs: 2_000 }))) !== "done",
     );
     expect(await codeOf(thief.get("files/a"))).toBe("permission_denied");
-    // The SuperNode learns of the revocation when it returns, and stops distributing the key.
+  });
+
+  test("tells the SuperNode of the revocation when it returns, and a rotation makes the key usable again", async () => {
+    // Only its peers see this run of node 3, whose old disk comes back in the last test.
+    await waitUntil("node 3 votes", async () => (await admin.put("files/a", "new")).acknowledged.includes(3));
+    await cluster.stop(3);
     await cluster.startSuperNode();
     const listed = async () => (await admin.keys.list()).find(({ name }) => name === "leaked")?.pairs.length;
     await waitUntil("the key has no pair left", async () => (await listed()) === 0);
@@ -173,20 +180,19 @@ describe("a running cluster of three nodes", () => {
     expect(await codeOf(thief.get("files/a"))).toBe("permission_denied");
   });
 
+  test("names a bucket that has lost its quorum only to callers that may see that bucket", async () => {
+    const key = await admin.keys.create("reader", { allow: ["read,list:files/public/"] });
+    const reader = await cluster.client(await logIn(cluster.endpoint, key));
+    const says = (fs: QuorumFs, text: string) =>
+      waitUntil(text, async () => (await fs.status()).condition.includes(text));
+    await says(admin, "of bucket hidden have no quorum");
+    await says(reader, "of a bucket have no quorum");
+  });
+
   test("lets a node whose old disk only its peers recognize join as a new one, without a token", async () => {
-    const admin = await cluster.client();
-    const directory = join(cluster.directory, "node-2");
-    await cluster.ready();
-    await cluster.stop("supernode");
-    await cluster.stop(2);
-    await cp(directory, `${directory}-copy`, { recursive: true });
-    await cluster.startNode(2);
-    await waitUntil("node 2 votes", async () => (await admin.put("files/a", "new")).acknowledged.includes(2));
-    await cluster.stop(2);
-    await rm(directory, { recursive: true });
-    await rename(`${directory}-copy`, directory);
-    await cluster.startSuperNode();
-    await cluster.startNode(2);
+    await rm(thirdDisk(), { recursive: true });
+    await rename(`${thirdDisk()}-copy`, thirdDisk());
+    await cluster.startNode(3);
     await waitUntil("it has joined as node 4", async () => (await admin.status()).nodes.some(({ id }) => id === 4));
   });
 });

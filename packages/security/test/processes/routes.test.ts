@@ -23,7 +23,7 @@ let certificateIds: ReadonlyMap<string, string>;
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await startCluster({ kind: "secure" });
+  cluster = await startCluster({ kind: "secure", nodes: 1 });
   login = await cluster.login();
   admin = await cluster.client(login);
   await admin.buckets.create("secret");
@@ -208,7 +208,7 @@ describe("every route of every service", () => {
   ])(
     "refuses a fake DataNode: %s",
     async (_what, whoOf) => {
-      const identity = { "quorumfs-cluster": login.clusterId, "quorumfs-node": "2", "quorumfs-incarnation": "1" };
+      const identity = { "quorumfs-cluster": login.clusterId, "quorumfs-node": "1", "quorumfs-incarnation": "1" };
       const matching =
         /ReplicaService|SyncService|KeepChunks|ExchangeCalls|Heartbeat|GetMemory|WatchAccessKeys|ControlVote|Relay|JoinGroup/;
       const forNodes = await callAllRoutes(await whoOf(), { identity, matching });
@@ -269,16 +269,6 @@ test.each(["key", "certificate"])("a revoked %s is refused on a bulk connection 
   } finally {
     caller.channel.close();
   }
-});
-
-// This test comes late, because it stops a DataNode.
-test("the status names a bucket that has lost its quorum only to callers that may see that bucket", async () => {
-  await admin.buckets.create("hidden", { readQuorum: 1, writeQuorum: 3 });
-  const client = await cluster.client(reader);
-  await cluster.stop(3);
-  await waitUntil("the cluster is no longer ready", async () => !(await admin.status()).ready);
-  expect((await admin.status()).condition).toContain("of bucket hidden have no quorum");
-  expect((await client.status()).condition).toContain("of a bucket have no quorum");
 });
 
 test("a key's open connections are closed when it expires, and it works again once it is extended", async () => {
