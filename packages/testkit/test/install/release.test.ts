@@ -1,4 +1,5 @@
 /** Tests `npm run release` and its archive. image.test.ts tests its image. */
+import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -20,9 +21,7 @@ const run = (script: string, cwd = repository, variables = {}) =>
     env: { ...process.env, INIT_CWD: cwd, NODE_OPTIONS: "", ...withoutRegistry, ...variables },
   });
 
-const isNodeShared = Object.entries(process.config.variables).some(
-  ([key, value]) => key.startsWith("node_shared") && value === true,
-);
+const isNodeShared = /node_shared\w*: true/.test(execFileSync("node", ["-p", "process.config"], { encoding: "utf8" }));
 const programs = ["helm", "curl", "jq", `node@${imageNode}`];
 const canRun = !isNodeShared && programs.every(isInstalled);
 
