@@ -1,4 +1,4 @@
-/** `quorumfs df` on real processes with default timers, compared with `du`. */
+/** `quorumfs df` with default timers, compared with `du`. */
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -16,7 +16,7 @@ const mebibyte = 2 ** 20;
 const contentOf = (mebibytes: number) => randomBytes(mebibytes * mebibyte);
 
 async function df(connectTo: () => Promise<QuorumFs>, ...args: string[]) {
-  const bench = new CliBench(await connectTo());
+  const bench = new CliBench(undefined);
   return bench.run(["df", ...args], { clock: systemClock(), connectTo }).finally(() => bench.close());
 }
 
@@ -76,8 +76,14 @@ async function writeHistory(fs: QuorumFs, bucket: string, unit = 1): Promise<voi
   });
 }
 
-test("on one machine, every byte has its line, also after a restart", async () => {
-  await using machine = await startCluster({ kind: "machine" });
+test("on an encrypted machine with a metadata directory, every byte has its line, also after a restart", async () => {
+  const scratch = await temporaryDirectory("quorumfs-test-");
+  await using _ = { [Symbol.asyncDispose]: () => scratch.remove() };
+  const [key, ssd] = ["key", "ssd"].map((name) => join(scratch.path, name));
+  writeFileSync(key, randomBytes(32).toString("hex"), { mode: 0o600 });
+  mkdirSync(ssd);
+  const environment = { QUORUMFS_ENCRYPT_WITH: key, QUORUMFS_METADATA_DIR: ssd };
+  await using machine = await startCluster({ kind: "machine", environment });
   const directory = join(machine.directory, "data");
   const fs = await machine.client();
   expect((await fs.checkup.space()).volumes).toMatchObject([{ parts: { uploads: 0, setAside: 0 } }]);
@@ -120,13 +126,13 @@ test("on one machine, every byte has its line, also after a restart", async () =
     expect(freedAt?.getTime()).toBeLessThan(Date.now() + 601_000);
     expect(uploadsExpireAt?.getTime()).toBeGreaterThan(deletedAtMs + 23 * 3_600_000);
   });
-  await expectSameAsDu(fs, directory);
+  await expectSameAsDu(fs, directory, ssd);
 
   await machine.restart();
   await expectBuckets(fs, expected);
   const { code, out } = await df(() => machine.client());
   expect(code).toBe(0);
-  expect(out).toContain(`: ${directory} (`);
+  for (const path of [directory, ssd]) expect(out.split("\n")[0]).toContain(` ${path}`);
   expect(out).toMatch(/^snapshots +8\S* MiB +quorumfs snapshot delete$/m);
   expect(out).toMatch(/^to be freed +3\S* MiB +waiting until \d{4}-/m);
   expect(out).toMatch(/^\(deleted bucket \d+\) +0 B/m);
@@ -134,14 +140,8 @@ test("on one machine, every byte has its line, also after a restart", async () =
   expect((await df(() => machine.client(), "absent")).err).toContain("absent");
 });
 
-test("in an encrypted cluster, copies and shards add up, and a silent node is named", async () => {
-  const scratch = await temporaryDirectory("quorumfs-test-");
-  await using _ = { [Symbol.asyncDispose]: () => scratch.remove() };
-  const [key, ssd, dataDir] = ["key", "ssd", "cluster"].map((name) => join(scratch.path, name));
-  writeFileSync(key, randomBytes(32).toString("hex"), { mode: 0o600 });
-  mkdirSync(ssd);
-  const dataNodeArgs = ["--encrypt-with", key, "--metadata-dir", ssd];
-  await using cluster = await startCluster({ kind: "processes", nodes: 4, replicas: 3, dataDir, dataNodeArgs });
+test("in a cluster, copies and shards add up, and a silent node is named", async () => {
+  await using cluster = await startCluster({ nodes: 4, replicas: 3, superNode: { partitions: 8 } });
   const fs = await cluster.client();
   await fs.buckets.create("copies", { versioning: "enabled" });
   await fs.buckets.create("coded", { versioning: "enabled", store: { scheme: "2+1", afterMs: 0 } });
@@ -149,9 +149,9 @@ test("in an encrypted cluster, copies and shards add up, and a silent node is na
   for (const bucket of ["copies", "coded"]) await writeHistory(fs, bucket, unit);
   const copies = { current: 6, versions: 12, snapshots: 18, uploads: 24 };
   await expectBuckets(fs, { copies, coded: { current: 3, versions: 6, snapshots: 9, uploads: 24 } }, unit);
-  await expectSameAsDu(fs, dataDir, ssd);
+  await expectSameAsDu(fs, cluster.dataDir);
 
-  await cluster.dataNode(4).kill();
+  await cluster.kill(4);
   const { code, out, err } = await df(() => cluster.client());
   expect([code, err]).toEqual([9, expect.stringContaining("DataNode 4: ")]);
   expect(out).toMatch(/^DataNodes 1, 2, 3 on [^]*^to be freed +0 B[^]*^No answer from DataNode 4/m);
