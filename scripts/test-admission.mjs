@@ -8,8 +8,8 @@ import { cpus } from "node:os";
 const filesMin = 2;
 /** Long enough for a file that has just started to show what it needs. */
 const sampleMs = 1500;
-const spareShareToAdd = 0.18;
-const spareShareToReplace = 0.04;
+const spareShareToAdd = 0.3;
+const spareShareToReplace = 0.08;
 
 /** Steps in the background give way at once, so their time is spare too. */
 function processorTimes() {

@@ -43,7 +43,7 @@ const imageNodeFlags = ["--external-memory-accounted-in-global-limit"];
 const unit = { workers: allCores, flags: [memoryLimit], nodeFlags: heapFlags };
 const clusters = { workers: 2, nodeFlags: heapFlags };
 const admission = ["--reporters=./scripts/test-admission.mjs", "--reporters=default"];
-const processes = { ...clusters, workers: 5, flags: admission };
+const processes = { ...clusters, workers: 4, flags: admission };
 // Unit tests fill the time in which clusters wait. These need no installed program, so they run during the installation.
 const inProcess = {
   ...clusters,
