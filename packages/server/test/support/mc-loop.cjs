@@ -1,7 +1,7 @@
 // Runs the image's `mc` many times in one process, because a start costs more than most commands. For each line of its
 // input, it takes the arguments from the file `arguments`, and writes the exit code to descriptor 3.
-const { readFileSync, writeSync } = require("node:fs");
-const { createInterface } = require("node:readline");
+const { readFileSync, writeSync } = process.getBuiltinModule("node:fs");
+const { createInterface } = process.getBuiltinModule("node:readline");
 
 void import("@quorumfs/connectors/mc").then(async ({ runMc }) => {
   for await (const _ of createInterface({ input: process.stdin })) {
