@@ -6,6 +6,7 @@ import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { buildOnce } from "@quorumfs/test-support";
+import { ChangeLogTrimmer } from "@quorumfs/test-support/datanode-internals";
 import { compatDirectory, patienceMs } from "./clone.js";
 import { contentsOf, laterNodes, makeLaterStore, replicate, resultOf, untilOnlyShards } from "./make-later-store.js";
 import { readExpected, unpackStore } from "./old-store.js";
@@ -26,6 +27,8 @@ let cluster: ServerCluster;
 
 beforeAll(async () => {
   buildOnce();
+  // The store's feed keeps its changes for a week, which has long passed. Its replication needs them.
+  jest.spyOn(ChangeLogTrimmer.prototype, "trim").mockResolvedValue();
   cluster = await ServerCluster.start({ directory, nodes: laterNodes });
 });
 

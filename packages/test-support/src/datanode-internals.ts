@@ -18,6 +18,7 @@ export { DurabilityCheck } from "../../datanode/src/serve/large-files/durability
 export { ReceiptCheck } from "../../datanode/src/serve/large-files/receipt-check.js";
 export { chunkKeyBytes } from "../../datanode/src/store/chunks/chunk-key.js";
 export { ReceiptIssuer } from "../../datanode/src/store/chunks/retention/receipt-issuer.js";
+export { ChangeLogTrimmer } from "../../datanode/src/store/feed/change-log-trimmer.js";
 export { receiptsIn } from "../../datanode/src/store/chunks/retention/receipt.js";
 export { LostRanges } from "../../datanode/src/damage/lost-ranges.js";
 export { recordKey } from "../../datanode/src/store/records/record-key.js";
