@@ -10,7 +10,7 @@ import { isSoak } from "@quorumfs/test-support/suite";
 import { all, lostFiles, noise, overwriteSector } from "../support/bad-sectors.js";
 
 const files = new Map(
-  Array.from({ length: 40 }, (_, index) => [
+  Array.from({ length: isSoak ? 120 : 40 }, (_, index) => [
     `files/${100 + index}`,
     noise(`${index}`, index % 40 < 39 ? 300 : 140_000),
   ]),

@@ -1,4 +1,6 @@
 /** Tests how crashed processes and lost responses appear to S3 clients. */
+import { createHash } from "node:crypto";
+import { Readable } from "node:stream";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import {
   CompleteMultipartUploadCommand,
@@ -10,7 +12,8 @@ import {
   type S3Client,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
-import { mebibyte, type Program, sample, sha256, waitUntil } from "@quorumfs/test-support";
+import { Upload } from "@aws-sdk/lib-storage";
+import { mebibyte, type Program, sample, samplePieces, sha256, waitUntil } from "@quorumfs/test-support";
 import { CuttingProxy } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
@@ -39,6 +42,33 @@ const get = async (Key: string, by = client) => {
 };
 
 describe("a crash", () => {
+  test("of a DataNode during a large upload does not stop or damage the upload", async () => {
+    const size = (isSoak ? 256 : 20) * mebibyte;
+    const hash = createHash("sha256");
+    let sent = 0;
+    let killed: Promise<void> | undefined;
+    function* content() {
+      for (const piece of samplePieces(size, 1)) {
+        hash.update(piece);
+        sent += piece.length;
+        if (sent >= 0.7 * size) killed ??= cluster.kill(2);
+        yield piece;
+      }
+    }
+    const params = { Bucket, Key: "large", Body: Readable.from(content()) };
+    const upload = new Upload({ client: first, params, partSize: 5 * mebibyte, queueSize: 2 });
+    await upload.done();
+    await killed;
+    expect(cluster.nodes[1].running).toBe(false);
+    const { Body, ContentLength } = await first.send(new GetObjectCommand({ Bucket, Key: "large" }));
+    expect(ContentLength).toBe(size);
+    const found = createHash("sha256");
+    for await (const piece of Body as Readable) found.update(piece as Buffer);
+    expect(found.digest("hex")).toBe(hash.digest("hex"));
+    await client.send(new DeleteObjectCommand({ Bucket, Key: "large" }));
+    await cluster.restart(2);
+  });
+
   test("of a gateway during an upload lets another gateway finish it", async () => {
     const target = { Bucket, Key: "taken-over" };
     const { UploadId } = await first.send(new CreateMultipartUploadCommand({ ...target, ContentType: "text/x-tale" }));
@@ -82,6 +112,28 @@ describe("two gateways, one of them with two processes", () => {
       expect(outcomes.filter((outcome) => outcome === "PreconditionFailed")).toHaveLength(63);
       expect((await get(Key, second)).toString()).toBe(String(winners[0]));
     }
+  });
+
+  test("no concurrent `If-Match` increment is lost", async () => {
+    const incrementsEach = isSoak ? 16 : 4;
+    await put("counter", "0");
+    const increment = async (by: S3Client): Promise<void> => {
+      for (;;) {
+        const { Body, ETag } = await by.send(new GetObjectCommand({ Bucket, Key: "counter" }));
+        const next = String(Number(await Body?.transformToString()) + 1);
+        const status = await put("counter", next, { IfMatch: ETag }, by).then(
+          () => 200,
+          ({ $metadata }: { $metadata?: { httpStatusCode?: number } }) => $metadata?.httpStatusCode,
+        );
+        if (status === 200) return;
+        expect([409, 412]).toContain(status);
+      }
+    };
+    const work = async (by: S3Client) => {
+      for (let count = 0; count < incrementsEach; count += 1) await increment(by);
+    };
+    await Promise.all([work(client), work(second), work(client), work(second)]);
+    expect((await get("counter", second)).toString()).toBe(String(4 * incrementsEach));
   });
 
   test("a write through one gateway is immediately visible through the other", async () => {

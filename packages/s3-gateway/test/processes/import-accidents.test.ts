@@ -140,7 +140,7 @@ describeWith("minio", "mc")("an import whose source has had an accident", () => 
     expect(keys).not.toContain("reader");
   });
 
-  test("a later run stops too, also with a ledger of 0.3.0, which has no deployment id", async () => {
+  test("another MinIO stops the import, also with a ledger of 0.3.0, which has no deployment id", async () => {
     await restore("empty");
     await expectStop(/is another MinIO/, ["--accept-losses", "100"]);
 

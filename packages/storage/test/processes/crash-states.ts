@@ -1,6 +1,5 @@
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { expect } from "@jest/globals";
@@ -35,7 +34,7 @@ export async function crashStates(options: {
     const pid = Number(/^pid (\d+)$/m.exec(output)[1]);
     const copy = join(options.into, `crash-${copies.length + 1}`);
     try {
-      cpSync(options.directory, copy, { recursive: true });
+      execFileSync("cp", ["-a", "--sparse=always", options.directory, copy]);
     } finally {
       process.kill(pid, "SIGCONT");
     }

@@ -27,7 +27,9 @@ const keyLine = (name) => `${name}:${randomBytes(32).toString("base64")}\n`;
 const environment = { QUORUMFS_KMS_SECRET_KEY: keyLine("main") + keyLine("second") };
 /** Within a record, at its limit, in one chunk, and in two. */
 const sizes = [1, 3000, 128 * 1024, 200_000, ...(isSoak ? [5_000_000] : [])];
+// Node.js has no name for EDQUOT, which is 122.
 const refusals = {
+  quota: /quota|EDQUOT|error -122/i,
   disk: /full|ENOSPC/i,
   rights: /AccessDenied|permission_denied|EACCES/,
   keys: /no key service|no named keys|EACCES/,
@@ -175,7 +177,7 @@ async function openBucket(Bucket, kind, user) {
   }
 
   // One for each way to delete when there is no room for more.
-  if (isSoak) await Promise.all(Object.keys(ways).map(addFile));
+  await Promise.all(Object.keys(ways).map(addFile));
   return { ...opened, perform, play, expectRefused };
 }
 
@@ -240,6 +242,15 @@ testWithMount.each(someKinds())("each way refuses a key that may only read (%s)"
   await bucket.expectRefused(changes, "rights");
 });
 
+testWithMount.each(someKinds())("at the quota, each way refuses content, and still deletes (%s)", async (kind) => {
+  const name = `${kind}-capped`;
+  await using bucket = await openBucket(name, kind, "limited");
+  await admin.buckets.setSettings(name, { quotaBytes: 1 });
+  await waitUntil("it is reached", async () => (await admin.buckets.info(name)).full);
+  await bucket.expectRefused(["write", "append", "rename"], "quota");
+  await bucket.play(["delete"]);
+});
+
 testWithMount("auto-encryption outlasts a leader without keys, until a command ends it", async () => {
   const { QUORUMFS_KMS_SECRET_KEY } = environment;
   const bench = new CliBench(admin);
@@ -278,7 +289,7 @@ testWithMount("auto-encryption outlasts a leader without keys, until a command e
   if (isSoak) await machine.restart();
 });
 
-// In CI, full-volume.test.ts fills a real disk.
+// The quota is the other reason to refuse content, and full-volume.test.ts fills a real disk.
 if (isSoak)
   testWithMount.each(someKinds())("on a full disk, each way refuses content, and still deletes (%s)", async (kind) => {
     const isFull = async () => (await admin.nodes())[0].load.full;
