@@ -38,7 +38,7 @@ const computing = {
   flags: [memoryLimit],
   nodeFlags: [...heapFlags, "--single-threaded-gc"],
 };
-// Each simulated DataNode allocates megabytes outside the heap. Without this, every 64 MiB of them cause a full collection.
+// Each DataNode in a worker allocates megabytes outside the heap. Without this, every 64 MiB of them cause a full collection.
 const imageNodeFlags = ["--external-memory-accounted-in-global-limit"];
 const unit = { workers: allCores, flags: [memoryLimit], nodeFlags: heapFlags };
 const clusters = { workers: 2, nodeFlags: heapFlags };

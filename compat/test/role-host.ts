@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import { systemClock } from "@quorumfs/platform";
 import { startInProcess } from "@quorumfs/service/process";
-import { roles } from "./host-roles.mjs";
+import { roles } from "./roles.mjs";
 
 export interface Server {
   readonly address: string;
