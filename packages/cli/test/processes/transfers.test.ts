@@ -90,7 +90,6 @@ test("a failed condition, a missing file and a bad name have distinct exit codes
 
 describe("large files", () => {
   const content = sample(4 * mebibyte + 12_345, seed);
-  let resumedFile: { name: string; large: Uint8Array };
 
   test(`can be uploaded from standard input and read in a range across chunks (seed ${seed})`, async () => {
     await writeFile(at("in"), content);
@@ -139,17 +138,17 @@ describe("large files", () => {
       expect(JSON.parse(resumed.stdout)).toMatchObject([{ etag: sha256(large), resumedBytes: expect.any(Number) }]);
       expect(same((await client.get(`files/killed-${bytes}`)).content, large)).toBe("same");
       expect(await readdir(at("state/quorumfs/uploads"))).toEqual([]);
-      resumedFile = { name: `files/killed-${bytes}`, large };
       return;
     }
   }, 300_000);
 
   test("a get interrupted by a signal leaves no temporary file", async () => {
-    const { name: source, large } = resumedFile;
+    const large = sample(64 * mebibyte, seed + 2);
+    await client.put("files/interrupted", large);
     const directory = at("downloads");
     await mkdir(directory);
     const target = join(directory, "out");
-    await using program = new Program(binary("client"), ["get", source, target], environment);
+    await using program = new Program(binary("client"), ["get", "files/interrupted", target], environment);
     let ended = false;
     void program.ended.then(() => (ended = true));
     await waitUntil("the download has started or ended", () => ended || readdirSync(directory).length > 0);
