@@ -8,6 +8,7 @@ import { openContentFiles, openLmdbDisk } from "@quorumfs/storage";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { cachedBytes, testCache } from "@quorumfs/test-support/page-cache";
 import { testKeys } from "@quorumfs/test-support/test-keys";
+import { waitUntil } from "@quorumfs/test-support/wait-until";
 import { ChunkStore } from "../../../src/store/chunks/chunk-store.js";
 import { bytesOf, contentOf, keyOf, never, owner, range } from "./fixture.js";
 
@@ -66,15 +67,6 @@ async function put(store: ChunkStore, upload: number, index: number, bytes: Uint
   await write.commit();
 }
 
-/** Waits for timer-driven work on a real disk. */
-async function until(what: string, condition: () => boolean): Promise<void> {
-  for (let attempt = 0; attempt < 2000; attempt += 1) {
-    if (condition()) return;
-    await clock.advance(1000);
-  }
-  throw new Error(`never: ${what}`);
-}
-
 test("an encrypted store that has lost its records adopts its copies and shards", async () => {
   const bytes = bytesOf(1, 65_536);
   const shardKey = { ...keyOf(2, 0), shard: { data: 2, parity: 1, number: 2 } };
@@ -127,7 +119,11 @@ test("chunks on a real disk survive a restart, and are deleted when overwritten"
   await second.keep(owner, { counter: 1, node: 1, incarnation: 1 }, [range(1, 0, 60)]);
   await put(second, 2, 0, bytesOf(99, 100));
   await second.keep(owner, { counter: 2, node: 1, incarnation: 1 }, [range(2, 0, 1)]);
-  await until("the old version went", () => second.usage().chunks === 1 && filesOnDisk().length === 1);
+  // The deletion waits for a timer, and then for the real disk.
+  await waitUntil("the old version is deleted", async () => {
+    await clock.advance(60_000);
+    return second.usage().chunks === 1 && filesOnDisk().length === 1;
+  });
 
   const third = await open();
   expect(third.usage()).toEqual({ chunks: 1, bytes: 100, reclaimableBytes: 0, uploadingBytes: 0 });
