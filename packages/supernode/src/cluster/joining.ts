@@ -91,15 +91,21 @@ function isAtAddressOf(member: Member, other: Member): boolean {
 }
 
 /**
- * The member that has sent a Join, with its own store and certificate. Only such a Join can prove that the SuperNode's
- * store is an old copy. That of a lost node cannot: it may know a history that a recovery has given up.
+ * The member that has sent a Join, with its own store, and with its own certificate or a new one. Only such a Join can
+ * prove that the SuperNode's store is an old copy. That of a lost node cannot: it may know a history that a recovery
+ * has given up.
  */
 export function senderOf(view: JoinView, request: JoinRequest, certificateId: string): Member | undefined {
   const member = view.members.find(({ id, storeId }) =>
     storeId.length > 0 ? sameBytes(storeId, request.storeId) : id === request.nodeId,
   );
   if (!member || member.role === "lost" || request.clusterId !== view.clusterId) return undefined;
-  return member.certificateId === "" || member.certificateId === certificateId ? member : undefined;
+  if (member.certificateId === "" || member.certificateId === certificateId) return member;
+  // An old copy does not know a certificate that the node has got since, as all do when the authority is renewed.
+  const isUnknown =
+    view.members.every((other) => other.certificateId !== certificateId) &&
+    view.formers.every((former) => former.lostCertificateId !== certificateId);
+  return isUnknown && certificateId !== "" && member.storeId.length > 0 ? member : undefined;
 }
 
 function checkRequest(request: JoinRequest): void {

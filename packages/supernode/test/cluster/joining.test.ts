@@ -1,7 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
 import { nodeId } from "@quorumfs/core";
 import { JoinRequest } from "@quorumfs/proto";
-import { admit, type JoinView } from "../../src/cluster/joining.js";
+import { admit, type JoinView, senderOf } from "../../src/cluster/joining.js";
 import type { FormerNode, Member } from "../../src/cluster/member.js";
 import { silencesFor, whyTaken } from "../../src/membership/copies.js";
 import type { Health } from "../../src/membership/membership.js";
@@ -82,6 +82,20 @@ describe("join", () => {
     for (const known of [view([member(1, { certificateId: "n1", role: "lost" })]), view([], { formers })]) {
       expect(() => admit(known, request({}), "n1")).toThrow("node 1, which was declared lost");
     }
+  });
+
+  test.each([
+    ["its own certificate", true, 1, "n1"],
+    ["a certificate that it has got since the copy", true, 1, "new"],
+    ["no certificate", false, 1, ""],
+    ["another member's certificate", false, 1, "n2"],
+    ["a lost node's certificate", false, 1, "n3"],
+    ["a new certificate and a store that the cluster has never seen", false, 2, "new"],
+  ])("a Join with %s counts as a member's: %s", (_what, isBelieved, id, certificate) => {
+    const members = [member(1, { certificateId: "n1" }), member(2, { certificateId: "n2", storeId: new Uint8Array() })];
+    const formers = [{ id: nodeId(3), storeId: store(3), leftAtMs: 0, lostCertificateId: "n3" }];
+    const join = request({ nodeId: id, storeId: store(id), clusterId: "c1" });
+    expect(senderOf(view(members, { formers }), join, certificate)?.id).toBe(isBelieved ? id : undefined);
   });
 
   test("a node gets the number that it asks for if that number is free or already its own", () => {
