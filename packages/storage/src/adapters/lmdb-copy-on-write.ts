@@ -24,8 +24,7 @@ export function bytesOfRows(writes: Writes): number {
 }
 
 /**
- * Refuses a transaction that will not fit. When lmdb-js fails to write a page, its message can overrun its buffer,
- * which later aborts the process.
+ * Refuses a transaction that will not fit, because a failed one stops the store until it is restarted.
  *
  * @param file.hasHoles then it needs new blocks on any file system
  * @param options.areAdjacent whether the rows are known to share their pages

@@ -194,7 +194,7 @@ function* withJournalId(writes: Iterable<PlacedWrite>, id: Uint8Array | undefine
 
 async function writeStore(directory: string, writes: Iterable<LmdbWrite>, keys: DataKeys | undefined): Promise<void> {
   mkdirSync(directory, { recursive: true });
-  // lmdb-js may crash the process if it cannot create its file, or write a page.
+  // lmdb-js may crash the process if it cannot create its file.
   const requireRoom = (bytes: number): void => {
     if (!hasRoom(directory, bytes + emptyStoreBytesMax)) throw new Error("its volume is too full");
   };

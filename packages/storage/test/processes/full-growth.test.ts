@@ -1,5 +1,7 @@
 /** Writes that need more blocks than another program has left on the volume. */
+import { spawnSync } from "node:child_process";
 import { rmSync, statSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { join } from "node:path";
 import { expect } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
@@ -68,4 +70,29 @@ testOnVolume("a store with holes waits until there is room for the page of each 
   await store.write([4001]);
   await store.restart();
   expect(store.count()).toBe(7499);
+});
+
+// Before 3.5.9, the message of a failed write overran its buffer. Another program can fill the volume after our checks.
+testOnVolume("lmdb-js survives writes that find no room", () => {
+  const lmdb = createRequire(import.meta.url).resolve("lmdb");
+  const script = `
+    const tables = require(${JSON.stringify(lmdb)}).open({ path: "store", overlappingSync: false, eventTurnBatching: false });
+    (async () => {
+      for (let key = 0; key < 10; key += 1) await tables.put(key, Buffer.alloc(120_000));
+      await fs.promises.writeFile("other", Buffer.alloc(5_000_000)).catch(() => {});
+      const reasons = [];
+      for (let round = 0; round < 400; round += 1) {
+        const value = Buffer.alloc(round % 2 === 0 ? 100 : 120_000);
+        await tables.put(10, value).catch((error) => error.commitError.catch((cause) => reasons.push(cause)));
+      }
+      console.log(reasons.at(-1).message);
+    })();`;
+  const volume = smallVolume({ bytes: 4 * 2 ** 20 });
+  const { stdout, signal } = spawnSync(process.execPath, ["--eval", script], {
+    cwd: volume.path,
+    encoding: "utf8",
+    timeout: 120_000,
+  });
+  volume.remove();
+  expect({ stdout, signal }).toEqual({ stdout: expect.stringContaining("No space left"), signal: null });
 });
