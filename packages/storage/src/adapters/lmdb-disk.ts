@@ -35,7 +35,6 @@ import { bytesOfRows, transactionBytesMin } from "./lmdb-copy-on-write.js";
 import { type DamageOptions, isDamage, type LmdbWrite, type Tables } from "./lmdb-tables.js";
 import { openTables } from "./open-tables.js";
 import { resumeRebuild, resumeRebuildInPlace } from "./rebuild-store.js";
-import { requireSharedMappings } from "./shared-mappings.js";
 import { syncDirectory } from "./sync-directory.js";
 
 /** LMDB's limit with pages of 4 KiB. */
@@ -102,7 +101,6 @@ export function openLmdbDisk(options: LmdbDiskOptions): Disk & Rewritable {
   };
   try {
     const { keys, log, rowChecks, reads, onRead } = options;
-    requireSharedMappings(directory);
     resumeRebuild(directory);
     tables = openTables({ directory, keys, log, rowChecks, onDamage, reads, onRead });
     resumeRebuildInPlace(directory, tables);

@@ -6,8 +6,7 @@ const pageBytesMin = 256;
 const pageBytesMax = 64 * 1024;
 
 /**
- * Checks that a file has a valid LMDB header, because lmdb-js crashes the process otherwise. A missing or empty file
- * passes.
+ * Checks that a file has a valid LMDB header, before anything relies on its page size. A missing or empty file passes.
  *
  * @throws QuorumError `corrupt`
  */

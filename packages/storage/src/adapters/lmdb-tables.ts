@@ -20,6 +20,7 @@ import { bytesOfRows, checkRoomToOverwrite, transactionBytesMin, withSafeLockTab
 import { checkLmdbHeader } from "./lmdb-header.js";
 import { loadLmdb } from "./lmdb-library.js";
 import { checkLmdbTrees, fetchedFile, markDamaged, type ReadOptions } from "./lmdb-page-file.js";
+import { explainOpenFailure } from "./shared-mappings.js";
 import { syncDirectory } from "./sync-directory.js";
 
 /**
@@ -30,7 +31,7 @@ const tablesMax = 64;
 
 /**
  * The least address space that the map takes. lmdb-js grows it as needed. A map for the largest store would not fit
- * under `ulimit -v` or into 39 bits, and lmdb-js crashes if it cannot map.
+ * under `ulimit -v` or into 39 bits.
  */
 const mapBytesMin = 16 * 2 ** 20;
 
@@ -305,18 +306,22 @@ export class LmdbTables implements Tables {
 }
 
 function openRoot(directory: string): RootDatabase<Uint8Array, Uint8Array> {
-  return loadLmdb().open<Uint8Array, Uint8Array>({
-    path: directory,
-    noSubdir: false,
-    maxDbs: tablesMax,
-    encoding: "binary",
-    keyEncoding: "binary",
-    overlappingSync: false,
-    eventTurnBatching: false,
-    ...randomAccess,
-    mapSize: mapBytesMin,
-    pageSize: newPageBytes,
-  });
+  try {
+    return loadLmdb().open<Uint8Array, Uint8Array>({
+      path: directory,
+      noSubdir: false,
+      maxDbs: tablesMax,
+      encoding: "binary",
+      keyEncoding: "binary",
+      overlappingSync: false,
+      eventTurnBatching: false,
+      ...randomAccess,
+      mapSize: mapBytesMin,
+      pageSize: newPageBytes,
+    });
+  } catch (error) {
+    throw explainOpenFailure(directory, error);
+  }
 }
 
 // From lmdb.h: page missing or of the wrong kind, invalid meta page, version mismatch, incompatible table, and
