@@ -6,7 +6,7 @@
  * pages, calls fdatasync, and writes the meta page through an O_DSYNC descriptor before a batch's promise resolves, and
  * any error rejects it.
  */
-import { close, closeSync, fstatSync, openSync, renameSync } from "node:fs";
+import { close, closeSync, fstatSync, openSync, renameSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { assert, type Log, noop, QuorumError, type Table } from "@quorumfs/core";
 import type { Database, RootDatabase } from "lmdb";
@@ -31,7 +31,7 @@ const tablesMax = 64;
 
 /**
  * The least address space that the map takes. lmdb-js grows it as needed. A map for the largest store would not fit
- * under `ulimit -v` or into 39 bits.
+ * under `ulimit -v` or into 39 bits, and lmdb-js crashes if it cannot grow the map.
  */
 const mapBytesMin = 16 * 2 ** 20;
 
@@ -306,6 +306,9 @@ export class LmdbTables implements Tables {
 }
 
 function openRoot(directory: string): RootDatabase<Uint8Array, Uint8Array> {
+  const path = join(directory, "data.mdb");
+  const isEmpty = () => !statSync(path, { throwIfNoEntry: false })?.size;
+  const isNew = isEmpty();
   try {
     return loadLmdb().open<Uint8Array, Uint8Array>({
       path: directory,
@@ -320,6 +323,8 @@ function openRoot(directory: string): RootDatabase<Uint8Array, Uint8Array> {
       pageSize: newPageBytes,
     });
   } catch (error) {
+    // A full volume can leave half a header, which the next start would take for damage.
+    if (isNew && !isEmpty()) truncateSync(path);
     throw explainOpenFailure(directory, error);
   }
 }

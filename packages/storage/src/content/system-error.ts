@@ -21,7 +21,10 @@ export function exhaustionOf(error: unknown): QuorumError | undefined {
   return new QuorumError({ code: "resource_exhausted", message: `${what} (${code})`, cause: error });
 }
 
-/** Whether the disk or the file system could not read a sector. The last two are failed checksums, on ext4 and XFS. */
+/**
+ * Whether the disk or the file system could not read a sector. The last two are failed checksums, on ext4 and XFS.
+ * LMDB's numeric EIO does not count, because it also stands for a short write to a full volume.
+ */
 export function isUnreadable(error: unknown): boolean {
   const errno = typeof error === "object" && error !== null && "errno" in error ? error.errno : undefined;
   return systemCodeOf(error) === "EIO" || errno === -badMessageErrno || errno === -uncleanErrno;

@@ -25,8 +25,9 @@ function storeOnVolume() {
     count: () => disk.table("rows").count(),
     write: (indexes: readonly number[], value?: Buffer) =>
       disk.commit(indexes.map((index) => ({ table: disk.table("rows"), key: keyOf(index), value }))),
-    async restart(settleMs = 10) {
+    async restart(settleMs = 10, whileClosed = () => {}) {
       await disk.close();
+      whileClosed();
       disk = openLmdbDisk({ directory, log, settleMs });
     },
     leaveFree: (bytes: number) => writeFileSync(other, Buffer.alloc(volumeSpace(directory).freeBytes - bytes)),
@@ -70,6 +71,19 @@ testOnVolume("a store with holes waits until there is room for the page of each 
   await store.write([4001]);
   await store.restart();
   expect(store.count()).toBe(7499);
+});
+
+testOnVolume("a store whose creation ran out of room is created once there is room", async () => {
+  await using store = storeOnVolume();
+  const creating = store.restart(10, () => {
+    for (const name of ["data.mdb", "journal-0", "journal-1"]) rmSync(join(store.directory, name));
+    // Enough for the directory's lock, and for one of LMDB's two header pages.
+    store.leaveFree(2 * 4096);
+  });
+  await expect(creating).rejects.toMatchObject({ code: "unavailable" });
+  store.makeRoom();
+  await store.restart();
+  expect(store.count()).toBe(0);
 });
 
 // Before 3.5.9, the message of a failed write overran its buffer. Another program can fill the volume after our checks.
