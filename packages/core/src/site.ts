@@ -298,7 +298,7 @@ export interface SiteLink {
   /** Locks all earlier replicators out of a copy that still has this `since`. @returns the new turn */
   takeTurn(bucket: string, since: number): Promise<number>;
   /** @param documents a change of settings, as JSON */
-  setSettings(bucket: string, documents: string): Promise<void>;
+  setSettings(bucket: string, documents: string, ifRevision?: number): Promise<void>;
   snapshots(bucket: string, turn: number): CopiedSnapshots;
   readonly users: SiteUsers;
   report(bucket: string, since: number, progress: Partial<CopyProgress>): void;

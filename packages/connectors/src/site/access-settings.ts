@@ -5,6 +5,8 @@ import {
   allowsNoMore,
   type BucketSettings,
   isDenial,
+  publicAccessBlock,
+  withDenialsOfSource,
   withStatements,
   writtenStatements,
 } from "@quorumfs/core";
@@ -14,6 +16,20 @@ type Access = { readonly [Kind in (typeof accessSettingKinds)[number]]?: BucketS
 
 /** Each allows all that the ones before it do. */
 const acls = [undefined, "authenticated-read", "public-read", "public-read-write"] as const;
+const blockOfAcls = { ...publicAccessBlock(false), ignorePublicAcls: true };
+
+/** What a copy is to have. Without the source's settings, it takes over only what closes the bucket. */
+export function accessOfCopy(own: Access, theirs: Access, withSettings: boolean | undefined): Access {
+  if (withSettings) return { policy: theirs.policy, acl: theirs.acl, publicAccessBlock: theirs.publicAccessBlock };
+  return {
+    policy: withDenialsOfSource({ own: own.policy, source: theirs.policy }),
+    acl: own.acl,
+    // Any block decides whether ACLs count, which the copy's gateways may have ignored so far.
+    publicAccessBlock: Object.values(theirs.publicAccessBlock ?? {}).includes(true)
+      ? commonBlock(theirs.publicAccessBlock, own.publicAccessBlock ?? blockOfAcls)
+      : own.publicAccessBlock,
+  };
+}
 
 export function differingAccess(own: Access, theirs: Access): string[] {
   return accessSettingKinds.filter((kind) => !isDeepStrictEqual(own[kind], theirs[kind]));

@@ -6,6 +6,7 @@ import { setMaxListeners } from "node:events";
 import { isDeepStrictEqual } from "node:util";
 import { type BucketInfo, isCursorExpired, type QuorumFs } from "@quorumfs/client";
 import {
+  accessSettingKinds,
   type BucketSite,
   type Clock,
   copiedSettingKinds,
@@ -18,6 +19,7 @@ import {
   pause,
   QuorumError,
   type Random,
+  Semaphore,
   type SiteLink,
   type SourceSnapshots,
 } from "@quorumfs/core";
@@ -26,7 +28,7 @@ import { ClusterBucket } from "../replicate/cluster-bucket.js";
 import { Replicator } from "../replicate/replicator.js";
 import { Retries } from "../replicate/retries.js";
 import { StoredJson } from "../stored-json.js";
-import { allowsMore, commonAccess } from "./access-settings.js";
+import { accessOfCopy, allowsMore, commonAccess } from "./access-settings.js";
 import { SiteHistories } from "./histories.js";
 import { progressBucket, SiteBucket } from "./site-bucket.js";
 import type { SiteKeys } from "./site-keys.js";
@@ -67,6 +69,8 @@ interface Source {
   readonly cursor: string;
   /** Throws if the source has gone back behind this cursor. */
   readonly confirmSince: (cursor?: string) => Promise<SourceSnapshots>;
+  /** Confirms the same before it changes any. */
+  readonly copySettings: (info: BucketInfo, cursor: string | undefined) => Promise<void>;
 }
 
 interface Sides {
@@ -81,6 +85,7 @@ interface Run {
   readonly there: QuorumFs;
   readonly first: BucketInfo;
   readonly confirm: () => Promise<unknown>;
+  readonly copySettings: Source["copySettings"];
   readonly save: () => Promise<void>;
 }
 
@@ -88,12 +93,15 @@ export const timeoutMs = 30_000;
 export const tickMs = 1000;
 const parallel = 16;
 
-/** Each confirmation that the source has not gone back also checks that this run still holds. */
+/**
+ * Each confirmation that the source has not gone back also checks that this run still holds, and brings the settings up
+ * to date. So no file arrives before a Deny that is older than it.
+ */
 class CheckedSource extends ClusterBucket {
-  check: () => Promise<unknown> = async () => undefined;
+  check: (seen: string | undefined) => Promise<unknown> = async () => undefined;
 
   override async cursor(continues?: string): Promise<string> {
-    return (await Promise.all([super.cursor(continues), this.check()]))[0];
+    return (await Promise.all([super.cursor(continues), this.check(continues)]))[0];
   }
 }
 
@@ -102,6 +110,7 @@ export class BucketCopy {
   readonly #call: { readonly timeoutMs: number; readonly signal: AbortSignal };
   readonly #file: StoredJson<Progress>;
   readonly #target: ClusterBucket;
+  readonly #settingsTurns = new Semaphore({ unitsMax: 1 });
   #turn: number | undefined;
   #ownCursor = "";
   /** The revisions of both sides' settings when they were last found equal. */
@@ -143,7 +152,7 @@ export class BucketCopy {
       diverged: stored?.checkpoint.kept?.length ?? 0,
     });
     const source = await this.#openSource(stored);
-    await this.#copySettings(source.there, source.first, () => source.confirmSince(source.cursor));
+    await source.copySettings(source.first, source.cursor);
     this.#turn = await link.takeTurn(bucket.name, bucket.site.since);
     const sides = this.#sidesOf(source, this.#turn);
     const start = await this.#startingPoint(stored, source, sides.target);
@@ -169,14 +178,19 @@ export class BucketCopy {
   async #openSource(stored: Progress | undefined): Promise<Source> {
     const there = await this.#options.there();
     const first = await this.#sourceInfo(there);
-    const bucket = new CheckedSource(there, this.#target.place, this.#call);
-    bucket.check = () => this.#sourceInfo(there, first);
-    if (stored) requireSameSource(stored.checkpoint, await bucket.identify());
-    const cursor = await bucket.cursor(stored?.checkpoint.seen);
+    const plain = new ClusterBucket(there, this.#target.place, this.#call);
+    if (stored) requireSameSource(stored.checkpoint, await plain.identify());
+    const cursor = await plain.cursor(stored?.checkpoint.seen);
     // The stamps vouch for the source's DataNodes, and the list for its SuperNode.
-    const confirmSince = (seen?: string) =>
-      bucket.cursor(seen).then(() => there.sites.snapshots(first.name, this.#call));
-    return { there, first, bucket, cursor, confirmSince };
+    const confirmSince = async (seen?: string) => {
+      await Promise.all([plain.cursor(seen), this.#sourceInfo(there, first)]);
+      return there.sites.snapshots(first.name, this.#call);
+    };
+    const copySettings = (info: BucketInfo, seen: string | undefined) =>
+      this.#settingsTurns.run(() => this.#copySettings(there, info, () => confirmSince(seen)));
+    const bucket = new CheckedSource(there, this.#target.place, this.#call);
+    bucket.check = async (seen) => copySettings(await this.#sourceInfo(there, first), seen);
+    return { there, first, bucket, cursor, confirmSince, copySettings };
   }
 
   #sidesOf({ there, first }: Source, siteTurn: number): Sides {
@@ -215,7 +229,7 @@ export class BucketCopy {
     };
   }
 
-  #assemble({ there, first, bucket: source, confirmSince }: Source, sides: Sides, start: Progress): Run {
+  #assemble({ there, first, bucket: source, confirmSince, copySettings }: Source, sides: Sides, start: Progress): Run {
     const { stop, clock, random, log } = this.#options;
     const unchecked = new Set(start.uncheckedSnapshots);
     const save = (): Promise<void> =>
@@ -243,7 +257,7 @@ export class BucketCopy {
     );
     const confirm = () => confirmSince(replicator.checkpoint.seen);
     const snapshots = new SnapshotCopy({ ...sides, confirm, unchecked, parallel, clock, random });
-    return { replicator, snapshots, there, first, confirm, save };
+    return { replicator, snapshots, there, first, confirm, copySettings, save };
   }
 
   /** A failure ends the run, since another one may have written the file. */
@@ -266,7 +280,7 @@ export class BucketCopy {
   }
 
   /** Follows the settings, the users and the list of snapshots, saves the progress, and reports it. */
-  async #accompany({ replicator, snapshots, there, first, confirm, save }: Run): Promise<void> {
+  async #accompany({ replicator, snapshots, there, first, confirm, copySettings, save }: Run): Promise<void> {
     const { bucket, here, keys, copyUsers, clock, stop } = this.#options;
     let fence: { readonly turn: number; readonly seenAtMs: number } | undefined;
     for (; !stop.signal.aborted; await pause(clock, tickMs, stop.signal)) {
@@ -281,7 +295,7 @@ export class BucketCopy {
           fence = { turn: info.site.turn, seenAtMs: clock.nowMs() };
         if (info.snapshots ?? here.buckets.known().find(({ id }) => id === bucket.id)?.snapshots)
           await snapshots.follow(await there.sites.snapshots(bucket.name, this.#call));
-        await this.#copySettings(there, info, confirm);
+        await copySettings(info, replicator.checkpoint.seen);
         if (info.site.withUsers) revokedUser = await copyUsers(confirm);
       } catch (thrown) {
         problems.push(QuorumError.from(thrown).message);
@@ -339,21 +353,22 @@ export class BucketCopy {
     const own = here.buckets.known().find((one) => one.name === name);
     const revisions = `${info.settingsRevision} ${own?.settingsRevision} ${site?.withSettings}`;
     if (revisions === this.#equalSettings) return;
-    const { settings: offered } = await there.buckets.settings(name, this.#call);
-    const { settings: present } = await here.buckets.settings(name, this.#call);
-    const keepsAccess = this.#keepsAccess && site?.withSettings && allowsMore(offered, present);
+    const { settings: theirs } = await there.buckets.settings(name, this.#call);
+    const { settings: present, revision } = await here.buckets.settings(name, this.#call);
+    const offered = { ...theirs, ...accessOfCopy(present, theirs, site?.withSettings) };
+    const keepsAccess = this.#keepsAccess && allowsMore(offered, present);
     const wanted = keepsAccess ? { ...offered, ...commonAccess(present, offered) } : offered;
-    const kinds = copiedSettingKinds(info).filter((kind) => !isDeepStrictEqual(wanted[kind], present[kind]));
-    const set = (change: object) => link.setSettings(name, JSON.stringify(change));
+    const kinds = [...new Set([...copiedSettingKinds(info), ...accessSettingKinds])].filter(
+      (kind) => !isDeepStrictEqual(wanted[kind], present[kind]),
+    );
+    const set = (change: object, ifRevision?: number) => link.setSettings(name, JSON.stringify(change), ifRevision);
     if (kinds.length > 0) {
       await confirm();
       const change = Object.fromEntries(kinds.map((kind) => [kind, wanted[kind] ?? null]));
       // A block refuses a new public policy or ACL, but the source may have one from before its block.
       const block = (change["policy"] ?? change["acl"]) && wanted.publicAccessBlock;
-      await set({
-        ...change,
-        ...(block && { publicAccessBlock: { ...block, blockPublicAcls: false, blockPublicPolicy: false } }),
-      });
+      const unblocked = block && { publicAccessBlock: { ...block, blockPublicAcls: false, blockPublicPolicy: false } };
+      await set({ ...change, ...unblocked }, revision);
       if (block) await set({ publicAccessBlock: block });
     }
     if (this.#keepsAccess && !keepsAccess) await link.acceptAccess(name);

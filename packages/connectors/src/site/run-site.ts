@@ -13,7 +13,7 @@ import {
   type SiteLink,
   type UnreachedNode,
 } from "@quorumfs/core";
-import { allowsMore, differingAccess } from "./access-settings.js";
+import { accessOfCopy, allowsMore, differingAccess } from "./access-settings.js";
 import { BucketCopy, outdated, tickMs, timeoutMs } from "./bucket-copy.js";
 import { keepAccess } from "./kept-access.js";
 import { SiteKeys } from "./site-keys.js";
@@ -70,7 +70,9 @@ export async function runSite(options: RunSiteOptions): Promise<void> {
       async access(bucket, dryRun) {
         const call = { timeoutMs, signal };
         const { settings: own } = await here.buckets.settings(bucket, call);
-        const { settings: theirs } = await (await there()).buckets.settings(bucket, call);
+        const { buckets } = await there();
+        const { site } = await buckets.info(bucket, call);
+        const theirs = accessOfCopy(own, (await buckets.settings(bucket, call)).settings, site?.withSettings);
         const settings = differingAccess(own, theirs);
         if (settings.length > 0 && !dryRun) await keepAccess({ cluster: here, call }, `bucket ${bucket}`, own);
         return { settings, allowsMore: allowsMore(theirs, own) };

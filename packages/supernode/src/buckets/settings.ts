@@ -18,6 +18,8 @@ import {
   copiedSettingKinds,
   isBasicPolicy,
   isPolicyPublic,
+  keepingDenialsOfSource,
+  lostPolicy,
   may,
   type Principal,
   publicAccessBlock,
@@ -117,8 +119,7 @@ function documentsOf(bucket: Bucket, { state, log }: SettingsSource): StoredBuck
     if (QuorumError.from(thrown).code !== "corrupt") throw thrown;
   }
   log.warn("bucket.settings-lost", { bucket: name, reason: "public access is blocked until they are set again" });
-  const denial = { Sid: "PolicyWasLost", Effect: "Deny", Principal: "*", Action: "s3:*", Resource: "*" };
-  const policy = bucket.policy?.denies ? JSON.stringify({ Version: "2012-10-17", Statement: [denial] }) : undefined;
+  const policy = bucket.policy?.denies ? lostPolicy : undefined;
   return { ...empty, documents: JSON.stringify({ publicAccessBlock: publicAccessBlock(true), policy }) };
 }
 
@@ -145,7 +146,12 @@ export async function setSettings(
       throw refused(`the settings of bucket ${name} were changed meanwhile; try again`);
     }
     const before = JSON.parse(stored.documents) as BucketSettings;
-    const after = changeSettings(before, change, name);
+    const isOwnChangeAtCopy = bucket.site?.role === "copy" && principal?.kind !== "supernode";
+    const isMerged = isOwnChangeAtCopy && !bucket.site?.withSettings && change.policy !== undefined;
+    const merged = isMerged && {
+      policy: keepingDenialsOfSource({ before: before.policy, after: change.policy ?? undefined }) ?? null,
+    };
+    const after = changeSettings(before, { ...change, ...merged }, name);
     hadPolicy = bucket.policy !== undefined;
     const hasPolicy = after.policy !== undefined && (isEnforcedByAll?.() ?? hadPolicy);
     const encryptionForm = change.encryption === undefined ? stored.encryptionForm : givenForm;
@@ -156,8 +162,10 @@ export async function setSettings(
       throw refused(`bucket ${name} gets its versioning and Object Lock from site ${bucket.site?.peer}`);
     // The replicator would take the change back within a second.
     const isCopied = copiedSettingKinds(bucket).some((kind) => !isDeepStrictEqual(before[kind], after[kind]));
-    if (isCopied && bucket.site?.role === "copy" && principal?.kind !== "supernode")
-      throw refused(`bucket ${name} gets its settings from site ${bucket.site.peer}; change them there, or promote it`);
+    if (isCopied && isOwnChangeAtCopy)
+      throw refused(
+        `bucket ${name} gets its settings from site ${bucket.site?.peer}; change them there, or promote it`,
+      );
     requireUpgraded();
     const cursors = { before: stored.notificationCursors, now: feedCursor };
     const notificationCursors = targets.cursorsFor(after.notifications ?? [], cursors);

@@ -88,9 +88,9 @@ export class Peer implements SiteLink {
     return this.#roles.takeTurn(bucket, since);
   }
 
-  async setSettings(name: string, documents: string): Promise<void> {
+  async setSettings(name: string, documents: string, ifRevision?: number): Promise<void> {
     if (this.#options.state.bucket(name)?.site?.role !== "copy") throw refused(`bucket ${name} is no longer a copy`);
-    const request = SetBucketSettingsRequest.fromPartial({ name, documents });
+    const request = SetBucketSettingsRequest.fromPartial({ name, documents, ifRevision });
     await setSettings(request, { kind: "supernode", certificateId: "" }, this.#options);
   }
 

@@ -64,7 +64,7 @@ export class Roles {
         throw refused(`a cluster can replicate at most ${replicatedMax} buckets`);
       const { withSettings = running?.withSettings ?? false, withUsers = running?.withUsers ?? false } = request;
       if (withUsers && !withSettings)
-        throw invalidArgument("--users needs --settings, or the bucket's policy would not bind them at the copy");
+        throw invalidArgument("--users needs --settings, since the bucket's policy is a part of their rights");
       return {
         ...(site ?? {
           family: Buffer.from(random.bytes(8)).toString("hex"),

@@ -308,7 +308,7 @@ export class Sites {
     const { peer, beforeFollow: checks } = link;
     if (theirs?.role !== "source" || !checks)
       throw refused(`site ${peer.name} does not answer, or does not replicate ${name} to this one`);
-    const { settings = [], allowsMore = false } = theirs.withSettings ? await checks.access(name, dryRun) : {};
+    const { settings, allowsMore } = await checks.access(name, dryRun);
     const keepsAccess = allowsMore && !force && (await this.#roles.mayHaveMissedAccess(name, theirs));
     return { peer, theirs, checks, settings, keepsAccess };
   }

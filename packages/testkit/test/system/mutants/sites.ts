@@ -80,6 +80,13 @@ export const mutants = byStory({
   "many changes during an outage disable nobody": [
     ["an old change is not a missed one", plan, "hasKeptRoles &&", "false &&"],
   ],
+  "a copy without settings follows the source's Deny, and keeps its own policy": [
+    ["a Deny travels without the settings", copy, ", ...accessSettingKinds]", "]"],
+    ["a copy's new policy keeps the source's Deny", "supernode/src/buckets/settings.ts", ", ...merged }", " }"],
+  ],
+  "no file arrives before a Deny that is older": [
+    ["a confirmation brings the settings", copy, "async (seen) => copySettings(", "async (seen) => noop("],
+  ],
   "only the operator gives up a bucket policy that never arrived": [
     ["following compares the access", "supernode/src/sites/sites.ts", "allowsMore && !force", "false"],
   ],
@@ -179,7 +186,7 @@ export const mutants = byStory({
     ["a gap in the feed sets aside", "connectors/src/replicate/replicator.ts", '? "forked"', '? "missed"'],
   ],
   "no delete travels after the rule was removed": [
-    ["the rule is checked after each read", copy, ", this.check()", ""],
+    ["the rule is checked after each read", copy, ", this.check(continues)", ""],
     ["a new rule does not replay the feed", copy, "stored?.sourceSince === run.sourceSince", "stored"],
   ],
   "a copy that has lost its files is not in sync": [

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { dayMs, noop } from "@quorumfs/core";
+import { denialStories } from "./denial-stories.js";
 import { lossStories } from "./loss-stories.js";
 import { all, large } from "../recovery/disaster.js";
 import { protectionStories } from "./protection-stories.js";
@@ -109,6 +110,7 @@ export const randomStories = {
 };
 
 export const stories = {
+  ...denialStories,
   ...lossStories,
   ...snapshotStories,
   ...protectionStories,
