@@ -14,6 +14,7 @@ import * as fifth from "../0.4.0/commands.js";
 import * as sixth from "../0.5.0/commands.js";
 import * as seventh from "../0.6.0/commands.js";
 import { requests as seventhRequests } from "../0.6.0/routes.js";
+import * as eighth from "../0.7.0/commands.js";
 import * as second from "../1d06c879/commands.js";
 import { requests as secondRequests } from "../1d06c879/routes.js";
 import { binaries, compatDirectory, patienceMs, runNode } from "./clone.js";
@@ -27,8 +28,8 @@ import { untilInSync } from "./until.js";
 
 jest.setTimeout(patienceMs);
 
-const commands = [first, second, third, fourth, seventh].flatMap((release) => release.commands);
-const settings = [first, second, third, fourth, fifth, sixth, seventh].flatMap((release) => release.settings);
+const commands = [first, second, third, fourth, seventh, eighth].flatMap((release) => release.commands);
+const settings = [first, second, third, fourth, fifth, sixth, seventh, eighth].flatMap((release) => release.settings);
 const requests = [...firstRequests, ...secondRequests, ...thirdRequests, ...fourthRequests, ...seventhRequests];
 
 type FlagsByPage = Readonly<Record<string, Readonly<Record<string, Flag>>>>;
@@ -114,6 +115,8 @@ test("every flag occurs in a command line", () => {
     sixth.commands,
     seventh.previewCommands,
     seventh.undoCommand,
+    eighth.encryptingCommands,
+    eighth.recoveryCommands,
   ].flat(2);
   const lines = [...commands.flat(), ...elsewhere, ...settings].map((line) =>
     line.replace(otherNames, (name) => otherNameOf[name] ?? name),

@@ -12,7 +12,7 @@ import { Site } from "./site.js";
 import { allOf } from "./store-checks.js";
 import { until } from "./until.js";
 
-const numbered = (start: string, length: number) =>
+export const numbered = (start: string, length: number) =>
   Array.from({ length }, (_, index) => `${start}-${String(index).padStart(3, "0")}`);
 
 /** Their records fill several leaves. */
@@ -25,7 +25,7 @@ export const deleted = bulk.filter((_, index) => index % 3 === 0);
 export const contentOf = (name: string) => Buffer.alloc(name.startsWith("bulk/") ? 120 * 1024 : 100, `${name} `);
 export const sha256Of = (content: Uint8Array | string) => createHash("sha256").update(content).digest("hex");
 
-const recordsIn = (directory: string) => join(directory, "main/_quorumfs/datanode/records");
+export const recordsIn = (directory: string) => join(directory, "main/_quorumfs/datanode/records");
 
 /** How much of the DataNode's tables takes no space on the disk. */
 export function holeBytesIn(directory: string): number {
@@ -100,7 +100,7 @@ function destroyLeafOf(path: string, directory: string): void {
   closeSync(file);
 }
 
-function logsIn(directory: string): string {
+export function logsIn(directory: string): string {
   const entries = readdirSync(join(directory, "main/_quorumfs/logs"), { recursive: true, withFileTypes: true });
   const files = entries.filter((entry) => entry.isFile());
   return files.map(({ parentPath, name }) => readFileSync(join(parentPath, name), "utf8")).join("");

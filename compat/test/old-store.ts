@@ -47,8 +47,10 @@ export function readExpected(release: string): OldCluster {
 
 /** Turns the data directories of a stopped cluster into the archive of a release, and removes them. */
 export function packStore(directory: string, release: string): void {
-  // A lock holds a process id, which on another machine may belong to any process. The ballast is 32 MiB of noise.
-  const excluded = ["LOCK", "lock.mdb", "logs", "ballast"].map((name) => `--exclude=${name}`);
+  // The ballast of a process is 32 MiB of noise. That of a store with holes is part of its format.
+  execFileSync("find", [directory, "-name", "ballast", "!", "-path", "*/records/ballast", "-delete"]);
+  // A lock holds a process id, which on another machine may belong to any process.
+  const excluded = ["LOCK", "lock.mdb", "logs"].map((name) => `--exclude=${name}`);
   const archive = join(compatDirectory, release, "store.tar.gz");
   const owners = ["--owner=0", "--group=0", "--numeric-owner"];
   execFileSync("tar", [

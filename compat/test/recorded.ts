@@ -5,7 +5,7 @@ import { compatDirectory } from "./clone.js";
 import { added, common, lost, type ObjectShape } from "./shape.js";
 
 /** Their folders, oldest first. */
-export const releases = ["0.1.0", "1d06c879", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"];
+export const releases = ["0.1.0", "1d06c879", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"];
 
 /** The release whose code is running, while it is being recorded. */
 export const recording = process.env["QUORUMFS_RECORD"];

@@ -91,7 +91,7 @@ if (isSoak) {
     await backup.client.snapshots.create("photos", { name: "mine" });
     await backup.client.sites.schedule("photos", schedule);
     await backup.stop();
-    await backup.start(root);
+    await backup.start({ clone: root });
     await main.client.put("photos/meanwhile", "meanwhile");
     await until("the release copies", () => backup.client.stat("photos/meanwhile"));
     await backup.stop();

@@ -9,6 +9,7 @@ import { redirectingEnvironment } from "./redirect-ports.cjs";
 
 /** Each site has stored this address for the other. */
 export const peerEndpoint = "127.0.0.1:1";
+const defaultRoot = { accessKey: "minioadmin", secretKey: "minioadmin" };
 const s3PortOffset = 181;
 const portsPerSite = s3PortOffset + 1;
 
@@ -43,20 +44,22 @@ export class Site {
     ];
   }
 
-  /** @param clone a built release. Default: today's code */
-  async start(clone?: string): Promise<void> {
+  /**
+   * @param options.clone a built release. Default: today's code
+   * @param options.hasDefaultRoot leaves MinIO's variables for the root user unset
+   */
+  async start({ clone = undefined, flags = [], hasDefaultRoot = false } = {}): Promise<void> {
     const args = ["server", join(this.#directory, this.name), `--address=${this.s3Address}`, `--port=${this.#port}`];
-    args.push("--kms-key-file=kms.keys", "--minio-metrics=public");
+    args.push("--kms-key-file=kms.keys", "--minio-metrics=public", ...flags);
     if (this.name === "backup") args.push("--encrypt-with=node.key");
     const environment = {
       ...background,
       ...redirectingEnvironment(this.#peerPort - 1),
-      MINIO_ROOT_USER: root.accessKey,
-      MINIO_ROOT_PASSWORD: root.secretKey,
+      ...(!hasDefaultRoot && { MINIO_ROOT_USER: root.accessKey, MINIO_ROOT_PASSWORD: root.secretKey }),
     };
     this.server = new Program(binaryScript("quorumfs-server", clone), args, environment, this.#directory);
     await this.server.said(/^ready .*\n/m);
-    this.login = await logIn(this.server.address, root);
+    this.login = await logIn(this.server.address, hasDefaultRoot ? defaultRoot : root);
     writeFileSync(this.loginFile, formatLogin(this.login), { mode: 0o600 });
     this.client = await connect({ endpoints: this.login.endpoints, login: this.login, timeoutMs: 60_000 });
   }
