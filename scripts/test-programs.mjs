@@ -19,6 +19,7 @@ const debian = {
   initdb: "postgresql",
   ip: "iproute2",
   jq: "jq",
+  lsof: "lsof",
   mergerfs: "mergerfs",
   "mkfs.btrfs": "btrfs-progs",
   nft: "nftables",

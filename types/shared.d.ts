@@ -1031,12 +1031,16 @@ interface ListenOptions {
         readonly address: string;
       }[])
     | undefined;
+  /** While this holds, only this process's user and root may connect, and only from this machine. Default: never. */
+  readonly isOwnerOnly?: (() => boolean) | undefined;
 }
 interface Listener {
   /** The bound `host:port`, with the actual port if 0 was requested. */
   readonly address: string;
   /** Stops accepting calls, gives running ones `graceMs` to finish, then aborts them. Never hangs. Idempotent. */
   close(graceMs: number): Promise<void>;
+  /** Call this when `isOwnerOnly` may have changed, so that no other user keeps a connection. */
+  recheck?(): void;
 }
 interface ConnectOptions$1 {
   /** `host:port`. */

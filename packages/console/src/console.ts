@@ -43,6 +43,8 @@ export interface ConsoleOptions {
   readonly network: Network;
   /** Set for a cluster with TLS. */
   readonly security?: ConsoleSecurity | undefined;
+  /** Without `security` or a token, serves all users of this machine. Default: only this process's user. */
+  readonly insecure?: boolean;
   /** The certificate of the page. Default: plaintext only. */
   readonly tls?: TlsSource | undefined;
   /** Opens the gateways' named keys. Without them, encrypted files can be neither uploaded nor downloaded. */
@@ -130,6 +132,7 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
   const handler = requestHandler({
     namedKeys,
     authentication,
+    isOwnerOnly: authentication.needs === "nothing" && !options.insecure,
     page: new Page(options.pageDirectory ?? defaultPageDirectory),
     routes: {
       ...sessionRoutes({ authentication, version: options.version, hasSecret, login: options.config.login }),

@@ -329,7 +329,9 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       host: config.host,
       port: config.port,
       routes: cluster.protect([...gatedRoutes, ...openRoutes]),
+      isOwnerOnly: () => !options.insecure && local.store.view.isOwnerOnlyOn(config.host),
     });
+    local.store.onInstalled(() => listener?.recheck?.());
     await cluster.join({
       wantedNodeId: config.nodeId,
       address: config.advertise === "" ? listener.address : config.advertise,

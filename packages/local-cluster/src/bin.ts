@@ -13,6 +13,7 @@ import { Progress } from "./processes/progress.js";
 
 await runBinary({
   name: "quorumfs-local",
+  storesData: true,
   description: "Runs a cluster on this machine: a SuperNode and DataNodes, each in its own process, on loopback.",
   version: installedVersion(),
   settings: {
@@ -31,7 +32,12 @@ await runBinary({
     host: {
       type: "string",
       default: "127.0.0.1",
-      describe: "Address to listen on; use only loopback, because connections are not encrypted",
+      describe: "Address to listen on; any but loopback needs --insecure",
+    },
+    insecure: {
+      type: "boolean",
+      default: false,
+      describe: "Let other users and machines do everything without a key; only if you trust them all",
     },
     "data-dir": {
       type: "string",

@@ -17,8 +17,9 @@ test.each([
   [{ nodes: Number.NaN }, "--nodes must be"],
   [{ replicas: 4 }, "--replicas 4 needs"],
   [{ port: 70_000 }, "--port must be"],
+  [{ host: "0.0.0.0" }, "add --insecure"],
 ])("the settings %p are refused", (wrong, text) => {
-  const check = () => checkLocalSettings({ nodes: 3, port: 7000, zones: "", ...wrong });
+  const check = () => checkLocalSettings({ nodes: 3, host: "127.0.0.1", port: 7000, zones: "", ...wrong });
   expect(check).toThrow(refusal("invalid_argument", text));
 });
 

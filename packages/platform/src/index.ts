@@ -11,6 +11,8 @@ export {
   type CertificateFromFiles,
   type CertificateFromFilesOptions,
 } from "./adapters/certificate-from-files.js";
+export { closeDataDirectory, closeEntries, closeNewFiles } from "./adapters/closed-directory.js";
+export { isFromOwner } from "./adapters/connection-owner.js";
 export { lockDirectory, ownDirectory } from "./adapters/directory-lock.js";
 export { doubledFile } from "./adapters/doubled-file.js";
 export { lockFile, LockHeld } from "./adapters/file-lock.js";

@@ -27,6 +27,7 @@ let minioSettings: MinioSettings | undefined;
 
 await runBinary({
   name: "quorumfs-server",
+  storesData: true,
   description: "Runs everything that one machine of a cluster needs: SuperNode, DataNodes, S3 gateway and console.",
   version: installedVersion(),
   settings: flags,

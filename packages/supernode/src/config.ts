@@ -204,12 +204,12 @@ export const flags = {
     choices: tlsFlags,
     default: "auto",
     defaultDescription: "as before; a new cluster that other machines can reach requires it",
-    describe: "Encrypt connections and check who calls; optional: also serve clients and nodes without TLS",
+    describe: "Encrypt connections and check who calls; optional: also serve those without TLS, as with off",
   },
   insecure: {
     type: "boolean",
     default: false,
-    describe: "Start a new cluster without TLS although other machines can reach it; only on a network you trust",
+    describe: "Let other users and machines do everything without TLS or a key; only if you trust them all",
   },
   "tls-name": {
     type: "string",

@@ -111,6 +111,7 @@ export interface LeaderOptions {
   readonly address: () => string;
   readonly hostName?: string;
   readonly tlsMode: TlsSetting;
+  readonly insecure?: boolean;
   /** The pair that is derived from the cluster secret. */
   readonly machinesPair: KeyPair | undefined;
   /** Undefined if the cluster has no TLS. */
@@ -167,7 +168,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const { keyHolder } = options;
   const namedKeys = keyHolder && { encryptsByDefault: keyHolder.encryptsByDefault };
   const store = await ControlStore.open({ disk, random, replicas: config.replicas, ...namedKeys });
-  const state = new ClusterState({ store, wallMs: clock.wallMs(), tlsMode, namedKeys });
+  const state = new ClusterState({ store, wallMs: clock.wallMs(), tlsMode, insecure: options.insecure, namedKeys });
   const { clusterId } = state;
   await recoverDeletions(state);
   const authority = await options.openAuthority?.(clusterId, clock);

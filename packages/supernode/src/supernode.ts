@@ -90,6 +90,8 @@ export interface SuperNodeOptions {
   ) => Promise<void>;
   /** Without it, clients can neither encrypt nor decrypt. */
   readonly keyHolder?: KeyHolder | undefined;
+  /** Serves everybody although TLS is not required. Default: only this process's user, on this machine. */
+  readonly insecure?: boolean;
   /** This machine's name, which other SuperNodes are given if this one listens on all addresses. */
   readonly hostName?: string;
   /** Set if the store had to be rebuilt from its copy: what to tell the operator. */
@@ -237,7 +239,7 @@ class Server {
   }
 
   async start(): Promise<SuperNode> {
-    const { config, network, security, disk, clock } = this.#options;
+    const { config, network, security, insecure, disk, clock } = this.#options;
     const [voter, participant, gate] = [this.#voter, this.#participant, this.#gate];
     await this.#prepareStore();
     // Id 0 means that this SuperNode has always been alone, so it leads without an election.
@@ -264,6 +266,7 @@ class Server {
       port: config.port,
       routes,
       relaysTo,
+      isOwnerOnly: () => !insecure && security?.tlsMode !== "required",
     }));
     this.#address = this.#advertisedAddress(address);
     if (soleLeader) this.#running = this.#serve(soleLeader).then(() => participant.run(this.#address));

@@ -9,6 +9,7 @@ import type { NamedKeys } from "../files/named-keys.js";
 import type { RequestContext, Route, Routes } from "../routes/route.js";
 import type { Viewer } from "../viewer.js";
 import type { Authentication, Session } from "./authentication.js";
+import { requireOwner } from "./owner.js";
 import type { Page } from "./page.js";
 import { sendCompressed, setSecurityHeaders } from "./replies.js";
 
@@ -22,6 +23,8 @@ const changeHeader = "x-quorumfs-console";
 
 export interface RequestHandlerOptions {
   readonly authentication: Authentication;
+  /** Whether the API serves only this process's user. */
+  readonly isOwnerOnly: boolean;
   readonly page: Page;
   /** Below `/api/`. */
   readonly routes: Routes;
@@ -72,6 +75,7 @@ async function dispatch(incoming: IncomingRequest): Promise<void> {
   const match = routeOf(isApi ? incoming.routes : incoming.publicRoutes, method, pathname);
   if (!match && !isApi) return page.serve(request, response, decodePath(pathname));
   if (isApi) requireSameOrigin(method, request.headers);
+  if (isApi && incoming.isOwnerOnly) await requireOwner(request.socket);
   const isOpen = !isApi || (match !== undefined && incoming.openRoutes.has(match.key));
   // Logging in or out must work even if the earlier login cannot be checked.
   if (isApi && (!isOpen || method === "GET")) await authentication.resume?.(request, signal);

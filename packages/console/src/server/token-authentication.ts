@@ -1,5 +1,5 @@
 /**
- * For clusters without TLS, which authenticate nobody. On loopback without a token, every local user has access;
+ * For clusters without TLS, which authenticate nobody. Without a token, `owner.ts` keeps other users out, and
  * `serveHttp` (Host, Origin) and `request-handler.ts` stop other sites from sending requests through a user's browser.
  *
  * The token is exchanged for a cookie, since a browser's event streams and downloads cannot carry custom headers. The

@@ -153,6 +153,8 @@ export interface ListenOptions {
   readonly routes: readonly Route[];
   /** The servers that clients may reach through this port, over TLS. Only a SuperNode can relay. */
   readonly relaysTo?: (() => readonly { readonly certificateId: string; readonly address: string }[]) | undefined;
+  /** While this holds, only this process's user and root may connect, and only from this machine. Default: never. */
+  readonly isOwnerOnly?: (() => boolean) | undefined;
 }
 
 export interface Listener {
@@ -160,6 +162,8 @@ export interface Listener {
   readonly address: string;
   /** Stops accepting calls, gives running ones `graceMs` to finish, then aborts them. Never hangs. Idempotent. */
   close(graceMs: number): Promise<void>;
+  /** Call this when `isOwnerOnly` may have changed, so that no other user keeps a connection. */
+  recheck?(): void;
 }
 
 export interface ConnectOptions {

@@ -1,6 +1,13 @@
 import { join } from "node:path";
 import { addressOf, type Log, noop, QuorumError, type Tracer } from "@quorumfs/core";
-import { installedVersion, ownDirectory, requireOwnData, systemClock, systemRandom } from "@quorumfs/platform";
+import {
+  closeDataDirectory,
+  installedVersion,
+  ownDirectory,
+  requireOwnData,
+  systemClock,
+  systemRandom,
+} from "@quorumfs/platform";
 import type { HttpServing } from "@quorumfs/service/http";
 import { Metrics } from "@quorumfs/service/metrics";
 import {
@@ -55,6 +62,7 @@ const version = installedVersion();
 
 export const dataNodeRole: Binary<typeof flags, BinaryConfig> = {
   name: "quorumfs-datanode",
+  storesData: true,
   description: "Stores files and coordinates reads and writes for clients.",
   version,
   settings: flags,
@@ -94,6 +102,7 @@ async function startNode(config: BinaryConfig, { number, count, disk }: Slot, ho
   releaseBallastIfFull(storesDirectory);
   const releaseDirectory = ownDirectory(dataDirectory, { stores: [directory] });
   if (isShared) cleanup.defer(releaseDirectory);
+  if (metadataDirectory) closeDataDirectory(storesDirectory);
   // One for each volume with a store. A server keeps that of its only DataNode's data directory.
   if (disk || (number === 1 && (metadataDirectory || count > 1 || !(hasParent() || isShared))))
     void keepBallast(storesDirectory, log);

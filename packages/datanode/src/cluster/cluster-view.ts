@@ -12,6 +12,7 @@ import {
   hasFeature,
   hasTombstone,
   hasTwin,
+  isLoopback,
   type Layout,
   type NodeId,
   nodeId,
@@ -149,6 +150,7 @@ export class ClusterView {
   readonly tlsMode: "off" | "optional" | "required";
   /** The rate that the operator has fixed for background jobs; 0 if none. */
   readonly jobBytesPerSecond: number;
+  readonly #insecure: Cluster["insecure"];
   readonly #nodeIds: ReadonlySet<number>;
   readonly #nodeIdsByCertificate: ReadonlyMap<string, number>;
   readonly #formerNodeIds: ReadonlySet<number>;
@@ -179,6 +181,7 @@ export class ClusterView {
     this.areStoresEncrypted = members.every(({ encrypts }) => encrypts);
     this.jobBytesPerSecond = cluster.jobBytesPerSecond ?? 0;
     this.tlsMode = tlsModes[cluster.tls];
+    this.#insecure = cluster.insecure;
     this.#nodeIdsByCertificate = new Map(
       // The certificate of a lost node no longer identifies a member.
       cluster.nodes
@@ -217,6 +220,14 @@ export class ClusterView {
     formerNodes: [],
     tls: TlsMode.TLS_MODE_UNSPECIFIED,
   });
+
+  /**
+   * Whether a node that listens on `host` must serve only its own user. Until a SuperNode has said, a node goes by its
+   * address: one that other machines can reach may belong to an insecure cluster, whose members it must not refuse.
+   */
+  isOwnerOnlyOn(host: string): boolean {
+    return this.tlsMode !== "required" && !(this.#insecure ?? !isLoopback(host));
+  }
 
   /** The node id of the member whose certificate has this id. */
   nodeWithCertificate(certificateId: string): number | undefined {

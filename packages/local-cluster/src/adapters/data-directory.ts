@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { formatBytes, invalidArgument, noop, QuorumError } from "@quorumfs/core";
-import { lockDirectory, volumeSpace } from "@quorumfs/platform";
+import { closeDataDirectory, lockDirectory, volumeSpace } from "@quorumfs/platform";
 
 /** Enough for an empty cluster's stores, its logs and some sample data. */
 const defaultFreeBytesMin = 256 * 2 ** 20;
@@ -36,6 +36,7 @@ export function prepareDataDirectory(options: {
     unlock = lockDirectory(path);
     checkContents({ path, nodes, replicas });
     checkSpace(path, freeBytesMin);
+    closeDataDirectory(path);
     const manifest: Manifest = { replicas };
     writeFileSync(join(path, manifestFile), `${JSON.stringify(manifest)}\n`);
     return unlock;

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { runLifecycle, runSite } from "@quorumfs/connectors";
 import { startConsole } from "@quorumfs/console";
 import { invalidArgument, type Log, replicasMax, silentLog, type Tracer } from "@quorumfs/core";
-import { systemClock, systemRandom, installedVersion } from "@quorumfs/platform";
+import { closeDataDirectory, systemClock, systemRandom, installedVersion } from "@quorumfs/platform";
 import { Metrics } from "@quorumfs/service/metrics";
 import { measureVolumes, processFacts } from "@quorumfs/service/process";
 import { openDiskProbe, setAsideStoresIn } from "@quorumfs/storage";
@@ -91,6 +91,7 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<L
   const seed = options.seed ?? Math.floor(random.fraction() * 2 ** 32);
   const temporary = options.dataDir === undefined ? await temporaryDirectory("quorumfs-cluster-") : undefined;
   const dataDir = options.dataDir ?? temporary?.path ?? "";
+  closeDataDirectory(dataDir);
   const deps: MemberDeps = {
     network: grpcNetwork({ log: options.log ?? silentLog }),
     clock: systemClock(),

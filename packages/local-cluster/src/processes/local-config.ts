@@ -1,4 +1,4 @@
-import { checkQuorum, completeQuorum, invalidArgument } from "@quorumfs/core";
+import { checkQuorum, completeQuorum, invalidArgument, isLoopback } from "@quorumfs/core";
 import type { LogLevel } from "@quorumfs/service/log";
 
 /** The validated configuration of `quorumfs-local`. */
@@ -7,6 +7,7 @@ export interface LocalConfig {
   readonly superNodes: number;
   readonly replicas: number;
   readonly host: string;
+  readonly insecure?: true;
   readonly port: number;
   /** If undefined, the system's temporary directory is used. */
   readonly dataDir: string | undefined;
@@ -29,6 +30,7 @@ export interface LocalSettings {
   readonly supernodes?: number;
   readonly replicas: number | undefined;
   readonly host: string;
+  readonly insecure?: boolean;
   readonly port: number;
   readonly dataDir: string | undefined;
   /** Separated by commas. */
@@ -61,6 +63,12 @@ export function checkLocalSettings(settings: LocalSettings): LocalConfig {
   requireInteger({ flag: "--nodes", value: nodes, min: 1, max: nodesMax });
   // Leave room above --port for the other members. Extra SuperNodes listen between the DataNodes and the console.
   requireInteger({ flag: "--port", value: port, min: 1, max: portMax - (superNodes > 1 ? consolePortOffset : nodes) });
+  if (!isLoopback(host) && settings.insecure !== true) {
+    throw invalidArgument(
+      `a local cluster has no TLS, so everybody who reaches ${host} could read and change all files; ` +
+        "run quorumfs-server instead, or add --insecure if you trust everybody on the network",
+    );
+  }
   const replicas = settings.replicas ?? Math.min(3, nodes);
   checkQuorum(completeQuorum({ replicas }));
   if (replicas > nodes) {
@@ -79,6 +87,7 @@ export function checkLocalSettings(settings: LocalSettings): LocalConfig {
     superNodes,
     replicas,
     host,
+    ...(settings.insecure === true && { insecure: true }),
     ...ports,
     dataDir: dataDir ?? fallbackDir,
     zones: zoneNames,

@@ -21,6 +21,8 @@ export interface ProcessClusterOptions {
   /** The replication factor N. */
   readonly replicas: number;
   readonly host: string;
+  /** Lets other users and machines in. Default: only this process's user. */
+  readonly insecure?: boolean;
   /** The SuperNode's port. DataNode i listens on `port` plus i. */
   readonly port: number;
   readonly dataDir: string;
@@ -271,10 +273,11 @@ export class ProcessCluster implements AsyncDisposable {
     const logDir = join(dataDir, "logs");
     const args = ["--host", host, "--port", String(port + index), "--data-dir", directory, "--log-dir", logDir];
     if (isSuperNode && lifecycleDay !== undefined) args.push("--lifecycle-day", lifecycleDay);
+    if (isSuperNode && this.#options.insecure) args.push("--insecure");
     const zone = zones[(index - 1) % zones.length];
     const zoneArgs = zone === undefined ? [] : ["--zone", zone];
     const roleArgs = isSuperNode
-      ? ["--insecure", "--replicas", String(replicas), "--initial-nodes", String(nodes), ...consoleArgs, ...joinArgs]
+      ? ["--replicas", String(replicas), "--initial-nodes", String(nodes), ...consoleArgs, ...joinArgs]
       : [
           "--node-id",
           String(party),

@@ -2,6 +2,7 @@
 import { mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { noop, QuorumError } from "@quorumfs/core";
+import { closeDataDirectory } from "./closed-directory.js";
 import { lockFile, LockHeld } from "./file-lock.js";
 
 export interface DirectoryLockOptions {
@@ -33,13 +34,15 @@ export function lockDirectory(directory: string, options: DirectoryLockOptions =
 }
 
 /**
- * Locks the directory until this process ends. Within the process, {@link lockDirectory} on it then always succeeds.
+ * Closes a data directory to other users, and locks it until this process ends. Within the process,
+ * {@link lockDirectory} on it then always succeeds.
  *
  * @returns a function that releases the lock earlier
  */
 export function ownDirectory(directory: string, options?: DirectoryLockOptions): () => void {
   const release = lockDirectory(directory, options);
   process.once("exit", release);
+  closeDataDirectory(directory);
   ownedDirectories.add(resolve(directory));
   return () => {
     process.off("exit", release);

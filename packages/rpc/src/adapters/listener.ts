@@ -12,6 +12,7 @@ import { duplexHandler } from "./duplex-route.js";
 import { adaptHttp2Server, type OpenSessions, type StreamHandler } from "./http2-server.js";
 import { InProcessServer } from "./in-process/endpoints.js";
 import { connectionsMax, serverOptions } from "./limits.js";
+import { OwnerGate } from "./owner-gate.js";
 import { relayOrServe } from "./relay.js";
 import { registerRoute } from "./routes.js";
 import { StandardServices } from "./standard-services.js";
@@ -38,11 +39,13 @@ export async function openListener(
     if (route.kind === "duplex") duplexHandlers.set(route.method.path, duplexHandler(route, log));
     else registerRoute(server, route, { log, sessions });
   }
+  const gate = new OwnerGate(options.isOwnerOnly ?? (() => false), log);
   // TLS is accepted only if this process has a certificate of its own (`tls.own`).
   const acceptor = new Acceptor({
     server,
     sessions,
     bulk: new BulkServer(options.routes, log),
+    gate,
     log,
     tls: tls?.own && tls,
     relaysTo: options.relaysTo,
@@ -53,6 +56,7 @@ export async function openListener(
   let closing: Promise<void> | undefined;
   return {
     address,
+    recheck: () => gate.recheck(),
     close: (graceMs) => {
       closing ??= (async () => {
         standardServices.stopServing();
@@ -90,11 +94,12 @@ class Acceptor {
     readonly server: Server;
     readonly sessions: OpenSessions;
     readonly bulk: BulkServer;
+    readonly gate: OwnerGate;
     readonly tls: TlsSource | undefined;
     readonly relaysTo: ListenOptions["relaysTo"];
     readonly log: Log;
   }) {
-    const { server, sessions, bulk, tls, relaysTo, log } = options;
+    const { server, sessions, bulk, gate, tls, relaysTo, log } = options;
     this.#bulk = bulk;
     this.#server = server;
     this.#sessions = sessions;
@@ -117,8 +122,10 @@ class Acceptor {
       this.#track(socket);
       // The session gets the error too and ends its calls; without a listener here, the process would crash.
       socket.on("error", noop);
-      if (tls) relayOrServe(socket, { tls, relaysTo, serve: (client) => this.#take(socket, client) });
-      else onPlaintext(socket);
+      gate.admit(socket, () => {
+        if (tls) relayOrServe(socket, { tls, relaysTo, serve: (client) => this.#take(socket, client) });
+        else onPlaintext(socket);
+      });
     });
     shareConnections(this.#net, connectionsMax);
   }

@@ -1,8 +1,8 @@
-import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { addressOf, assert, type TlsSource } from "@quorumfs/core";
 import {
   canTransferSockets,
+  closeDataDirectory,
   installedVersion,
   memoryLimitBytes,
   processClock,
@@ -38,6 +38,7 @@ const version = installedVersion();
 
 export const gatewayRole: Binary<typeof flags, BinaryConfig> = {
   name: "quorumfs-s3",
+  storesData: true,
   description: "Serves a QuorumFS cluster to S3 clients. Run as many as you like: they are stateless.",
   version,
   settings: flags,
@@ -96,7 +97,7 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
   const { cleanup } = host;
   cleanup.defer(() => log.close());
   const { dataDirectory, socketDirectory, endpoints, pinWrites, chunkCache } = config;
-  mkdirSync(dataDirectory, { recursive: true, mode: 0o700 });
+  closeDataDirectory(dataDirectory);
   const tracing = await openTracing({ environment: process.env, serviceName: "quorumfs-s3", version, log });
   cleanup.defer(() => tracing.close());
   const metrics = new Metrics({ log });

@@ -18,7 +18,7 @@ export interface TlsSettings {
 
 export interface TlsFacts {
   readonly flag: (typeof tlsFlags)[number];
-  /** The operator accepts plaintext on a network that others can reach. */
+  /** The operator lets everybody in without a key. */
   readonly insecure: boolean;
   /** Whether the SuperNode is reachable only from this machine. */
   readonly isLoopback: boolean;
@@ -28,22 +28,19 @@ export interface TlsFacts {
 }
 
 /**
- * Decides whether a cluster has TLS. It keeps its previous setting unless a flag overrides that. A new cluster that
- * other machines can reach requires TLS from the start.
+ * Decides whether a cluster has TLS. It keeps its previous setting unless a flag overrides that. A cluster that other
+ * machines can reach must require TLS, unless it is `insecure`, and a new one does so by itself.
  *
  * @throws QuorumError `invalid_argument`
  */
 export function tlsSettingFor({ flag, insecure, isLoopback, isNewCluster, remembered }: TlsFacts): TlsSetting {
-  if (insecure && (flag === "optional" || flag === "required")) {
-    throw invalidArgument(`--insecure and --tls ${flag} cannot be used together`);
-  }
-  if (flag === "off" && isNewCluster && !isLoopback && !insecure) {
-    throw invalidArgument(
-      "without TLS, everybody who reaches this address could read and change all files; " +
-        "leave out --tls off, or add --insecure if the network is safe",
-    );
-  }
-  if (flag !== "auto") return flag;
-  if (insecure) return "off";
-  return remembered ?? (isNewCluster && !isLoopback ? "required" : "off");
+  if (insecure && flag === "required") throw invalidArgument("--insecure and --tls required cannot be used together");
+  if (insecure) return flag === "auto" ? "off" : flag;
+  const setting = flag === "auto" ? (remembered ?? (isNewCluster && !isLoopback ? "required" : "off")) : flag;
+  if (setting === "required" || isLoopback) return setting;
+  throw invalidArgument(
+    "this cluster does not require TLS, so everybody who reaches this address could read and change all files; " +
+      "start with --tls required, and restart the other services with the token that this one then prints; " +
+      "or add --insecure, if you trust everybody on the network",
+  );
 }

@@ -71,6 +71,7 @@ const noHeartbeatYet = { load: undefined, revision: 0, synced: new Map<number, n
 export class ClusterState {
   readonly clusterId: string;
   readonly tlsMode: TlsSetting;
+  readonly #insecure: Cluster["insecure"];
   /** Announces each new revision. */
   readonly changed = new Notifier();
   /** Announces each heartbeat. */
@@ -117,12 +118,14 @@ export class ClusterState {
     readonly store: ControlStore;
     readonly wallMs: number;
     readonly tlsMode?: TlsSetting;
+    readonly insecure?: boolean | undefined;
     readonly namedKeys?: Cluster["namedKeys"];
   }) {
     const { store, wallMs, tlsMode = "off" } = options;
     const { members, formers, layout, targets, shardTables, changes, buckets } = store.read();
     this.#store = store;
     this.tlsMode = tlsMode;
+    this.#insecure = tlsMode === "required" ? undefined : (options.insecure ?? false);
     this.#namedKeys = options.namedKeys;
     this.clusterId = store.identity.clusterId;
     this.#firstRevision = store.identity.changes * revisionsPerChange;
@@ -460,6 +463,7 @@ export class ClusterState {
       replicas: this.replicas,
       formerNodes: this.formers.map(({ id }) => id),
       tls: tlsModeToWire[this.tlsMode],
+      insecure: this.#insecure,
       superNodes: this.#superNodes,
       shardTables: this.#shardTables,
       lineage: this.#store.lineage,

@@ -72,7 +72,7 @@ export class OutputDirectory {
   async newDraft(): Promise<Draft> {
     const path = join(this.#root, draftsFolder, String((this.#draftCount += 1)));
     const fail = (error: unknown) => Promise.reject(localError(`cannot write to ${this.#root}`, error));
-    const file = await open(path, "wx").catch(fail);
+    const file = await open(path, "wx", 0o600).catch(fail);
     let isEmpty = true;
     const keep = async (destination: Destination): Promise<string> => {
       const { modifiedAtMs } = destination;
@@ -161,7 +161,7 @@ export class OutputDirectory {
         );
         renamed.push({ kind: "renamed", name: place, file, reason: "a directory or another file has its name" });
       }
-      if (!existing?.isDirectory()) mkdirSync(path);
+      if (!existing?.isDirectory()) mkdirSync(path, { mode: 0o700 });
       this.#directories.add(path);
     }
   }

@@ -36,6 +36,7 @@ export interface ConsolePorts extends Pick<ConsoleOptions, "network" | "clock" |
   readonly address: string;
   readonly clusterId: string;
   readonly security: DemandedTls | undefined;
+  readonly insecure: boolean;
   readonly secret: ClusterSecret | undefined;
   readonly certificate: CertificateFromFiles | undefined;
   readonly metrics: Metrics;

@@ -58,6 +58,7 @@ const configOf = (
 
 export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>> = {
   name: "quorumfs-supernode",
+  storesData: true,
   description: "Keeps track of a cluster's DataNodes and buckets, and decides which DataNodes hold which files.",
   version,
   settings,
@@ -157,6 +158,7 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
       runSite: async (own, link, signal) =>
         (await import("@quorumfs/connectors")).runSite({ ...system, here: connectionTo(own), link, signal }),
       keyHolder: config.namedKeys && keyHolderOf(() => namedKeys, config.namedKeys),
+      insecure: config.tls.insecure,
       hostName: hostname(),
       onLeft: () => leave(),
       onFatal: (error) => fail(error),
@@ -188,6 +190,7 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
         address,
         clusterId,
         security: activeTls,
+        insecure: config.tls.insecure,
         secret,
         certificate,
         metrics,

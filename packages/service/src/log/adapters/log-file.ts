@@ -6,7 +6,7 @@ import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { Writable } from "node:stream";
 import { noop, QuorumError } from "@quorumfs/core";
-import { isNodeError, watchRoomForLogs } from "@quorumfs/platform";
+import { closeEntries, isNodeError, watchRoomForLogs } from "@quorumfs/platform";
 import DailyRotateFile from "winston-daily-rotate-file";
 
 // A busy node logs a few MiB a day at level info. These limits keep weeks of logs, and cap an error storm.
@@ -17,6 +17,9 @@ const datePattern = "YYYY-MM";
 
 /** A file whose write has failed is opened again with the first line after this time. */
 const reopenAfterMs = 5000;
+
+/** The logs of our servers, which name files and keys. Those of earlier starts may have another port in their name. */
+const ownFile = /^\.?(server|supernode|datanode|s3)[-\d]*\.(\d{4}-\d\d\.log|audit\.json)/;
 
 export interface LogFileOptions {
   readonly directory: string;
@@ -40,6 +43,7 @@ export class LogFile extends Writable {
     this.#hasRoom = watchRoomForLogs(directory);
     try {
       mkdirSync(directory, { recursive: true });
+      closeEntries(directory, (name) => ownFile.test(name));
       if (this.#hasRoom()) this.#open();
     } catch (cause) {
       if (isNodeError(cause) && (cause.code === "ENOSPC" || cause.code === "EDQUOT")) return;

@@ -1,5 +1,5 @@
 import { type Clock, exitCodeOf, invalidArgument, type Log, QuorumError } from "@quorumfs/core";
-import { processClock } from "@quorumfs/platform";
+import { closeNewFiles, processClock } from "@quorumfs/platform";
 import type { InferredOptionTypes } from "yargs";
 import { withSourceLines } from "../../log/adapters/source-lines.js";
 import type { Parsed, ParseOptions } from "../../settings/adapters/parse-settings.js";
@@ -46,6 +46,8 @@ interface Invocation {
 }
 
 export interface Binary<S extends Settings, Config> extends ParseOptions<S> {
+  /** Whether it stores files or secrets, which other users of the machine must not read. */
+  readonly storesData?: boolean;
   /** Rewrites another program's command line and variables into this one's. May throw a QuorumError. */
   readonly translate?: (given: Invocation) => Invocation;
   /** Validates the settings once; `--print-config` prints the result. May throw a QuorumError. */
@@ -81,6 +83,7 @@ export async function runBinary<S extends Settings, Config>(binary: Binary<S, Co
     const config = binary.configOf(values);
     if (parsed?.printConfig) return print(JSON.stringify(config, undefined, 2));
     require64Bits();
+    if (binary.storesData) closeNewFiles();
     signalWatch.begin();
     // Keep the process alive: the clock's timers do not, and a binary may be waiting only for a retry or a signal.
     setInterval(() => undefined, 2 ** 30);

@@ -65,13 +65,10 @@ export async function openTls(options: {
   const storedMode = (await modeFile.read())?.trim();
   const remembered = (["off", "optional", "required"] as const).find((one) => one === storedMode);
   const tlsMode = tlsSettingFor({ flag, insecure, isLoopback: isLoopback(host), isNewCluster, remembered });
-  if (tlsMode === "off") {
-    if (!isLoopback(host)) {
-      log.warn("tls.off", { reason: "everybody who reaches this address can read and change all files", host });
-    }
-    // Nodes and clients that have moved to TLS go on using it.
-    if (remembered === undefined) return undefined;
-  }
+  if (insecure)
+    log.warn("tls.off", { reason: "everybody who reaches this address can read and change all files", host });
+  // Nodes and clients that have moved to TLS go on using it.
+  if (tlsMode === "off" && remembered === undefined) return undefined;
   if (options.hasPeers && (await files.read())?.clusterId === undefined) {
     throw invalidArgument(
       "all SuperNodes must share one authority: turn TLS on while the cluster has a single SuperNode, " +

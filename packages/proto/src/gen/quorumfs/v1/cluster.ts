@@ -530,6 +530,10 @@ export interface Cluster {
   /** Ids of DataNodes that have left. They are never reused, since records still contain their ballots. */
   formerNodes: number[];
   tls: TlsMode;
+  /** Set unless TLS is required. True: everybody may connect. False: a server takes only its own user's connections. */
+  insecure?:
+    | boolean
+    | undefined;
   /** Absent while the cluster has only ever had one SuperNode. */
   superNodes?:
     | SuperNodeAddresses
@@ -3332,6 +3336,7 @@ function createBaseCluster(): Cluster {
     replicas: 0,
     formerNodes: [],
     tls: 0,
+    insecure: undefined,
     superNodes: undefined,
     shardTables: undefined,
     lineage: undefined,
@@ -3372,6 +3377,9 @@ export const Cluster: MessageFns<Cluster> = {
     }
     if (message.tls !== 0) {
       writer.uint32(64).int32(message.tls);
+    }
+    if (message.insecure !== undefined) {
+      writer.uint32(80).bool(message.insecure);
     }
     if (message.superNodes !== undefined) {
       SuperNodeAddresses.encode(message.superNodes, writer.uint32(74).fork()).join();
@@ -3487,6 +3495,14 @@ export const Cluster: MessageFns<Cluster> = {
             message.tls = reader.int32() as any;
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.insecure = reader.bool();
+            continue;
+          }
           case 9: {
             if (tag !== 74) {
               break;
@@ -3578,6 +3594,7 @@ export const Cluster: MessageFns<Cluster> = {
     message.replicas = object.replicas ?? 0;
     message.formerNodes = object.formerNodes?.map((e) => e) || [];
     message.tls = object.tls ?? 0;
+    message.insecure = object.insecure ?? undefined;
     message.superNodes = (object.superNodes !== undefined && object.superNodes !== null)
       ? SuperNodeAddresses.fromPartial(object.superNodes)
       : undefined;
