@@ -30,15 +30,42 @@ services:
     restart: unless-stopped
     stop_grace_period: 1m
 
+  # Gives Prometheus an access key, and the certificate by which it recognizes the server.
+  prometheus-key:
+    image: quorumfs
+    pull_policy: never
+    profiles: [monitoring]
+    user: "1000:1000"
+    depends_on:
+      quorumfs: { condition: service_healthy }
+    environment:
+      HOME: /tmp
+    command:
+      - sh
+      - -euc
+      - |
+        quorumfs login quorumfs --secret-file /var/lib/quorumfs/secret
+        quorumfs cert authority - > /data/authority.pem
+        [ -s /data/secret ] || quorumfs secret > /data/secret
+        # Prometheus runs as another user. No other container has this volume.
+        chmod 644 /data/secret /data/authority.pem
+        echo 'keys: [{ name: compose-prometheus, allow: ["observe:*"], secretKey: { file: /data/secret } }]' | quorumfs apply -
+    volumes:
+      - data:/var/lib/quorumfs:ro
+      - prometheus-key:/data
+
   prometheus:
     image: prom/prometheus:v2.53.2
     profiles: [monitoring]
     restart: unless-stopped
+    depends_on:
+      prometheus-key: { condition: service_completed_successfully }
     ports:
       - 127.0.0.1:9090:9090
     volumes:
       - ./prometheus.yml:/etc/prometheus/prometheus.yml:ro
       - ../prometheus/alerts.yml:/etc/prometheus/alerts.yml:ro
+      - prometheus-key:/run/quorumfs:ro
       - prometheus:/prometheus
 
   grafana:
@@ -58,4 +85,5 @@ services:
 volumes:
   data:
   prometheus:
+  prometheus-key:
   grafana:

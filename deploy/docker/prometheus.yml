@@ -1,5 +1,5 @@
-# The same as deploy/prometheus/prometheus-tls.yml, for compose.yaml. It does not verify the server's certificate, because the
-# authority is created only at the first start. The two containers are on a private network.
+# The same as deploy/prometheus/prometheus-tls.yml, for compose.yaml. Its service prometheus-key writes the files
+# in /run/quorumfs.
 global:
   scrape_interval: 5s
   evaluation_interval: 5s
@@ -14,9 +14,10 @@ scrape_configs:
     http_sd_configs:
       - url: https://quorumfs:7080/metrics/targets
         refresh_interval: 15s
-        tls_config: { insecure_skip_verify: true }
+        tls_config: { ca_file: /run/quorumfs/authority.pem }
     scheme: https
-    tls_config: { insecure_skip_verify: true }
+    basic_auth: { username: compose-prometheus, password_file: /run/quorumfs/secret }
+    tls_config: { ca_file: /run/quorumfs/authority.pem }
 
   - job_name: quorumfs-s3
     static_configs:
@@ -24,4 +25,4 @@ scrape_configs:
         labels:
           process: s3-gateway
     scheme: https
-    tls_config: { insecure_skip_verify: true }
+    tls_config: { ca_file: /run/quorumfs/authority.pem }

@@ -1,6 +1,10 @@
 # For a cluster with TLS. Copy this file, alerts.yml and the certificate of the cluster's authority to /etc/prometheus/.
 # The certificate is not secret, and is on the machine of the SuperNode:
 #   install -m 644 DATA-DIR/authority/certificate.pem /etc/prometheus/quorumfs-authority.pem
+# Only an access key gets the metrics of each bucket. Without basic_auth below, they are summed over all buckets.
+#   quorumfs secret > quorumfs-secret
+#   quorumfs key create prometheus --allow 'observe:*' --access-key prometheus --secret-key-file quorumfs-secret
+#   install -m 600 -o prometheus quorumfs-secret /etc/prometheus/
 global:
   scrape_interval: 5s
   evaluation_interval: 5s
@@ -18,6 +22,9 @@ scrape_configs:
         tls_config:
           ca_file: quorumfs-authority.pem
     scheme: https
+    basic_auth:
+      username: prometheus
+      password_file: quorumfs-secret
     tls_config:
       ca_file: quorumfs-authority.pem
 

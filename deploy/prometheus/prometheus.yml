@@ -1,5 +1,5 @@
 # For Prometheus on the machine of the SuperNode, which tells it where every process of the cluster is.
-# A cluster with TLS needs prometheus-tls.yml instead, unless all of it runs on one machine.
+# A cluster with TLS needs prometheus-tls.yml instead, unless all of it listens on loopback.
 # Copy it and alerts.yml to /etc/prometheus/.
 global:
   scrape_interval: 5s

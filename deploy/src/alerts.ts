@@ -31,7 +31,7 @@ export const alerts: readonly Alert[] = [
     summary: "DataNode {{ $labels.node }} does not answer",
     description: "Prometheus cannot reach {{ $labels.instance }} in zone {{ $labels.zone }}.",
     meaning:
-      "The process or its machine is down or hangs, or Prometheus cannot reach it. With N=3, all files can be read and written while one node is down; if a second one fails, some cannot.",
+      "The process or its machine is down or hangs, Prometheus cannot reach it, or it refuses [the key of Prometheus](SECURITY.md#metrics). With N=3, all files can be read and written while one node is down; if a second one fails, some cannot.",
     todo: "Check with `quorumfs node list` whether the node is also down for the cluster. Start the service; it catches up by itself. If its disk has failed, see [A disk or a machine is lost](RECOVERY.md#a-disk-or-a-machine-is-lost). After `dead-after`, other nodes take over its files.",
   },
   {

@@ -52,6 +52,18 @@ describe("metrics", () => {
     for (const label of [...groupingLabelsOf(expr), ...legendLabels]) expect(allLabels).toContain(label);
   });
 
+  // A scraper without a key gets every label but `bucket`. A new one that holds users' names must be withheld too.
+  test("no label but bucket holds a name that a user has chosen", () => {
+    const harmless =
+      `answer by code direction distribution incarnation kind lane mode node nodejs operation outcome peer
+      phase process requests role spare state status version what`.split(/\s+/);
+    expect([...allLabels].filter((label) => ![...targetLabels, "le", ...harmless].includes(label))).toEqual(["bucket"]);
+  });
+
+  test("no alert needs the buckets' names, which a scraper without a key does not get", () => {
+    expect(alerts.filter(({ expr }) => /\bbucket\b/.test(expr))).toEqual([]);
+  });
+
   test("a metric name has the same definition in all processes", () => {
     const byName = new Map(metrics.map((metric) => [metric.name, metric]));
     for (const metric of metrics) expect(metric).toEqual(byName.get(metric.name));

@@ -2,12 +2,14 @@
 import {
   chunkPartition,
   ClusterClock,
+  isLoopback,
   type Listener,
   type NodeId,
   noop,
   noTracer,
   partitionCountOf,
 } from "@quorumfs/core";
+import type { ScraperCheck } from "@quorumfs/service/http";
 import { Cluster } from "./cluster/cluster.js";
 import { Epochs } from "./cluster/epochs.js";
 import { openLocalState } from "./cluster/local-state.js";
@@ -51,6 +53,8 @@ export interface DataNode extends AsyncDisposable {
   readonly address: string;
   /** Whether the cluster currently requires TLS from callers. */
   readonly tlsMode: "off" | "optional" | "required";
+  /** Whether a scraper of the metrics may learn the buckets' names. */
+  readonly checkScraper: ScraperCheck;
   /** host:port of the SuperNodes that it knows. */
   readonly superNodes: readonly string[];
   /** Chunk files that are missing from the disk, and are still needed. */
@@ -405,6 +409,12 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     },
     get tlsMode() {
       return local.store.view.tlsMode;
+    },
+    checkScraper(scraper) {
+      const verdict = cluster.checkScraper(scraper);
+      // Such a node tells its buckets to anybody on its own port.
+      const isOpen = (options.insecure || local.store.view.tlsMode !== "required") && !isLoopback(config.host);
+      return verdict === "unchecked" && isOpen ? "admitted" : verdict;
     },
     close,
     [Symbol.asyncDispose]: close,

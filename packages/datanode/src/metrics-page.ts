@@ -1,6 +1,13 @@
 import type { Log } from "@quorumfs/core";
 import type { CertificateKeeper } from "@quorumfs/security";
-import { allowsPlaintextDefault, healthRoute, type HttpServing, metricsRoute, serveHttp } from "@quorumfs/service/http";
+import {
+  allowsPlaintextDefault,
+  healthRoute,
+  type HttpServing,
+  metricsRoute,
+  type ScraperCheck,
+  serveHttp,
+} from "@quorumfs/service/http";
 import { Metrics, processMetrics } from "@quorumfs/service/metrics";
 import type { MetricsSettings } from "./metrics-settings.js";
 
@@ -13,6 +20,8 @@ export interface MetricsPage {
   run: Metrics;
   /** Whether other machines have to use TLS, if the node has a certificate. */
   requiresTls: () => boolean;
+  /** Undefined until the node has started. */
+  checkScraper?: ScraperCheck;
 }
 
 interface MetricsPageOptions {
@@ -36,7 +45,10 @@ export async function openMetricsPage(
     port,
     whenTaken: anyPortDoes ? "any" : "fail",
     routes: {
-      "/metrics": metricsRoute(() => [ownMetrics, page.run]),
+      "/metrics": metricsRoute(
+        () => [ownMetrics, page.run],
+        (scraper) => page.checkScraper?.(scraper) ?? "unchecked",
+      ),
       "/healthz": healthRoute(() => page.status),
     },
     tls: certificate,

@@ -1,3 +1,4 @@
+import { answerScrape } from "@quorumfs/service/http";
 import { type Metrics, metricsText } from "@quorumfs/service/metrics";
 import type { Connection } from "../connection.js";
 import type { RequestContext } from "./route.js";
@@ -14,14 +15,11 @@ export interface MetricsHandlersOptions {
   readonly connection: Connection;
 }
 
-/** Routes for Prometheus. As on the other processes, they need no token. */
+/** Routes for Prometheus. They name no bucket, so they need no login. */
 export function metricsHandlers({ registries, connection }: MetricsHandlersOptions) {
   return {
-    metrics: async ({ response }: RequestContext): Promise<void> => {
-      const text = await metricsText(registries());
-      response.setHeader("Content-Type", "text/plain; version=0.0.4; charset=utf-8");
-      response.end(text);
-    },
+    metrics: async ({ request, response }: RequestContext): Promise<void> =>
+      answerScrape(request, response, { page: await metricsText(registries()) }),
     /** This SuperNode, and every DataNode that serves metrics. */
     targets: async ({ request, signal }: RequestContext): Promise<readonly TargetGroup[]> => {
       const nodes = await (await connection.client()).nodes({ signal });

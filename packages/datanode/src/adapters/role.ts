@@ -291,6 +291,7 @@ async function startRun(
     await saveIdentityCopy({ disk, directory: join(storesDirectory, mainStore), log });
     onStarted(started);
     page.requiresTls = () => started.tlsMode === "required";
+    page.checkScraper = started.checkScraper;
     let closing: Promise<void> | undefined;
     return { address: started.address, ended, close: () => (closing ??= started.close().then(closeStores)) };
   } catch (error) {

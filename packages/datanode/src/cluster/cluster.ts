@@ -13,6 +13,7 @@ import {
 } from "@quorumfs/core";
 import { MaintenanceServiceService, type RecordAuditHeadRequest } from "@quorumfs/proto";
 import type { LaneMeter } from "../observe/lane-meter.js";
+import type { ScraperCheck } from "@quorumfs/service/http";
 import { NodeAccess, type NodeAccessOptions } from "./access/node-access.js";
 import { Buckets } from "./buckets.js";
 import type { ClusterStore } from "./cluster-store.js";
@@ -183,6 +184,8 @@ export class Cluster {
   protect(routes: readonly Route[]): readonly Route[] {
     return refuseGivenUp(this.#access.protect(routes), this.#options.local.store);
   }
+
+  readonly checkScraper: ScraperCheck = (scraper) => this.#access.checkScraper(scraper);
 
   /** Joins the cluster. @throws QuorumError as {@link Membership.enter}; `cancelled` by `signal` */
   async join({ signal, ...options }: JoinOptions): Promise<void> {

@@ -12,6 +12,7 @@ import {
 import { CachedAccessKeys, privateFile } from "@quorumfs/service/access";
 import {
   allowsPlaintextDefault,
+  answerScrape,
   askGateway,
   healthRoute,
   type HttpServing,
@@ -243,11 +244,7 @@ async function openMetricsPage(
     port,
     whenTaken: anyPortDoes ? "any" : "fail",
     routes: {
-      "/metrics": async (_request, response) => {
-        const page = await text();
-        response.writeHead(200, { "Content-Type": "text/plain; version=0.0.4; charset=utf-8" });
-        response.end(page);
-      },
+      "/metrics": async (request, response) => answerScrape(request, response, { page: await text() }),
       "/healthz": healthRoute(status),
       "/readyz": async (_request, response) => {
         const fault = await readiness.verdict();

@@ -8,6 +8,7 @@ import {
   type Directory,
   type Identity,
   ipAddressIn,
+  type KeyPair,
   noPolicy,
   type Origin,
   claimsMax,
@@ -21,6 +22,7 @@ import {
 } from "@quorumfs/core";
 import { accessHeader, checkAccess } from "../credentials/access-proof.js";
 import { refusalByTime } from "../credentials/clock-skew.js";
+import { hasSecret } from "../credentials/day-keys.js";
 import { type SessionCredential, sessionHeader, Sessions } from "../credentials/session.js";
 
 /**
@@ -95,6 +97,12 @@ export class Callers {
     return () => this.#withoutKey(call);
   }
 
+  /** For a caller that can only send the secret itself. @returns undefined if the pair is wrong or no longer valid */
+  identifyBySecret({ accessKey, secretKey }: KeyPair, origin: Origin): Principal | undefined {
+    const credential = this.#options.keys.find(accessKey);
+    return credential && hasSecret(credential, secretKey) ? this.#principalOf(credential, [origin]) : undefined;
+  }
+
   /** Finds a key, or else a session if the caller has sent a token. */
   #find(
     accessKey: string,
@@ -106,27 +114,19 @@ export class Callers {
     return this.#sessions.find(keys.directory, { accessKey, sessionToken }, clock.wallMs());
   }
 
-  #principalOf(credential: AccessCredential | SessionCredential, call: CallContext): Principal {
+  #principalOf(credential: AccessCredential | SessionCredential, origins: readonly Origin[]): Principal {
     const { name, rules } = credential;
     const identity: Partial<Identity> | undefined =
       "sessionIdentity" in credential
         ? credential.sessionIdentity
         : this.#options.keys.directory?.identityOf(credential);
-    return { rules, ...identity, kind: "key", name, surroundings: this.#surroundingsOf(call) };
+    return { rules, ...identity, kind: "key", name, surroundings: this.#surroundingsOf(origins) };
   }
 
-  #surroundingsOf({ peer, identity }: CallContext): Surroundings {
+  #surroundingsOf(origins: readonly Origin[]): Surroundings {
     const { buckets, clock } = this.#options;
-    const originAt = (text: string): Origin => ({
-      address: ipAddressIn(text),
-      claimedAddresses: text.replace(plaintextSuffix, "").split(claimsPrefix)[1]?.split(",", claimsMax),
-      isEncrypted: !text.endsWith(plaintextSuffix),
-    });
-    const forwardedFor = identity.get(forwardedForHeader);
     return {
-      origins: [peer.slice(0, peer.lastIndexOf(":")), ...(forwardedFor === undefined ? [] : [forwardedFor])].map(
-        originAt,
-      ),
+      origins,
       wallMs: () => clock.wallMs(),
       bucketPolicy: (bucket): Policy => buckets?.bucketPolicy(bucket) ?? noPolicy,
       hasPublicBucket: () => buckets?.hasPublicBucket() ?? false,
@@ -158,7 +158,7 @@ export class Callers {
     const { tlsMode, keys } = this.#options;
     if (tlsMode() !== "required") return trusted;
     this.#requireKeys();
-    return { kind: "anonymous", rules: keys.anonymousRules, surroundings: this.#surroundingsOf(call) };
+    return { kind: "anonymous", rules: keys.anonymousRules, surroundings: this.#surroundingsOf(originsOf(call)) };
   }
 
   #fromCertificate(name: CertificateName, issuedAtMs: number, call: CallContext): Principal {
@@ -193,7 +193,7 @@ export class Callers {
         this.#requireKeys();
         const credential = keys.named(certificateId, issuedAtMs);
         const isOlderThanKey = issuedAtMs + certificateTickMs <= (credential?.keyCreatedAtMs ?? 0);
-        if (credential && !isOlderThanKey) return this.#principalOf(credential, call);
+        if (credential && !isOlderThanKey) return this.#principalOf(credential, originsOf(call));
         throw denied(`the certificate for access key ${certificateId} was revoked, or the key is disabled or deleted`);
       }
     }
@@ -225,11 +225,21 @@ export class Callers {
       const credential = this.#find(accessKey, sessionToken);
       // Not a refusal, so that a client which has renewed its session repeats its calls with the new one.
       if (credential === "expired") throw new QuorumError({ code: "unavailable", message: "the session has expired" });
-      if (credential) return this.#principalOf(credential, call);
+      if (credential) return this.#principalOf(credential, originsOf(call));
       if (sessionToken !== undefined) throw denied(`the session of ${keyName} was revoked`);
       throw denied(`access key ${keyName} was disabled, revoked or replaced, or has expired`);
     };
   }
+}
+
+function originsOf({ peer, identity }: CallContext): Origin[] {
+  const originAt = (text: string): Origin => ({
+    address: ipAddressIn(text),
+    claimedAddresses: text.replace(plaintextSuffix, "").split(claimsPrefix)[1]?.split(",", claimsMax),
+    isEncrypted: !text.endsWith(plaintextSuffix),
+  });
+  const forwardedFor = identity.get(forwardedForHeader);
+  return [peer.slice(0, peer.lastIndexOf(":")), ...(forwardedFor === undefined ? [] : [forwardedFor])].map(originAt);
 }
 
 function denied(message: string): QuorumError {

@@ -8,7 +8,7 @@ import { finished } from "node:stream/promises";
 import { S3Client } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type AuditEntry, logIn, type NewAccessKey, type QuorumFs } from "@quorumfs/client";
-import { QuorumError } from "@quorumfs/core";
+import { type KeyPair, QuorumError } from "@quorumfs/core";
 import { type Cluster, startCluster, waitUntil } from "@quorumfs/test-support";
 import { runAsUser } from "@quorumfs/test-support/cli";
 import { send } from "@quorumfs/test-support/s3";
@@ -18,7 +18,7 @@ let admin: QuorumFs;
 let url: string;
 
 beforeAll(async () => {
-  cluster = await startCluster({ kind: "secure", nodes: 1 });
+  cluster = await startCluster({ kind: "secure", nodes: 1, console: true });
   ({ admin } = cluster);
   ({ url } = await cluster.startGateway());
   await quorumfs("login", "--file", join(cluster.directory, "supernode/admin-login.json"));
@@ -79,6 +79,30 @@ const codeOf = (work: Promise<unknown>): Promise<string> =>
     () => "ok",
     (thrown: unknown) => QuorumError.from(thrown).code,
   );
+
+test("a DataNode's metrics name the buckets to a valid key that may observe, and to no other stranger", async () => {
+  /** As a proxy on this machine forwards it. */
+  const scrape = async (key?: KeyPair): Promise<string> => {
+    const credential = key && { Authorization: `Basic ${btoa(`${key.accessKey}:${key.secretKey}`)}` };
+    const response = await fetch(`${cluster.metricsUrl}/metrics`, { headers: { Via: "1.1 proxy", ...credential } });
+    return `${response.status} ${await response.text()}`;
+  };
+  await admin.buckets.create("merger-plans");
+  await admin.put("merger-plans/a", "content");
+  const [observer, writer] = [
+    await cluster.keyFor("scraper", "observe:*"),
+    await cluster.keyFor("no-scraper", "all:*"),
+  ];
+  await admin.keys.confirm();
+  expect(await scrape()).toMatch(/^200 .*^quorumfs_datanode_operations_total\{kind="put",outcome="answered"\} [1-9]/ms);
+  expect(await scrape()).not.toContain("merger-plans");
+  expect(await scrape(observer)).toMatch(/^200 .*bucket="merger-plans"/s);
+  expect(await scrape(writer)).toMatch(/^403 /);
+  expect(await scrape({ ...observer, secretKey: writer.secretKey })).toMatch(/^401 /);
+  expect(await scrape({ ...observer, secretKey: "" })).toMatch(/^401 /);
+  await admin.keys.revoke("scraper");
+  await waitUntil("the revoked key is refused", async () => (await scrape(observer)).startsWith("401 "));
+});
 
 describe("a key that may only write", () => {
   let writer: QuorumFs;

@@ -3,7 +3,9 @@
  * user's machine, and can even read the responses through DNS rebinding. It cannot choose the Host and Origin headers
  * that the browser sends.
  */
+import type { IncomingMessage } from "node:http";
 import { isLoopback } from "@quorumfs/core";
+import { isProxied } from "./proxy-headers.js";
 
 export { isLoopback };
 
@@ -31,6 +33,12 @@ export function foreignRequestReason(
   if (!URL.canParse(origin) || new URL(origin).host !== hostOf(host))
     return "the request comes from a page on another site";
   return undefined;
+}
+
+/** A proxy on this machine connects from loopback too, but adds headers, or passes on the name that its client used. */
+export function isDirectFromLoopback({ socket, headers }: IncomingMessage): boolean {
+  const peer = socket.remoteAddress?.replace(/^::ffff:/, "");
+  return peer !== undefined && isLoopback(peer) && isLoopback(hostNameOf(headers.host ?? "")) && !isProxied(headers);
 }
 
 /** Normalizes a host as URLs do: lower case, without the default port of `http`. */

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Metrics, metricsText } from "../metrics/metrics.js";
 import { sendJson } from "./replies.js";
+import { answerScrape, type ScraperCheck } from "./scrape.js";
 
 /**
  * Handles one request. Anything it throws is sent as an error response.
@@ -10,12 +11,8 @@ import { sendJson } from "./replies.js";
 export type HttpHandler = (request: IncomingMessage, response: ServerResponse, url: URL) => void | Promise<void>;
 
 /** For `/metrics`, in Prometheus' text format. */
-export function metricsRoute(registries: () => readonly Metrics[]): HttpHandler {
-  return async (_request, response) => {
-    const text = await metricsText(registries());
-    response.writeHead(200, { "Content-Type": "text/plain; version=0.0.4; charset=utf-8" });
-    response.end(text);
-  };
+export function metricsRoute(registries: () => readonly Metrics[], check?: ScraperCheck): HttpHandler {
+  return async (request, response) => answerScrape(request, response, { page: await metricsText(registries()), check });
 }
 
 /**

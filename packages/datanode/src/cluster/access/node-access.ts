@@ -6,8 +6,10 @@ import {
   type Disk,
   formatAccessRule,
   Identities,
+  ipAddressIn,
   isSessionRevocation,
   type Log,
+  may,
   noop,
   noPolicy,
   type Policy,
@@ -19,6 +21,7 @@ import type { PrivateFile } from "@quorumfs/platform";
 import { AccessServiceService, type RememberedKeys } from "@quorumfs/proto";
 import { AccessKeyStream, Callers, Guard, identityDigestOf, type OnRefused } from "@quorumfs/security";
 import { CachedAccessKeys } from "@quorumfs/service/access";
+import type { ScraperCheck } from "@quorumfs/service/http";
 import { SealedTable } from "@quorumfs/storage";
 import type { ClusterStore } from "../cluster-store.js";
 import type { LocalNode } from "../local-node.js";
@@ -45,6 +48,7 @@ const forwardTimeoutMs = 3_000;
 
 export class NodeAccess {
   readonly #options: NodeAccessOptions;
+  readonly #callers: Callers;
   readonly #guard: Guard;
   readonly #revocations: Revocations;
   readonly #rights: RightsExchange;
@@ -55,7 +59,7 @@ export class NodeAccess {
     const { self, store, insecure, disk, clock, log } = options;
     this.#options = options;
     const cachedKeys = () => this.#keys;
-    const callers = new Callers({
+    this.#callers = new Callers({
       clusterId: () => self.member?.clusterId,
       tlsMode: () => (insecure ? "off" : store.view.tlsMode),
       server: () => `datanode/${self.certificateId}`,
@@ -85,7 +89,7 @@ export class NodeAccess {
         },
       },
     });
-    this.#guard = new Guard(callers, clock, options.onRefused);
+    this.#guard = new Guard(this.#callers, clock, options.onRefused);
     this.#rights = new RightsExchange({ ...options, keys: cachedKeys });
     this.#revocations = new Revocations({
       file: storedText(disk, "revocations"),
@@ -124,6 +128,13 @@ export class NodeAccess {
   protect(routes: readonly Route[]): readonly Route[] {
     return this.#guard.protect([...routes, ...this.#revocations.routes, this.#rights.route]);
   }
+
+  readonly checkScraper: ScraperCheck = ({ key, peer, isEncrypted }) => {
+    if (!key || !this.#keys?.isKnown) return "unchecked";
+    const principal = this.#callers.identifyBySecret(key, { address: ipAddressIn(peer), isEncrypted });
+    if (!principal) return "wrong key";
+    return may(principal, { action: "admin:Prometheus" }) ? "admitted" : "lacks right";
+  };
 
   /** Starts watching the access keys if the node has a certificate. Without TLS, no key is required. */
   async start(): Promise<void> {

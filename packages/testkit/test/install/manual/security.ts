@@ -31,6 +31,16 @@ export function securitySteps({ host, step, ci }): void {
 
   step("docs/SECURITY.md", "key create anna", "create a key for the console", (block) => host(11).run(block));
 
+  step("docs/SECURITY.md", "key create prometheus", "only a key gets the buckets' names in metrics", async (block) => {
+    await host(11).run(block);
+    const scrape = "curl -fksS https://10.0.0.11:7101/metrics";
+    const secret = (await host(11).run("cat quorumfs-secret")).trim();
+    await host(12).until(`${scrape} -u prometheus:${secret} | grep 'bucket="builds"'`);
+    const open = await host(12).run(scrape);
+    expect(open).toContain("quorumfs_datanode_operations_total{");
+    expect(open).not.toContain("builds");
+  });
+
   step("docs/AUDIT.md", "quorumfs audit show", "read the audit log", async (block) => {
     expect(await host(12).attempt("quorumfs cat builds/release/app.tar")).toMatchObject({ code: 8 });
     await host(11).until(`${block.text} | grep 'ci .*builds/release/app.tar .*permission_denied'`);
