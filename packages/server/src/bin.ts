@@ -3,12 +3,13 @@ import { homedir, hostname, networkInterfaces } from "node:os";
 import { addressOf, isLoopback, type Log } from "@quorumfs/core";
 import { exposureWarning, installedVersion, outerAddress, systemClock, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
-import { askGateway, healthRoute, type HttpHandler, sendJson, serveHttp } from "@quorumfs/service/http";
+import { askGateway, healthRoute, serveHttp } from "@quorumfs/service/http";
 import { createLog } from "@quorumfs/service/log";
 import { closeTimeoutMsFor, keepBallast, runBinary, type Running } from "@quorumfs/service/process";
 import { DataDirectory } from "./adapters/data-directory.js";
 import { askPeer, handshakePath, handshakeRoute } from "./adapters/handshake.js";
 import { leaveHealthCheckNote } from "./adapters/health-check-note.js";
+import { readyRoute } from "./adapters/ready-route.js";
 import { onMountedVolume } from "./adapters/mounted-volume.js";
 import { systemPlaces } from "./adapters/places.js";
 import { ClusterAccess } from "./cluster-access.js";
@@ -102,11 +103,6 @@ async function start(config: ServerConfig): Promise<Running> {
   const places = systemPlaces(config, directory);
   const askPeers = () => Promise.all(config.peers.filter((peer) => peer !== self).map((peer) => askPeer(peer, secret)));
   const server = new Server({ ...system, config, directory, access, folders, places, askPeers, askGateway, onReady });
-  const readyz: HttpHandler = async (_request, response) => {
-    const waitingFor = await server.waitingFor();
-    if (waitingFor === undefined) sendJson(response, { status: "ready" });
-    else sendJson(response, { status: "waiting", waitingFor }, 503);
-  };
   // On loopback, other names in the Host header are refused unless listed. Elsewhere, an empty list allows any name.
   const http = await serveHttp({
     host: listen,
@@ -114,7 +110,7 @@ async function start(config: ServerConfig): Promise<Running> {
     names: isLoopback(listen) ? [self.host] : [],
     routes: {
       "/healthz": healthRoute(() => "serving"),
-      "/readyz": readyz,
+      "/readyz": readyRoute(() => server.waitingFor()),
       [handshakePath]: handshakeRoute(secret, () => server.state),
       ...exchange?.routes((root) => access.admitsRoot(root)),
     },
