@@ -30,16 +30,18 @@ persistence:
 #   - { name: uploads, versioning: "on" }
 buckets: []
 notificationTargets: []
-# Each key gets a Secret, FULLNAME-key-NAME, unless it names one of yours:
+# A key that you remove from here is deleted. Each key gets a Secret, FULLNAME-key-NAME, unless it names one of yours:
 #   - { name: app, allow: ["all:uploads"] }
 #   - { name: ci, allow: ["read:uploads"], existingSecret: ci, accessKeyKey: user, secretKeyKey: password }
 keys: []
 # The Job that applies them.
 apply:
-  # Also delete the keys, empty buckets and bucket settings that the values do not name.
+  # Also delete the keys made by hand, and the empty buckets and bucket settings that the values do not name.
   prune: false
   # false: an ordinary Job, for a parent chart whose pods get ready only once the buckets exist.
   hook: true
+  # An account that may get and patch the ConfigMaps FULLNAME-authority and FULLNAME-grants. Default: the chart makes one.
+  serviceAccountName: ""
 
 # Before an upgrade or a rollback, wait this long for pods that are down, and then fail instead of stopping another one.
 awaitPods:
@@ -47,8 +49,8 @@ awaitPods:
   seconds: 120
 
 s3:
-  # Serve plain HTTP too. HTTPS always works, on the same port.
-  allowHttp: true
+  # Serve plain HTTP too, so that files can be read on the network. HTTPS always works, on the same port. Default: false.
+  # allowHttp: true
   # The address in share links. Default: that of the Ingress, or else of the Service.
   publicUrl: ""
   # A Secret of type kubernetes.io/tls for HTTPS. Default: a certificate of the cluster's own authority.
@@ -58,7 +60,7 @@ service:
   type: ClusterIP
   annotations: {}
 
-# An Ingress is created for each that has a host.
+# An Ingress is created for each that has a host. Without a tlsSecret, it has the controller's default certificate.
 ingress:
   s3: { host: "", className: "", tlsSecret: "", annotations: {} }
   console: { host: "", className: "", tlsSecret: "", annotations: {} }
@@ -69,8 +71,10 @@ metrics:
   alerts: false
   # For both, so that your Prometheus selects them.
   labels: {}
-  # A Secret with the certificate of the cluster's authority under ca.crt. Without it, Prometheus does not verify the pods.
+  # A Secret with the certificate of the cluster's authority under ca.crt. Default: the ConfigMap FULLNAME-authority.
   caSecret: ""
+  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for the key helm-prometheus. Default: a generated one.
+  existingSecret: ""
 
 # Further flags of quorumfs-server, such as { log-level: debug }.
 settings: {}

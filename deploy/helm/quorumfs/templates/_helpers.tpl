@@ -48,8 +48,12 @@ labels:
 {{ include "quorumfs.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
+{{- define "quorumfs.scheme" -}}
+http{{ if not .Values.s3.allowHttp }}s{{ end }}
+{{- end }}
+
 {{- define "quorumfs.serviceUrl" -}}
-{{ ternary "http" "https" .Values.s3.allowHttp }}://{{ include "quorumfs.serviceHost" . }}:9000
+{{ include "quorumfs.scheme" . }}://{{ include "quorumfs.serviceHost" . }}:9000
 {{- end }}
 
 {{- define "quorumfs.publicUrl" -}}
@@ -57,7 +61,7 @@ labels:
 {{- if .Values.s3.publicUrl -}}
 {{ .Values.s3.publicUrl }}
 {{- else if $ingress.host -}}
-http{{ if $ingress.tlsSecret }}s{{ end }}://{{ $ingress.host }}
+{{ if $ingress.tlsSecret }}https{{ else }}{{ include "quorumfs.scheme" . }}{{ end }}://{{ $ingress.host }}
 {{- else -}}
 {{ include "quorumfs.serviceUrl" . }}
 {{- end -}}
@@ -67,9 +71,14 @@ http{{ if $ingress.tlsSecret }}s{{ end }}://{{ $ingress.host }}
 {{ .Values.secret.existingSecret | default (include "quorumfs.name" .) }}
 {{- end }}
 
+{{/* The keys of the values, and the one for Prometheus, as JSON. */}}
+{{- define "quorumfs.keys" -}}
+{{- $scraper := dict "name" "helm-prometheus" "allow" (list "observe:*") "existingSecret" .Values.metrics.existingSecret -}}
+{{- concat (.Values.keys | default list) (ternary (list $scraper) list .Values.metrics.serviceMonitor) | toJson -}}
+{{- end }}
+
 {{/* What the specs of all pods have in common. */}}
 {{- define "quorumfs.pod" -}}
-automountServiceAccountToken: false
 # A Service named quorumfs would set QUORUMFS_PORT to tcp://..., which is not a port.
 enableServiceLinks: false
 securityContext: {{ toJson .Values.podSecurityContext }}
@@ -111,7 +120,7 @@ labels:
   {{- end }}
 {{- end }}
 
-{{/* The spec of a Job that logs in as the administrator. Takes root (the context), script and env. */}}
+{{/* The spec of a Job that logs in as the administrator. Takes root (the context), script, env, and maybe an account. */}}
 {{- define "quorumfs.job" -}}
 {{- $ := .root -}}
 backoffLimit: 6
@@ -124,6 +133,10 @@ template:
     {{- include "quorumfs.jobPodMetadata" $ | nindent 4 }}
   spec:
     {{- include "quorumfs.pod" $ | nindent 4 }}
+    automountServiceAccountToken: {{ hasKey . "account" }}
+    {{- with .account }}
+    serviceAccountName: {{ quote . }}
+    {{- end }}
     restartPolicy: Never
     containers:
       - {{ include "quorumfs.container" $ | indent 8 | trim }}

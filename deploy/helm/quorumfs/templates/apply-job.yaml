@@ -1,7 +1,7 @@
 {{- $name := include "quorumfs.name" . }}
 {{- $env := list }}
 {{- $keys := list }}
-{{- range $index, $key := .Values.keys }}
+{{- range $index, $key := include "quorumfs.keys" . | fromJsonArray }}
   {{- $declared := pick $key "name" "allow" "expires" "enabled" }}
   {{- if ne $key.name "anonymous" }}
     {{- $secret := $key.existingSecret | default (printf "%s-key-%s" $name $key.name) }}
@@ -14,16 +14,29 @@
   {{- end }}
   {{- $keys = append $keys $declared }}
 {{- end }}
+{{- /* The key for Prometheus alone must not make the file prune all others. */}}
+{{- $unpruned := dict }}
+{{- if and $keys (not .Values.keys) }}
+  {{- $unpruned = dict "keys" $keys }}
+  {{- $keys = list }}
+{{- end }}
 {{- /* An empty list is left out, so that it prunes nothing. */}}
 {{- $file := dict }}
 {{- range $section, $items := dict "buckets" .Values.buckets "keys" $keys "notificationTargets" .Values.notificationTargets }}
   {{- if $items }}{{ $_ := set $file $section $items }}{{ end }}
 {{- end }}
-{{- if $file }}
 {{- /* Kubernetes expands $(NAME) in a value, and turns $$ into $. */}}
-{{- $env = append $env (dict "name" "DECLARED" "value" (toPrettyJson $file | replace "$" "$$")) }}
-{{- $script := printf "printenv DECLARED | quorumfs apply - --prune=%t" .Values.apply.prune }}
-{{- $spec := include "quorumfs.job" (dict "root" . "script" $script "env" $env) }}
+{{- $variables := dict "DECLARED" (toPrettyJson $file | replace "$" "$$") "UNPRUNED" (toJson $unpruned) }}
+{{- $_ := set $variables "PRUNE" (toString .Values.apply.prune) }}
+{{- $_ := set $variables "SCRIPT" (.Files.Get "files/apply.js") }}
+{{- $_ := set $variables "CONFIG_MAPS" (printf "https://$(KUBERNETES_SERVICE_HOST):$(KUBERNETES_SERVICE_PORT)/api/v1/namespaces/%s/configmaps/%s" .Release.Namespace $name) }}
+{{- $_ := set $variables "TOKEN_FILE" "/var/run/secrets/kubernetes.io/serviceaccount/token" }}
+{{- $_ := set $variables "NODE_EXTRA_CA_CERTS" "/var/run/secrets/kubernetes.io/serviceaccount/ca.crt" }}
+{{- range $variable, $value := $variables }}
+  {{- $env = append $env (dict "name" $variable "value" $value) }}
+{{- end }}
+{{- $account := .Values.apply.serviceAccountName | default (printf "%s-apply" $name) }}
+{{- $spec := include "quorumfs.job" (dict "root" . "script" `node -e "$SCRIPT"` "env" $env "account" $account) }}
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -37,4 +50,3 @@ metadata:
   {{- end }}
 spec:
   {{- $spec | nindent 2 }}
-{{- end }}

@@ -17,6 +17,7 @@ spec:
       {{- include "quorumfs.jobPodMetadata" . | nindent 6 }}
     spec:
       {{- include "quorumfs.pod" . | nindent 6 }}
+      automountServiceAccountToken: false
       restartPolicy: Never
       containers:
         - {{ include "quorumfs.container" . | indent 10 | trim }}

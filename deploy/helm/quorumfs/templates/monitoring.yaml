@@ -1,4 +1,5 @@
 {{- if .Values.metrics.serviceMonitor }}
+{{- $name := include "quorumfs.name" . }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
@@ -18,7 +19,14 @@ spec:
       {{- with $.Values.metrics.caSecret }}
       tlsConfig: { serverName: localhost, ca: { secret: { name: {{ quote . }}, key: ca.crt } } }
       {{- else }}
-      tlsConfig: { insecureSkipVerify: true }
+      tlsConfig: { serverName: localhost, ca: { configMap: { name: {{ $name }}-authority, key: ca.crt } } }
+      {{- end }}
+      {{- if eq $process "datanode" }}
+      {{- $secret := $.Values.metrics.existingSecret | default (printf "%s-key-helm-prometheus" $name) }}
+      # Only an access key gets the metrics of each bucket.
+      basicAuth:
+        username: { name: {{ quote $secret }}, key: AWS_ACCESS_KEY_ID }
+        password: { name: {{ quote $secret }}, key: AWS_SECRET_ACCESS_KEY }
       {{- end }}
       # The labels that the alerts and dashboards expect.
       relabelings:

@@ -12,7 +12,7 @@ metadata:
 data:
   {{ .Values.secret.key }}: {{ get $had .Values.secret.key | default (randAlphaNum 48 | b64enc) }}
 {{- end }}
-{{- range .Values.keys }}
+{{- range include "quorumfs.keys" . | fromJsonArray }}
 {{- if and (not .existingSecret) (ne .name "anonymous") }}
 {{- $had := (lookup "v1" "Secret" $.Release.Namespace (printf "%s-key-%s" $name .name)).data | default dict }}
 ---

@@ -8,7 +8,7 @@ spec:
   selector:
     {{- include "quorumfs.selector" . | nindent 4 }}
   ports:
-    - { name: s3, port: 9000, targetPort: s3, appProtocol: {{ ternary "http" "https" .Values.s3.allowHttp }} }
+    - { name: s3, port: 9000, targetPort: s3, appProtocol: {{ include "quorumfs.scheme" . }} }
 ---
 # Gives each pod its DNS name. The pods must find each other before they are ready.
 apiVersion: v1

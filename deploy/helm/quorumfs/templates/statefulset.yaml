@@ -1,4 +1,8 @@
 {{- $name := include "quorumfs.name" . }}
+{{- $running := dig "spec" dict (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) | toJson }}
+{{- if and (contains "--allow-http=true" $running) (not (kindIs "bool" .Values.s3.allowHttp)) }}
+{{- fail "S3 is served over plain HTTP now, and this upgrade would cut off the clients that use it. Set s3.allowHttp: true to go on, or false once they use HTTPS (see Connect in docs/KUBERNETES.md)." }}
+{{- end }}
 # A pod reads this when it starts. It is not part of the StatefulSet, so that scaling restarts no pod.
 apiVersion: v1
 kind: ConfigMap
@@ -29,6 +33,7 @@ spec:
         {{- end }}
     spec:
       {{- include "quorumfs.pod" . | nindent 6 }}
+      automountServiceAccountToken: false
       terminationGracePeriodSeconds: 60
       topologySpreadConstraints: {{ toJson .Values.topologySpreadConstraints }}
       {{- $apart := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "quorumfs.selector" . | fromYaml)) }}
@@ -55,7 +60,7 @@ spec:
             # The volume's own directory belongs to root, so it cannot be made private.
             - --data-dir=/var/lib/quorumfs/server
             - --rebalance
-            - --allow-http={{ .Values.s3.allowHttp }}
+            - --allow-http={{ .Values.s3.allowHttp | default false }}
             - --public-url={{ include "quorumfs.publicUrl" . }}
             - --tls-name={{ $name }},{{ $name }}.{{ .Release.Namespace }}.svc,{{ include "quorumfs.serviceHost" . }}
             {{- if .Values.s3.tlsSecret }}

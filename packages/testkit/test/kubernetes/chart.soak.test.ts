@@ -45,11 +45,12 @@ const client = (script: string) =>
     data() { kubectl get secret $1 -o json | jq -r ".data | map_values(@base64d) | $2"; }
     (umask 077; data quorumfs .secret > secret)
     export $(data quorumfs-key-app 'to_entries[] | .key + "=" + .value')
+    kubectl get configmap quorumfs-authority -o json | jq -r '.data["ca.crt"]' > ca.crt
     quorumfs login ${firstPod} -q --secret-file secret --timeout 5m >&2
     ${script}`);
 
 const s3 = (path: string, flags = "") =>
-  `curl -sS --fail-with-body --aws-sigv4 aws:amz:us-east-1:s3 -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" ` +
+  `curl -sS --cacert ca.crt --fail-with-body --aws-sigv4 aws:amz:us-east-1:s3 -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" ` +
   `-H x-amz-content-sha256:UNSIGNED-PAYLOAD ${flags} "$AWS_ENDPOINT_URL/${path}"`;
 
 /** Checks that the cluster has settled at this size, and still has the file from the first test. */
@@ -102,7 +103,7 @@ function declare(given: Engine): void {
     const output = await client(
       `seq 1000000 > large; ${s3("uploads/large", "-T large")}; quorumfs share uploads/large`,
     );
-    expect(output).toContain("http://s3.example.com/uploads/large?");
+    expect(output).toContain("https://s3.example.com/uploads/large?");
     await expectCluster(3);
     const flags = "--verify --rate 10 --files 20 --size 1KiB..64KiB --duration 2h --progress json -o json";
     workload = engine.spawn(`echo $$ > workload.pid; exec quorumfs-workload -e ${firstPod}:7000 ${flags}`);
@@ -156,6 +157,13 @@ function declare(given: Engine): void {
     expect(restarts).toBe("0 0 0");
     const [commands] = /^kubectl exec [^`]*/m.exec(manual);
     expect(await run(commands)).toContain("N = 3");
+  });
+
+  step("a key that leaves the values is deleted, and one that was made by hand stays", async () => {
+    await client("quorumfs key create by-hand --allow read:uploads");
+    await helm("--set-json 'keys=[]'");
+    const names = JSON.parse(await client("quorumfs key list -o json | jq -c 'map(.name)'"));
+    expect([names.includes("app"), names.includes("by-hand")]).toEqual([false, true]);
   });
 
   step("a mistake in the values fails the upgrade, and the Job's log names it", async () => {

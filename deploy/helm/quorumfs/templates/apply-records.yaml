@@ -1,0 +1,37 @@
+{{- $name := include "quorumfs.name" . }}
+{{- /* The Job that applies the values fills these: see apply.js. */}}
+{{- range list "-authority" "-grants" }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "quorumfs.metadata" (list $ .) | nindent 2 }}
+  annotations:
+    # They describe the volumes, which outlive the release.
+    helm.sh/resource-policy: keep
+{{- end }}
+{{- if not .Values.apply.serviceAccountName }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  {{- include "quorumfs.metadata" (list . "-apply") | nindent 2 }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  {{- include "quorumfs.metadata" (list . "-apply") | nindent 2 }}
+rules:
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [{{ $name }}-authority, {{ $name }}-grants]
+    verbs: [get, patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  {{- include "quorumfs.metadata" (list . "-apply") | nindent 2 }}
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-apply }
+subjects:
+  - { kind: ServiceAccount, name: {{ $name }}-apply, namespace: {{ .Release.Namespace | quote }} }
+{{- end }}
