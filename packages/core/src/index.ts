@@ -33,6 +33,7 @@ export {
   supportingActions,
   withoutPublicFolder,
 } from "./access/public-folders.js";
+export { storedAllow, withWrittenAllow, writtenAccessRules, writtenAllow } from "./access/written-rules.js";
 export { authorityEnding } from "./access/authority-ending.js";
 export * from "./access/certificate-name.js";
 export { isRecord } from "./access/document-checks.js";
@@ -90,6 +91,16 @@ export * from "./file/bucket-name.js";
 export * from "./file/feed-retention.js";
 export * from "./file/path.js";
 export * from "./file/path-column.js";
+export {
+  fileOfPrefix,
+  prefixCovers,
+  storedBucketRules,
+  storedPrefixes,
+  storedSettings,
+  writtenBucketRules,
+  writtenPrefix,
+  writtenSettings,
+} from "./file/path-scope.js";
 export * from "./file/s3-upload-records.js";
 export { quoteJson } from "./file/quote.js";
 export * from "./flow/back-off.js";

@@ -1,4 +1,4 @@
-import { QuorumError } from "@quorumfs/core";
+import { QuorumError, withWrittenAllow } from "@quorumfs/core";
 import { command, group } from "../command.js";
 import { operationOptions } from "../context.js";
 import { splitPair } from "../options/grant-options.js";
@@ -52,7 +52,8 @@ const who = command({
   options: {},
   examples: [["$0 access who docs", "What anonymous may do by the bucket's policy, everybody may"]],
   async run({ operands: [bucket = ""] }, context) {
-    const entries = await (await context.cluster()).access.reach(bucket, operationOptions(context));
+    const reach = await (await context.cluster()).access.reach(bucket, operationOptions(context));
+    const entries = reach.map(withWrittenAllow);
     const rows = entries.map((one) => [
       one.who,
       one.allow.join("  "),

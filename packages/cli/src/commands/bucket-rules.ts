@@ -1,13 +1,13 @@
 /** What `lifecycle` and `notify` share: both edit a list of rules with ids in a bucket's settings. */
 import type { BucketSettings } from "@quorumfs/client";
-import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { invalidArgument, QuorumError, storedBucketRules, writtenBucketRules } from "@quorumfs/core";
 import { type Command, command } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 
 type Kind = "lifecycle" | "notifications";
 type Rule<Of extends Kind> = NonNullable<BucketSettings[Of]>[number];
 
-/** Edits a bucket's rules. Fails if the settings change concurrently, instead of overwriting that change. */
+/** Edits a bucket's rules, with paths as people write them. Fails if the settings change concurrently. */
 export async function changeRules<Of extends Kind>(
   context: Context,
   { bucket, kind }: { readonly bucket: string; readonly kind: Of },
@@ -15,9 +15,15 @@ export async function changeRules<Of extends Kind>(
 ): Promise<void> {
   const { buckets } = await context.cluster();
   const { revision: ifRevision, settings } = await buckets.settings(bucket, operationOptions(context));
-  const rules = change(settings[kind] ?? []);
+  const rules = storedBucketRules(change(writtenBucketRules<Rule<Of>>(settings[kind] ?? [])));
   const options = { ...operationOptions(context), ifRevision };
   await buckets.setSettings(bucket, { [kind]: rules.length > 0 ? rules : null }, options);
+}
+
+/** For a table: the path of a rule as people write it, but with a `*` after a folder. */
+export function filesText(bucket: string, { prefix = "", suffix = "" }: { prefix?: string; suffix?: string }): string {
+  const files = `${bucket}/${prefix}`.replace(/\/$/, "/*");
+  return suffix === "" || files.endsWith("*") ? files + suffix : `${files}, *${suffix}`;
 }
 
 export function unusedId(rules: readonly { readonly id: string }[]): string {

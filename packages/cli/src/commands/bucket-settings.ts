@@ -13,7 +13,10 @@ import {
   publicFoldersChange,
   publicRules,
   type SettingKind,
+  storedPrefixes,
   withPublicAccess,
+  writtenAccessRules,
+  writtenAllow,
 } from "@quorumfs/core";
 import { gatewaysOf, websiteAddressText } from "@quorumfs/diagnostics";
 import { readText } from "../adapters/read-text.js";
@@ -56,7 +59,11 @@ export const set = command({
       requiresArg: true,
     },
     "remove-public": { type: "boolean", describe: "Close each --prefix; all else that is public stays so" },
-    prefix: { ...text, array: true, describe: "Limit public access to paths that begin with this; repeatable" },
+    prefix: {
+      ...text,
+      array: true,
+      describe: "Limit public access to this file or folder, or with a * at its end, to a prefix; repeatable",
+    },
     policy: { ...text, describe: "File with an S3 bucket policy, - for standard input, or none" },
     acl: {
       choices: ["private", ...publicAcls] as const,
@@ -124,7 +131,6 @@ export const set = command({
     const folders = foldersOf(values);
     if (prefixes && !folders && (access ?? "none") === "none")
       throw invalidArgument("--prefix needs --public read, --public list, --add-public or --remove-public");
-    if (prefixes?.some((prefix) => prefix.includes("*"))) throw invalidArgument("give --prefix without a *");
     if (block === "on" && acls === "honor") throw invalidArgument("--block-public on contradicts --public-acls honor");
     const store = storeChangeOf(values);
     const cluster = await context.cluster();
@@ -178,7 +184,8 @@ export const set = command({
       const closed = closedRules(name, { before: settings, after: updatedInfo.settings }).join(" ");
       if (closed) context.printer.note(`No longer public: ${closed}. To add a folder to the others, use --add-public.`);
     }
-    if (values["remove-public"]) await noteStillPublic(context, name, { ...updatedInfo, prefixes: prefixes ?? [] });
+    if (values["remove-public"])
+      await noteStillPublic(context, name, { ...updatedInfo, prefixes: (prefixes ?? []).flatMap(storedPrefixes) });
     await print(context, name, updatedInfo);
   },
 });
@@ -191,9 +198,10 @@ async function noteStillPublic(
 ): Promise<void> {
   const { keys } = await context.cluster();
   const ofKey = await keys.removeAnonymousRules(bucket, { ...operationOptions(context), dryRun: true });
-  const open = [...publicRules(settings, bucket), ...ofKey.map(parseAccessRule)]
-    .filter((rule) => prefixes.some((prefix) => prefix.startsWith(rule.prefix) || rule.prefix.startsWith(prefix)))
-    .map(formatAccessRule);
+  const overlapping = [...publicRules(settings, bucket), ...ofKey.map(parseAccessRule)].filter((rule) =>
+    prefixes.some((prefix) => prefix.startsWith(rule.prefix) || rule.prefix.startsWith(prefix)),
+  );
+  const open = writtenAccessRules(overlapping).map(formatAccessRule);
   if (open.length > 0) context.printer.note(`Still public: ${open.join(" ")}. --public none closes everything.`);
 }
 
@@ -211,18 +219,20 @@ function foldersOf(values: {
   const flag = removes ? "--remove-public" : "--add-public";
   if ([access, removes, values.public, values.policy, values.acl].filter(Boolean).length > 1)
     throw invalidArgument("--add-public and --remove-public go neither together, nor with --public, --policy or --acl");
-  if (!prefixes || prefixes.includes("")) throw invalidArgument(`${flag} needs --prefix; for the bucket, use --public`);
+  if (!prefixes || prefixes.some((prefix) => prefix === "" || prefix === "*"))
+    throw invalidArgument(`${flag} needs --prefix; for the bucket, use --public`);
   return prefixes.map((prefix) => ({ prefix, actions: publicActions[access ?? "none"] }));
 }
 
 /** What the public could do before, and no longer can. */
 function closedRules(bucket: string, settings: Readonly<Record<"before" | "after", BucketSettings>>): string[] {
   const open = publicRules(settings.after, bucket);
-  return publicRules(settings.before, bucket).flatMap((rule) => {
+  const closed = publicRules(settings.before, bucket).flatMap((rule) => {
     const covering = open.filter(({ prefix }) => rule.prefix.startsWith(prefix));
     const rights = rule.rights.filter((right) => !covering.some((one) => one.rights.includes(right)));
-    return rights.length > 0 ? formatAccessRule({ ...rule, rights }) : [];
+    return rights.length > 0 ? { ...rule, rights } : [];
   });
+  return writtenAccessRules(closed).map(formatAccessRule);
 }
 
 function corsRuleFor(origins: readonly string[]): CorsRule {
@@ -286,7 +296,7 @@ async function print(context: Context, name: string, info: BucketSettingsInfo): 
   const allowed = [
     ...textsOf("Allow"),
     ...grants.map(grantText),
-    ...anonymousRules.map((rule) => `everybody, by key anonymous: ${rule}`),
+    ...writtenAllow(anonymousRules).map((rule) => `everybody, by key anonymous: ${rule}`),
   ];
   const policyFacts: Fact[] = [
     ["denies", textsOf("Deny")],

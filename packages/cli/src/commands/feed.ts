@@ -2,7 +2,7 @@ import type { BucketInfo } from "@quorumfs/client";
 import { feedKeepMsDefault, invalidArgument, parseDuration } from "@quorumfs/core";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
-import { splitRemote } from "../transfer/remote-files.js";
+import { scopeOf } from "../transfer/remote-files.js";
 
 const list = command({
   names: ["ls", "list"],
@@ -49,12 +49,12 @@ const off = command({
 const cursor = command({
   names: ["cursor"],
   operands: "<remote>",
-  shape: "BUCKET[/PREFIX]",
+  shape: "BUCKET[/PATH]",
   describe: "Print a cursor for the present moment, for watch --since",
   options: {},
   examples: [["$0 feed cursor files > job.cursor", "Before a full pass over the bucket"]],
   async run({ operands: [remote = ""] }, context) {
-    const { bucket, rest: prefix } = splitRemote(remote);
+    const { bucket, prefix } = await scopeOf(context, remote);
     const currentCursor = await (await context.cluster()).watchCursor(bucket, { ...operationOptions(context), prefix });
     await context.printer.one({ cursor: currentCursor }, currentCursor);
   },

@@ -1,7 +1,8 @@
+import { withWrittenAllow, writtenAllow } from "@quorumfs/core";
 import { command, group } from "../command.js";
 import { operationOptions } from "../context.js";
 import { findNamed } from "../find-named.js";
-import { grantOptions, listOf } from "../options/grant-options.js";
+import { allowOf, grantOptions, listOf } from "../options/grant-options.js";
 import { printAccessChange } from "../output/access-change.js";
 import { factBlock, grantsText } from "../output/access-text.js";
 import { tableText } from "../output/table.js";
@@ -24,16 +25,16 @@ const set = command({
     const { access } = await context.cluster();
     const options = operationOptions(context);
     const before = (await access.groups(options)).find((one) => one.name === name);
-    const allow = listOf(values.allow) ?? before?.allow ?? [];
+    const allow = allowOf(values.allow) ?? before?.allow ?? [];
     const policies = listOf(values.policy) ?? before?.policies ?? [];
     const changed = await access.setGroup(name, { allow, policies, disabled: values.disabled }, options);
     const disabled = values.disabled ?? before?.disabled ?? false;
     await printAccessChange(
       context,
-      { name, allow, policies, ...(disabled && { disabled }), changed },
+      { name, allow: writtenAllow(allow), policies, ...(disabled && { disabled }), changed },
       factBlock(name, [
         ["status", disabled ? ["disabled: its members are refused everything"] : []],
-        ["allowed", allow],
+        ["allowed", writtenAllow(allow)],
         ["policy", policies],
       ]),
     );
@@ -52,7 +53,7 @@ const list = command({
     const cluster = await context.cluster();
     const keys = await cluster.keys.list(operationOptions(context));
     const groups = (await cluster.access.groups(operationOptions(context))).map((one) => ({
-      ...one,
+      ...withWrittenAllow(one),
       members: keys.flatMap(({ name, groups: own }) => (own?.includes(one.name) ? name : [])),
       roles: keys.flatMap(({ name, trust }) =>
         trust && Object.values(trust.groupByClaim).includes(one.name) ? name : [],

@@ -6,6 +6,7 @@ import {
   parseAccessRule,
   parseDuration,
   QuorumError,
+  withWrittenAllow,
 } from "@quorumfs/core";
 import { readSecret } from "../adapters/read-text.js";
 import { command, group } from "../command.js";
@@ -28,12 +29,12 @@ const expiresOption = {
 const create = command({
   names: ["create"],
   operands: "<name>",
-  shape: "NAME --allow RIGHTS:BUCKET/PREFIX...",
+  shape: "NAME --allow RIGHTS:BUCKET/PATH...",
   describe: "Create an access key and print its secret, which is not shown again",
   details:
     "Rights are read, write, delete, list, purge (delete versions for good) and admin (create and delete buckets), or all.\n" +
     "The bypass right overrides a retention in governance mode, and is not part of all. BUCKET alone covers a whole bucket,\n" +
-    "BUCKET/PREFIX all files whose paths begin with PREFIX, and * every bucket. What no rule allows is refused.\n" +
+    "BUCKET/PATH that file or folder, BUCKET/PATH* all paths that begin so, and * every bucket. All else is refused.\n" +
     "In a cluster with TLS, observe:* also lets a key see nodes, events and load, and operate:* change them and the keys.\n\n" +
     "The key named anonymous is for requests without a key. It can be allowed to read and list named buckets.\n\n" +
     `To keep a key from another store, give its --access-key, and its secret in ${secretVariable} or a file.`,
@@ -134,7 +135,8 @@ const set = command({
       groups: grants.groups ?? (grants.allow?.length === 0 ? {} : undefined),
       expiresAt,
     });
-    await printAccessChange(context, key, keyBlock(key));
+    const shown = withWrittenAllow(key);
+    await printAccessChange(context, shown, keyBlock(shown));
     await noteMissingBuckets(context, grants.allow);
   },
 });
@@ -148,7 +150,7 @@ const list = command({
   examples: [["$0 key list", "All keys"]],
   async run(_input, context) {
     const cluster = await context.cluster();
-    const keys = await cluster.keys.list(operationOptions(context));
+    const keys = (await cluster.keys.list(operationOptions(context))).map(withWrittenAllow);
     await context.printer.list(keys, () => keyTable(keys, context.clock.wallMs()));
   },
 });
@@ -187,7 +189,7 @@ const disable = command({
   examples: [["$0 key disable ci", "Takes effect within a second"]],
   async run({ operands: [name = ""] }, context) {
     const cluster = await context.cluster();
-    const key = await cluster.keys.disable(name, operationOptions(context));
+    const key = withWrittenAllow(await cluster.keys.disable(name, operationOptions(context)));
     await printAccessChange(context, key, `access key ${key.name} disabled`);
   },
 });
@@ -203,7 +205,7 @@ const enable = command({
   examples: [["$0 key enable ci", "Its secret is the same as before"]],
   async run({ operands: [name = ""] }, context) {
     const cluster = await context.cluster();
-    const key = await cluster.keys.enable(name, operationOptions(context));
+    const key = withWrittenAllow(await cluster.keys.enable(name, operationOptions(context)));
     await context.printer.one(key, `access key ${key.name} enabled`);
   },
 });
@@ -288,7 +290,8 @@ const rotate = command({
  * This is the only time that a secret is shown. Empty fields are left out: the key `anonymous` has no pair, and the
  * secret of an imported key is withheld.
  */
-async function printNew(context: Context, key: NewAccessKey): Promise<void> {
+async function printNew(context: Context, stored: NewAccessKey): Promise<void> {
+  const key = withWrittenAllow(stored);
   const { name, accessKey, secretKey, ...info } = key;
   const pair = { ...(accessKey !== "" && { accessKey }), ...(secretKey !== "" && { secretKey }) };
   await context.printer.one({ name, ...pair, ...info }, keyBlock(key));

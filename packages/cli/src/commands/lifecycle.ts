@@ -1,5 +1,14 @@
 import type { LifecycleAction, LifecyclePass, LifecycleRule } from "@quorumfs/client";
-import { dayMs, durationText, formatBytes, invalidArgument, parseBytes, QuorumError } from "@quorumfs/core";
+import {
+  dayMs,
+  durationText,
+  formatBytes,
+  invalidArgument,
+  parseBytes,
+  QuorumError,
+  storedBucketRules,
+  writtenBucketRules,
+} from "@quorumfs/core";
 import { dayText, parseTimeMs } from "../adapters/parse-time.js";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
@@ -7,7 +16,7 @@ import { tableText } from "../output/table.js";
 import { printable, timeText } from "../output/wording.js";
 import { partialSuccess, Reported } from "../transfer/for-each-file.js";
 import { splitRemote } from "../transfer/remote-files.js";
-import { changeRules, removeRules, unusedId } from "./bucket-rules.js";
+import { changeRules, filesText, removeRules, unusedId } from "./bucket-rules.js";
 import { parseTag } from "./bucket-settings.js";
 
 const text = { type: "string", requiresArg: true } as const;
@@ -15,9 +24,10 @@ const text = { type: "string", requiresArg: true } as const;
 const add = command({
   names: ["add"],
   operands: "<remote>",
-  shape: "BUCKET[/PREFIX]",
+  shape: "BUCKET[/PATH]",
   describe: "Add a lifecycle rule; it begins to apply an hour later",
-  details: "Ages are whole days, like 30d, and end at the next midnight UTC.",
+  details:
+    "PATH is a file or a folder, and PATH* all paths that begin so. Ages are whole days, like 30d, and end at the next midnight UTC.",
   options: {
     expire: { ...text, describe: "Delete files at this age, or all from this date on, like 2030-01-01" },
     "all-versions": { type: "boolean", describe: "With --expire AGE: remove such files for good, with all versions" },
@@ -69,7 +79,10 @@ const add = command({
       ...actions,
     };
     if (values["dry-run"]) {
-      return runPass(context, bucket, { dryRun: true, rules: [{ id: values.id ?? "new", ...ruleFields }] });
+      return runPass(context, bucket, {
+        dryRun: true,
+        rules: storedBucketRules([{ id: values.id ?? "new", ...ruleFields }]),
+      });
     }
     await changeRules(context, { bucket, kind: "lifecycle" }, (rules) => [
       ...rules.filter(({ id }) => id !== values.id),
@@ -124,7 +137,8 @@ export const lifecycle = group({
 
 async function show(context: Context, bucket: string): Promise<void> {
   const status = await (await context.cluster()).lifecycle.status(bucket, operationOptions(context));
-  const { rules, lastPass } = status;
+  const { lastPass } = status;
+  const rules = writtenBucketRules(status.rules);
   const rows = rules.map((rule) => [printable(rule.id), printable(filterText(bucket, rule)), actionsText(rule)]);
   const lines = [
     rules.length > 0 ? tableText(["ID", "FILES", "ACTIONS"], rows) : `${bucket} has no lifecycle rules`,
@@ -135,12 +149,12 @@ async function show(context: Context, bucket: string): Promise<void> {
     // For testing rules, the SuperNode can shorten their day (`--lifecycle-day`).
     status.dayMs === dayMs ? [] : `a day lasts ${durationText(status.dayMs / 1000)} in this cluster`,
   ];
-  await context.printer.one({ bucket, ...status }, lines.flat().join("\n"));
+  await context.printer.one({ bucket, ...status, rules }, lines.flat().join("\n"));
 }
 
 function filterText(bucket: string, { prefix = "", tags = {}, largerThan, smallerThan }: LifecycleRule): string {
   return [
-    `${bucket}/${prefix}*`,
+    filesText(bucket, { prefix }),
     ...Object.entries(tags).map(([key, value]) => `${key}=${value}`),
     ...(largerThan === undefined ? [] : [`above ${formatBytes(largerThan)}`]),
     ...(smallerThan === undefined ? [] : [`below ${formatBytes(smallerThan)}`]),

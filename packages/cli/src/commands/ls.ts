@@ -9,6 +9,7 @@ import type { PathFilter } from "../transfer/path-filter.js";
 import {
   directoryOf,
   filesUnder,
+  listable,
   noFilesFound,
   pastGaps,
   type SelectOptions,
@@ -103,7 +104,8 @@ async function* entriesUnder(query: Query, bucket: string, path: string): AsyncG
   const mayBeFile = path !== "" && !path.endsWith("/");
   const listOptions = { prefix: directoryOf(path), ...(!recursive && { delimiter: "/" }) };
   if (query.versions) {
-    if (mayBeFile) yield* versionsOf(context, `${bucket}/${path}`);
+    const name = `${bucket}/${path}`;
+    if (mayBeFile && (await listable(context, name)) === name) yield* versionsOf(context, name);
     yield* pastGaps(bucket, (gaps) => versionsUnder(context, bucket, { ...listOptions, ...gaps }));
     return;
   }

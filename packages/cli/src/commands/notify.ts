@@ -1,12 +1,12 @@
 import type { NotifierProgress } from "@quorumfs/connectors";
-import { invalidArgument, targetArn } from "@quorumfs/core";
+import { invalidArgument, targetArn, writtenBucketRules } from "@quorumfs/core";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { reporterOf } from "../output/reporter.js";
 import { tableText } from "../output/table.js";
 import { printable } from "../output/wording.js";
 import { splitRemote } from "../transfer/remote-files.js";
-import { changeRules, removeRules, unusedId } from "./bucket-rules.js";
+import { changeRules, filesText, removeRules, unusedId } from "./bucket-rules.js";
 import { cursorFile, openWebhook, webhookOptions } from "./watch.js";
 
 const text = { type: "string", requiresArg: true } as const;
@@ -68,8 +68,9 @@ const add = command({
   names: ["add"],
   completes: ["remote", "text"],
   operands: "<remote> <target>",
-  shape: "BUCKET[/PREFIX] TARGET",
+  shape: "BUCKET[/PATH] TARGET",
   describe: "Add a rule that sends a bucket's changes to a target",
+  details: "PATH is a file or a folder, and PATH* all paths that begin so.",
   options: {
     event: { choices: ["put", "delete"] as const, requiresArg: true, describe: "Only these changes; default: both" },
     suffix: { ...text, describe: "Only paths that end with this" },
@@ -135,9 +136,9 @@ export const notify = group({
 
 async function show(context: Context, bucket: string): Promise<void> {
   const { settings } = await (await context.cluster()).buckets.settings(bucket, operationOptions(context));
-  const { notifications: rules = [] } = settings;
-  const rows = rules.map(({ id, prefix = "", suffix = "", target, events: names }) =>
-    [id, `${bucket}/${prefix}*${suffix}`, target, names.join(", ")].map(printable),
+  const rules = writtenBucketRules(settings.notifications ?? []);
+  const rows = rules.map((rule) =>
+    [rule.id, filesText(bucket, rule), rule.target, rule.events.join(", ")].map(printable),
   );
   const table = tableText(["ID", "FILES", "TARGET", "EVENTS"], rows);
   await context.printer.one({ bucket, rules }, rules.length > 0 ? table : `${bucket} has no notification rules`);

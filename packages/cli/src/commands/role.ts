@@ -1,5 +1,5 @@
 import type { AccessKeyInfo, RoleTrust, RoleTrustOptions } from "@quorumfs/client";
-import { invalidArgument } from "@quorumfs/core";
+import { invalidArgument, withWrittenAllow } from "@quorumfs/core";
 import { fingerprintOf } from "@quorumfs/security";
 import type { InferredOptionTypes } from "yargs";
 import { readSecret } from "../adapters/read-text.js";
@@ -143,7 +143,7 @@ async function withUsage(key: AccessKeyInfo, context: Context) {
   const fingerprint = authority && fingerprintOf(authority).toString("hex");
   const loginCommand = `quorumfs login ${config.endpoints.join(",")} --sso --role ${key.name} --fingerprint ${fingerprint}`;
   return {
-    ...key,
+    ...withWrittenAllow(key),
     arn: `arn:aws:iam:::role/${key.name}`,
     fingerprint,
     redirectUri: key.trust?.login ? "https://CONSOLE/login/callback" : undefined,

@@ -1,4 +1,4 @@
-import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { invalidArgument, QuorumError, withWrittenAllow } from "@quorumfs/core";
 import { freshLoginIn, loginFileInUse } from "../adapters/logins.js";
 import { timeText } from "../adapters/mount-process.js";
 import { command, group } from "../command.js";
@@ -80,7 +80,8 @@ export const whoami = command({
   options: {},
   examples: [["$0 whoami", "The key or role, and for a session the person and its id"]],
   async run(_input, context) {
-    const { clusterId, key } = await (await context.cluster()).status(operationOptions(context));
+    const { clusterId, key: stored } = await (await context.cluster()).status(operationOptions(context));
+    const key = stored && withWrittenAllow(stored);
     const text = factBlock(key?.name ?? "the cluster does not know you by a key", [
       ["person", key?.session?.person],
       ["session", key?.session?.id],

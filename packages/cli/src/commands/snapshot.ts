@@ -7,7 +7,7 @@ import { parseEnd } from "../options/moment.js";
 import { tableText } from "../output/table.js";
 import { printable, shellQuote, timeText } from "../output/wording.js";
 import { partialSuccess, Reported } from "../transfer/for-each-file.js";
-import { mayLackPath, splitRemote } from "../transfer/remote-files.js";
+import { listable, mayLackPath, splitRemote } from "../transfer/remote-files.js";
 import { schedule } from "./snapshot-schedule.js";
 
 const lockOption = {
@@ -97,9 +97,9 @@ function lockEndText({ lockedUntil }: SnapshotInfo): string {
 const diff = command({
   names: ["diff"],
   operands: "<remote> <name> [later]",
-  shape: "BUCKET[/PREFIX] NAME [LATER]",
+  shape: "BUCKET[/PATH] NAME [LATER]",
   describe: "List the files that have changed since a snapshot, or between two",
-  details: "PREFIX is a directory or a file.",
+  details: "PATH is a directory or a file.",
   options: {},
   stopsWhenOutputCloses: true,
   examples: [
@@ -113,7 +113,7 @@ const diff = command({
     });
     const gaps = new ListingGaps();
     const options = { ...operationOptions(context), to, onGap: gaps.add };
-    for await (const one of snapshots.diff(where, name, options)) await rows.add(one);
+    for await (const one of snapshots.diff(await listable(context, where), name, options)) await rows.add(one);
     await rows.end();
     requireComplete(context, where, gaps);
   },
@@ -122,7 +122,7 @@ const diff = command({
 const restore = command({
   names: ["restore"],
   operands: "<remote> <name>",
-  shape: "BUCKET[/PREFIX] NAME",
+  shape: "BUCKET[/PATH] NAME",
   describe: "Make a bucket, a directory or a file equal to a snapshot",
   details:
     "Without --only-deleted, it deletes the files that were added since. It copies no content. First it takes a\n" +

@@ -6,7 +6,7 @@ import { parseMoment } from "../options/moment.js";
 import { tableText } from "../output/table.js";
 import { printable, timeText } from "../output/wording.js";
 import { partialSuccess, Reported } from "../transfer/for-each-file.js";
-import { splitRemote } from "../transfer/remote-files.js";
+import { scopeOf, splitRemote } from "../transfer/remote-files.js";
 
 const idleOption = {
   idle: {
@@ -19,7 +19,7 @@ const idleOption = {
 const list = command({
   names: ["list", "ls"],
   operands: "[remote]",
-  shape: "[BUCKET[/PREFIX]]",
+  shape: "[BUCKET[/PATH]]",
   describe: "List uploads that are in progress or were interrupted, including S3 multipart uploads",
   options: idleOption,
   stopsWhenOutputCloses: true,
@@ -52,7 +52,7 @@ const abort = command({
       alias: "r",
       type: "boolean",
       default: false,
-      describe: "All uploads whose name begins with the operand; without an operand, those of all buckets",
+      describe: "All uploads in a folder, or with a * at its end, under a prefix; without an operand, in all buckets",
     },
     ...idleOption,
   },
@@ -63,7 +63,7 @@ const abort = command({
   ],
   async run({ operands: [remote], values: { id, recursive, idle } }, context) {
     if (!recursive && (remote === undefined || splitRemote(remote).rest === "")) {
-      throw invalidArgument("name a file as BUCKET/PATH, or add -r to abort all uploads below a prefix");
+      throw invalidArgument("name a file as BUCKET/PATH, or add -r to abort all uploads in a folder");
     }
     const listing = await find(context, remote, idle);
     const selectedUploads = listing.uploads.filter(
@@ -93,15 +93,20 @@ async function find(
   idle: string | undefined,
 ): Promise<{ readonly uploads: readonly UnfinishedUpload[]; readonly unreachable: readonly NodeFailure[] }> {
   const activeUntilMs = idle === undefined ? Infinity : parseMoment("idle", idle, context.clock);
-  const location = remote === undefined ? undefined : splitRemote(remote);
+  const location = remote === undefined ? undefined : await scopeOf(context, remote);
   const cluster = await context.cluster();
   const options = operationOptions(context);
   const buckets = location ? [location.bucket] : (await cluster.buckets.list(options)).map(({ name }) => name);
   const lists = [];
   for (const bucket of buckets)
-    lists.push(await cluster.uploads.list(bucket, { ...options, prefix: location?.rest ?? "" }));
+    lists.push(await cluster.uploads.list(bucket, { ...options, prefix: location?.prefix ?? "" }));
   return {
-    uploads: lists.flatMap(({ uploads }) => uploads).filter(({ activeAt }) => activeAt.getTime() <= activeUntilMs),
+    uploads: lists
+      .flatMap(({ uploads }) => uploads)
+      .filter(
+        ({ name, activeAt }) =>
+          activeAt.getTime() <= activeUntilMs && (location?.covers(splitRemote(name).rest) ?? true),
+      ),
     unreachable: lists.flatMap(({ unreachable }) => unreachable),
   };
 }

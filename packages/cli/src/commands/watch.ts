@@ -8,7 +8,7 @@ import type { Context } from "../context.js";
 import { Printer } from "../output/printer.js";
 import { reporterOf } from "../output/reporter.js";
 import { printable, timeText } from "../output/wording.js";
-import { splitRemote } from "../transfer/remote-files.js";
+import { scopeOf } from "../transfer/remote-files.js";
 
 // Shorter outages, such as a failover, are not reported.
 const outageNoticeMs = 5000;
@@ -43,9 +43,10 @@ export const webhookOptions = {
 export const watch = command({
   names: ["watch"],
   operands: "<remote>",
-  shape: "BUCKET[/PREFIX]",
+  shape: "BUCKET[/PATH]",
   describe: "Print changes to files as they happen, or send them to a webhook",
   details:
+    "PATH is a file or a folder, and PATH* all paths that begin so. " +
     "Each changed file is reported at least once, in its newest state. The first watch of a bucket turns its change feed on. " +
     "json has one object per line, each with a cursor. Exits with 4 if the cursor has expired.",
   options: {
@@ -72,7 +73,6 @@ export const watch = command({
   async run({ operands: [remote = ""], values }, context) {
     const { once, webhook: url } = values;
     const { config, terminal, stopping: signal } = context;
-    const { bucket, rest: prefix } = splitRemote(remote);
     const retryForMs = once ? config.timeoutMs : Infinity;
     const webhook = url === undefined ? undefined : await openWebhook(context, { ...values, url, retryForMs });
     const file = values["cursor-file"] === undefined ? undefined : cursorFile(values["cursor-file"]);
@@ -81,6 +81,7 @@ export const watch = command({
     const printer = new Printer(terminal, config.output === "json" ? "jsonl" : config.output);
     const rows = printer.rows<FileChange>({ line: lineOf });
     const outage = outageNotices(context);
+    const { bucket, prefix, covers } = await scopeOf(context, remote);
     const options = {
       prefix,
       since,
@@ -91,7 +92,8 @@ export const watch = command({
 
     let lastCursor: string | undefined;
     try {
-      for await (const { changes, cursor } of (await context.cluster()).watch(bucket, options).batches()) {
+      for await (const { changes: listed, cursor } of (await context.cluster()).watch(bucket, options).batches()) {
+        const changes = listed.filter(({ path }) => covers(path));
         outage.onSuccess();
         if (lastCursor === undefined && !once) printer.note(`quorumfs: watching ${remote}`);
         await webhook?.deliver(changes);

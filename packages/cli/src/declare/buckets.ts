@@ -22,7 +22,9 @@ import {
   publicAccessBlock,
   type SettingKindIn,
   settingKindsIn,
+  storedSettings,
   withPublicAccess,
+  writtenSettings,
 } from "@quorumfs/core";
 import { protectionOf, publicActions, versioningText } from "../options/bucket-options.js";
 import { declaredStore, type DeclaredStore, exactDuration, readStore, storeChange } from "./bucket-store.js";
@@ -100,7 +102,8 @@ export function readBucket(entry: Entry): DeclaredBucket {
 }
 
 function readDocument(entry: Entry, { kind, name }: Record<"kind" | "name", string>): BucketSettingsChange {
-  const check = (part: Entry, value: unknown) => part.check(() => checkSettingsChange({ [kind]: value }, name));
+  const check = (part: Entry, value: unknown) =>
+    part.check(() => checkSettingsChange(storedSettings(checkSettingsChange({ [kind]: value }, name)), name));
   const { value } = entry;
   const isEmpty = typeof value === "object" && Object.keys(value ?? {}).length === 0;
   if (value === "none" || isEmpty) return { [kind]: null };
@@ -207,7 +210,8 @@ function settingsChange(
 }
 
 /** The inverse of {@link readBucket}. Defaults are left out, so that the result fits a cluster of another size too. */
-export function declaredBucket(bucket: BucketInfo, settings: BucketSettings): object {
+export function declaredBucket(bucket: BucketInfo, stored: BucketSettings): object {
+  const settings = writtenSettings(stored);
   const { name, replicas, readQuorum, writeQuorum, durability, audit, feedKeepMs, store } = bucket;
   const { objectLock, quotaBytes, policy } = settings;
   const isDefault = readQuorum === Math.floor(replicas / 2) + 1 && readQuorum + writeQuorum === replicas + 1;

@@ -2,7 +2,7 @@
  * A file that declares buckets, notification targets, and who may do what. All of it is read, and compared with the cluster, before
  * anything changes, so that a mistake near its end does not leave the cluster half changed.
  */
-import { anonymousName, checkTargetName, isInternalBucket, QuorumError } from "@quorumfs/core";
+import { anonymousName, checkTargetName, isInternalBucket, QuorumError, withWrittenAllow } from "@quorumfs/core";
 import { stringify } from "yaml";
 import { declaredBucket, type DeclaredBucket, planBucket, readBucket } from "./buckets.js";
 import {
@@ -260,7 +260,7 @@ export async function describe(
     ...(policies.length > 0 && {
       policies: policies.map(({ name, policy }) => ({ name, policy: parseJsonText(policy) })),
     }),
-    ...(groups.length > 0 && { groups }),
+    ...(groups.length > 0 && { groups: groups.map(withWrittenAllow) }),
     ...(keys && { keys: keys.filter((key) => !isInternalKey(key) && !key.trust).map(declaredKey) }),
     ...(roles.length > 0 && { roles: roles.map(declaredKey) }),
   };

@@ -1,7 +1,7 @@
 /** Named policies and groups as a file declares them: how they are read, and which steps make the cluster match. */
 import { isDeepStrictEqual } from "node:util";
 import type { GroupInfo, NamedPolicy } from "@quorumfs/client";
-import { checkKeyName, compilePolicy, formatAccessRule, parseAccessRule } from "@quorumfs/core";
+import { type AccessRule, checkKeyName, compilePolicy, parseAccessRule, storedAllow } from "@quorumfs/core";
 import type { Entry } from "./entry.js";
 import type { PlanContext, Step } from "./step.js";
 
@@ -52,6 +52,20 @@ export function readTexts(entry: Entry | undefined): string[] | undefined {
   return entry?.items().map((item) => item.text());
 }
 
+/** @returns the rules to store @throws QuorumError `invalid_argument` */
+export function readAllow(
+  entry: Entry | undefined,
+  check?: (rules: readonly AccessRule[]) => void,
+): string[] | undefined {
+  return entry?.items().flatMap((item) =>
+    item.check(() => {
+      const stored = storedAllow([item.text()]);
+      check?.(stored.map(parseAccessRule));
+      return stored;
+    }),
+  );
+}
+
 /** @throws QuorumError `invalid_argument` */
 export function readGroup(entry: Entry): DeclaredGroup {
   const { name, allow, policies, disabled } = entry.fields(["name", "allow", "policies", "disabled"]);
@@ -59,7 +73,7 @@ export function readGroup(entry: Entry): DeclaredGroup {
   return {
     entry,
     name: name.check(() => checkKeyName(name.text(), "group")),
-    allow: allow?.items().map((rule) => rule.check(() => formatAccessRule(parseAccessRule(rule.text())))),
+    allow: readAllow(allow),
     policies: readTexts(policies),
     disabled: disabled?.flag(),
   };

@@ -11,12 +11,13 @@ import {
   checkKeyPair,
   parseAccessRule,
   sitePolicyName,
+  writtenAllow,
 } from "@quorumfs/core";
 import { readSecret } from "../adapters/read-text.js";
 import type { Context } from "../context.js";
 import { parseExpiry } from "../options/moment.js";
 import type { DeclaredBucket } from "./buckets.js";
-import { isSameJson, isSameSet, parseJsonText, readPolicyText, readTexts } from "./documents.js";
+import { isSameJson, isSameSet, parseJsonText, readAllow, readPolicyText, readTexts } from "./documents.js";
 import type { Entry } from "./entry.js";
 import type { PlanContext, Step } from "./step.js";
 import { changedTrustFields, declaredTrust, readTrust, trustFields } from "./trust.js";
@@ -77,10 +78,7 @@ function readCommonFields(
   const { name: nameEntry, allow, limit, expires, enabled } = fields;
   if (!nameEntry) throw entry.error("a key needs a name");
   const name = nameEntry.check(() => checkKeyName(nameEntry.text()));
-  for (const rule of allow?.items() ?? []) {
-    const parsed = rule.check(() => parseAccessRule(rule.text()));
-    if (name === anonymousName) rule.check(() => checkAnonymousRules([parsed]));
-  }
+  const rules = readAllow(allow, name === anonymousName ? checkAnonymousRules : undefined);
   if (expires && !/^(never$|\d{4}-)/.test(expires.word())) {
     throw expires.error("expires must be a time like 2027-01-31T00:00:00Z, or never");
   }
@@ -88,7 +86,7 @@ function readCommonFields(
   return {
     entry,
     name,
-    allow: readTexts(allow),
+    allow: rules,
     grants: {
       ...(groups && { groups }),
       ...(policies && { policies }),
@@ -213,7 +211,7 @@ export function declaredKey(key: AccessKeyInfo): object {
   return {
     name,
     ...(trust && declaredTrust(trust)),
-    ...(parent ? { parent } : { allow }),
+    ...(parent ? { parent } : { allow: writtenAllow(allow) }),
     // An empty `allow` alone would be refused as a mistake.
     ...((groups || hasNoRights) && { groups: groups ?? [] }),
     ...(policies && { policies }),

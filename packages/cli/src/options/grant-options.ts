@@ -1,6 +1,6 @@
 /** The flags that give rights to a user, a role or a group. */
 import type { SetAccessKeyOptions } from "@quorumfs/client";
-import { invalidArgument } from "@quorumfs/core";
+import { invalidArgument, storedAllow } from "@quorumfs/core";
 import type { InferredOptionTypes } from "yargs";
 import { readText } from "../adapters/read-text.js";
 import type { Terminal } from "../terminal.js";
@@ -8,7 +8,7 @@ import type { Terminal } from "../terminal.js";
 const list = { type: "string", array: true, requiresArg: true } as const;
 
 export const grantOptions = {
-  allow: { ...list, describe: "What it may do, as RIGHTS:BUCKET/PREFIX, or none; repeatable" },
+  allow: { ...list, describe: "What it may do, as RIGHTS:BUCKET/PATH, or none; repeatable" },
   policy: { ...list, describe: "Name of a policy that it has, or none; repeatable" },
   group: { ...list, describe: "Name of a group that it is in, or none; repeatable" },
   limit: {
@@ -24,11 +24,17 @@ type Grants = Pick<SetAccessKeyOptions, "limit"> &
 /** What the flags do not name is undefined. */
 export async function grantsOf(values: InferredOptionTypes<typeof grantOptions>, terminal: Terminal): Promise<Grants> {
   return {
-    allow: listOf(values.allow),
+    allow: allowOf(values.allow),
     groups: listOf(values.group),
     policies: listOf(values.policy),
     limit: await documentOf(values.limit, terminal),
   };
+}
+
+/** The rules to store for `--allow`. */
+export function allowOf(words: readonly string[] | undefined): readonly string[] | undefined {
+  const written = listOf(words);
+  return written && storedAllow(written);
 }
 
 /** The values of a repeatable flag, for which `none` stands for an empty list. */

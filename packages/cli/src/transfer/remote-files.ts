@@ -1,5 +1,13 @@
 /** Resolves an operand such as `bucket/path`, `bucket/directory` or `bucket/*.log` to files in the cluster. */
-import { checkBucketName, ListingGaps, parseFileName, plaintextSizeOf, QuorumError } from "@quorumfs/core";
+import {
+  checkBucketName,
+  ListingGaps,
+  parseFileName,
+  plaintextSizeOf,
+  prefixCovers,
+  QuorumError,
+  storedPrefixes,
+} from "@quorumfs/core";
 import type { FileInfo, ListOptions } from "@quorumfs/client";
 import { type Context, operationOptions } from "../context.js";
 import { literalOf, type RemoteGlob, remoteGlob } from "./remote-glob.js";
@@ -135,6 +143,35 @@ export async function* findEach(
 /** A directory's prefix: its path and a slash; the whole bucket for an empty path. */
 export function directoryOf(path: string): string {
   return path === "" || path.endsWith("/") ? path : `${path}/`;
+}
+
+/** For commands that take a path as rules do: `team` is that file and that folder, and `team*` is a prefix. */
+export async function scopeOf(
+  context: Context,
+  argument: string,
+): Promise<{ readonly bucket: string; readonly prefix: string; readonly covers: (path: string) => boolean }> {
+  const { bucket, rest } = splitRemote(argument);
+  const prefixes = storedPrefixes(rest);
+  const prefix = prefixes.length > 1 ? splitRemote(await listable(context, argument)).rest : prefixes[0];
+  return { bucket, prefix, covers: (path) => prefixes.some((one) => prefixCovers(one, path)) };
+}
+
+/**
+ * To find the file `team` takes a listing of the prefix `team`, which a key for that folder is refused.
+ *
+ * @returns the argument, or only its folder for such a key
+ */
+export async function listable(context: Context, argument: string): Promise<string> {
+  const { bucket, rest: prefix } = splitRemote(argument);
+  if (prefix === directoryOf(prefix)) return argument;
+  const cluster = await context.cluster();
+  try {
+    for await (const _ of cluster.list(bucket, { ...operationOptions(context), prefix, pageSize: 1 })) break;
+  } catch (thrown) {
+    // The command itself reports or outlasts any other failure.
+    if (QuorumError.from(thrown).code === "permission_denied") return `${argument}/`;
+  }
+  return argument;
 }
 
 /** Runs a listing to its end in spite of lost records. @throws QuorumError `corrupt` then, which names them */

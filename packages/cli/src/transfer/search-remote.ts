@@ -51,8 +51,8 @@ export async function* searchRemote(
 }
 
 /**
- * Finds a file by listing, so it needs only the right to list. A key that may list only `path/` does not see a file
- * `path`.
+ * Finds a file by listing, so it needs only the right to list. A key that may list only `path/` sees the file `path` if
+ * it may read it.
  */
 export async function fileNamed(context: Context, bucket: string, path: string): Promise<FileInfo | undefined> {
   const cluster = await context.cluster();
@@ -66,6 +66,13 @@ export async function fileNamed(context: Context, bucket: string, path: string):
     }
   } catch (thrown) {
     if (QuorumError.from(thrown).code !== "permission_denied") throw thrown;
+    return cluster.stat(`${bucket}/${path}`, operationOptions(context)).then(
+      ({ file }) => file,
+      (error: unknown) => {
+        if (["not_found", "permission_denied"].includes(QuorumError.from(error).code)) return undefined;
+        throw error;
+      },
+    );
   }
   // A gap that reaches into the directory of this name is reported after its files.
   if (gaps.mayHide(path) && !gaps.all.some((gap) => gapWithin(gap, `${path}/`))) gaps.requireNone(bucket);

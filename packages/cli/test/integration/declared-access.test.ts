@@ -57,6 +57,28 @@ test("the manual's example is applied in a working order, and its export changes
   });
 });
 
+test("a file's paths are folders, stored prefixes are exported with a *, and neither changes on the way back", async () => {
+  const rules = "allow: ['read,list,purge:paths/team', 'write:paths/ci-*']";
+  const lifecycle = "lifecycle: [{id: a, prefix: team, expireDays: 9}, {id: b, prefix: tmp*, expireDays: 9}]";
+  await apply(
+    `{buckets: [{name: paths, ${lifecycle}}], groups: [{name: paths, ${rules}}], keys: [{name: paths, ${rules}}]}`,
+  );
+  const { settings } = await fs.buckets.settings("paths");
+  expect(settings.lifecycle?.map(({ prefix }) => prefix)).toEqual(["team/", "team/<file>", "tmp"]);
+  expect((await keyNamed("paths"))?.allow).toContain("write:paths/ci-");
+  const exported = await run("export");
+  expect(
+    exported
+      .match(/paths\/\S+|prefix: \S+/g)
+      ?.sort()
+      .join(" "),
+  ).toBe("paths/ci-* paths/ci-* paths/team paths/team paths/team prefix: team prefix: tmp*");
+  expect(await apply(exported)).toBe("nothing to change");
+  await fs.keys.delete("paths");
+  await fs.access.deleteGroup("paths");
+  await fs.buckets.delete("paths");
+});
+
 test("a disabled group is exported as such, and only a file that says so enables it", async () => {
   expect(await run("group set staff --disabled")).toMatch(/status +disabled/);
   expect(await run("group set staff")).toMatch(/status +disabled/);

@@ -51,6 +51,25 @@ test("a rule for a bucket that does not exist gets a warning", async () => {
   expect((await run("key set app --allow read:flies/a")).err).toContain("no bucket flies;");
 });
 
+test("a folder's name does not reach its neighbor in lifecycle rules, watches and public access", async () => {
+  await fs.buckets.create("work");
+  const since = (await run("feed cursor work/team")).out.trim();
+  for (const path of ["team", "team/a", "team-secret/a"]) await fs.put(`work/${path}`, "x");
+  const named = async (line: string) => (await run(line)).out.match(/work\/\S+/g)?.sort();
+  expect(await named(`watch work/team --once --since ${since}`)).toEqual(["work/team", "work/team/a"]);
+  expect(await named(`watch work/team* --once --since ${since}`)).toHaveLength(3);
+  expect(await named("lifecycle add work/team --expire 2020-01-01 --dry-run")).toEqual(["work/team", "work/team/a"]);
+  expect(await named("lifecycle add work/team* --expire 2020-01-01 --dry-run")).toHaveLength(3);
+  expect(await named("lifecycle add work/team --expire 2020-01-01")).toEqual(["work/team"]);
+  expect(await named("lifecycle run work")).toEqual(["work/team", "work/team/a"]);
+  await run("lifecycle remove work rule-1");
+  expect((await fs.buckets.settings("work")).settings).toEqual({});
+  await run("bucket set work --public read --prefix team*");
+  expect((await run("bucket set work --public read --prefix team")).err).toContain(
+    "No longer public: read:work/team*.",
+  );
+});
+
 test("restore points to snapshots and backups where there are no versions", async () => {
   expect((await run("restore files/photos/a.jpg --version-id 1")).err).toMatch(/snapshot list files.*backup restore/);
 });

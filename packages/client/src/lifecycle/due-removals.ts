@@ -1,6 +1,7 @@
 /** Finds what is due for removal under a bucket's lifecycle rules. Only the rules' prefixes are listed. */
 import {
   type Expiry,
+  fileOfPrefix,
   type LifecyclePolicy,
   type LifecycleRule,
   type ListingGap,
@@ -58,7 +59,7 @@ export async function* dueRemovals(scan: Scan): AsyncGenerator<Removal> {
 
 /** Leaves out prefixes that another one covers. */
 function prefixesOf(rules: readonly LifecycleRule[]): readonly string[] {
-  const all = [...new Set(rules.map(({ prefix = "" }) => prefix))].sort();
+  const all = [...new Set(rules.map(({ prefix = "" }) => fileOfPrefix(prefix) ?? prefix))].sort();
   return all.filter((prefix) => !all.some((other) => other !== prefix && prefix.startsWith(other)));
 }
 

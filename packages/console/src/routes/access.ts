@@ -1,4 +1,4 @@
-import { actions, parseAccessRule, QuorumError } from "@quorumfs/core";
+import { actions, parseAccessRule, QuorumError, writtenAccessRules } from "@quorumfs/core";
 import type { AccessDocuments, CheckAnswer, ReachView, RevokeReport, UnconfirmedView } from "../api/index.js";
 import { readyMadePolicies, storeReadyMade } from "../ready-made-policies.js";
 import { readFields, required, textList, textMap } from "./fields.js";
@@ -70,5 +70,5 @@ export const accessRoutes: Routes = {
 };
 
 function withParsedRules<Holder extends { readonly allow: readonly string[] }>({ allow, ...rest }: Holder) {
-  return { ...rest, rules: allow.map(parseAccessRule) };
+  return { ...rest, rules: writtenAccessRules(allow.map(parseAccessRule)) };
 }

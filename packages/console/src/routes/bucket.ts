@@ -8,7 +8,10 @@ import {
   invalidArgument,
   type PolicyAction,
   publicFoldersChange,
+  storedBucketRules,
+  storedSettings,
   withPublicAccess,
+  writtenSettings,
 } from "@quorumfs/core";
 import { gatewaysOf, websiteAddressText } from "@quorumfs/diagnostics";
 import type {
@@ -79,7 +82,7 @@ async function bucketDetails(context: RequestContext): Promise<BucketDetails> {
   return {
     bucket: bucketView(info),
     revision,
-    settings,
+    settings: writtenSettings(settings),
     websiteAddress: (settings.website && websiteAddressText(name, await gatewaysOf(cluster, { signal }))) ?? null,
     grants: grantViews(name, settings, keys ?? []),
     keys: keys && keysOfBucket(keys, name).filter((key) => key.name !== anonymousName),
@@ -100,7 +103,7 @@ async function changeSettings(context: RequestContext): Promise<void> {
   const fields = await readFields(context, ["revision", "change", "publicAccess", "prefix", "publicFolders"]);
   const ifRevision = required(fields.number("revision"), "revision");
   const access = fields.oneOf("publicAccess", ["none", "read", "list"]);
-  let change = checkSettingsChange(fields.unchecked("change") ?? {}, bucket);
+  let change = storedSettings(checkSettingsChange(fields.unchecked("change") ?? {}, bucket));
   const { buckets, keys } = await context.client();
   if (fields.unchecked("publicFolders") !== undefined) {
     if (access !== undefined) throw invalidArgument("give either publicAccess or publicFolders");
@@ -142,7 +145,7 @@ async function previewLifecycle(context: RequestContext): Promise<LifecyclePrevi
   const { lifecycle } = await context.client();
   const pass = await lifecycle.run(bucket, {
     dryRun: true,
-    rules,
+    rules: storedBucketRules(rules),
     onAction: ({ name, outcome }) => {
       if (outcome === "due" && paths.size < previewPathsMax) paths.add(name.slice(bucket.length + 1));
     },

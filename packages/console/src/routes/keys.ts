@@ -1,5 +1,5 @@
 import type { NewAccessKey, QuorumFs, RoleTrustOptions } from "@quorumfs/client";
-import { clusterRights, formatAccessRule, invalidArgument, rights } from "@quorumfs/core";
+import { clusterRights, formatAccessRule, invalidArgument, rights, storedAllow } from "@quorumfs/core";
 import { Fields } from "@quorumfs/service/http";
 import { wallDate } from "../adapters/wall-date.js";
 import type { KeyList, KeySecret, KeyView } from "../api/index.js";
@@ -176,10 +176,9 @@ function trustOf(value: unknown): RoleTrustOptions {
 }
 
 export function ruleTexts(fields: Fields): readonly string[] {
-  return fields.list("rules", rulesMax).map(ruleText);
+  return storedAllow(fields.list("rules", rulesMax).map(ruleText));
 }
 
-/** Only builds the text of the rule; the cluster validates it. */
 function ruleText(item: unknown): string {
   const rule = new Fields(item, ["rights", "bucket", "prefix"]);
   const requestedRights = rule.list("rights", allRights.length);

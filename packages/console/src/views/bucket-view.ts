@@ -3,12 +3,14 @@ import {
   anonymousName,
   type BucketSettings,
   everyBucket,
+  fileOfPrefix,
   type Grant,
   grantsOf,
   isBasicPolicy,
   isPublicGrant,
   policyActions,
   publicRules,
+  storedPrefixes,
 } from "@quorumfs/core";
 import type { BucketView, GrantView, KeyView, UsageView } from "../api/index.js";
 import { quorumMeaning } from "./quorum-meaning.js";
@@ -53,7 +55,13 @@ export function grantViews(bucket: string, settings: BucketSettings, keys: reado
   }
   const anonymous = keysOfBucket(keys, bucket).find(({ name, state }) => name === anonymousName && state === "active");
   const anonymousGrants = (anonymous?.rules ?? []).map(({ rights, prefix }): GrantView => {
-    return { to: "everybody", isPublic: true, rights, paths: [`${prefix}*`], source: "key anonymous" };
+    return {
+      to: "everybody",
+      isPublic: true,
+      rights,
+      paths: storedPrefixes(prefix).map(pathOf),
+      source: "key anonymous",
+    };
   });
   return [...merged.values(), ...anonymousGrants];
 }
@@ -66,8 +74,12 @@ function settingsGrants(bucket: string, settings: BucketSettings): readonly Gran
     return grantsOf(settings, options).grants.map(grantView);
   }
   return publicRules(settings, bucket).map(({ rights, prefix }) => {
-    return { to: "everybody", isPublic: true, rights, paths: [`${prefix}*`], source: "policy or ACL" };
+    return { to: "everybody", isPublic: true, rights, paths: [pathOf(prefix)], source: "policy or ACL" };
   });
+}
+
+function pathOf(prefix: string): string {
+  return fileOfPrefix(prefix) ?? `${prefix}*`;
 }
 
 function grantView(grant: Grant): GrantView {

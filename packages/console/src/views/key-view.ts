@@ -1,5 +1,5 @@
 import type { AccessKeyInfo, ClusterStatus } from "@quorumfs/client";
-import { anonymousName, parseAccessRule } from "@quorumfs/core";
+import { anonymousName, fileOfPrefix, parseAccessRule, writtenAccessRules } from "@quorumfs/core";
 import type { KeyView, OwnKey } from "../api/index.js";
 
 export function keyView(key: AccessKeyInfo, nowMs: number): KeyView {
@@ -7,7 +7,7 @@ export function keyView(key: AccessKeyInfo, nowMs: number): KeyView {
     name: key.name,
     userName: userNameOf(key.name, key.pairs[0]?.accessKey),
     label: key.label ?? null,
-    rules: key.allow.map(parseAccessRule),
+    rules: writtenAccessRules(key.allow.map(parseAccessRule)),
     groups: key.groups ?? [],
     policies: key.policies ?? [],
     parent: key.parent ?? null,
@@ -38,5 +38,12 @@ function stateOf({ name, enabled, expiresAt, pairs }: AccessKeyInfo, nowMs: numb
 /** @returns null in a cluster without TLS, where everybody may do everything */
 export function ownKeyView({ key }: ClusterStatus): OwnKey | null {
   if (!key) return null;
-  return { name: key.name, rules: key.allow.map(parseAccessRule), ...(key.session && { person: key.session.person }) };
+  // The page only hides controls by these, so a prefix is near enough for a single file.
+  const rules = key.allow.map(parseAccessRule).map((rule) => {
+    const file = fileOfPrefix(rule.prefix);
+    return file === undefined
+      ? rule
+      : { ...rule, rights: rule.rights.filter((right) => right !== "list"), prefix: file };
+  });
+  return { name: key.name, rules, ...(key.session && { person: key.session.person }) };
 }

@@ -11,6 +11,7 @@ import { buildOnce, buildTimeoutMs, type Cluster, startCluster, waitUntil } from
 import { ask } from "@quorumfs/test-support/console-requests";
 import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 import type { Browser, Locator, Page } from "playwright-core";
+import { storedAllow } from "@quorumfs/core";
 import {
   chooseByKeyboard,
   expectAccessible,
@@ -257,14 +258,14 @@ describe(`on a screen of ${screen.width} px`, () => {
     await see("Remove older versions except the newest 1");
     await press("Public access");
     await choose("read");
-    await field("Only below this prefix").fill("press/");
+    await field("Folder or file").fill("press/");
     await look("bucket-public");
     await submit("Save");
     await see("read in press/*", panel("Access"));
     await press("Public access");
     await press("Add a folder", dialog());
     await choose("read");
-    await field("Only below this prefix").fill("logos/");
+    await field("Folder or file").fill("logos/");
     await submit("Save");
     await see("in logos/*", panel("Access"));
     expect((await settings()).policy).toContain("/press/*");
@@ -375,7 +376,7 @@ describe(`on a screen of ${screen.width} px`, () => {
     await field("Name").fill(keyName);
     await field("Expires").selectOption("in a week");
     await field("Bucket").selectOption(bucket);
-    await field("Prefix").fill("2026/");
+    await field("Folder or file").fill("2026/");
     await look("key-create");
     await submit("Create key");
     key = { accessKey: await textOf("Access key"), secretKey: await textOf("Secret key") };
@@ -738,7 +739,10 @@ describe(`on a screen of ${screen.width} px`, () => {
 
   test("the dialogs of keys, roles, groups, policies and jobs change nothing if they are saved as they open", async () => {
     const policy = JSON.stringify({ Statement: [{ Effect: "Allow", Action: "s3:GetObject", Resource: "*" }] });
-    const grants = { allow: ["read:*", "list:later/a b", "observe,operate:*"], policies: ["same-policy"] };
+    const grants = {
+      allow: ["read:*", "list:later/a b", ...storedAllow(["read:later/team"]), "observe,operate:*"],
+      policies: ["same-policy"],
+    };
     const trust = {
       issuer: "https://127.0.0.1:1",
       audience: "app",

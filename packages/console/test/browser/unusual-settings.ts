@@ -23,9 +23,17 @@ export function unusualSettings(bucket: string): Required<BucketSettings> {
     cors: [{ id: "app", origins: ["https://*.example.com"], methods: ["PUT", "GET"], maxAgeSeconds: 60 }],
     encryption: "aws:kms:app",
     tags: { team: "", "cost center": "a=b" },
-    lifecycle: [{ id: "old", tags: { kind: "log" }, largerThan: 10, expireDays: 30, expireAllVersions: true }],
+    lifecycle: [
+      { id: "old", prefix: "log", tags: { kind: "log" }, largerThan: 10, expireDays: 30, expireAllVersions: true },
+    ],
     notifications: [
-      { id: "new", target: "indexer", events: ["s3:ObjectCreated:Put", "s3:ObjectCreated:Copy"], region: "eu" },
+      {
+        id: "new",
+        prefix: "in",
+        target: "indexer",
+        events: ["s3:ObjectCreated:Put", "s3:ObjectCreated:Copy"],
+        region: "eu",
+      },
     ],
     leadingSlash: "drop",
     policyMeaning: "minio",

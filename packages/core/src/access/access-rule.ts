@@ -5,6 +5,7 @@
  */
 import { invalidArgument } from "../errors/invalid-argument.js";
 import { checkBucketName, isInternalBucket } from "../file/bucket-name.js";
+import { fileOfPrefix, prefixCovers } from "../file/path-scope.js";
 import { checkPrefix } from "../file/path.js";
 
 /**
@@ -53,9 +54,20 @@ export interface AccessRequest {
 export const everyBucket = "*";
 
 export function isAllowed(rules: readonly AccessRule[], { right, bucket, path = "" }: AccessRequest): boolean {
-  return rules.some(
-    (rule) => rule.rights.includes(right) && coversBucket(rule, bucket) && path.startsWith(rule.prefix),
-  );
+  const coversPath = ({ prefix }: AccessRule) =>
+    right === "list" ? path.startsWith(prefix) : prefixCovers(prefix, path);
+  return rules.some((rule) => rule.rights.includes(right) && coversBucket(rule, bucket) && coversPath(rule));
+}
+
+/** Whether the rules allow all that a rule with this right and prefix would. */
+export function includesPrefix(
+  rules: readonly AccessRule[],
+  { right, bucket, prefix }: { readonly right: Right; readonly bucket: string; readonly prefix: string },
+): boolean {
+  const file = right === "list" ? undefined : fileOfPrefix(prefix);
+  // A rule for the file `team` does not include the prefix `team`.
+  const wider = rules.filter((rule) => prefix.startsWith(rule.prefix));
+  return isAllowed(wider, { right, bucket, path: prefix }) && isAllowed(rules, { right, bucket, path: file ?? prefix });
 }
 
 export function isAllowedInCluster(rules: readonly AccessRule[], right: ClusterRight): boolean {
@@ -74,7 +86,7 @@ function coversBucket(rule: AccessRule, bucket: string): boolean {
 }
 
 /**
- * Reads `read,write:BUCKET/PREFIX`, `list:BUCKET` or `all:*`.
+ * Reads a rule as it is stored: `read,write:BUCKET/PREFIX`, `list:BUCKET` or `all:*`.
  *
  * @throws QuorumError `invalid_argument`
  */

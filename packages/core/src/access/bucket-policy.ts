@@ -3,6 +3,7 @@
  * policy that such a release has saved keeps this reading until it is saved again. `policy/policy.ts` reads all others.
  */
 import { invalidArgument } from "../errors/invalid-argument.js";
+import { fileOfPrefix, storedPrefixes } from "../file/path-scope.js";
 import { quoteJson } from "../file/quote.js";
 import { compilePolicy } from "../policy/policy.js";
 import { anonymousName } from "./access-key.js";
@@ -91,14 +92,17 @@ export function isBasicPolicy(policy: string, bucket: string): boolean {
 /**
  * Replaces what a policy allows to everybody, and keeps its other statements.
  *
+ * @param access.prefixes as people write them
  * @returns undefined if no statement is left
  */
 export function withPublicAccess(
   policy: string | undefined,
   access: { readonly bucket: string; readonly actions: readonly PolicyAction[]; readonly prefixes: readonly string[] },
 ): string | undefined {
-  const { bucket, actions, prefixes } = access;
+  const { bucket, actions } = access;
+  const prefixes = access.prefixes.flatMap(publicPrefixes);
   const patterns = prefixes.map(prefixPattern);
+  const listed = prefixes.filter((prefix) => fileOfPrefix(prefix) === undefined).map(prefixPattern);
   const keptStatements = (policy === undefined ? [] : statementsOf(policy)).filter(
     (statement) => !isPolicyForEverybody(JSON.stringify({ Statement: statement }), bucket),
   );
@@ -107,16 +111,24 @@ export function withPublicAccess(
     Principal: { AWS: ["*"] },
     Action: [`s3:${action}`],
     ...(policyActions[action] === "list"
-      ? { Resource: [resourcePrefix + bucket], Condition: { StringLike: { "s3:prefix": patterns } } }
+      ? { Resource: [resourcePrefix + bucket], Condition: { StringLike: { "s3:prefix": listed } } }
       : { Resource: patterns.map((pattern) => `${resourcePrefix}${bucket}/${pattern}`) }),
   }));
   const statements = [...keptStatements, ...addedStatements];
   return statements.length === 0 ? undefined : JSON.stringify({ Version: "2012-10-17", Statement: statements });
 }
 
-/** The pattern for all paths that begin with the prefix. */
+/** @throws QuorumError `invalid_argument` */
+export function publicPrefixes(path: string): readonly string[] {
+  if (path.slice(0, -1).includes("*")) throw invalidArgument("a public path can have a * only at its end");
+  return storedPrefixes(path);
+}
+
+/** The pattern for the paths that a stored prefix stands for. */
 export function prefixPattern(prefix: string): string {
-  return `${prefix.replaceAll(/\?|\$(?=\{)/g, "${$&}")}*`;
+  const file = fileOfPrefix(prefix);
+  const literal = (file ?? prefix).replaceAll(/\?|\$(?=\{)/g, "${$&}");
+  return file === undefined ? `${literal}*` : literal;
 }
 
 function isPolicyForEverybody(policy: string, bucket: string): boolean {

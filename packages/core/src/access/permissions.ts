@@ -1,7 +1,7 @@
 /** One form for what a key, a group or a policy permits, so that two states of any of them can be compared. */
 import { allowsNoMore, isDenial, withStatements, writtenStatements } from "../policy/inclusion.js";
 import type { RoleTrust } from "./access-key-set.js";
-import { isAllowed, isAllowedInCluster, parseAccessRule } from "./access-rule.js";
+import { includesPrefix, isAllowedInCluster, parseAccessRule } from "./access-rule.js";
 
 /** Each kind leaves empty what it does not have. */
 export interface Permissions {
@@ -95,11 +95,11 @@ export function rulesAllowNoMore(after: readonly string[], before: readonly stri
   const rules = before.map(parseAccessRule);
   return after
     .map(parseAccessRule)
-    .every(({ rights, bucket, prefix: path }) =>
+    .every(({ rights, bucket, prefix }) =>
       rights.every((right) =>
         right === "observe" || right === "operate"
           ? isAllowedInCluster(rules, right)
-          : isAllowed(rules, { right, bucket, path }),
+          : includesPrefix(rules, { right, bucket, prefix }),
       ),
     );
 }

@@ -3,7 +3,7 @@ import { invalidArgument } from "../errors/invalid-argument.js";
 import { bucketAccessOf } from "../policy/bucket-access.js";
 import { reachIn } from "../policy/decide.js";
 import type { AccessRule } from "./access-rule.js";
-import { type PolicyAction, prefixPattern, statementsOf, withPublicAccess } from "./bucket-policy.js";
+import { type PolicyAction, prefixPattern, publicPrefixes, statementsOf, withPublicAccess } from "./bucket-policy.js";
 import type { BucketSettings, BucketSettingsChange } from "./bucket-settings.js";
 import { isRecord } from "./document-checks.js";
 
@@ -20,7 +20,7 @@ export const supportingActions = ["s3:GetBucketLocation", "s3:ListBucketMultipar
 const readingActions = ["s3:GetObject", "s3:ListBucket"];
 
 /**
- * @param folders what everybody may do in each from now on; no actions close it
+ * @param folders paths as people write them, and what everybody may do in each from now on; no actions close it
  * @throws QuorumError `invalid_argument` if a folder that is to be closed would stay public
  */
 export function publicFoldersChange(
@@ -28,23 +28,29 @@ export function publicFoldersChange(
   bucket: string,
   folders: readonly { readonly prefix: string; readonly actions: readonly PolicyAction[] }[],
 ): BucketSettingsChange {
-  if (folders.some(({ prefix }) => prefix.includes("*"))) throw invalidArgument("give the prefix without a *");
-  const kept = folders.reduce((statements, { prefix, actions }) => {
+  const parts = folders.flatMap(({ prefix: path, actions }) =>
+    // Closing a folder also closes the file of its name, which may have been opened with it.
+    publicPrefixes(actions.length > 0 ? path : path.replace(/(?<=[^/*])\/\*?$/, "")).map((prefix) => ({
+      prefix,
+      actions,
+    })),
+  );
+  const kept = parts.reduce((statements, { prefix, actions }) => {
     // Opening a folder changes only how it may be read.
     const untouched = actions.length > 0 ? statements.filter((one) => !onlyAllows(one, readingActions)) : [];
     const others = statements.filter((one) => !untouched.includes(one));
     return [...untouched, ...withoutPublicFolder(others, { bucket, prefix })];
   }, statementsIn(settings.policy));
   // The bucket's own ACL opens all of it.
-  const dropsAcl = settings.acl !== undefined && folders.some(({ prefix }) => prefix === "");
+  const dropsAcl = settings.acl !== undefined && parts.some(({ prefix }) => prefix === "");
   const { policy: _before, acl, ...others } = settings;
   const policy = policyOf(kept);
   const left = publicRules({ ...others, ...(policy && { policy }), ...(acl && !dropsAcl && { acl }) }, bucket);
-  for (const { prefix } of folders.filter(({ actions }) => actions.length === 0)) {
+  for (const { prefix } of parts.filter(({ actions }) => actions.length === 0)) {
     const wider = left.find((rule) => prefix.startsWith(rule.prefix));
     if (wider)
       throw invalidArgument(
-        `${bucket}/${prefix}* would stay public, since other rules open ${bucket}/${wider.prefix}*`,
+        `${bucket}/${prefixPattern(prefix)} would stay public, since other rules open ${bucket}/${prefixPattern(wider.prefix)}`,
       );
   }
   const added = folders.flatMap(({ prefix, actions }) =>

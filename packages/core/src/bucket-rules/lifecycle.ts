@@ -2,6 +2,7 @@
  * Lifecycle rules, and what they decide about a file's versions and about unfinished uploads. The semantics are S3's.
  */
 import { plaintextSizeOf } from "../content/envelope.js";
+import { prefixCovers } from "../file/path-scope.js";
 import { parsePosixMode } from "../file/posix-mode.js";
 import { checkRules, checkTags, ensure } from "../access/document-checks.js";
 import { parseS3Tags, s3TagsAttribute } from "../content/s3-facts.js";
@@ -221,7 +222,7 @@ function guardsDirectory(subject: LifecycleSubject): boolean {
 
 function matches({ prefix = "", tags, largerThan, smallerThan }: LifecycleRule, subject: LifecycleSubject): boolean {
   const { path, attributes, isDeleteMarker } = subject;
-  if (!path.startsWith(prefix)) return false;
+  if (!prefixCovers(prefix, path)) return false;
   if (isDeleteMarker) return [tags, largerThan, smallerThan].every((filter) => filter === undefined);
   const size = plaintextSizeOf(subject);
   if (size <= (largerThan ?? -1) || size >= (smallerThan ?? Infinity)) return false;

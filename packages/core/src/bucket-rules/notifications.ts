@@ -1,5 +1,6 @@
 /** Notification rules: which changes of a bucket go to which target. `quorumfs notify serve` sends them. */
 import { checkRules, ensure, isListOf } from "../access/document-checks.js";
+import { prefixCovers } from "../file/path-scope.js";
 
 /**
  * The change feed shows only that a file was written or deleted, so every write is a `Put`, and every delete a
@@ -83,7 +84,7 @@ export function ruleForChange(
 ): NotificationRule | undefined {
   return rules.find(
     ({ events, prefix = "", suffix = "" }) =>
-      readingsOf(prefix).some((text) => path.startsWith(text)) &&
+      readingsOf(prefix).some((text) => prefixCovers(text, path)) &&
       readingsOf(suffix).some((text) => path.endsWith(text)) &&
       covers(events, type),
   );

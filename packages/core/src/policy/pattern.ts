@@ -49,11 +49,17 @@ export class Pattern {
     return segments && matchesSegments(segments, text);
   }
 
-  /** The text before the first wildcard, and whether the pattern matches all that begins with it. */
-  start(variables = noVariables): { readonly prefix: string; readonly isWhole: boolean } | undefined {
+  /** The text before the first wildcard, and whether the pattern matches all that begins with it, or only it. */
+  start(
+    variables = noVariables,
+  ): { readonly prefix: string; readonly isWhole: boolean; readonly isExact: boolean } | undefined {
     const [first, second, third] = this.#segments ?? segmentsOf(this.#tokens, variables) ?? [];
     if (!first) return undefined;
-    return { prefix: first[0] ?? "", isWhole: first.length === 1 && second?.join("?") === "" && !third };
+    return {
+      prefix: first[0] ?? "",
+      isWhole: first.length === 1 && second?.join("?") === "" && !third,
+      isExact: first.length === 1 && !second,
+    };
   }
 }
 

@@ -3,6 +3,7 @@
  * allows more than its author meant to.
  */
 import { anonymousName } from "../access/access-key.js";
+import { isName, storedPrefixes } from "../file/path-scope.js";
 import {
   type Action,
   actionNamed,
@@ -358,7 +359,9 @@ class PolicyStatement implements Statement {
     const reached = [...this.#actions].filter((action) => scopes[scopeOf(action)]);
     if (reached.length === 0) return undefined;
     const hasGaps = isNegated ? inBucket.length > 0 : starts.some(({ isWhole }) => !isWhole);
-    const prefixes = isNegated ? [""] : starts.map(({ prefix }) => prefix);
+    const prefixes = isNegated
+      ? [""]
+      : starts.flatMap(({ prefix, isExact }) => (isExact && isName(prefix) ? storedPrefixes(prefix) : prefix));
     const listed = this.#conditions.find(({ listPrefixes }) => listPrefixes)?.listPrefixes?.(variables);
     return {
       actions: reached,

@@ -12,6 +12,8 @@ import {
 } from "../access/access-rule.js";
 import { type Grant, isGranted } from "../access/bucket-policy.js";
 import { mayReadSettings } from "../access/bucket-settings.js";
+import { writtenAccessRules } from "../access/written-rules.js";
+import { storedPrefixes } from "../file/path-scope.js";
 import { type Action, actionNeeds } from "./actions.js";
 import { type ActionRequest, type Identity, type Policy, principalsOf, type Statement } from "./question.js";
 
@@ -54,8 +56,12 @@ export function rulesStatement(identity: Identity, request: ActionRequest): Pick
   return {
     source: "the rules",
     get text() {
-      const enough = identity.rules.filter((rule) => rulesAllow({ ...identity, rules: [rule] }, request));
-      return (enough.length > 0 ? enough : identity.rules).map(formatAccessRule).join(" ");
+      const all = writtenAccessRules(identity.rules);
+      const enough = all.filter((rule) => {
+        const rules = storedPrefixes(rule.prefix).map((prefix) => ({ ...rule, prefix }));
+        return rulesAllow({ ...identity, rules }, request);
+      });
+      return (enough.length > 0 ? enough : all).map(formatAccessRule).join(" ");
     },
   };
 }

@@ -47,7 +47,7 @@ describe("a decision", () => {
 
   test("names the rules that allow it", () => {
     expect(ask(user({}, "read:cup", "read,write:box/x"), "s3:PutObject", "box/xy").statement.text).toBe(
-      "read,write:box/x",
+      "read,write:box/x*",
     );
   });
 
@@ -269,7 +269,7 @@ describe("public access", () => {
   });
 
   test("by --public covers only the prefix, whatever characters that has", () => {
-    const policy = withPublicAccess(undefined, { bucket: "box", actions: ["GetObject"], prefixes: ["a?${x}"] });
+    const policy = withPublicAccess(undefined, { bucket: "box", actions: ["GetObject"], prefixes: ["a?${x}*"] });
     const bucket = bucketAccessOf(
       { policy },
       { bucket: "box", honorsAcls: false, isPolicyForS3Only: false },

@@ -6,10 +6,12 @@ import {
   anonymousName,
   type Disk,
   everyBucket,
+  fileOfPrefix,
   Identities,
   type KeyPair,
   type Log,
   parseAccessRule,
+  prefixCovers,
   QuorumError,
   type TableWrite,
 } from "@quorumfs/core";
@@ -95,7 +97,10 @@ function allowsAll(texts: readonly string[], key: AccessKey): boolean {
   const rules = texts.map(parseAccessRule);
   return key.rules.map(parseAccessRule).every(({ rights, bucket, prefix }) => {
     const covering = rules.filter(
-      (rule) => [bucket, everyBucket].includes(rule.bucket) && prefix.startsWith(rule.prefix),
+      (rule) =>
+        [bucket, everyBucket].includes(rule.bucket) &&
+        prefix.startsWith(rule.prefix) &&
+        prefixCovers(rule.prefix, fileOfPrefix(prefix) ?? prefix),
     );
     return rights.every((right) => covering.some((rule) => rule.rights.includes(right)));
   });

@@ -12,6 +12,7 @@ import { h } from "../../ui/h.js";
 import { loadable } from "../../ui/loadable.js";
 import { itemList, listItem, panel } from "../../ui/panel.js";
 import { displayName } from "../../ui/display-name.js";
+import { pathText } from "../../ui/path-field.js";
 import { untracked } from "../../ui/scope.js";
 import { note } from "../../ui/state.js";
 import { policyDraft, policyField } from "../keys/policies.js";
@@ -75,7 +76,9 @@ function grantItem({ to, isPublic, rights, paths, source }: GrantView): HTMLElem
 }
 
 function reachItem({ who, rules, sources, restricted }: ReachView): HTMLElement {
-  const texts = rules.map(({ rights, prefix }) => `${rightsText(rights)}${prefix && ` in ${displayName(prefix)}*`}`);
+  const texts = rules.map(
+    ({ rights, prefix }) => `${rightsText(rights)}${prefix && ` in ${displayName(pathText(prefix))}`}`,
+  );
   const name = h("strong", {}, who === "anonymous" ? "Everybody" : who.replace("/", " "));
   const title = [name, " ", restricted && h("span", { class: "tag" }, "with restrictions")];
   return listItem(title, `by ${sources.join(", ")}`, h("span", { class: "break" }, texts.join("; ")));

@@ -9,6 +9,7 @@ import { countField, fieldRow, textField } from "../../ui/fields.js";
 import { capitalized, formatList, formatBytes, formatTime, plural } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import { loadable } from "../../ui/loadable.js";
+import { pathHint, pathLabel, pathText } from "../../ui/path-field.js";
 import { onCleanup } from "../../ui/scope.js";
 import { displayName } from "../../ui/display-name.js";
 import { note } from "../../ui/state.js";
@@ -53,7 +54,7 @@ function actionsOf(rule: LifecycleRule): readonly string[] {
 
 function filtersOf({ prefix, tags = {}, largerThan, smallerThan }: LifecycleRule): readonly string[] {
   return [
-    prefix ? `in ${prefix}*` : undefined,
+    prefix ? `in ${pathText(prefix)}` : undefined,
     ...Object.entries(tags).map(([name, value]) => `tagged ${name}=${value}`),
     largerThan && `larger than ${formatBytes(largerThan)}`,
     smallerThan && `smaller than ${formatBytes(smallerThan)}`,
@@ -94,9 +95,9 @@ function ruleForm(bucket: EditedBucket, original: LifecycleRule): RuleForm<Lifec
   const input = { placeholder: "never" };
   const build = (): Child => [
     textField({
-      label: "Prefix",
+      label: pathLabel,
       value: prefix,
-      hint: otherFilters.length > 0 && `Only files ${formatList(otherFilters)}.`,
+      hint: otherFilters.length > 0 ? `${pathHint} Only files ${formatList(otherFilters)}.` : pathHint,
       input: { placeholder: "the whole bucket" },
     }),
     fieldRow(

@@ -6,6 +6,7 @@ import { checkboxes, fieldRow, selectField, textField } from "../../ui/fields.js
 import { capitalized, formatList } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { displayName } from "../../ui/display-name.js";
+import { pathHint, pathLabel, pathText } from "../../ui/path-field.js";
 import type { EditedBucket } from "./edited-bucket.js";
 import { type RuleForm, rulePanel, withoutBlanks } from "./rule-panel.js";
 
@@ -29,7 +30,7 @@ export function notificationPanel(bucket: EditedBucket): HTMLElement {
         : ["There is no webhook to send changes to. ", h("code", {}, "quorumfs notify serve"), " registers one."],
     describe: (rule) => [
       [capitalized(formatList(eventChoicesOf(rule).map(([, word]) => word))), " go to ", h("strong", {}, rule.target)],
-      rule.prefix || rule.suffix ? displayName(`in ${rule.prefix ?? ""}*${rule.suffix ?? ""}`) : "the whole bucket",
+      rule.prefix || rule.suffix ? displayName(`in ${pathText(rule.prefix ?? "", rule.suffix)}`) : "the whole bucket",
     ],
     form: (rule, id) =>
       ruleForm(rule ?? { id, target: targets()[0] ?? "", events: eventChoices.map(([event]) => event) }, targets()),
@@ -54,7 +55,7 @@ function ruleForm(original: NotificationRule, targets: readonly string[]): RuleF
       selectField({ label: "Target", value: target, choices: targets.map((name) => [name, name]) }),
       checkboxes({ label: "Send", value: events, choices: eventChoices }),
       fieldRow(
-        textField({ label: "Path begins with", value: prefix, input: { placeholder: "anything" } }),
+        textField({ label: pathLabel, value: prefix, hint: pathHint, input: { placeholder: "anything" } }),
         textField({ label: "Path ends with", value: suffix, input: { placeholder: "anything" } }),
       ),
     ],

@@ -6,6 +6,7 @@ import { displayName } from "../../ui/display-name.js";
 import { each, slot } from "../../ui/dynamic.js";
 import { textField } from "../../ui/fields.js";
 import { h } from "../../ui/h.js";
+import { pathHint, pathLabel } from "../../ui/path-field.js";
 import type { Signal } from "../../ui/scope.js";
 import { segmented } from "../../ui/segmented.js";
 import { note } from "../../ui/state.js";
@@ -64,7 +65,7 @@ export function changePublicAccess(bucket: EditedBucket): Promise<void> {
 
 function rowFields({ prefix, access }: Row): HTMLElement {
   const prefixField = (): HTMLElement =>
-    textField({ label: "Only below this prefix", value: prefix, input: { placeholder: "the whole bucket" } });
+    textField({ label: pathLabel, value: prefix, hint: pathHint, input: { placeholder: "the whole bucket" } });
   return h(
     "div",
     { class: "stack" },
@@ -83,9 +84,13 @@ function rowFields({ prefix, access }: Row): HTMLElement {
   );
 }
 
-/** The folders that everybody may read, by prefix. */
+/** The folders that everybody may read, by their paths as people write them. */
 function foldersIn(grants: readonly GrantView[]): ReadonlyMap<string, PublicAccess> {
   const pathsWith = (right: string) => grants.flatMap(({ rights, paths }) => (rights.includes(right) ? paths : []));
   const folders = pathsWith("read").filter((path) => path.endsWith("*"));
-  return new Map(folders.map((path) => [path.slice(0, -1), pathsWith("list").includes(path) ? "list" : "read"]));
+  const written = (path: string): string => {
+    const isName = path.endsWith("/*") && pathsWith("read").includes(path.slice(0, -2));
+    return isName ? path.slice(0, -2) : path.replace(/(^|\/)\*$/, "$1");
+  };
+  return new Map(folders.map((path) => [written(path), pathsWith("list").includes(path) ? "list" : "read"]));
 }

@@ -4,6 +4,7 @@ import type { AccessRule, KeyView } from "../../../../src/api/index.js";
 import { bucketRights, type Right } from "../../rights.js";
 import { checkboxes, fieldRow, selectField, textField } from "../../ui/fields.js";
 import { type Child, h } from "../../ui/h.js";
+import { pathHint, pathLabel } from "../../ui/path-field.js";
 import { rowEditor } from "../../ui/row-editor.js";
 import { segmented } from "../../ui/segmented.js";
 import { displayName } from "../../ui/display-name.js";
@@ -94,7 +95,8 @@ export function ruleEditor(
           choices: [...names].map((name) => [name, name === "*" ? "every bucket" : name]),
         }),
         textField({
-          label: "Prefix",
+          label: pathLabel,
+          hint: pathHint,
           value: prefix,
           input: { placeholder: "the whole bucket", disabled: () => bucket() === "*" },
         }),

@@ -1,0 +1,95 @@
+/**
+ * What a path covers where people write it, in a command, a file for `apply` or the console:
+ *
+ * - `team` is the file `team` and the folder `team/`, but not `team-secret/`.
+ * - `team/` is only the folder.
+ * - `team*` is every path that begins with `team`.
+ *
+ * Stored rules, S3 and the SDK have only prefixes. So `team` is stored as two rules: one for `team/`, and one for
+ * `team/<file>`, a prefix that also covers the file `team`. A new field or syntax would make release 0.7.0 refuse the
+ * rules, or read them as wider. It takes that prefix for a part of the folder, and so merely misses the file.
+ */
+const fileSuffix = "/<file>";
+
+/** The prefixes to store for a path as it is written. */
+export function storedPrefixes(written: string): readonly [string] | readonly [folder: string, file: string] {
+  if (written.endsWith("*")) return [written.slice(0, -1)];
+  return isName(written) ? [`${written}/`, written + fileSuffix] : [written];
+}
+
+/** How to write one stored prefix. */
+export function writtenPrefix(prefix: string): string {
+  return prefix === "" || prefix.endsWith("/") ? prefix : `${prefix}*`;
+}
+
+/** The file that a stored prefix stands for, if it is the second of {@link storedPrefixes}. */
+export function fileOfPrefix(prefix: string): string | undefined {
+  if (!prefix.endsWith(fileSuffix)) return undefined;
+  const file = prefix.slice(0, -fileSuffix.length);
+  return isName(file) ? file : undefined;
+}
+
+/** @param path that of a file, never the prefix of a listing: to list `team` would reveal `team-secret/` */
+export function prefixCovers(prefix: string, path: string): boolean {
+  return path.startsWith(prefix) || path === fileOfPrefix(prefix);
+}
+
+/** Whether a path can name both a file and a folder. */
+export function isName(path: string): boolean {
+  return /[^/*]$/.test(path);
+}
+
+/** A lifecycle or notification rule. */
+interface BucketRule {
+  readonly id: string;
+  readonly prefix?: string;
+}
+
+interface RuleLists {
+  readonly lifecycle?: readonly BucketRule[] | null | undefined;
+  readonly notifications?: readonly BucketRule[] | null | undefined;
+}
+
+export function storedBucketRules<Rule extends BucketRule>(rules: readonly Rule[]): Rule[] {
+  return rules.flatMap((rule) => {
+    if (rule.prefix === undefined) return [rule];
+    const [prefix, ofFile] = storedPrefixes(rule.prefix);
+    return [{ ...rule, prefix }, ...(ofFile === undefined ? [] : [{ ...rule, id: `${rule.id}/file`, prefix: ofFile }])];
+  });
+}
+
+/** The inverse of {@link storedBucketRules}. */
+export function writtenBucketRules<Rule extends BucketRule>(rules: readonly Rule[]): Rule[] {
+  const written: Rule[] = [];
+  for (const [index, rule] of rules.entries()) {
+    const [before, file] = [rules[index - 1], fileOfPrefix(rule.prefix ?? "")];
+    const both = before && file !== undefined && { ...before, prefix: file };
+    // An S3 client can change or remove either half.
+    if (both && JSON.stringify(storedBucketRules([both])) === JSON.stringify([before, rule]))
+      written.splice(-1, 1, both);
+    else written.push(rule.prefix === undefined ? rule : { ...rule, prefix: writtenPrefix(rule.prefix) });
+  }
+  return written;
+}
+
+/** A bucket's settings, or a change of them, with {@link storedBucketRules}. */
+export function storedSettings<Settings extends RuleLists>(settings: Settings): Settings {
+  return withRules(settings, storedBucketRules);
+}
+
+/** The inverse of {@link storedSettings}. */
+export function writtenSettings<Settings extends RuleLists>(settings: Settings): Settings {
+  return withRules(settings, writtenBucketRules);
+}
+
+function withRules<Settings extends RuleLists>(
+  settings: Settings,
+  convert: (rules: readonly BucketRule[]) => BucketRule[],
+): Settings {
+  const { lifecycle, notifications } = settings;
+  return {
+    ...settings,
+    ...(lifecycle && { lifecycle: convert(lifecycle) }),
+    ...(notifications && { notifications: convert(notifications) }),
+  };
+}
