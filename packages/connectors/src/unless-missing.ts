@@ -7,3 +7,11 @@ export function unlessMissing<T>(operation: Promise<T>): Promise<T | undefined> 
     throw thrown;
   });
 }
+
+/** Resolves to undefined in place of a `permission_denied`. */
+export function unlessDenied<Result>(call: Promise<Result>): Promise<Result | undefined> {
+  return call.catch((thrown: unknown) => {
+    if (QuorumError.from(thrown).code === "permission_denied") return undefined;
+    throw thrown;
+  });
+}

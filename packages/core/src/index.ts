@@ -55,6 +55,7 @@ export * from "./policy/bucket-access.js";
 export { jwtClaims, principalArn, userIdOf } from "./policy/condition-keys.js";
 export * from "./policy/decide.js";
 export { dependsOnTags, withExistingTags } from "./policy/existing-tags.js";
+export * from "./policy/closed-copy.js";
 export * from "./policy/inclusion.js";
 export * from "./policy/site-denials.js";
 export * from "./policy/ip-range.js";

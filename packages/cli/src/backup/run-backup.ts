@@ -120,7 +120,8 @@ export async function verify(context: Context, values: Arguments<"snapshot" | "s
 
 export async function restore(
   context: Context,
-  values: Arguments<"part" | "snapshot" | "to" | "secrets-key", "overwrite" | "dry-run" | "files"> & KeysFlag,
+  values: Arguments<"part" | "snapshot" | "to" | "secrets-key", "overwrite" | "dry-run" | "files" | "allow-exposure"> &
+    KeysFlag,
 ): Promise<void> {
   const { snapshot, to, overwrite, keys, files, "dry-run": dryRun } = values;
   // `part` is the optional BUCKET[/PATH] operand, which limits the restore to that part of the snapshot.
@@ -128,7 +129,16 @@ export async function restore(
   if (to !== undefined && !remote) throw invalidArgument("--to needs the bucket to restore: PLACE BUCKET --to NAME");
   if (to?.includes("/")) throw invalidArgument("--to names a bucket; `quorumfs backup get` writes a local file");
   const part = remote && { bucket: remote.bucket, path: remote.rest, to: checkBucketName(to ?? remote.bucket) };
-  const options = { snapshot, part, files, keys, overwrite, dryRun, secretsKey: await secretsKeyOf(values) };
+  const options = {
+    snapshot,
+    part,
+    files,
+    keys,
+    overwrite,
+    dryRun,
+    allowsExposure: values["allow-exposure"],
+    secretsKey: await secretsKeyOf(values),
+  };
   const result = await withRun(context, values, async (run) => restoreSnapshot(run, await context.cluster(), options));
   const { restored, bytes, unchanged, conflicts, damaged, refused } = result;
   const verb = dryRun ? "would restore" : "restored";

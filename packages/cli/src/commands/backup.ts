@@ -81,6 +81,7 @@ const restore = command({
     snapshot: { ...text, describe: "Id of the snapshot", defaultDescription: "the newest that has the bucket" },
     to: { ...text, describe: "Restore the bucket under this name" },
     overwrite: { ...toggle, describe: "Replace files that differ, even newer ones" },
+    "allow-exposure": { ...toggle, describe: "Restore files even where others can read what was hidden from them" },
     "dry-run": { ...toggle, describe: "Only show what would be done; -v names each file" },
     keys: {
       type: "boolean",

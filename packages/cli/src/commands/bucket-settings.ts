@@ -7,6 +7,7 @@ import {
   invalidArgument,
   isBasicPolicy,
   isBucketEncryption,
+  openedCopy,
   parseAccessRule,
   publicAccessBlock,
   publicAcls,
@@ -65,6 +66,7 @@ export const set = command({
       describe: "Limit public access to this file or folder, or with a * at its end, to a prefix; repeatable",
     },
     policy: { ...text, describe: "File with an S3 bucket policy, - for standard input, or none" },
+    open: { type: "boolean", describe: "Open a copy that `backup restore` has closed; the rest of its policy stays" },
     acl: {
       choices: ["private", ...publicAcls] as const,
       describe: "The bucket's own canned ACL; see --public-acls",
@@ -155,8 +157,9 @@ export const set = command({
       notifications: undefined,
       snapshotSchedule: undefined,
     };
+    if (values.open && file === undefined) change.policy = openedCopy(settings.policy) ?? null;
     if (access !== undefined) {
-      const policy = file === undefined ? settings.policy : (change.policy ?? undefined);
+      const policy = change.policy === undefined ? settings.policy : (change.policy ?? undefined);
       const publicAccess = { bucket: name, actions: publicActions[access], prefixes: prefixes ?? [""] };
       change.policy = withPublicAccess(policy, publicAccess) ?? null;
       if (settings.acl) change.acl ??= null;

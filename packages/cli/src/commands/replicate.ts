@@ -26,6 +26,7 @@ export const replicate = command({
       describe: "With --once: make the target equal to the source, even if the source has lost files",
     },
     verify: { ...toggle, describe: "Read every file back from the target, and replace those that are wrong" },
+    "allow-exposure": { ...toggle, describe: "Copy files although a Deny that hides them does not cover the target" },
     "compare-every": {
       ...text,
       default: "24h",

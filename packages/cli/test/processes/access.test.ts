@@ -204,35 +204,86 @@ test("a person logs in with the line that role create prints, and S3 tools get a
   expect(await output("role delete sso")).toBe("role sso deleted\n");
 });
 
-test("a restore gets past the bucket's own Deny and keeps it, also under another name; replicate warns", async () => {
+const reads = async (who: string, resource: string) =>
+  (await cluster.admin.access.check({ who, action: "s3:GetObject", resource })).allowed;
+
+test("a restore gets past the bucket's own Deny and keeps it, also under another name", async () => {
   const denialIn = (bucket: string) => ({
     ...{ Effect: "Deny", Principal: "*", Action: ["s3:PutObject", "s3:DeleteObject"] },
     Resource: `arn:aws:s3:::${bucket}/*`,
   });
-  const { buckets, access } = cluster.admin;
+  const { buckets, access, keys } = cluster.admin;
   await buckets.create("frozen");
   await cluster.admin.put("frozen/a", "x");
   const everybodyReads = { ...readDocs, Principal: "*", Resource: "arn:aws:s3:::frozen/*" };
   await buckets.setSettings("frozen", { policy: policyOf(everybodyReads, denialIn("frozen")) });
-  await access.setPolicy("hide", policyOf({ ...readDocs, Effect: "Deny", Resource: "arn:aws:s3:::frozen/*" }));
+  await keys.create("intern", { allow: ["read:*"] });
   await output(`backup create ${bench.path("backup")} frozen`);
-  const { code, err } = await admin(`backup restore ${bench.path("backup")} frozen --to copy`);
-  expect({ code, err }).toEqual({
-    code: 0,
-    err: expect.stringContaining("hide has a Deny for frozen, which does not"),
-  });
+  await output(`backup restore ${bench.path("backup")} frozen --to copy`);
   expect((await buckets.settings("copy")).settings.policy).toBe(policyOf(denialIn("copy")));
-  expect(await cluster.admin.stat("copy/a")).toMatchObject({ file: { size: 1 } });
+  expect(await reads("intern", "copy/a")).toBe(true);
 
-  await buckets.create("mirror");
-  await buckets.setFeed("frozen", 3_600_000);
-  const replicate = `replicate frozen quorumfs://${cluster.endpoint}/mirror --once --state-file ${bench.path("state.json")}`;
-  expect(
-    await as("operator", `${replicate} -e ${cluster.endpoint}`, { QUORUMFS_LOGIN: bench.path("admin.json") }),
-  ).toMatchObject({
-    code: 0,
-    err: expect.stringContaining("the policy of frozen has a Deny, and is not copied"),
+  const hiding = { ...readDocs, Effect: "Deny", Resource: "arn:aws:s3:::frozen/*" };
+  await access.setPolicy("hide", policyOf(hiding));
+  await keys.create("script", { parent: "admin", limit: policyOf({ ...readDocs, Resource: "*" }, hiding) });
+  const restore = `backup restore ${bench.path("backup")} frozen --to closed`;
+  const readers = () => Promise.all(["admin", "intern", "script"].map((who) => reads(who, "closed/a")));
+  expect(await admin(restore)).toMatchObject({ code: 0, err: expect.stringContaining("bucket set closed --open") });
+  await output(restore);
+  expect(await readers()).toEqual([true, false, false]);
+  await output("bucket set closed --open");
+  expect(await readers()).toEqual([true, true, true]);
+  expect((await buckets.settings("closed")).settings.policy).toBe(policyOf(denialIn("closed")));
+  expect(await admin(restore)).toMatchObject({ code: 4, err: expect.stringContaining("policy hide has a Deny") });
+  await output(`${restore} --allow-exposure`);
+  await output(`backup restore ${bench.path("backup")} frozen`);
+  await keys.delete("script");
+});
+
+test("neither a restore nor replicate brings hidden files into an open bucket", async () => {
+  const { buckets } = cluster.admin;
+  const statement = (Effect: string, place: string) => ({
+    ...{ ...readDocs, Effect, Principal: Effect === "Deny" ? { AWS: "intern" } : "*" },
+    Resource: `arn:aws:s3:::${place}/*`,
   });
+  for (const name of ["payroll", "diary", "in-use", "empty", "mirror"]) await buckets.create(name);
+  for (const name of ["payroll/a", "diary/a", "in-use/b"]) await cluster.admin.put(name, "x");
+  await buckets.setSettings("payroll", { policy: policyOf(statement("Deny", "payroll")) });
+  await buckets.setSettings("in-use", { policy: policyOf(statement("Allow", "in-use")) });
+  await output(`backup create ${bench.path("hidden")} payroll diary`);
+  const restore = (line: string, run = admin) => run(`backup restore ${bench.path("hidden")} ${line}`);
+  expect(await restore("payroll --to in-use")).toMatchObject({ code: 4, err: expect.stringContaining("has a Deny") });
+  expect(await restore("diary --to in-use")).toMatchObject({ code: 4, err: expect.stringContaining("is public") });
+  await expect(cluster.admin.stat("in-use/a")).rejects.toMatchObject({ code: "not_found" });
+  expect(await restore("payroll --to empty")).toMatchObject({ code: 0 });
+  expect(await reads("intern", "empty/a")).toBe(false);
+
+  // Only an operator can read the named policies.
+  const login = { ...(await loginIn(bench.path("admin.json"))), key: await cluster.keyFor("author", "all:mine") };
+  const connectTo = () => connect({ endpoints: [cluster.endpoint], login, timeoutMs: 60_000 });
+  const owner = (line: string) => bench.run(line.split(" "), { connectTo });
+  expect(await restore("diary --to mine", owner)).toMatchObject({ code: 0 });
+  expect(await Promise.all(["author", "admin", "intern"].map((who) => reads(who, "mine/a")))).toEqual([
+    true,
+    true,
+    false,
+  ]);
+  expect(await owner("bucket set mine --open")).toMatchObject({ code: 0 });
+  expect(await reads("intern", "mine/a")).toBe(true);
+
+  const replicate = (from: string, more = "") =>
+    as(
+      "operator",
+      `replicate ${from} quorumfs://${cluster.endpoint}/mirror/${from} --once -e ${cluster.endpoint} --state-file ${bench.path(`${from}.json`)}${more}`,
+      { QUORUMFS_LOGIN: bench.path("admin.json") },
+    );
+  for (const name of ["payroll", "frozen"]) await buckets.setFeed(name, 3_600_000);
+  expect(await replicate("payroll")).toMatchObject({ code: 4, err: expect.stringContaining("the bucket's policy") });
+  expect(await replicate("frozen")).toMatchObject({ code: 4, err: expect.stringContaining("policy hide") });
+  await expect(cluster.admin.stat("mirror/payroll/a")).rejects.toMatchObject({ code: "not_found" });
+  await buckets.setSettings("mirror", { policy: policyOf(statement("Deny", "mirror/payroll")) });
+  expect(await replicate("payroll")).toMatchObject({ code: 0 });
+  expect(await replicate("frozen", " --allow-exposure")).toMatchObject({ code: 0 });
 });
 
 test("a restore sets the default encryption after the files, and before a policy that forbids that", async () => {

@@ -2,9 +2,7 @@
  * Bucket policies with a Deny. It must protect the files from the first one on, but it could also refuse the restore's
  * own writes. So until the files are written, the bucket has a policy that keeps everybody else out.
  */
-import type { QuorumFs } from "@quorumfs/client";
 import { compilePolicy, compileStoredPolicy, isBasicPolicy, QuorumError, type Statement } from "@quorumfs/core";
-import type { BackupRun } from "./run.js";
 
 const interimId = "RestoreInProgress";
 
@@ -46,24 +44,6 @@ export function policyOfCopy(policy: string | undefined, names: Record<"from" | 
   } catch (cause) {
     const message = `the policy of ${from} has a Deny that does not fit the name ${to}; create ${to} with a policy of its own, and restore again`;
     throw new QuorumError({ code: "precondition_failed", message, cause });
-  }
-}
-
-/** A named policy is not the restore's to change, so it only says which of them protect the original alone. */
-export async function noteUncoveredCopy(
-  { call, reporter }: BackupRun,
-  cluster: QuorumFs,
-  { from, to }: Record<"from" | "to", string>,
-): Promise<void> {
-  const policies = await cluster.access.policies(call).catch((thrown: unknown) => {
-    // Only operators can read them.
-    if (QuorumError.from(thrown).code === "permission_denied") return [];
-    throw thrown;
-  });
-  const anybody = { kind: "key", name: "anybody", rules: [] } as const;
-  for (const { name, policy } of policies) {
-    if (denialsOf(policy).some((one) => one.reach(anybody, from) && !one.reach(anybody, to)))
-      reporter.note(`policy ${name} has a Deny for ${from}, which does not cover ${to}`);
   }
 }
 

@@ -32,16 +32,20 @@ import {
   s3FactsBoundDigits,
   s3FactsOf,
   settingKindsIn,
+  withStatements,
+  type WrittenStatement,
+  writtenStatements,
 } from "@quorumfs/core";
-import { unlessMissing } from "../unless-missing.js";
+import { unlessMissing, unlessDenied } from "../unless-missing.js";
 import { addPermissionAdvice, openKeys } from "./access-keys.js";
 import { readContents } from "./content.js";
 import { type BucketSettings, type Entry, historiesOf, type Page, type Snapshot, totalOf } from "./format.js";
 import { type ListedFile, listHistories } from "./listing.js";
 import { corruptError, rethrowUnlessCorrupt, Repository } from "./repository.js";
 import { restoreAccess } from "./restore-access.js";
+import { closureFor } from "./restore-exposure.js";
 import { type OriginOf, type OriginsFor, restoredOrigins } from "./restore-origins.js";
-import { denialsOf, interimPolicy, isInterimPolicy, noteUncoveredCopy, policyOfCopy } from "./restore-policy.js";
+import { denialsOf, interimPolicy, isInterimPolicy, policyOfCopy } from "./restore-policy.js";
 import { restoreRules } from "./restore-rules.js";
 import {
   addMarkerIfAbsent,
@@ -67,6 +71,8 @@ export interface RestoreOptions {
   readonly keys: boolean | undefined;
   readonly secretsKey: Uint8Array | undefined;
   readonly overwrite: boolean;
+  /** Restores files even where others can read what was hidden from them, and closes no bucket. */
+  readonly allowsExposure: boolean;
   readonly dryRun: boolean;
 }
 
@@ -123,7 +129,18 @@ export async function restoreSnapshot(
     refused: 0,
   };
   if (options.keys && !snapshot.keys) throw notFound(`snapshot ${id} has no access keys`);
-  if (snapshot.keys && (options.keys ?? isRebuild)) {
+  const hasKeys = snapshot.keys !== undefined && (options.keys ?? isRebuild);
+  // First for all buckets, since it may refuse.
+  const closures = new Map<string, readonly WrittenStatement[]>();
+  for (const saved of options.allowsExposure ? [] : buckets) {
+    const bucket = part?.to ?? saved.name;
+    const before = await unlessMissing(cluster.buckets.info(bucket, run.call));
+    const present = before && (await unlessDenied(cluster.buckets.settings(bucket, run.call)))?.settings;
+    const kept = before && !(present && takesSavedSettings(present, isRebuild)) ? (present ?? {}) : undefined;
+    const facts = { isSameCluster: clusterId === snapshot.clusterId, hasKeys, ownKey: ownKey?.name };
+    closures.set(bucket, await closureFor(run, cluster, { ...facts, snapshot, saved, bucket, before, kept }));
+  }
+  if (snapshot.keys && hasKeys) {
     const keys = openKeys(snapshot.keys, options.secretsKey);
     Object.assign(result, await restoreAccess(run, cluster, { snapshot, keys, dryRun }).catch(addPermissionAdvice));
   } else if (snapshot.keys && !part && options.keys === undefined) {
@@ -156,11 +173,11 @@ export async function restoreSnapshot(
     // Before the bucket is created, since it may refuse.
     if (bucket !== name && !before) policyOfCopy(documents.policy, { from: name, to: bucket });
     const target = await restorer.restoreSettings(settings, { existing: before, replicas, isRebuild });
-    if (bucket !== name) await noteUncoveredCopy(run, cluster, { from: name, to: bucket });
     const finishDocuments = await restorer.restoreDocuments(documents, {
       from: name,
       mayChangeSettings,
       ownKey: ownKey?.name,
+      closure: closures.get(bucket) ?? [],
     });
     const isNewerThanSnapshot = !before || before.createdAt.toISOString() > snapshot.startedAt;
     const rules = mayChangeSettings && bucket === name ? documents.lifecycle : undefined;
@@ -222,6 +239,13 @@ interface TargetState {
   /** A dry run has not created the bucket, so there is nothing to list. */
   readonly isAbsent: boolean;
   readonly isNewerThanSnapshot: boolean;
+}
+
+interface DocumentOptions {
+  readonly from: string;
+  readonly mayChangeSettings: boolean;
+  readonly ownKey: string | undefined;
+  readonly closure: readonly WrittenStatement[];
 }
 
 interface RestorerDeps {
@@ -313,17 +337,19 @@ class BucketRestorer {
    * are written, so that the block protects them. A copy under another name stays private, and keeps each Deny.
    *
    * @param ownKey undefined in a cluster without TLS, where no policy applies to the restore
+   * @param closure statements that the policy gets in any case
    * @returns what is left to do once the files are written
    */
   async restoreDocuments(
     documents: SettingsDocuments,
-    { from, mayChangeSettings, ownKey }: { from: string; mayChangeSettings: boolean; ownKey: string | undefined },
+    { from, mayChangeSettings, ownKey, closure }: DocumentOptions,
   ): Promise<(() => Promise<void>) | undefined> {
     const { run, cluster, options, bucket } = this.#deps;
     const { call, reporter } = run;
     const { encryption: _last, ...saved } = gatewaySettings(documents);
     if (options.dryRun) return undefined;
     if (Object.keys(saved).length === 0) {
+      await this.#close(closure);
       if (from !== bucket && mayChangeSettings && !isInternalBucket(bucket)) await this.#ignorePublicAcls();
       return undefined;
     }
@@ -332,17 +358,14 @@ class BucketRestorer {
     const block = { ...(others.publicAccessBlock ?? publicAccessBlock(false)), ignorePublicAcls: true };
     const { revision, settings } = await cluster.buckets.settings(bucket, call);
     const { encryption: _kept, ...existing } = gatewaySettings(settings);
-    const isResumed = isInterimPolicy(existing.policy);
-    const isAsCreated = Object.keys(existing).length === 0 || isDeepStrictEqual(existing, minioSettings);
-    const mayChange = isResumed || (mayChangeSettings && isAsCreated);
+    const mayChange = takesSavedSettings(settings, mayChangeSettings);
     const denials = from !== bucket && mayChange && policyOfCopy(policy, { from, to: bucket });
-    const desired =
-      from === bucket ? saved : { ...others, publicAccessBlock: block, ...(denials && { policy: denials }) };
+    const open = from === bucket ? saved : { ...others, publicAccessBlock: block, ...(denials && { policy: denials }) };
+    const desired = closure.length > 0 ? { ...open, policy: withClosure(open.policy, closure) } : open;
     if (!mayChange) {
       if (!isDeepStrictEqual(existing, desired))
         reporter.note(`${bucket} keeps its settings; the backup has its own ${Object.keys(saved).join(", ")}`);
-      if (denies && denialsOf(existing.policy, bucket).length === 0)
-        reporter.note(`the policy of ${from} in the backup has a Deny, and nothing of the kind protects ${bucket}`);
+      await this.#close(closure);
       return undefined;
     }
     if (denials) reporter.note(`${bucket} gets only the Deny statements from the policy of ${from}, and not its ACL`);
@@ -354,6 +377,15 @@ class BucketRestorer {
     reporter.note(`only ${ownKey} can use ${bucket} until its restore is complete, because its policy has a Deny`);
     await this.#setDocuments({ ...desired, policy: interimPolicy(ownKey) }, { ifRevision: revision });
     return () => this.#setDocuments(desired);
+  }
+
+  async #close(closure: readonly WrittenStatement[]): Promise<void> {
+    const { run, cluster, bucket } = this.#deps;
+    if (closure.length === 0) return;
+    const { revision, settings } = await cluster.buckets.settings(bucket, run.call);
+    const { publicAccessBlock: block, policy } = settings;
+    const closed = { policy: withClosure(policy, closure), ...(block && { publicAccessBlock: block }) };
+    await this.#setDocuments(closed, { ifRevision: revision });
   }
 
   /** Follows the files, because it would refuse those that are older than the setting, and so not encrypted. */
@@ -646,6 +678,17 @@ function gatewaySettings(documents: SettingsDocuments): SettingsDocuments {
   return Object.fromEntries(
     settingKindsIn("requests").flatMap((kind) => (documents[kind] ? [[kind, documents[kind]]] : [])),
   );
+}
+
+/** Whether a bucket with these settings gets the saved ones: it has none of its own, or its restore was interrupted. */
+function takesSavedSettings(present: SettingsDocuments, mayChangeSettings: boolean): boolean {
+  const { encryption: _kept, ...existing } = gatewaySettings(present);
+  const isAsCreated = Object.keys(existing).length === 0 || isDeepStrictEqual(existing, minioSettings);
+  return isInterimPolicy(existing.policy) || (mayChangeSettings && isAsCreated);
+}
+
+function withClosure(policy: string | undefined, closure: readonly WrittenStatement[]): string {
+  return withStatements(policy, [...writtenStatements(policy), ...closure]);
 }
 
 function isSame(entry: Entry, file: ListedFile): boolean {

@@ -7,6 +7,7 @@ import type { Target, TargetFile } from "./target.js";
 export async function clusterTarget(bucket: ClusterBucket, random: Random): Promise<Target> {
   const { client, call } = bucket;
   return {
+    bucket,
     identity: await bucket.identify(),
     list: (after) => bucket.list(after),
     stat: (path) => bucket.stat(path),

@@ -9,6 +9,7 @@ import type { ReplicationFile } from "./adapters/replication-file.js";
 import { type Checkpoint, completeUntilMs, startingPoint } from "./checkpoint.js";
 import { type BucketPrefix, ClusterBucket } from "./cluster-bucket.js";
 import { clusterTarget } from "./cluster-target.js";
+import { requireDenialsCovered } from "./denials.js";
 import { fileCopier, type Sides } from "./reconcile.js";
 import { type ReplicationStatus, Replicator, type ReplicatorOptions } from "./replicator.js";
 import { Retries } from "./retries.js";
@@ -19,6 +20,8 @@ import type { Target } from "./target.js";
 const saveEveryMs = 1000;
 /** How often the lag is reported to the source cluster, for its console. */
 const publishEveryMs = 5000;
+/** How soon a new Deny at the source stops the replication. */
+const denialsEveryMs = 5000;
 
 export interface ReplicationOptions extends Pick<
   ReplicatorOptions & Sides,
@@ -37,6 +40,8 @@ export interface ReplicationOptions extends Pick<
   /** The caller holds its lock. */
   readonly stateFile: ReplicationFile;
   readonly overwrite: boolean;
+  /** Run although a Deny that hides files at the source does not cover the target. */
+  readonly allowsExposure: boolean;
   /** Ignore the state file, and make the target equal to the source as it is now. */
   readonly resync: boolean;
   /** The timeout of each request to either side. */
@@ -114,11 +119,12 @@ export class Replication {
       const start = await retries.retryThroughOutage(() =>
         startingPoint(sides, { stored: this.#stored, overwrite: overwrite || resync, nowMs: clock.wallMs() }),
       );
-      const { policy } = await retries.retryThroughOutage(() => source.client.buckets.info(from.bucket, this.#call));
-      if (policy?.denies)
-        this.#options.reporter.note(
-          `the policy of ${from.bucket} has a Deny, and is not copied; the target needs its own`,
-        );
+      if (!this.#options.allowsExposure) {
+        const check = () => requireDenialsCovered(source, target.bucket);
+        await retries.retryThroughOutage(check);
+        // An outage is the replicator's to report.
+        void this.#every(denialsEveryMs, () => check().catch(rethrowIfRefusal));
+      }
       // Save before copying the first file, or the next start would mistake that copy for somebody else's file.
       await stateFile.write(start);
       const copier = fileCopier(sides);
@@ -195,4 +201,8 @@ export class Replication {
       await action().catch((error: unknown) => this.#stop.abort(error));
     }
   }
+}
+
+function rethrowIfRefusal(thrown: unknown): void {
+  if (QuorumError.from(thrown).code === "precondition_failed") throw thrown;
 }

@@ -1,4 +1,5 @@
 import type { FileInfo, ReadResult } from "@quorumfs/client";
+import type { ClusterBucket } from "./cluster-bucket.js";
 
 /** An unfinished upload, which a later attempt or process can continue. */
 export interface OpenUpload {
@@ -39,6 +40,8 @@ export type TargetFile = Pick<FileInfo, "size" | "etag" | "version" | "attribute
 export interface Target {
   /** Identifies the bucket. It changes if the bucket is replaced by another, as far as that can be detected. */
   readonly identity: string;
+  /** Absent for an S3 store. */
+  readonly bucket?: ClusterBucket;
   /**
    * In byte order, if the store guarantees that. A listed entry may lack the metadata that {@link isCopyOf} needs to
    * recognize a copy.

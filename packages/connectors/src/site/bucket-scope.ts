@@ -85,7 +85,7 @@ function mayMatch(resource: string, bucket: string): boolean {
  * Rewrites a pattern into those that spell out the bucket's name: what is left of it after each way of matching that
  * name. A star can go on into the path. Undefined if the name meets a variable.
  */
-function inBucket(resource: string, bucket: string): string[] | undefined {
+export function inBucket(resource: string, bucket: string): string[] | undefined {
   const withEmptyStars = (all: readonly string[]) => [...new Set(all.flatMap((one) => [one, one.replace(/^\*+/, "")]))];
   let rests = withEmptyStars([resource.replace(arn, "")]);
   let hasBucket = false;
