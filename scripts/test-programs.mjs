@@ -22,6 +22,8 @@ const debian = {
   lsof: "lsof",
   mergerfs: "mergerfs",
   "mkfs.btrfs": "btrfs-progs",
+  "mkfs.exfat": "exfatprogs",
+  "mount.exfat-fuse": "exfat-fuse",
   nft: "nftables",
   nginx: "nginx-light",
   openssl: "openssl",

@@ -34,6 +34,7 @@ export {
   severalDataNodesEnvironment,
   withinMemoryLimit,
 } from "./adapters/memory-limit.js";
+export { NameGuard } from "./adapters/name-guard.js";
 export {
   canTransferSockets,
   compactHeap,

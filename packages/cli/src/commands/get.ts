@@ -1,8 +1,8 @@
 import { basename } from "node:path";
 import type { FileInfo } from "@quorumfs/client";
 import { formatBytes, invalidArgument, plaintextSizeOf, withPlaintextSize } from "@quorumfs/core";
+import { NameGuard } from "@quorumfs/platform";
 import { isDirectory } from "../adapters/find-local.js";
-import { NameGuard } from "../adapters/name-guard.js";
 import { directoryInTheWay } from "../adapters/part-file.js";
 import { command } from "../command.js";
 import { type Context, readOptions } from "../context.js";
@@ -57,7 +57,7 @@ export const get = command({
   async run({ operands: [remote = "", local], values }, baseContext) {
     const { recursive, range: rangeText, resume, explain, literal, preserve = recursive } = values;
     const context = { ...baseContext, explain };
-    const selection = await selectRemote(context, remote, {
+    const selection = selectRemote(remote, {
       recursive,
       literal,
       filter: await filterOf(context, values),
@@ -75,8 +75,7 @@ export const get = command({
     const targetOf = local === "-" ? () => "-" : await localTargets(selection, local);
     if (isDryRun) return printDownloads(context, { selection, files, targetOf, range });
     const rows = context.printer.rows({ line: lineOf });
-    // On a file system that ignores case, this stops `Readme` and `README` from overwriting each other.
-    const caseGuard = new NameGuard();
+    const nameGuard = isMany ? new NameGuard(local ?? defaultDirectory(selection)) : undefined;
     try {
       await forEachFile(context, files, {
         bytesOf: ({ size }) => size,
@@ -90,7 +89,7 @@ export const get = command({
             const downloadFile = resume ? downloadResumably : download;
             return downloadFile(fileContext, { name: file.name, path, meter, preserve, ...(range ? { range } : {}) });
           };
-          const info = await (isMany ? caseGuard.write(path, fetch) : fetch());
+          const info = await (nameGuard?.write(file.relative, fetch) ?? fetch());
           await rows.add({ ...info, local: path });
         },
       });

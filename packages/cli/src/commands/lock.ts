@@ -53,7 +53,7 @@ export const lock = command({
     const retainUntil = until === undefined || until === "none" ? undefined : parseEnd("until", until, context.clock);
     if (mode && !retainUntil) throw invalidArgument("--mode needs a time in --until");
     const cluster = await context.cluster();
-    const selection = await selectRemote(context, remote, values);
+    const selection = selectRemote(remote, values);
     const rows = context.printer.rows<FileInfo>({
       line: (file) => `${printable(file.name)}  version ${file.versionId}  ${lockText(file.lock)}`,
     });

@@ -68,7 +68,7 @@ interface Query extends SelectOptions {
 }
 
 async function* entriesOf(query: Query): AsyncGenerator<Entry> {
-  const { name, glob } = await selectRemote(query.context, query.operand, query);
+  const { name, glob } = selectRemote(query.operand, query);
   const { bucket, rest } = splitRemote(name);
   const base = glob?.base ?? directoryOf(rest);
   // An empty bucket is not an error, but a path or a pattern that matches nothing is.

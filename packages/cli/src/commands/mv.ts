@@ -1,5 +1,6 @@
 import { invalidArgument } from "@quorumfs/core";
 import { command } from "../command.js";
+import { confirmPatterns } from "../transfer/confirm-deletion.js";
 import { copyFiles, copyOptions } from "../transfer/copy-files.js";
 import { isLocalPath, mayLackPath } from "../transfer/remote-files.js";
 
@@ -11,18 +12,24 @@ export const mv = command({
   details:
     "Each file is copied as by cp, then deleted unless it has changed in the meantime. An interruption can leave\n" +
     "a file under both names, but never under neither. Run the same command again to continue.",
-  options: copyOptions,
+  options: {
+    ...copyOptions,
+    yes: { alias: "y", type: "boolean", default: false, describe: "Do not ask before moving by a pattern" },
+  },
   canBeSilent: true,
   examples: [
     ["$0 mv files/draft.txt files/notes.txt --if-absent", "Rename a file, unless the name is taken"],
     ["$0 mv -r files/www files/old/www", "Move a directory"],
-    ["$0 mv 'files/logs/*.gz' archive/logs/", "Move files that match a pattern"],
+    ["$0 mv 'files/logs/*.gz' archive/logs/ --yes", "Move files that match a pattern"],
   ],
   async run(input, context) {
     // Refuse a source like `files/`, which is what `files/$DIR` expands to if DIR is unset.
-    const bareBucket = input.operands.slice(0, -1).find((source) => mayLackPath(source) && !isLocalPath(source));
+    const sources = input.operands.slice(0, -1);
+    const bareBucket = sources.find((source) => mayLackPath(source) && !isLocalPath(source));
     if (bareBucket !== undefined)
       throw invalidArgument(`${bareBucket} has no path; to move the whole bucket, write -r ${bareBucket.slice(0, -1)}`);
+    const { yes, literal, "dry-run": isDryRun } = input.values;
+    if (!yes && !isDryRun) await confirmPatterns(context, sources, { verb: "move", literal });
     await copyFiles(context, input, "move");
   },
 });

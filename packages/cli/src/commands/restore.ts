@@ -45,7 +45,7 @@ export const restore = command({
   async run({ operands: [remote = ""], values }, context) {
     const { versionId, asOfMs } = versionChoiceOf(context, values);
     if (versionId === undefined && asOfMs === undefined) throw invalidArgument("give --version-id or --as-of");
-    const selection = await selectRemote(context, remote, { ...values, filter: await filterOf(context, values) });
+    const selection = selectRemote(remote, { ...values, filter: await filterOf(context, values) });
     if (versionId !== undefined && (selection.isMany || values.delete)) {
       throw invalidArgument("--version-id works with a single file only, and without --delete");
     }
@@ -85,7 +85,7 @@ export const undelete = command({
     ["$0 undelete -r docs/site", "Every file that was ever deleted there; for a point in time, see restore"],
   ],
   async run({ operands: [remote = ""], values }, context) {
-    const selection = await selectRemote(context, remote, { ...values, filter: await filterOf(context, values) });
+    const selection = selectRemote(remote, { ...values, filter: await filterOf(context, values) });
     async function* steps(): AsyncGenerator<Step> {
       for await (const { latest, match } of findHistories(context, selection, (version) => !version.isDeleteMarker)) {
         if (latest.isDeleteMarker && match) yield { latest, source: match };

@@ -7,7 +7,7 @@ import { filterOf, filterOptions } from "../options/filter-options.js";
 import { bypassOption, versionIdOption } from "../options/version-options.js";
 import { printable } from "../output/wording.js";
 import { commonSettings } from "../settings.js";
-import { confirmBuckets, confirmMany, manyFiles } from "../transfer/confirm-deletion.js";
+import { confirmBuckets, confirmMany, confirmPatterns, manyFiles } from "../transfer/confirm-deletion.js";
 import { checkTarget, dryRunOption } from "../transfer/dry-run.js";
 import { forEachFile } from "../transfer/for-each-file.js";
 import { findEach, mayLackPath, selectRemote } from "../transfer/remote-files.js";
@@ -30,7 +30,7 @@ export const rm = command({
       alias: "y",
       type: "boolean",
       default: false,
-      describe: `Do not ask for confirmation before deleting a whole bucket, or ${manyFiles} files or more`,
+      describe: `Do not ask before deleting by a pattern, a whole bucket, or ${manyFiles} files or more`,
     },
     "version-id": { ...versionIdOption["version-id"], describe: "Purge this version or delete marker for good" },
     "all-versions": { type: "boolean", default: false, describe: "Purge all versions and delete markers for good" },
@@ -46,7 +46,7 @@ export const rm = command({
   examples: [
     ["$0 rm files/notes.txt", "Delete a file"],
     ["$0 rm -r files/www", "Delete a directory"],
-    ["$0 rm 'files/logs/*.log'", "Delete files that match a pattern"],
+    ["$0 rm 'files/logs/*.log' --yes", "Delete files that match a pattern"],
     ["$0 rm files/lock --if-version 7", "Delete the file only if it is at version 7"],
     ["$0 rm docs/a.txt --version-id 41", "Purge one version"],
   ],
@@ -58,7 +58,7 @@ export const rm = command({
     const conditions = conditionsOf(values);
     const [first = "", ...others] = operands;
     const selectOptions = { recursive, literal, filter: await filterOf(context, values) };
-    const singleSelection = others.length === 0 ? await selectRemote(context, first, selectOptions) : undefined;
+    const singleSelection = others.length === 0 ? selectRemote(first, selectOptions) : undefined;
     const isMany = singleSelection?.isMany ?? true;
     requireOneFile({ conditions, isMany });
     const { "version-id": chosenId, "all-versions": allVersions, "bypass-governance": bypassGovernance } = values;
@@ -73,6 +73,8 @@ export const rm = command({
     const buckets = recursive ? operands.filter((operand) => !operand.includes("/") || mayLackPath(operand)) : [];
     const isFiltered = (values.include ?? values.exclude ?? values["ignore-file"]) !== undefined;
     if (!isConfirmed) await confirmBuckets(context, buckets, { isFiltered });
+    const asksNoMore =
+      isConfirmed || (await confirmPatterns(context, operands, { verb: "delete", literal })) || buckets.length > 0;
     const files = findEach(context, singleSelection ? [singleSelection] : operands, {
       ...selectOptions,
       ...(allVersions && { find: findAllVersions }),
@@ -93,7 +95,7 @@ export const rm = command({
         return cluster.delete(name, { ...operationOptions(context), ...conditions, ...purge });
       });
     try {
-      await forEachFile(context, isConfirmed || buckets.length > 0 ? files : confirmMany(context, files), {
+      await forEachFile(context, asksNoMore ? files : confirmMany(context, files), {
         act: async (file) => {
           if (file instanceof QuorumError) {
             if (force && isNotFound(file)) return;

@@ -27,7 +27,7 @@ export const stat = command({
     try {
       await forEachFile(context, operands, {
         act: async (operand) => {
-          const selection = await selectRemote(context, operand, { recursive: false, literal });
+          const selection = selectRemote(operand, { recursive: false, literal });
           for await (const { name, versionId } of findChosenVersions(context, selection, choice)) {
             const { file, ...vote } = await (
               await context.cluster()

@@ -3,6 +3,7 @@ import { command } from "../command.js";
 import { linksOption } from "../transfer/local-file.js";
 import { mirror, type MirrorAction } from "../sync/mirror.js";
 import { checkPlaces, localRootOf, placeOf, requireFiles } from "../sync/place.js";
+import { confirmPlaces } from "../transfer/confirm-deletion.js";
 import { dryRunOption } from "../transfer/dry-run.js";
 import { printable } from "../output/wording.js";
 import { filterOf, filterOptions } from "../options/filter-options.js";
@@ -21,6 +22,12 @@ export const sync = command({
   details,
   options: {
     delete: { type: "boolean", default: false, describe: "Delete files in DST that are not in SRC" },
+    yes: {
+      alias: "y",
+      type: "boolean",
+      default: false,
+      describe: "Do not ask before --delete with BUCKET/ or ./, which an unset variable may have left",
+    },
     ...dryRunOption,
     "allow-empty": {
       type: "boolean",
@@ -44,6 +51,7 @@ export const sync = command({
     const canBeEmpty = values["allow-empty"];
     if (!canBeEmpty) await requireFiles(context, source);
     const isDryRun = values["dry-run"];
+    if (values.delete && !values.yes && !isDryRun) await confirmPlaces(context, { from, to });
     const filter = await filterOf(context, values, await localRootOf({ source, target }));
     const summary = new Summary(isDryRun);
     const rows = context.printer.rows<MirrorAction>({ line: (action) => lineOf(action, isDryRun), under: "actions" });

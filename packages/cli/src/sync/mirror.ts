@@ -4,10 +4,9 @@
  * condition, and only if nothing failed before.
  */
 import { parseFileName, QuorumError } from "@quorumfs/core";
-import { isInTheWay } from "@quorumfs/platform";
+import { isInTheWay, NameGuard } from "@quorumfs/platform";
 import { isDirectory } from "../adapters/find-local.js";
 import { LinkGuard } from "../adapters/link-guard.js";
-import { NameGuard } from "../adapters/name-guard.js";
 import { removeLocal } from "../adapters/remove-local.js";
 import { restoreMetadata } from "../adapters/restore-metadata.js";
 import { makeDirectory } from "../adapters/write-local.js";
@@ -59,7 +58,7 @@ interface GuardedMirror extends Mirror {
   /** Stops writes from leaving a local target through a symbolic link. Absent with `--links follow`. */
   readonly linkGuard?: LinkGuard;
   /** Detects name collisions in a local target. */
-  readonly nameGuard: NameGuard;
+  readonly nameGuard?: NameGuard;
 }
 
 type Difference = { readonly source: TreeFile; readonly target: TreeFile | undefined };
@@ -70,7 +69,7 @@ export async function mirror(context: Context, job: Mirror): Promise<void> {
   const needsLinkGuard = target.kind === "local" && links !== "follow";
   const options: GuardedMirror = {
     ...job,
-    nameGuard: new NameGuard(),
+    ...(target.kind === "local" && { nameGuard: new NameGuard(target.root) }),
     ...(needsLinkGuard && { linkGuard: new LinkGuard(target.root) }),
   };
   // The number of files done so far. Each phase passes it to the next, so that the tally covers the whole command.
@@ -194,7 +193,7 @@ async function syncFile(
   const { to } = action;
   const isLocal = options.target.kind === "local";
   const runCopy = (): Promise<void> => copy(context, { source, target, to, isLocal, meter, preserve });
-  await (isLocal ? options.nameGuard.write(to, runCopy) : runCopy());
+  await (options.nameGuard?.write(source.relative, runCopy) ?? runCopy());
   await onAction({ action: verbOf(source, options.target), ...action });
 }
 

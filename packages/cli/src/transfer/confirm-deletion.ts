@@ -5,6 +5,7 @@
 import { invalidArgument, QuorumError } from "@quorumfs/core";
 import type { Context } from "../context.js";
 import { mayLackPath, type RemoteFile } from "./remote-files.js";
+import { remoteGlob } from "./remote-glob.js";
 
 /** Deleting this many files needs confirmation, since nobody would check them all in the output. */
 export const manyFiles = 100;
@@ -26,6 +27,35 @@ export async function confirmBuckets(
   throw invalidArgument(
     `${suspiciousOperand} has no path; to delete the whole bucket, write ${suspiciousOperand.slice(0, -1)} or add --yes`,
   );
+}
+
+/**
+ * A name with `?` or `*` in it looks just like a pattern, so a script has to say which of the two it means.
+ *
+ * @returns whether there was a pattern to confirm
+ * @throws QuorumError if the user declines, or there is no terminal
+ */
+export async function confirmPatterns(
+  context: Context,
+  operands: readonly string[],
+  { verb, literal }: { readonly verb: "delete" | "move"; readonly literal: boolean },
+): Promise<boolean> {
+  const patterns = literal ? [] : operands.filter((operand) => remoteGlob(operand));
+  if (patterns.length === 0) return false;
+  const question = `${verb === "move" ? "Move" : "Delete"} all files that match ${patterns.join(", ")}?`;
+  if (await confirm(context, question, verb === "move" ? "moved" : "deleted")) return true;
+  throw invalidArgument(
+    `${patterns[0]} is a pattern; to ${verb} all files that match it, add --yes; for the file of that name, add --literal`,
+  );
+}
+
+/** For `sync --delete`. @throws QuorumError if a place may lack its path, unless the user confirms it on a terminal */
+export async function confirmPlaces(context: Context, { from, to }: { from: string; to: string }): Promise<void> {
+  const suspicious = [to, from].find((place) => place === "/" || mayLackPath(place));
+  if (suspicious === undefined || (await confirm(context, `Delete all files in ${to} that are not in ${from}?`)))
+    return;
+  const whole = suspicious === "/" ? "/." : suspicious.slice(0, -1);
+  throw invalidArgument(`${suspicious} has no path; if --delete is meant for all of it, write ${whole} or add --yes`);
 }
 
 /** Yields the files to delete. If there are many, it first waits for the user's confirmation. */
@@ -52,8 +82,8 @@ export async function* confirmMany(
 }
 
 /** @returns false if there is no terminal @throws QuorumError `cancelled` */
-async function confirm({ terminal }: Context, question: string): Promise<boolean> {
+async function confirm({ terminal }: Context, question: string, done = "deleted"): Promise<boolean> {
   const answer = await terminal.confirm(question);
-  if (answer === false) throw new QuorumError({ code: "cancelled", message: "nothing was deleted" });
+  if (answer === false) throw new QuorumError({ code: "cancelled", message: `nothing was ${done}` });
   return answer === true;
 }

@@ -44,7 +44,7 @@ export async function copyFiles(
   const context = { ...baseContext, explain };
   const conditions = conditionsOf(values);
   const filter = await filterOf(context, values);
-  const { isMany, copies } = await planCopies(context, operands, { recursive, literal, filter });
+  const { isMany, copies } = planCopies(context, operands, { recursive, literal, filter });
   requireOneFile({ conditions, isMany });
   if (isDryRun) await requireBucket(context, splitRemote(operands.at(-1) ?? "").bucket);
   const options = { ...conditions, ifAbsent: values["if-absent"] };

@@ -31,18 +31,13 @@ export interface CopyPlan {
  * @param operands the sources, then the target
  * @throws QuorumError `invalid_argument`
  */
-export async function planCopies(
-  context: Context,
-  operands: readonly string[],
-  options: SelectOptions,
-): Promise<CopyPlan> {
+export function planCopies(context: Context, operands: readonly string[], options: SelectOptions): CopyPlan {
   const target = operands.at(-1);
   if (target === undefined || operands.length < 2)
     throw invalidArgument("give a source and a target, each as BUCKET/PATH");
   const local = operands.find(isLocalPath);
   if (local !== undefined) throw invalidArgument(`${local} is a local path; upload with put, download with get`);
-  const sources: Selection[] = [];
-  for (const source of operands.slice(0, -1)) sources.push(await selectRemote(context, source, options));
+  const sources = operands.slice(0, -1).map((source) => selectRemote(source, options));
   const isMany = sources.length > 1 || sources.some((source) => source.isMany);
   const { bucket, rest } = splitRemote(target);
   const directory = `${bucket}/${directoryOf(rest)}`;

@@ -32,8 +32,8 @@ export function splitRemote(argument: string): { readonly bucket: string; readon
 }
 
 /**
- * Whether the argument is a bucket with only a trailing slash, which is also what `files/$DIR` expands to if DIR is
- * unset. Without the slash, it clearly means the whole bucket.
+ * Whether the argument ends with its only slash, which is also what `files/$DIR` and `./$DIR` expand to if DIR
+ * is unset. Without the slash, it clearly means the whole bucket or directory.
  */
 export function mayLackPath(argument: string): boolean {
   return /^[^/]+\/$/.test(argument);
@@ -65,35 +65,14 @@ export interface Selection {
 }
 
 /**
- * Interprets an argument as a pattern or a name. A file with exactly that name wins, so names from a listing always
- * refer to their files. Only arguments with a wildcard or a backslash need a lookup.
+ * Interprets an argument as a pattern or a name. Only its text decides, so that a command means the same when it is
+ * repeated, and `ls` shows what `rm` would delete.
  */
-export async function selectRemote(
-  context: Context,
-  argument: string,
-  { recursive, literal, filter }: SelectOptions,
-): Promise<Selection> {
-  const asName = { argument, name: argument, glob: undefined, filter };
-  if (literal || !/[*?\\]/.test(argument)) return { ...asName, isMany: recursive };
+export function selectRemote(argument: string, { recursive, literal, filter }: SelectOptions): Selection {
+  const asName = { argument, name: argument, glob: undefined, isMany: recursive, filter };
+  if (literal || !/[*?\\]/.test(argument)) return asName;
   const glob = remoteGlob(splitRemote(argument).rest);
-  // If a file has a wildcard in its name, the argument means only that file, even with `recursive`.
-  if (await exists(context, argument)) return { ...asName, isMany: recursive && !glob };
-  return glob ? { ...asName, glob, isMany: true } : { ...asName, name: literalOf(argument), isMany: recursive };
-}
-
-async function exists(context: Context, name: string): Promise<boolean> {
-  try {
-    parseFileName(name);
-  } catch {
-    return false;
-  }
-  try {
-    await (await context.cluster()).stat(name, operationOptions(context));
-    return true;
-  } catch (thrown) {
-    if (thrown instanceof QuorumError && thrown.code === "not_found") return false;
-    throw thrown;
-  }
+  return glob ? { ...asName, glob, isMany: true } : { ...asName, name: literalOf(argument) };
 }
 
 /**
@@ -132,7 +111,7 @@ export async function* findEach(
   const { find = findRemote } = options;
   for (const argument of args) {
     try {
-      const selection = typeof argument === "string" ? await selectRemote(context, argument, options) : argument;
+      const selection = typeof argument === "string" ? selectRemote(argument, options) : argument;
       yield* find(context, selection);
     } catch (thrown) {
       yield QuorumError.from(thrown);

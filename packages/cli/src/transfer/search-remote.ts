@@ -34,7 +34,7 @@ export async function* searchRemote(
   operand: string,
   { literal, filter }: Omit<Required<SelectOptions>, "recursive">,
 ): AsyncGenerator<SearchHit> {
-  const { name, glob } = await selectRemote(context, operand, { recursive: true, literal });
+  const { name, glob } = selectRemote(operand, { recursive: true, literal });
   const { bucket, rest } = splitRemote(name);
   const base = glob?.base ?? directoryOf(rest);
   const exactMatch = glob || rest === base ? undefined : await fileNamed(context, bucket, rest);

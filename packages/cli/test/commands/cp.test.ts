@@ -21,7 +21,7 @@ describe("cp", () => {
     ["backups/b", "backups/b"],
   ])("copies a file to %s", async (target, name) => {
     cluster.seed({ "files/a*": "1", "files/ab": "2" });
-    const { code, out } = await bench.run(["cp", "files/a*", target, "-o", "json"]);
+    const { code, out } = await bench.run(["cp", "files/a\\*", target, "-o", "json"]);
     expect(code).toBe(0);
     expect(JSON.parse(out)).toMatchObject([{ name, from: "files/a*", size: 1 }]);
     expect(cluster.contents).toEqual({ "files/a*": "1", "files/ab": "2", [name]: "1" });

@@ -13,7 +13,7 @@ it.each([
   ["-r files/d other --dry-run", files],
 ])("mv %s leaves exactly the files %j", async (line, after) => {
   cluster.seed(files);
-  expect(await run(`mv ${line}`)).toMatchObject({ code: 0, err: "" });
+  expect(await run(`mv ${line} --yes`)).toMatchObject({ code: 0, err: "" });
   expect(cluster.contents).toEqual(after);
 });
 

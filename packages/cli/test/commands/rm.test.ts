@@ -17,7 +17,7 @@ afterEach(() => bench.close());
 describe("rm", () => {
   it("deletes the other files and exits with 9 if some fail", async () => {
     cluster.seed({ "files/a": "1", "files/c": "1" });
-    expect(await bench.run(["rm", "files/a", "files/b*", "files/c"])).toMatchObject({ code: 9 });
+    expect(await bench.run(["rm", "files/a", "files/b*", "files/c", "--yes"])).toMatchObject({ code: 9 });
     expect(cluster.contents).toEqual({});
   });
 
@@ -25,7 +25,7 @@ describe("rm", () => {
     const contested = new ContestedCluster();
     contested.seed({ "files/a.log": "1", "files/b.log": "1" });
     const own = new CliBench(contested);
-    const outcome = await own.run(["rm", "files/*.log"]);
+    const outcome = await own.run(["rm", "files/*.log", "--yes"]);
     own.close();
     expect(outcome).toMatchObject({ code: 0, err: "" });
   });
@@ -68,9 +68,26 @@ describe("rm", () => {
   it("deletes many files if the user confirms, or if there is no terminal to ask on", async () => {
     for (const options of [{ answer: true }, {}]) {
       seedMany(250);
-      expect(await bench.run(["rm", "files/d/*"], options)).toMatchObject({ code: 0 });
+      expect(await bench.run(["rm", "-r", "files/d"], options)).toMatchObject({ code: 0 });
       expect(cluster.contents).toEqual({});
     }
+  });
+
+  it.each([
+    ["rm", "files/report?.pdf"],
+    ["mv", "files/report?.pdf", "files/old/"],
+  ])("%s by a pattern needs --yes in a script, whether or not a file has that name", async (...command) => {
+    const others = { "files/report1.pdf": "1", "files/report2.pdf": "2" };
+    cluster.seed({ ...others, "files/report?.pdf": "3" });
+    const refusal = { code: 2, err: expect.stringMatching(/is a pattern.*add --yes.*add --literal/) };
+    expect(await bench.run(command)).toMatchObject(refusal);
+    expect(await bench.run(["rm", "files/report?.pdf", "--literal"])).toMatchObject({ code: 0 });
+    expect(await bench.run(command)).toMatchObject(refusal);
+    expect((await bench.run(command, { answer: false })).err).toMatch(/all files that match files\/report\?.pdf\?/);
+    expect(await bench.run([...command, "--dry-run"])).toMatchObject({ code: 0 });
+    expect(cluster.contents).toEqual(others);
+    expect(await bench.run(command, { answer: true })).toMatchObject({ code: 0 });
+    expect(cluster.contents).not.toHaveProperty(["files/report1.pdf"]);
   });
 
   it("--dry-run lists the files without asking or deleting", async () => {

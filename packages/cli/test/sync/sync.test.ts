@@ -205,9 +205,27 @@ describe("sync to a bucket", () => {
     expect(await bench.run([...empty, "--delete"])).toMatchObject({ code: 0 });
   });
 
-  it("accepts a bucket name with a trailing slash", async () => {
+  it("refuses --delete with a place that an unset variable may have left", async () => {
     cluster.seed({ "files/z": "z" });
-    expect(await bench.run(["sync", bench.path("site"), "files/", "--delete"])).toMatchObject({ code: 0 });
+    const site = bench.path("site");
+    for (const places of [
+      [site, "files/"],
+      ["files/", site],
+      ["./", "files/www"],
+    ]) {
+      const refusal = { code: 2, err: expect.stringMatching(/has no path.*add --yes/) };
+      expect(await bench.run(["sync", ...places, "--delete", "--include", "z"])).toMatchObject(refusal);
+    }
+    expect((await bench.run(["sync", site, "files/", "--delete"], { answer: false })).err).toMatch(
+      /nothing was deleted/,
+    );
+    expect(cluster.contents).toEqual({ "files/z": "z" });
+    expect(await bench.run(["sync", site, "files/"])).toMatchObject({ code: 0 });
+  });
+
+  it.each([["files"], ["files/", "--yes"]])("deletes in the whole bucket as %s", async (...target) => {
+    cluster.seed({ "files/z": "z" });
+    expect(await bench.run(["sync", bench.path("site"), ...target, "--delete"])).toMatchObject({ code: 0 });
     expect(cluster.contents).not.toHaveProperty(["files/z"]);
   });
 });

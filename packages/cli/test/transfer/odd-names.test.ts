@@ -1,7 +1,7 @@
 import { mkdir, readdir } from "node:fs/promises";
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
 import { CliBench } from "@quorumfs/test-support/cli";
-import { NameGuard } from "../../src/adapters/name-guard.js";
+import { testOnLinux } from "@quorumfs/test-support/needs";
 import { MemoryCluster } from "../fakes/memory-cluster.js";
 
 let cluster: MemoryCluster;
@@ -151,23 +151,10 @@ describe("a name that ends with a slash", () => {
   });
 });
 
-describe("on a case-insensitive file system", () => {
-  it("rejects the second of two names that differ only in case, even if both are written at once", async () => {
-    const onDisk = new Map<string, string>();
-    const guard = new NameGuard(async (path) => onDisk.get(path.toLowerCase()));
-    const write = (name: string) =>
-      guard.write(name, async () => {
-        await new Promise((resolve) => setImmediate(resolve));
-        onDisk.set(name.toLowerCase(), name);
-      });
-    const [first, second] = await Promise.allSettled([write("README"), write("readme")]);
-    expect(first.status).toBe("fulfilled");
-    expect(second).toMatchObject({ reason: { code: "invalid_argument", message: expect.stringContaining("README") } });
-    await expect(write("README")).resolves.toBeUndefined();
-  });
-
-  it("treats different Unicode normal forms as the same name", async () => {
-    const guard = new NameGuard(async () => "e\u0301");
-    await expect(guard.write("\u00e9", async () => "written")).resolves.toBe("written");
-  });
+testOnLinux("get -r keeps names that differ only in case or Unicode form, where the file system can", async () => {
+  const names = ["README", "Readme", "e\u0301", "\u00e9"];
+  for (const name of names) cluster.seed({ [`files/alike/${name}`]: name });
+  for (const _run of ["first", "repeated"])
+    expect(await bench.run(["get", "-r", "files/alike", bench.path("alike")])).toMatchObject({ code: 0 });
+  expect((await readdir(bench.path("alike"))).sort()).toEqual(names);
 });

@@ -17,24 +17,30 @@ const left = (): readonly string[] => Object.keys(cluster.contents).sort();
 
 describe("names with wildcards and backslashes", () => {
   it.each(["a\\b", "a\\\\b", "a*", "a?", "a\\*", "**"])(
-    "%s refers to the file with exactly that name, if there is one",
+    "%s refers to the file with exactly that name, with --literal or with escapes",
     async (path) => {
       cluster.seed({ "files/ab": "other", "files/a\\c": "other", "files/a": "other" });
-      expect(await bench.run(["put", "-", `files/${path}`], { input: ["1"] })).toMatchObject({ code: 0 });
-      expect(await bench.run(["cat", `files/${path}`])).toMatchObject({ code: 0, out: "1" });
-      expect(await bench.run(["ls", `files/${path}`, "-o", "jsonl"])).toMatchObject({
-        code: 0,
-        out: expect.stringMatching(/^[^\n]*\n$/),
-      });
-      expect(await bench.run(["get", `files/${path}`, bench.path("d/x")])).toMatchObject({ code: 0 });
-      expect(await bench.run(["rm", `files/${path}`])).toMatchObject({ code: 0 });
-      expect(left()).toEqual(["files/a", "files/a\\c", "files/ab"]);
+      for (const name of [[`files/${path}`, "--literal"], [`files/${path.replace(/[*?\\]/g, "\\$&")}`]]) {
+        expect(await bench.run(["put", "-", `files/${path}`], { input: ["1"] })).toMatchObject({ code: 0 });
+        expect(await bench.run(["cat", ...name])).toMatchObject({ code: 0, out: "1" });
+        expect(await bench.run(["ls", ...name, "-o", "jsonl"])).toMatchObject({
+          code: 0,
+          out: expect.stringMatching(/^[^\n]*\n$/),
+        });
+        expect(await bench.run(["get", ...name, bench.path("d/x")])).toMatchObject({ code: 0 });
+        expect(await bench.run(["rm", ...name])).toMatchObject({ code: 0 });
+        expect(left()).toEqual(["files/a", "files/a\\c", "files/ab"]);
+      }
     },
   );
 
-  it("are patterns if no such file exists, unless --literal is given", async () => {
+  it("are patterns also if a file has that name", async () => {
+    cluster.seed({ "files/a*": "1", "files/ab": "2" });
+    expect(await bench.run(["cat", "files/a*"])).toMatchObject({ code: 0, out: "12" });
+  });
+
+  it("are no patterns with --literal", async () => {
     cluster.seed({ "files/ab": "1", "files/b": "2" });
-    expect(await bench.run(["cat", "files/a*"])).toMatchObject({ code: 0, out: "1" });
     for (const name of ["cat", "stat", "rm", "ls", "get"]) {
       expect(await bench.run([name, "files/a*", "--literal"])).toMatchObject({
         code: 3,

@@ -1,7 +1,7 @@
 /** `mc cp` and `mc mirror`, between local files and buckets, or between buckets. */
 import { basename, join, resolve } from "node:path";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
-import { contentTypeOfName, metaPrefix, standardHeaderSet } from "@quorumfs/platform";
+import { contentTypeOfName, metaPrefix, NameGuard, standardHeaderSet } from "@quorumfs/platform";
 import type { S3Headers } from "../s3/s3-client.js";
 import { type Entry, print, readLocal, removeLocal, statLocal, walkLocal, writeLocal } from "./adapters/local.js";
 import type { Invocation, McCommand } from "./command.js";
@@ -122,6 +122,7 @@ function localPlace(root: string): Place {
     if (path.split("/").includes("..")) throw invalidArgument(`the key ${path} would leave ${root}`);
     return join(root, path);
   };
+  const nameGuard = new NameGuard(root);
   return {
     isLocal: true,
     name: basename(root),
@@ -131,7 +132,10 @@ function localPlace(root: string): Place {
     walk: () => walkLocal(root),
     nameOf,
     read: (path) => Promise.resolve({ content: readLocal(nameOf(path)), headers: {} }),
-    write: (path, content) => writeLocal(nameOf(path), content),
+    write(path, content) {
+      const name = nameOf(path);
+      return nameGuard.write(path, () => writeLocal(name, content));
+    },
     remove: (path) => removeLocal(nameOf(path)),
   };
 }
