@@ -40,6 +40,9 @@ const sourcesPerBuild = 64;
 // The URL of this file's ES module twin. Paths to binaries, workers and the console's page are relative to it.
 const importMetaUrl = `const importMetaUrl = require("node:url").pathToFileURL(__filename).href.replace(/(.*)\\/cjs\\//, "$1/");`;
 
+// Its library is only an ES module, so its CommonJS twin includes the function that it uses.
+const withLibrary = join("packages", "platform", "src", "adapters", "decode-text.ts");
+
 export async function buildPackages() {
   const packages = workspacePackages();
   // Tests load it from source.
@@ -56,7 +59,7 @@ export async function buildPackages() {
       // Binaries use top-level await, which CommonJS lacks, and nothing requires them.
       sources: neededBy("@quorumfs/local-cluster", packages)
         .flatMap(sourcesOf)
-        .filter((path) => !path.endsWith(join("src", "bin.ts"))),
+        .filter((path) => !path.endsWith(join("src", "bin.ts")) && path !== withLibrary),
       home: "cjs",
       options: {
         format: "cjs",
@@ -64,6 +67,12 @@ export async function buildPackages() {
         define: { "import.meta.url": "importMetaUrl" },
         banner: { js: importMetaUrl },
       },
+    }),
+    compile({
+      packages,
+      sources: [withLibrary],
+      home: "cjs",
+      options: { format: "cjs", bundle: true, external: ["@quorumfs/*"] },
     }),
   ]);
   writeFileSync(join(root, "cjs/package.json"), '{ "type": "commonjs" }\n');

@@ -93,7 +93,7 @@ export class RenewedLogin {
       if (!this.#isDue(login)) return login;
       const cluster = signOn({ ...login, network });
       const next = await (tokenFile
-        ? cluster.exchange(role, decodeText(await readSmallFile(tokenFile)))
+        ? cluster.exchange(role, decodeText(await readSmallFile(tokenFile), tokenFile))
         : cluster.finish({ role, ticket }));
       if (typeof next === "string" || !next.session)
         throw new QuorumError({ code: "unavailable", message: "the provider has not renewed the login" });

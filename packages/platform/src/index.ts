@@ -13,6 +13,7 @@ export {
 } from "./adapters/certificate-from-files.js";
 export { closeDataDirectory, closeEntries, closeNewFiles } from "./adapters/closed-directory.js";
 export { isFromOwner } from "./adapters/connection-owner.js";
+export { decodeText } from "./adapters/decode-text.js";
 export { lockDirectory, ownDirectory } from "./adapters/directory-lock.js";
 export { doubledFile } from "./adapters/doubled-file.js";
 export { lockFile, LockHeld } from "./adapters/file-lock.js";
@@ -50,13 +51,7 @@ export { privateFile, type PrivateFile } from "./adapters/private-file.js";
 export { punchHole } from "./adapters/punch-hole.js";
 export { exposureWarning } from "./adapters/exposure.js";
 export { shareConnections } from "./adapters/share-connections.js";
-export {
-  decodeText,
-  readSmallFile,
-  readSmallFileSync,
-  readSmallStream,
-  smallFileBytesMax,
-} from "./adapters/small-file.js";
+export { readSmallFile, readSmallFileSync, readSmallStream, smallFileBytesMax } from "./adapters/small-file.js";
 export { processClock, systemClock } from "./adapters/system-clock.js";
 export { openFilesMax, usableCores, withinFileLimit } from "./adapters/system-limits.js";
 export { systemRandom } from "./adapters/system-random.js";

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
-import { localError, privateFile } from "@quorumfs/platform";
+import { decodeText, localError, privateFile } from "@quorumfs/platform";
 import type { Environment } from "../settings.js";
 import { withWriteError } from "./part-file.js";
 
@@ -25,7 +25,7 @@ export async function readContexts(environment: Environment): Promise<Contexts> 
   // A service account may be unable to enter its home directory. It then has no contexts, but can still run commands.
   if (path === undefined || !existsSync(path)) return { contexts: [] };
   try {
-    const stored: unknown = JSON.parse(readFileSync(path, "utf8"));
+    const stored: unknown = JSON.parse(decodeText(readFileSync(path), path));
     if (isContexts(stored)) return stored;
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw localError(`cannot read ${path}`, error);

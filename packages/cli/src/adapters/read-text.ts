@@ -16,7 +16,8 @@ export async function readText(
   terminal: Pick<Terminal, "input">,
   bytesMax = smallFileBytesMax,
 ): Promise<string> {
-  if (path === "-") return decodeText(await readSmallStream(terminal.input(), { name: "standard input", bytesMax }));
+  const name = "standard input";
+  if (path === "-") return decodeText(await readSmallStream(terminal.input(), { name, bytesMax }), name);
   try {
     return readTextFile(path, bytesMax);
   } catch (error) {
@@ -33,7 +34,7 @@ export async function readText(
 export async function readSecret(path: string, terminal: Pick<Terminal, "input" | "writeError">): Promise<string> {
   const source = path === "-" ? "standard input" : path;
   const text = await readText(path, terminal, secretBytesMax);
-  const [secret, ...others] = text.split(/\r?\n/).filter((line) => line.trim() !== "");
+  const [secret, ...others] = text.split("\n").filter((line) => line.trim() !== "");
   if (secret === undefined || others.length > 0)
     throw invalidArgument(`${source} must hold the secret key alone, on one line`);
   if (secret !== secret.trim()) {

@@ -1,7 +1,7 @@
 import type { FileChange } from "@quorumfs/client";
 import type { Webhook, WebhookOptions } from "@quorumfs/connectors";
 import { formatBytes, type QuorumError, withPlaintextSize } from "@quorumfs/core";
-import { localError, privateFile, smallFileBytesMax } from "@quorumfs/platform";
+import { localError, privateFile } from "@quorumfs/platform";
 import { readSecret } from "../adapters/read-text.js";
 import { command, type Input } from "../command.js";
 import type { Context } from "../context.js";
@@ -140,7 +140,7 @@ function lineOf(change: FileChange): string {
 }
 
 export function cursorFile(path: string) {
-  const file = privateFile(path, { bytesMax: smallFileBytesMax });
+  const file = privateFile(path, { isUsers: true });
   const failWith = (verb: string) => (error: unknown) => Promise.reject(localError(`cannot ${verb} ${path}`, error));
   return {
     read: () => file.read().then((text) => text?.trim() || undefined, failWith("read")),

@@ -35,6 +35,9 @@ export async function filterOf(
   // An empty pattern is probably an unset variable, which may have been meant to protect files from deletion.
   if ([...include, ...exclude].includes(""))
     throw invalidArgument("--include and --exclude need a pattern that is not empty");
+  // Bytes that are not UTF-8 arrive as lone surrogates, and would match nothing.
+  if ([...include, ...exclude].some((pattern) => /\p{Surrogate}/u.test(pattern)))
+    throw invalidArgument("a pattern of --include or --exclude is not valid UTF-8; save the script as UTF-8");
   const paths = values["ignore-file"] ?? (await ignoreFilesIn(directory));
   const ignoreFiles = await Promise.all(paths.map((path) => readText(path, terminal, ignoreFileBytesMax)));
   return pathFilter({ include, exclude, ignoreFiles, onSkip: (path) => printer.detail(`excluded ${path}`) });

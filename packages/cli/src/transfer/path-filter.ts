@@ -25,7 +25,7 @@ const cachedPathsMax = 10_000;
 export function pathFilter({ include, exclude, ignoreFiles, onSkip }: FilterRules): PathFilter {
   // Users of the AWS CLI write `--exclude '*' --include '*.jpg'` to mean "only these files".
   const excluded = include.length > 0 ? exclude.filter((pattern) => pattern !== "*") : exclude;
-  const isExcluded = matcher([...ignoreFiles.flatMap((text) => text.split(/\r?\n/)), ...excluded.map(asRule)]);
+  const isExcluded = matcher([...ignoreFiles.flatMap((text) => text.split("\n")), ...excluded.map(asRule)]);
   const isIncluded = include.length > 0 ? matcher(include.map(asRule)) : () => true;
   const reportIfSkipped = (path: string, passes: boolean): boolean => {
     if (!passes) onSkip(path);
@@ -45,15 +45,17 @@ function asRule(pattern: string): string {
   return pattern.replace(/^#/, "\\#").replace(/^\.\//, "/");
 }
 
+/** Keyboards and file systems differ in whether an accent is a character of its own, so both sides get one form. */
 function matcher(rules: readonly string[]): (path: string) => boolean {
   if (rules.length === 0) return () => false;
-  const compile = () => ignore({ ignorecase: false, allowRelativePaths: true }).add(rules);
+  const normalized = rules.map((rule) => rule.normalize());
+  const compile = () => ignore({ ignorecase: false, allowRelativePaths: true }).add(normalized);
   let compiled = compile();
   let checkCount = 0;
   return (path) => {
     checkCount += 1;
     if (checkCount % cachedPathsMax === 0) compiled = compile();
-    return path !== "" && compiled.ignores(path);
+    return path !== "" && compiled.ignores(path.normalize());
   };
 }
 

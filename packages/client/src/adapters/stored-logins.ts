@@ -4,7 +4,7 @@ import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
-import { lockFile, LockHeld, privateFile, smallFileBytesMax } from "@quorumfs/platform";
+import { lockFile, LockHeld, privateFile } from "@quorumfs/platform";
 import { formatLogin, type Login, parseLogin } from "@quorumfs/security";
 import type { LoginUpdate } from "../login-renewal.js";
 
@@ -52,7 +52,7 @@ export interface StoredLogin {
 export async function storedLogin(endpoints: readonly string[]): Promise<StoredLogin | undefined> {
   const explicitPath = process.env["QUORUMFS_LOGIN"];
   for (const path of explicitPath ? [explicitPath] : storedPaths(endpoints)) {
-    const text = await privateFile(path, { bytesMax: smallFileBytesMax }).read();
+    const text = await privateFile(path, { isUsers: true }).read();
     if (text !== undefined) return { login: parseLogin(text, path), path };
   }
   return undefined;
@@ -72,7 +72,7 @@ export async function storeLogin(login: Login): Promise<readonly string[]> {
 
 /** Keeps a renewed login in the file that it came from, and in those of the cluster's other SuperNodes. */
 export function loginUpdateAt(path: string): LoginUpdate {
-  const file = privateFile(path, { bytesMax: smallFileBytesMax });
+  const file = privateFile(path, { isUsers: true });
   const isStored = configDirectory() !== undefined && dirname(file.path) === dirname(loginPath(""));
   return async (renew) => {
     const unlock = await lock(`${isStored ? dirname(file.path) : file.path}.lock`);

@@ -33,7 +33,7 @@ export const adminCommands: readonly McCommand[] = [
   }),
   admin(["user add"], "[ACCESS_KEY] [SECRET_KEY]", async (remote, given, mc) => {
     // MinIO's chart passes them as lines of the input.
-    const lines = given.length < 2 ? (await readPolicy("-")).toString().split(/\r?\n/) : [];
+    const lines = given.length < 2 ? (await readPolicy("-")).toString().split("\n") : [];
     const [accessKey = "", secretKey = ""] = [...given, ...lines];
     const body = await sealed(remote, { secretKey, status: "enabled" });
     await remote.admin("PUT", "add-user", { query: { accessKey }, body });

@@ -8,7 +8,7 @@ import {
   supportingActions,
   withoutPublicFolder,
 } from "@quorumfs/core";
-import { readSmallStream } from "@quorumfs/platform";
+import { decodeText, readSmallStream } from "@quorumfs/platform";
 import { S3Refusal } from "../s3/adapters/s3-connection.js";
 import { print, readLocal } from "./adapters/local.js";
 import type { Invocation, McCommand } from "./command.js";
@@ -55,7 +55,8 @@ export const anonymousCommands: readonly McCommand[] = [
 ];
 
 export async function readPolicy(file: string): Promise<Buffer> {
-  const policy = await readSmallStream(readLocal(file), { name: file, bytesMax: policyBytesMax });
+  const bytes = await readSmallStream(readLocal(file), { name: file, bytesMax: policyBytesMax });
+  const policy = Buffer.from(decodeText(bytes, file));
   const warning = ignoredDenyWarning(policy.toString(), file);
   if (warning) await print(`mc: ${warning}\n`, process.stderr);
   return policy;

@@ -8,6 +8,7 @@ import {
   QuorumError,
   type TlsSource,
 } from "@quorumfs/core";
+import { decodeText } from "./decode-text.js";
 import { readSmallFile } from "./small-file.js";
 
 export interface CertificateFromFilesOptions {
@@ -110,7 +111,7 @@ async function readPair({ certificateFile, keyFile }: CertificateFromFilesOption
 
 async function read(path: string): Promise<string> {
   try {
-    return (await readSmallFile(path)).toString("utf8");
+    return decodeText(await readSmallFile(path), path);
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
     throw new QuorumError({ code: "invalid_argument", message: `cannot read the certificate: ${reason}`, cause });

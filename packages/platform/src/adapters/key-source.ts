@@ -5,7 +5,8 @@
 import { execFile } from "node:child_process";
 import { open } from "node:fs/promises";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
-import { decodeText, readSmallFile } from "./small-file.js";
+import { decodeText } from "./decode-text.js";
+import { readSmallFile } from "./small-file.js";
 
 export const keyBytes = 32;
 
@@ -106,11 +107,14 @@ function lastLineOf(stderr: Buffer): string {
 }
 
 function parseKey(content: Buffer, source: string): Uint8Array {
-  const text = content.toString("latin1").trim();
-  const key = parseKeyText(text) ?? parseKeyText(decodeText(content).trim());
-  if (key) return key;
-  const isText = /^[\x20-\x7e\s]*$/.test(text);
+  const isText = /^[\x20-\x7e\s]*$/.test(content.toString("latin1"));
   if (content.length === keyBytes && !isText) return content;
+  try {
+    const key = parseKeyText(decodeText(content, source).trim());
+    if (key) return key;
+  } catch {
+    // Random bytes of the wrong length are no text at all. The next message says more about them.
+  }
   const actual = isText ? "other text" : `${content.length} bytes`;
   throw invalidArgument(
     `${source} must be ${keyBytes} random bytes, or their hexadecimal or base64 text, but it contains ${actual}; ${howToMake}`,

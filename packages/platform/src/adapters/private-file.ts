@@ -1,5 +1,6 @@
-import { mkdir, open, rename, rm } from "node:fs/promises";
+import { mkdir, open, readFile, rename, rm } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
+import { decodeText } from "./decode-text.js";
 import { readSmallFile } from "./small-file.js";
 
 /** Durable storage for one string. */
@@ -17,15 +18,15 @@ let draftCount = 0;
  * A text file that only its owner can read. Writes are atomic: a crash leaves either the old text or the new one.
  * Several processes may share the file; the last writer wins.
  *
- * @param options.bytesMax for a user-supplied path: `read` rejects a larger file
+ * @param options.isUsers a user may have saved the file: `read` rejects a large one, and uses {@link decodeText}
  */
-export function privateFile(path: string, { bytesMax = Infinity }: { readonly bytesMax?: number } = {}): PrivateFile {
+export function privateFile(path: string, { isUsers = false } = {}): PrivateFile {
   const target = resolve(path);
   return {
     path: target,
     async read() {
       try {
-        return (await readSmallFile(target, bytesMax)).toString("utf8");
+        return isUsers ? decodeText(await readSmallFile(target), path) : await readFile(target, "utf8");
       } catch (error) {
         // Not `instanceof Error`: under Jest, Node.js errors come from another realm.
         if (typeof error === "object" && error !== null && "code" in error && error.code === "ENOENT") return undefined;

@@ -44,18 +44,6 @@ export function readSmallFileSync(path: string, bytesMax = smallFileBytesMax): B
   }
 }
 
-/** Text as any editor or shell saves it: UTF-8 or UTF-16, with or without a byte-order mark. */
-export function decodeText(bytes: Uint8Array): string {
-  return new TextDecoder(encodingOf(bytes)).decode(bytes);
-}
-
-/** Without a byte-order mark, a zero byte in the first character reveals UTF-16: all our files start with ASCII. */
-function encodingOf([first, second]: Uint8Array): string {
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return "utf-16le";
-  if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return "utf-16be";
-  return "utf-8";
-}
-
 function tooLarge(name: string, bytesMax: number): Error {
   return invalidArgument(`${name} is larger than ${formatBytes(bytesMax)}; check that it is the right file`);
 }

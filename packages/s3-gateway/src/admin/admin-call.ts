@@ -1,6 +1,7 @@
 /** One authenticated call of MinIO's admin API: its JSON, and the way to the SuperNode, which decides. */
 import type { AdminCaller, AdminRequest, AdminResult } from "@quorumfs/client";
 import { type AdminObstacle, pause, QuorumError } from "@quorumfs/core";
+import { decodeText } from "@quorumfs/platform";
 import type { Credentials } from "../auth/identity.js";
 import { messageAsSentence } from "../buckets/settings-operations.js";
 import type { Answer } from "../http/answer.js";
@@ -65,7 +66,7 @@ export class AdminCall {
   }
 
   async text(): Promise<string> {
-    return Buffer.from(await this.#options.readBody(bodyBytesMax)).toString();
+    return decodeText(await this.#options.readBody(bodyBytesMax), "the document");
   }
 
   async json(): Promise<Fields> {
@@ -73,7 +74,8 @@ export class AdminCall {
   }
 
   async sealedJson(): Promise<Fields> {
-    return new Fields(Buffer.from(await unseal(await this.#options.readBody(bodyBytesMax), this.#options)).toString());
+    const bytes = await unseal(await this.#options.readBody(bodyBytesMax), this.#options);
+    return new Fields(decodeText(bytes, "the document"));
   }
 
   async sealedAnswer(value: unknown): Promise<Answer> {

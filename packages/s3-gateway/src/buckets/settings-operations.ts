@@ -1,4 +1,5 @@
 /** A bucket's policy, public access block, CORS rules and tags, translated between S3's documents and the cluster's. */
+import { isUtf8 } from "node:buffer";
 import {
   actionsToChange,
   auditNameOf,
@@ -135,6 +136,7 @@ export function isClientOfMinio({ access }: Call): boolean {
 }
 
 async function policyToStore(body: Uint8Array, call: Call): Promise<string | null> {
+  if (!isUtf8(body)) throw new S3Error("MalformedPolicy", "The policy is not valid UTF-8; save it as UTF-8.");
   const policy = Buffer.from(body).toString("utf8");
   if (isEmptyPolicy(policy)) return null;
   checkChange(call, { policy }, "MalformedPolicy");

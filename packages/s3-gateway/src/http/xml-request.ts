@@ -2,6 +2,7 @@
  * Parses request XML, which is untrusted but uses only a few elements. Handwritten, because a thousand keys should
  * parse in a millisecond, and keys may contain any character as a reference. Depth and element count are limited.
  */
+import { isUtf8 } from "node:buffer";
 import { S3Error } from "../s3-error.js";
 
 /** Object tags are nested four levels deep. */
@@ -44,6 +45,8 @@ export class XmlElement {
 
 /** @param root the name of the root element; by default, any @throws S3Error `MalformedXML` */
 export function parseXml(body: Uint8Array, root?: string): XmlElement {
+  // Replacing such bytes would make a rule or a delete name another file than its author meant.
+  if (!isUtf8(body)) throw new S3Error("MalformedXML", "The document is not valid UTF-8; save it as UTF-8.");
   const source = Buffer.from(body.buffer, body.byteOffset, body.length).toString("utf8");
   const document = new XmlElement();
   const open: { readonly tag: string; readonly element: XmlElement }[] = [{ tag: "", element: document }];

@@ -35,6 +35,11 @@ describe("the XML of a request", () => {
     expect(() => parse(text)).toThrow(malformed);
   });
 
+  test("rejects Windows-1252, in which a name would stand for another", () => {
+    const body = Buffer.from("<Delete><Object><Key>Verträge</Key></Object></Delete>", "latin1");
+    expect(() => parseXml(body, "Delete")).toThrow(/not valid UTF-8/);
+  });
+
   test("accepts ten thousand parts with a checksum each", () => {
     const part = "<Part><PartNumber>1</PartNumber><ETag>e</ETag><ChecksumCRC32>c</ChecksumCRC32></Part>";
     expect(parse(`<Delete>${part.repeat(10_000)}</Delete>`).all("Part")).toHaveLength(10_000);

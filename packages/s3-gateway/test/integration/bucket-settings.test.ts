@@ -1,7 +1,7 @@
 /** Policies, ACLs, CORS and tags, through gateways in this process. */
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
+import { PutBucketPolicyCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import { connect } from "@quorumfs/client";
 import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors";
@@ -165,6 +165,16 @@ describe("a policy", () => {
     const forms = [{ key: "open/b" }, { key: "secret" }, { key: "open/c", acl: "public-read" }];
     expect(await Promise.all(forms.map(post))).toEqual([204, 403, 204]);
     expect((await fs.stat(`${Bucket}/open/c`)).file.attributes).not.toHaveProperty(["s3:acl"]);
+  });
+
+  test("is refused in Windows-1252, in which its Deny would name other files", async () => {
+    const Bucket = await newBucket();
+    const Policy = policyOf(Bucket, "s3:GetObject").replace("Statement", 'Id":"Vertr?ge","Statement');
+    const client = changing((await startGateway()).clients.admin, (request) => {
+      request.body = Buffer.from(Policy.replace("?", "ä"), "latin1");
+      for (const name of Object.keys(request.headers)) if (name.includes("checksum")) delete request.headers[name];
+    });
+    await expect(client.send(new PutBucketPolicyCommand({ Bucket, Policy }))).rejects.toThrow(/not valid UTF-8/);
   });
 
   test("is refused if it cannot be enforced, or if the caller lacks a right that a policy could grant", async () => {

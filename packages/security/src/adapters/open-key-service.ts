@@ -69,7 +69,7 @@ async function follow<Value>(
     return () => fixed;
   }
   const { file } = source;
-  const load = async (): Promise<Value> => parse(decodeText(await read(file)), file);
+  const load = async (): Promise<Value> => parse(decodeText(await read(file), file), file);
   let value: Promise<Value> = Promise.resolve(await load());
   let dueMs = clock.nowMs() + rereadMs;
   let lastError: string | undefined;

@@ -36,7 +36,7 @@ export class ClusterSecret {
     try {
       const bytes = readSmallFileSync(path, fileBytesMax);
       // Whatever is one line as UTF-8 may be a cluster's secret already, even if it looks like UTF-16.
-      text = bytes.toString().trim().includes("\n") ? decodeText(bytes) : bytes.toString();
+      text = bytes.toString().trim().includes("\n") ? decodeText(bytes, path) : bytes.toString();
     } catch (cause) {
       const reason = cause instanceof Error ? cause.message : String(cause);
       throw new QuorumError({ code: "invalid_argument", message: `cannot read the secret: ${reason}`, cause });

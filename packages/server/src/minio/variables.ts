@@ -39,7 +39,7 @@ export class Variables {
     for (const [name, value = ""] of Object.entries(environment)) this.#set(name, value);
     // As in MinIO, this file overrides the environment.
     const file = this.findFile("CONFIG_ENV_FILE");
-    const lines = (file && files.read(file.path))?.split(/\r\n?|\n/) ?? [];
+    const lines = (file && files.read(file.path))?.split("\n") ?? [];
     for (const [index, line] of lines.entries()) this.#readLine(line.trim(), `line ${index + 1} of ${file?.path}`);
   }
 

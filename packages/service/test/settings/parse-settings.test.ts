@@ -71,7 +71,6 @@ describe("settings", () => {
     ["UTF-8", Buffer.from(annotated)],
     ["UTF-8 with a byte-order mark", Buffer.from(`\ufeff${annotated}`)],
     ["UTF-16 with a byte-order mark", Buffer.from(`\ufeff${annotated}`, "utf16le")],
-    ["UTF-16 without one", Buffer.from(annotated, "utf16le")],
     ["big-endian UTF-16", Buffer.from(`\ufeff${annotated}`, "utf16le").swap16()],
   ])("reads a file with comments and a trailing comma, in %s", async (_, content) => {
     await withFile(content, async (path) => {

@@ -46,7 +46,7 @@ export class Aliases {
 
   #stored(): Readonly<Record<string, unknown>> {
     if (!existsSync(this.#file)) return {};
-    const text = readFileSync(this.#file, "utf8");
+    const text = decodeText(readFileSync(this.#file), this.#file);
     try {
       const config: unknown = JSON.parse(text);
       return isRecord(config) && isRecord(config["aliases"]) ? config["aliases"] : {};
@@ -60,7 +60,9 @@ export class Aliases {
   #local(): Alias {
     const read = (name: string): string | undefined => {
       const file = this.#environment[`MINIO_${name}_FILE`];
-      return file && existsSync(file) ? decodeText(readFileSync(file)).trim() : this.#environment[`MINIO_${name}`];
+      return file && existsSync(file)
+        ? decodeText(readFileSync(file), file).trim()
+        : this.#environment[`MINIO_${name}`];
     };
     return {
       url: `${read("SCHEME") || "http"}://localhost:${read("API_PORT_NUMBER") || 9000}`,

@@ -52,10 +52,10 @@ function checkNesting(text: string): void {
 }
 
 /**
- * Reads a text file from any editor or shell: UTF-8 or UTF-16, with or without a byte-order mark.
+ * Reads a text file as {@link decodeText} does.
  *
- * @throws QuorumError `invalid_argument` if it is larger than `bytesMax`, by default 1 MiB
+ * @throws QuorumError `invalid_argument` if it is no such text, or larger than `bytesMax`, by default 1 MiB
  */
 export function readTextFile(path: string, bytesMax?: number): string {
-  return decodeText(readSmallFileSync(path, bytesMax));
+  return decodeText(readSmallFileSync(path, bytesMax), path);
 }
