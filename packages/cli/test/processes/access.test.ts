@@ -358,7 +358,7 @@ test("a key for a folder's name works with that folder and that file, and learns
   for (const path of ["team", "team/a", "team-secret/a"]) await output(`put ${bench.path("note")} work/${path}`);
   const key = JSON.parse(await output("key create member --allow read,list:work/team -o json"));
   expect(key.allow).toEqual(["read,list:work/team"]);
-  const login = await cluster.login(key);
+  const login = { ...(await cluster.login()), key };
   const member = (line: string) => bench.run(line.split(" "), { connectTo: () => cluster.client(login) });
   const copy = bench.path("copy");
   for (const line of ["cat work/team", `get -r work/team ${copy}`, `sync work/team ${copy}`, "ls work/team --versions"])
@@ -368,7 +368,7 @@ test("a key for a folder's name works with that folder and that file, and learns
   for (const path of ["team/b", "team-secret/b"]) await output(`put ${bench.path("note")} work/${path}`);
   expect((await member(`watch work/team --once --since ${since}`)).out.match(/work\S+/g)).toEqual(["work/team/b"]);
   for (const line of ["cat work/team-secret/a", "ls work/team*", "ls work", "watch work/team* --once"])
-    expect({ line, ...(await member(line)) }).toMatchObject({ out: "", err: expect.stringContaining("may not") });
+    expect({ line, ...(await member(line)) }).toMatchObject({ out: "", err: expect.stringContaining("not allowed") });
 });
 
 test("a token is sent only to a known cluster, and its session can be revoked while no SuperNode is up", async () => {
