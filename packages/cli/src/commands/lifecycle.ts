@@ -14,6 +14,7 @@ import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { tableText } from "../output/table.js";
 import { printable, timeText } from "../output/wording.js";
+import { confirmRulePath } from "../transfer/confirm-deletion.js";
 import { partialSuccess, Reported } from "../transfer/for-each-file.js";
 import { splitRemote } from "../transfer/remote-files.js";
 import { changeRules, filesText, removeRules, unusedId } from "./bucket-rules.js";
@@ -45,6 +46,7 @@ const add = command({
     "smaller-than": { ...text, describe: "Only files below this size" },
     id: { ...text, describe: "The name of the rule, which replaces a rule of that name; default: rule-N" },
     "dry-run": { type: "boolean", default: false, describe: "Show what the rule would remove now, and do not add it" },
+    yes: { alias: "y", type: "boolean", default: false, describe: "Take BUCKET/ for the whole bucket without asking" },
   },
   canBeSilent: true,
   examples: [
@@ -84,6 +86,7 @@ const add = command({
         rules: storedBucketRules([{ id: values.id ?? "new", ...ruleFields }]),
       });
     }
+    if (!values.yes) await confirmRulePath(context, remote);
     await changeRules(context, { bucket, kind: "lifecycle" }, (rules) => [
       ...rules.filter(({ id }) => id !== values.id),
       { id: values.id ?? unusedId(rules), ...ruleFields },

@@ -10,6 +10,13 @@ import { remoteGlob } from "./remote-glob.js";
 /** Deleting this many files needs confirmation, since nobody would check them all in the output. */
 export const manyFiles = 100;
 
+/** For `lifecycle add`. @throws QuorumError if `remote` may lack its path, unless the user confirms it on a terminal */
+export async function confirmRulePath(context: Context, remote: string): Promise<void> {
+  const bucket = remote.slice(0, -1);
+  if (!mayLackPath(remote) || (await confirm(context, `Apply this rule to all files in ${bucket}?`))) return;
+  throw invalidArgument(`${remote} has no path; to apply the rule to the whole bucket, write ${bucket} or add --yes`);
+}
+
 /**
  * @param buckets as typed: `files` or `files/`
  * @throws QuorumError if the user declines, or if there is no terminal and a bucket was typed as `files/`

@@ -70,6 +70,16 @@ test("a folder's name does not reach its neighbor in lifecycle rules, watches an
   );
 });
 
+test("a lifecycle rule for BUCKET/ needs --yes, since a variable may be unset, and one for BUCKET does not", async () => {
+  await fs.buckets.create("aging");
+  const rules = async () => (await fs.buckets.settings("aging")).settings.lifecycle?.length;
+  expect((await run("lifecycle add aging/ --expire 30d")).err).toContain("write aging or add --yes");
+  expect(await rules()).toBeUndefined();
+  for (const line of ["aging/ --dry-run", "aging/ --yes", "aging"])
+    expect((await run(`lifecycle add ${line} --expire 30d`)).code).toBe(0);
+  expect(await rules()).toBe(2);
+});
+
 test("restore points to snapshots and backups where there are no versions", async () => {
   expect((await run("restore files/photos/a.jpg --version-id 1")).err).toMatch(/snapshot list files.*backup restore/);
 });
