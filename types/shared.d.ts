@@ -2170,7 +2170,7 @@ interface RenewUploadOptions extends UploadOptions {
   readonly parts?: readonly UploadedPart[];
 }
 /** Like the options of a put. The content comes from the source, and so do the attributes unless others are given. */
-interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepOnFailure" | "ciphertext" | "encryption"> {
+interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepOnFailure" | "ciphertext"> {
   /** The version of the source. Default: the current one. */
   readonly fromVersionId?: string;
 }
@@ -5082,6 +5082,8 @@ interface Buckets {
   reportReplication(name: string, report: ReplicationReport, options?: OperationOptions): Promise<void>;
   /** Whether all DataNodes encrypt what they store, according to this client's cached view. */
   areEncrypted(): boolean;
+  /** Whether the cluster has named keys and this client can use them, according to its cached view. */
+  canEncrypt(): boolean;
   /**
    * Undefined unless new files in the bucket should get data keys, according to this client's cached view. `obstacle`
    * says why this client cannot encrypt them. Its writes then fail if `isRequired`, and otherwise store plaintext.

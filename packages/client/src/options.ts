@@ -287,10 +287,7 @@ export interface RenewUploadOptions extends UploadOptions {
 }
 
 /** Like the options of a put. The content comes from the source, and so do the attributes unless others are given. */
-export interface CopyOptions extends Omit<
-  PutOptions,
-  "size" | "resume" | "keepOnFailure" | "ciphertext" | "encryption"
-> {
+export interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepOnFailure" | "ciphertext"> {
   /** The version of the source. Default: the current one. */
   readonly fromVersionId?: string;
 }

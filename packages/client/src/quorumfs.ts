@@ -614,6 +614,8 @@ export interface Buckets {
   reportReplication(name: string, report: ReplicationReport, options?: OperationOptions): Promise<void>;
   /** Whether all DataNodes encrypt what they store, according to this client's cached view. */
   areEncrypted(): boolean;
+  /** Whether the cluster has named keys and this client can use them, according to its cached view. */
+  canEncrypt(): boolean;
   /**
    * Undefined unless new files in the bucket should get data keys, according to this client's cached view. `obstacle`
    * says why this client cannot encrypt them. Its writes then fail if `isRequired`, and otherwise store plaintext.

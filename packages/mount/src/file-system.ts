@@ -11,6 +11,7 @@ import { contentTypeOf } from "./content-type.js";
 import { DirectoryTimes } from "./directory-times.js";
 import type { Scratch } from "./draft.js";
 import { ignore, SystemError } from "./errno.js";
+import { FileKeys } from "./file-keys.js";
 import { type Found, InodeTable } from "./inode-table.js";
 import { directoryPrefix, type Inode, type InodeContext, isWithin } from "./inode.js";
 import { type DirectoryEntry, isEmptyDirectory, Listing, nameBytesMax } from "./listing.js";
@@ -76,6 +77,7 @@ export class FileSystem {
     this.#remote = new Remote(options);
     this.#context = {
       remote: this.#remote,
+      keys: new FileKeys(options),
       scratch,
       clock,
       log,
@@ -176,7 +178,7 @@ export class FileSystem {
     const path = await this.#pathOf(place, caller);
     const edits = this.#editsForNew(place, "file", openMode.mode, caller);
     const { isExclusive } = openMode;
-    const encryption = this.#inheritedEncryption(caller);
+    const encryption = this.#encryptionForNew(path, caller);
     if (!openMode.appends && (!isExclusive || copyingPrograms.has(this.#options.processes.nameOf(caller.pid)))) {
       const refusal = isExclusive ? undefined : await this.#remote.refusalOfPut(path, edited({}, edits), caller);
       if (refusal) throw new SystemError(refusal);
@@ -203,14 +205,11 @@ export class FileSystem {
     return this.files.open(other, openMode, caller);
   }
 
-  /**
-   * `sed -i` and `cp` write what they read from an encrypted file under a new name. In a bucket that does not encrypt,
-   * that content would reach the disks as plain text, even if a rename encrypts it a moment later.
-   */
-  #inheritedEncryption({ pid }: Caller): BucketEncryption | undefined {
-    const { cluster, bucket } = this.#options;
+  /** A new file takes the key of the one whose place it takes, or else of the one that its program copies. */
+  #encryptionForNew(path: string, { pid }: Caller): BucketEncryption | undefined {
+    const { keys } = this.#context;
     const ofSource = this.files.encryptionReadBy(pid);
-    return ofSource && !cluster.buckets.encryptionOf(bucket)?.isRequired ? formatEncryption(ofSource) : undefined;
+    return keys.forContent(undefined, keys.ofVacated(path) ?? (ofSource && formatEncryption(ofSource)));
   }
 
   /** Makes a directory, an empty file or a link. */
@@ -222,7 +221,8 @@ export class FileSystem {
     const path = await this.#pathOf(place, caller);
     if (kind === "directory" && !this.#remote.fitsPathLimit(directoryPrefix(path)))
       throw new SystemError("ENAMETOOLONG");
-    return this.#storeNew(path, kind, this.#editsForNew(place, kind, mode, caller), { text: target }, caller);
+    const content = { text: target, encryption: kind === "file" ? this.#encryptionForNew(path, caller) : undefined };
+    return this.#storeNew(path, kind, this.#editsForNew(place, kind, mode, caller), content, caller);
   }
 
   async #storeNew(
@@ -270,6 +270,7 @@ export class FileSystem {
     await this.files.replace(path, call, async (inode) => {
       const isStored = !inode || inode.file !== undefined;
       if (isStored) await this.#remote.delete(path, {}, call);
+      this.#context.keys.noteVacated(path, inode?.file);
     });
     this.inodes.noteOwnEntry(path);
   }

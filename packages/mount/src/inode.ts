@@ -12,6 +12,8 @@ import {
   type BucketEncryption,
   chunkBytesMax,
   type Clock,
+  encryptionOfFile,
+  formatEncryption,
   inlineBytesMax,
   keepingEnvelope,
   type Log,
@@ -24,6 +26,7 @@ import {
 import type { DirectoryTimes } from "./directory-times.js";
 import { Draft, type ReadBase, type Scratch } from "./draft.js";
 import { type Errno, errnoOf, ignore, SystemError } from "./errno.js";
+import type { FileKeys } from "./file-keys.js";
 import {
   type Attributes,
   edited,
@@ -45,6 +48,7 @@ import type { Demand } from "./room.js";
 
 export interface InodeContext {
   readonly remote: Remote;
+  readonly keys: FileKeys;
   readonly scratch: Scratch;
   readonly clock: Clock;
   readonly log: Log;
@@ -465,10 +469,12 @@ export class Inode {
 
   /** Appends to `base`, or creates the file again if there is none. @throws QuorumError `precondition_failed` */
   #appendTo(base: FileInfo | undefined, bytes: Uint8Array, call: Call): Promise<FileInfo> {
-    const { remote } = this.#context;
+    const { remote, keys } = this.#context;
     const content = () => bytes;
     if (base) return remote.extend(this.path, { base, content }, call);
-    return remote.put(this.path, { content, attributes: this.#lastingAttributes() }, call);
+    const before = this.file && encryptionOfFile(this.file);
+    const encryption = keys.forContent(undefined, before && formatEncryption(before));
+    return remote.put(this.path, { content, attributes: this.#lastingAttributes(), encryption }, call);
   }
 
   /** Appends without a condition, which always gets its turn among the appends of other machines. */
@@ -613,7 +619,7 @@ export class Inode {
       const kept = attributesAfter(hasOnlyGrown ? "append" : "replace", old);
       return Object.fromEntries(keepingEnvelope(Object.entries(kept), { stored: new Map() }));
     };
-    const encryption = this.file ? undefined : this.#creation?.encryption;
+    const encryption = this.#context.keys.forContent(this.file, this.#creation?.encryption);
     return this.#context.remote.put(this.path, { base: this.file, content, attributes, encryption }, call);
   }
 

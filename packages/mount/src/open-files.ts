@@ -203,7 +203,7 @@ export class OpenFiles {
     const start = offset ?? inode.size;
     checkSize(start + bytes.length);
     // An exclusive creation, as under `set -C`, has only shown that an empty file is accepted.
-    if (offset === 0 && inode.size === 0 && !inode.isRemoved && this.#context.remote.lacksKeys)
+    if (offset === 0 && inode.size === 0 && !inode.isRemoved && this.#context.keys.areMissing)
       throw new SystemError("EACCES");
     await this.#freeScratchSpace(inode, call);
     // An append is stored at once, so earlier changes, such as a truncation, must be stored before it.

@@ -77,12 +77,6 @@ export class Remote {
     this.#cluster = options.cluster;
   }
 
-  /** Whether content must be encrypted, and this client gets no key for it. Empty files are still stored. */
-  get lacksKeys(): boolean {
-    const encryption = this.#cluster.buckets.encryptionOf(this.#options.bucket);
-    return encryption?.isRequired === true && encryption.obstacle !== undefined;
-  }
-
   /** `bucket/path`. The root of a bucket keeps its metadata in the file `/`, as with s3fs. */
   nameOf(path: string): string {
     return `${this.#options.bucket}/${this.#options.prefix + path || "/"}`;
@@ -297,13 +291,14 @@ export class Remote {
   async copy(
     source: FileInfo,
     to: string,
-    { ifAbsent, edits = {} }: { ifAbsent: boolean; edits?: Edits },
+    { ifAbsent, edits = {}, encryption }: Pick<NewVersion, "encryption"> & { ifAbsent: boolean; edits?: Edits },
     call: Call,
   ): Promise<FileInfo> {
     const options = {
       ifAbsent,
       attributes: edited(withMtime(source), edits),
       keepTagsOf: source.name,
+      encryption,
       onProgress: call.onProgress,
     };
     const copying = this.#mutate(call, (attemptOptions) =>

@@ -3,7 +3,7 @@
  * stops, every file has at least one of its names. A version that another machine writes in between keeps the old one.
  */
 import type { FileInfo } from "@quorumfs/client";
-import { Semaphore } from "@quorumfs/core";
+import { encryptionOfFile, hasEnvelope, Semaphore } from "@quorumfs/core";
 import { contentTypeAfterRename } from "./content-type.js";
 import { type Errno, errnoOf, ignore, SystemError } from "./errno.js";
 import type { InodeTable } from "./inode-table.js";
@@ -59,7 +59,7 @@ export class Renames {
   }
 
   async renameFile(inode: Inode, { path: to, ifAbsent }: Target, caller: Caller): Promise<void> {
-    const { remote } = this.#context;
+    const { remote, keys } = this.#context;
     const from = inode.path;
     if (inode.isDirty) await this.#files.sync(inode, caller);
     await inode.exclusive(caller, async () => {
@@ -69,7 +69,11 @@ export class Renames {
       if (!file || inode.path !== from) throw new SystemError("ENOENT");
       const isNewName = inode.kind === "file" && splitPath(from).name !== splitPath(to).name;
       const edits = isNewName ? contentTypeAfterRename(file.attributes, { from, to }) : {};
-      const copy = await this.#files.replace(to, caller, () => remote.copy(file, to, { ifAbsent, edits }, caller));
+      // A link stays plain, and only its owner can open a file with a customer's key.
+      const takesKey = inode.kind === "file" && (!hasEnvelope(file) || encryptionOfFile(file) !== undefined);
+      const options = { ifAbsent, edits, encryption: takesKey ? keys.ofVacated(to) : undefined };
+      const copy = await this.#files.replace(to, caller, () => remote.copy(file, to, options, caller));
+      keys.noteVacated(from, file);
       const { epoch } = this.#inodes;
       // The content of a temporary file lives on under its real name, and should not count twice.
       const isTemporary = isNewName && inode.isTemporary(file, { pid: caller.pid, to });

@@ -155,9 +155,13 @@ function encryptionOf({
   dataKeys,
   control,
   view,
-}: BucketsDeps): Pick<Buckets, "areEncrypted" | "encryptionOf" | "autoEncryption" | "endAutoEncryption"> {
+}: BucketsDeps): Pick<
+  Buckets,
+  "areEncrypted" | "canEncrypt" | "encryptionOf" | "autoEncryption" | "endAutoEncryption"
+> {
   return {
     areEncrypted: () => view()?.areDisksEncrypted ?? false,
+    canEncrypt: () => view() !== undefined && dataKeys.obstacle === undefined,
     encryptionOf(name) {
       if (!dataKeys.wantedIn(name)) return undefined;
       const { obstacle, mayFallBack } = dataKeys;

@@ -52,10 +52,13 @@ export async function findSource(
   const { calls, dataKeys } = context;
   const { timeoutMs, signal, fromVersionId: versionId } = options;
   const call = { timeoutMs, versionId, ...(signal && { signal }) };
+  const asked = options.encryption && { encryption: options.encryption };
   const asStored = async (found: FoundFile): Promise<CopySource> =>
-    hasEnvelope(found.file) ? found : { ...found, encrypting: await encryptingOf(context, to, options) };
+    hasEnvelope(found.file) ? found : { ...found, encrypting: asked ?? (await encryptingOf(context, to, options)) };
   const found = await calls.get(from, { ...call, ciphertext: true });
-  const wanted = await otherKeyFor(context, { source: found.file, to }, options);
+  const wanted = asked
+    ? askedKeyFor(found.file, asked)
+    : await otherKeyFor(context, { source: found.file, to }, options);
   if (!wanted) return asStored(found);
   dataKeys.requireUsable();
   // The source may have been replaced meanwhile.
@@ -64,6 +67,12 @@ export async function findSource(
   const { envelope } = await dataKeys.wrap(to, key.dataKey, { ...call, ...wanted });
   const { file } = opened;
   return { ...opened, file: { ...file, attributes: { ...file.attributes, [s3EnvelopeAttribute]: envelope } } };
+}
+
+/** @returns undefined if the source is plain, or has that key already */
+function askedKeyFor(source: FileInfo, asked: Encrypting): Encrypting | undefined {
+  const present = encryptionOfFile(source);
+  return hasEnvelope(source) && (!present || formatEncryption(present) !== asked.encryption) ? asked : undefined;
 }
 
 /** @returns undefined if the copy can keep its source's envelope, or there is none with a named key */

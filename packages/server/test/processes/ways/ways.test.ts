@@ -72,9 +72,11 @@ afterAll(async () => {
 /** The model: what a step makes of a file. A write replaces the whole file, but in a mount only its content. */
 function after(file, { way, operation, content }) {
   if (operation === "append") return { ...file, content: file.content + content };
-  if (operation === "replace") return { content };
+  if (operation === "replace") return { content, key: "main" };
   if (operation !== "write") return file;
-  return way === "mount" ? { ...file, content, encoding: undefined } : { content };
+  // A mount encrypts what it writes, and all but S3 keep a file's key.
+  if (way === "mount") return { ...file, content, encoding: undefined, key: "main" };
+  return way === "s3" ? { content } : { content, key: file.key };
 }
 
 function isOnDisk(content) {
@@ -133,7 +135,7 @@ async function openBucket(Bucket, kind, user) {
       step,
       file.tag,
       file.encoding,
-      namedKey,
+      namedKey ?? file.key,
     ]);
   }
 
@@ -201,12 +203,28 @@ testWithMount("without a bucket's default, new content keeps the key of its file
   await using bucket = await openBucket("chosen", "chosen", "limited");
   await bucket.play(isSoak ? [...changes, "replace"] : ["write", "replace"]);
 
-  // A temporary file of a program that has no encrypted one open is plain until its rename.
   const { mount, cli } = bucket.ways;
-  await cli.write("saved --encryption aws:kms:second", "old");
-  await mount.write("saved.tmp", "new");
-  await mount.rename("saved.tmp", "saved");
-  expect([await keyOf("chosen/saved"), await mount.read("saved")]).toEqual(["second", { content: "new" }]);
+  const editors = {
+    "renames a temporary file": "write saved.tmp, rename saved.tmp saved",
+    "has a swap file, and moves the old one away": "append .saved.swp, rename saved saved~, write saved, delete saved~",
+    "moves the old file away, and renames": "write .new, rename saved saved~, rename .new saved",
+    "deletes the old file": "delete saved, write saved",
+    "overwrites a plain backup": "write plain.bak, write saved",
+  };
+  await cli.write("plain.bak", "plain");
+  for (const [editor, steps] of Object.entries(editors)) {
+    await cli.write("saved --encryption aws:kms:second", "old");
+    const content = newContent(pick(sizes.slice(1)));
+    for (const [operation, path, to] of steps.split(", ").map((step) => step.split(" ")))
+      await mount[operation](path, to ?? content);
+    const saved = hashed((await mount.read("saved")).content);
+    expect([editor, await keyOf("chosen/saved"), saved, isOnDisk(content)]).toEqual([
+      editor,
+      "second",
+      hashed(content),
+      false,
+    ]);
+  }
   await cli.write("saved --encryption default", "plain");
   expect(await keyOf("chosen/saved")).toBeUndefined();
 });
