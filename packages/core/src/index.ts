@@ -77,6 +77,7 @@ export * from "./coding/schemes-in-use.js";
 export * from "./content/chunk-partition.js";
 export { isContentHash, partsEtagPrefixBytes } from "./content/content-hash.js";
 export { checksumOfBlocks, combineCrc32c } from "./content/crc-combine.js";
+export * from "./content/disk-encryption.js";
 export * from "./content/envelope.js";
 export * from "./content/manifest.js";
 export * from "./content/own-upload.js";

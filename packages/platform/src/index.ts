@@ -11,7 +11,7 @@ export {
   type CertificateFromFiles,
   type CertificateFromFilesOptions,
 } from "./adapters/certificate-from-files.js";
-export { closeDataDirectory, closeEntries, closeNewFiles } from "./adapters/closed-directory.js";
+export { closeDataDirectory, closeDirectory, closeEntries, closeNewFiles } from "./adapters/closed-directory.js";
 export { isFromOwner } from "./adapters/connection-owner.js";
 export { decodeText } from "./adapters/decode-text.js";
 export { lockDirectory, ownDirectory } from "./adapters/directory-lock.js";
@@ -60,7 +60,7 @@ export { onFirstByte, provedOf, TlsPort, type TlsPortOptions } from "./adapters/
 export { volumeSpace, type VolumeSpace, watchRoomForLogs } from "./adapters/volume-space.js";
 export { crc32, crc32c } from "./crc.js";
 export { decodeWords, encodeWord } from "./encoded-words.js";
-export { decrypt as decryptGcm, encrypt as encryptGcm, objectKeyBytes } from "./encryption/aead.js";
+export { decrypt as decryptGcm, deriveKey, encrypt as encryptGcm, objectKeyBytes } from "./encryption/aead.js";
 export {
   isOtherAttempt,
   keyedEtagOf,

@@ -45,20 +45,28 @@ type KeysFlag = { readonly keys: boolean | undefined };
 
 export async function create(
   context: Context,
-  values: Arguments<"secrets-key", "plain-secrets" | "full"> &
+  values: Arguments<"secrets-key", "plain-secrets" | "allow-plaintext" | "full"> &
     KeysFlag & { readonly buckets: readonly string[]; readonly live: boolean | undefined },
 ): Promise<void> {
   const { "secrets-key": keySource, "plain-secrets": isPlain, full } = values;
-  if ([keySource !== undefined, isPlain, values.keys === false].filter(Boolean).length > 1) {
-    throw invalidArgument("give only one of --secrets-key, --plain-secrets and --no-keys");
+  if (isPlain && (keySource !== undefined || values.keys === false)) {
+    throw invalidArgument("--plain-secrets contradicts --secrets-key and --no-keys");
   }
   const buckets = values.buckets.map((name) => checkBucketName(name.replace(/\/$/, "")));
   const hasKeys = values.keys ?? buckets.length === 0;
+  const secretsKey = await secretsKeyOf(values);
   // `"omitted"` saves the access keys without their secrets; undefined saves no keys at all.
-  const secrets = isPlain ? "plain" : ((await secretsKeyOf(values)) ?? (hasKeys ? "omitted" : undefined));
-  const result = await withRun(context, values, async (run) =>
-    createSnapshot(run, await context.cluster(), { buckets, secrets, full, live: values.live }),
-  );
+  const keptSecrets = isPlain ? "plain" : (secretsKey ?? (hasKeys ? "omitted" : undefined));
+  const secrets = values.keys === false ? undefined : keptSecrets;
+  const options = {
+    buckets,
+    secrets,
+    secretsKey,
+    allowsPlaintext: values["allow-plaintext"],
+    full,
+    live: values.live,
+  } as const;
+  const result = await withRun(context, values, async (run) => createSnapshot(run, await context.cluster(), options));
   const { id, files, bytes, copied, addedBytes, unreadable } = result;
   await context.printer.one(
     result,
@@ -120,7 +128,10 @@ export async function verify(context: Context, values: Arguments<"snapshot" | "s
 
 export async function restore(
   context: Context,
-  values: Arguments<"part" | "snapshot" | "to" | "secrets-key", "overwrite" | "dry-run" | "files" | "allow-exposure"> &
+  values: Arguments<
+    "part" | "snapshot" | "to" | "secrets-key",
+    "overwrite" | "dry-run" | "files" | "allow-exposure" | "allow-plaintext"
+  > &
     KeysFlag,
 ): Promise<void> {
   const { snapshot, to, overwrite, keys, files, "dry-run": dryRun } = values;
@@ -137,6 +148,7 @@ export async function restore(
     overwrite,
     dryRun,
     allowsExposure: values["allow-exposure"],
+    allowsPlaintext: values["allow-plaintext"],
     secretsKey: await secretsKeyOf(values),
   };
   const result = await withRun(context, values, async (run) => restoreSnapshot(run, await context.cluster(), options));
@@ -161,14 +173,15 @@ export async function restore(
 
 export async function get(
   context: Context,
-  values: Arguments<"snapshot", "overwrite"> & { readonly remote: string; readonly local: string },
+  values: Arguments<"snapshot" | "secrets-key", "overwrite"> & { readonly remote: string; readonly local: string },
 ): Promise<void> {
   const { bucket, rest: path } = splitRemote(values.remote);
   if (path === "" || path.endsWith("/")) {
     throw invalidArgument("name one file as BUCKET/PATH; `quorumfs backup restore` brings back directories");
   }
+  const options = { snapshot: values.snapshot, bucket, path, secretsKey: await secretsKeyOf(values) };
   const extract = (write: (content: AsyncIterable<Uint8Array>) => Promise<void>) =>
-    withRun(context, values, (run) => extractFile(run, { snapshot: values.snapshot, bucket, path, write }));
+    withRun(context, values, (run) => extractFile(run, { ...options, write }));
   if (values.local === "-") {
     await extract(async (content) => {
       for await (const bytes of content) await context.terminal.write(bytes);

@@ -8,6 +8,8 @@ const s3Options = {
   "s3-region": { ...text, describe: "Its region", defaultDescription: "AWS_REGION or us-east-1" },
 } as const;
 
+const secretsKey = { ...text, describe: "File with the key that the snapshot was created with" } as const;
+
 const placeHelp = "PLACE is a directory, or s3://BUCKET[/PREFIX] with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.";
 
 // Loaded on demand, so that its libraries do not slow down the start of other commands.
@@ -21,8 +23,12 @@ const create = command({
   describe: "Add a snapshot of all buckets and access keys, or of some buckets",
   details: `${placeHelp}\nOnly what has changed is copied. An interrupted run continues when you run it again.`,
   options: {
-    "secrets-key": { ...text, describe: "Keep the secrets of access keys, encrypted with the key in this file" },
-    "plain-secrets": { ...toggle, describe: "Keep them unencrypted" },
+    "secrets-key": {
+      ...text,
+      describe: "Keep the secrets of access keys, and files with AES256, encrypted with the key in this file",
+    },
+    "plain-secrets": { ...toggle, describe: "Keep the secrets unencrypted" },
+    "allow-plaintext": { ...toggle, describe: "Without --secrets-key, keep files with AES256 unencrypted" },
     keys: { type: "boolean", describe: "Include access keys", defaultDescription: "unless buckets are named" },
     full: { ...toggle, describe: "Copy every file again, to replace what is damaged in the backup" },
     live: {
@@ -82,6 +88,7 @@ const restore = command({
     to: { ...text, describe: "Restore the bucket under this name" },
     overwrite: { ...toggle, describe: "Replace files that differ, even newer ones" },
     "allow-exposure": { ...toggle, describe: "Restore files even where others can read what was hidden from them" },
+    "allow-plaintext": { ...toggle, describe: "Restore files with AES256 although the cluster cannot encrypt them" },
     "dry-run": { ...toggle, describe: "Only show what would be done; -v names each file" },
     keys: {
       type: "boolean",
@@ -89,7 +96,7 @@ const restore = command({
       defaultDescription: "only in a full restore into another cluster",
     },
     files: { ...toggle, default: true, describe: "Restore files; --no-files leaves only buckets and keys" },
-    "secrets-key": { ...text, describe: "File with the key that the secrets were encrypted with" },
+    "secrets-key": secretsKey,
     ...s3Options,
   },
   canBeSilent: true,
@@ -112,6 +119,7 @@ const get = command({
   options: {
     snapshot: { ...text, describe: "Id of the snapshot", defaultDescription: "the newest that has the bucket" },
     overwrite: { ...toggle, describe: "Replace the local file if it exists" },
+    "secrets-key": secretsKey,
     ...s3Options,
   },
   canBeSilent: true,

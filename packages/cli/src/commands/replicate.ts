@@ -27,6 +27,7 @@ export const replicate = command({
     },
     verify: { ...toggle, describe: "Read every file back from the target, and replace those that are wrong" },
     "allow-exposure": { ...toggle, describe: "Copy files although a Deny that hides them does not cover the target" },
+    "allow-plaintext": { ...toggle, describe: "Copy files with AES256 although the target cannot encrypt them" },
     "compare-every": {
       ...text,
       default: "24h",

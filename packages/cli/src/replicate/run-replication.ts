@@ -21,7 +21,10 @@ import { parseBucketPrefix, parseTarget, urlOf } from "./target-address.js";
 type Arguments = Readonly<
   Record<"source" | "target" | "compare-every" | "interval" | "metrics-host" | "metrics-port", string> &
     Record<"state-file" | "s3-endpoint" | "s3-region", string | undefined> &
-    Record<"once" | "status" | "delete" | "overwrite" | "resync" | "verify" | "allow-exposure", boolean>
+    Record<
+      "once" | "status" | "delete" | "overwrite" | "resync" | "verify" | "allow-exposure" | "allow-plaintext",
+      boolean
+    >
 >;
 
 export async function runReplication(context: Context, values: Arguments): Promise<void> {
@@ -50,6 +53,7 @@ export async function runReplication(context: Context, values: Arguments): Promi
     deletes: values.delete,
     overwrite: values.overwrite,
     allowsExposure: values["allow-exposure"],
+    allowsPlaintext: values["allow-plaintext"],
     resync: values.resync,
     readsBack: values.verify,
     passEveryMs: values["compare-every"] === "off" ? Infinity : parseInterval("compare-every", values["compare-every"]),

@@ -92,7 +92,7 @@ export class PackWriter {
 
 export interface ReadContentsOptions {
   /**
-   * Receives the bytes of an entry. The stream ends with a QuorumError `corrupt` unless they match the entry's SHA-256.
+   * Receives the stored bytes of an entry. The stream ends with a QuorumError `corrupt` unless their SHA-256 is right.
    */
   readonly act: (entry: Entry, content: AsyncIterable<Buffer>) => Promise<void>;
   /** Called for each pack that was read. @param bytes undefined if it is missing */
@@ -126,7 +126,8 @@ export async function readContents(
       run.progress.bytes += length;
       yield bytes;
     }
-    if (hash.digest("hex") !== entry.sha256) throw corruptError("its bytes in the backup are damaged");
+    if (hash.digest("hex") !== (entry.sealed ?? entry).sha256)
+      throw corruptError("its bytes in the backup are damaged");
   }
   const byFirstPack = new Map<string | undefined, Entry[]>();
   for (const entry of entries) {

@@ -3,18 +3,21 @@
  * time, and reads only the files whose etag has changed. After an interruption, the checkpoint serves as the previous
  * snapshot.
  */
+import { createHash } from "node:crypto";
 import type { BucketInfo, QuorumFs } from "@quorumfs/client";
 import {
   comparePaths,
+  countText,
   gapError,
   invalidArgument,
   ListingGaps,
   QuorumError,
+  reliesOnDisks,
   s3EnvelopeAttribute,
   Semaphore,
   isBasicPolicy,
 } from "@quorumfs/core";
-import { consuming, crc32 } from "@quorumfs/platform";
+import { ciphertextSizeOf, consuming, crc32 } from "@quorumfs/platform";
 import { inParallel } from "../in-parallel.js";
 import { unlessMissing } from "../unless-missing.js";
 import { addPermissionAdvice, saveKeys, type Secrets } from "./access-keys.js";
@@ -30,6 +33,7 @@ import {
   type Snapshot,
   envelopesFeature,
   policiesFeature,
+  sealedFeature,
   versionsFeature,
 } from "./format.js";
 import { type ListedFile, listHistories, listHistoriesAt } from "./listing.js";
@@ -37,6 +41,7 @@ import { type Lock, withLock } from "./lock.js";
 import { Moments } from "./moment.js";
 import { rethrowUnlessCorrupt, Repository, sha256, type SnapshotSummary, summaryOf } from "./repository.js";
 import { type BackupRun, countSkipped, Cursor } from "./run.js";
+import { type Bytes, ContentKey } from "./sealed-content.js";
 
 // A page ends at a path whose hash is a multiple of this, so a new file changes one page and does not shift the others.
 const pageFilesMean = 2048;
@@ -47,12 +52,17 @@ const pageCopyBytesMax = 256 * 1024 * 1024;
 const entryTextBytes = 400;
 const extentTextBytes = 100;
 const checkpointEveryMs = 5000;
+const plaintextAdvice =
+  "AES256 from the disks would be plain text in the backup; add --secrets-key FILE, or --allow-plaintext";
 
 export interface CreateOptions {
   /** The buckets to back up; if empty, all except the internal ones. */
   readonly buckets: readonly string[];
   /** How to store the secrets of access keys; if undefined, no keys are backed up. */
   readonly secrets: Secrets | undefined;
+  /** Encrypts the files whose SSE-S3 the disks provide. Without it, they are left out, unless `allowsPlaintext`. */
+  readonly secretsKey: Uint8Array | undefined;
+  readonly allowsPlaintext: boolean;
   /** Reuses nothing from earlier snapshots, so damaged objects get replaced. */
   readonly full: boolean;
   /** True: reads the buckets while they change. False: each at one moment, or fails. Default: that where possible. */
@@ -67,7 +77,7 @@ export interface CreateResult extends SnapshotSummary {
   readonly live: readonly { readonly bucket: string; readonly reason: string }[];
 }
 
-type StoredContent = Pick<Entry, "sha256" | "content">;
+type StoredContent = Pick<Entry, "sha256" | "content" | "sealed">;
 
 const noContent: StoredContent = { sha256: sha256(Buffer.alloc(0)), content: [] };
 
@@ -75,6 +85,8 @@ interface Candidate {
   readonly file: ListedFile;
   /** An earlier entry with the same content, all of whose packs exist. */
   readonly stored: StoredContent | undefined;
+  /** The packs that have it as plain text, although it is now to be encrypted. */
+  readonly exposedIn: readonly string[];
 }
 
 /**
@@ -100,7 +112,9 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
     if (options.full) for (const name of names) indexes.delete(name);
     else await addNewestIndexes(repository, names, indexes);
     const packs = options.full ? new Map<string, number>() : await repository.packs();
-    const copier = new Copier({ run, cluster, repository, lock, packs, indexes });
+    const key = options.secretsKey && new ContentKey(options.secretsKey);
+    const areDisksEncrypted = cluster.buckets.areEncrypted() && (key !== undefined || !options.allowsPlaintext);
+    const copier = new Copier({ run, cluster, repository, lock, packs, indexes, key, areDisksEncrypted });
     const moments = new Moments({ run, cluster, status, lock, live: options.live });
     await moments.deleteLeftovers();
     const buckets: SavedBucket[] = [];
@@ -134,6 +148,7 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
         ...(infos.some(({ versioning }) => versioning) ? [versionsFeature] : []),
         ...(hasPolicies ? [policiesFeature] : []),
         ...(copier.hasEnvelopes ? [envelopesFeature] : []),
+        ...(copier.hasSealed ? [sealedFeature] : []),
       ],
       startedAt,
       ...(parent && { parent: parent.id }),
@@ -190,6 +205,9 @@ interface CopierDeps {
   readonly packs: Map<string, number>;
   /** The newest known index of each bucket. */
   readonly indexes: Map<string, readonly Page[]>;
+  readonly key: ContentKey | undefined;
+  /** False also if that may be ignored. */
+  readonly areDisksEncrypted: boolean;
 }
 
 class Copier {
@@ -197,6 +215,7 @@ class Copier {
   copied = 0;
   unreadable = 0;
   hasEnvelopes = false;
+  hasSealed = false;
   readonly #deps: CopierDeps;
   readonly #memory = new Semaphore({ unitsMax: packsAtOnce * packBytesMax });
   readonly #intactPages = new Set<string>();
@@ -218,10 +237,13 @@ class Copier {
       readAs === undefined
         ? listHistories(cluster, info, options)
         : listHistoriesAt(cluster, { ...info, readAs }, options);
-    for await (const batch of this.#batches(histories, earlierPages)) {
+    let leftOut = 0;
+    for await (const batch of this.#batches(info, histories, earlierPages)) {
       lock.check();
       const copiedBefore = this.copied;
-      const entries = await this.#store(bucket, batch);
+      const entries = await this.#store(info, batch);
+      leftOut += entries.filter(({ error }) => error === plaintextAdvice).length;
+      this.hasSealed ||= entries.some(({ sealed }) => sealed);
       this.hasEnvelopes ||= entries.some(({ attributes }) => s3EnvelopeAttribute in attributes);
       if (entries.length === 0) continue;
       const page = await repository.writePage(entries, this.#intactPages);
@@ -234,15 +256,24 @@ class Copier {
     }
     indexes.set(bucket, pages);
     const gaps = found.all;
-    this.unreadable += gaps.length;
+    this.unreadable += gaps.length + leftOut;
+    if (leftOut > 0) {
+      const message = `left out ${countText(leftOut, "file")} of ${bucket}, since ${plaintextAdvice}`;
+      run.reporter.problem(new QuorumError({ code: "precondition_failed", message }));
+    }
     return { pages, ...(gaps.length > 0 && { gaps }) };
   }
 
+  #needsKey({ encryption }: BucketInfo, file: ListedFile): boolean {
+    return reliesOnDisks(file, { encryption, areDisksEncrypted: this.#deps.areDisksEncrypted });
+  }
+
   async *#batches(
+    info: BucketInfo,
     histories: AsyncIterable<History<ListedFile>>,
     earlierPages: readonly Page[],
   ): AsyncGenerator<readonly Candidate[]> {
-    const { packs } = this.#deps;
+    const { packs, key } = this.#deps;
     const cursor = new Cursor(historiesOf(this.#entriesOf(earlierPages)));
     let [batch, textBytes, copyBytes]: [Candidate[], number, number] = [[], 0, 0];
     const isIntact = ({ error, content }: Entry): boolean =>
@@ -251,8 +282,12 @@ class Copier {
       const entries = (await cursor.find(path))?.versions.filter(isIntact);
       const byEtag = new Map(entries?.map((entry) => [entry.etag, entry]));
       for (const file of versions) {
-        const stored = file.isDeleteMarker ? noContent : byEtag.get(file.etag);
-        batch.push({ file, stored });
+        const earlier = file.isDeleteMarker ? noContent : byEtag.get(file.etag);
+        const needsKey = this.#needsKey(info, file);
+        const fits = earlier?.sealed ? earlier.sealed.key === key?.fingerprint : !needsKey;
+        const stored = fits ? earlier : undefined;
+        const exposedIn = needsKey && earlier && !earlier.sealed ? earlier.content.map(({ pack }) => pack) : [];
+        batch.push({ file, stored, exposedIn });
         const extents = Math.ceil(file.size / packBytesMax);
         textBytes += entryTextBytes + path.length + JSON.stringify(file.attributes).length + extentTextBytes * extents;
         copyBytes += stored ? 0 : file.size;
@@ -275,26 +310,27 @@ class Copier {
     }
   }
 
-  async #store(bucket: string, batch: readonly Candidate[]): Promise<Entry[]> {
+  async #store(info: BucketInfo, batch: readonly Candidate[]): Promise<Entry[]> {
     const { run, packs } = this.#deps;
     const usedBytesByPack = new Map<string, number>();
     for (const { pack, length } of batch.flatMap(({ stored }) => stored?.content ?? [])) {
       usedBytesByPack.set(pack, (usedBytesByPack.get(pack) ?? 0) + length);
     }
+    for (const pack of batch.flatMap(({ exposedIn }) => exposedIn)) usedBytesByPack.delete(pack);
     // Files in a mostly unused pack are copied again, so that `prune` can delete the pack later.
     const isMostlyUsed = (pack: string): boolean => 2 * (usedBytesByPack.get(pack) ?? 0) >= (packs.get(pack) ?? 0);
     const entries = new Array<Entry | undefined>(batch.length);
     await inParallel(batch.entries(), run, async ([index, { file, stored }]) => {
       const isReused = stored?.content.every(({ pack }) => isMostlyUsed(pack));
       if (isReused) countSkipped(run, file.size);
-      entries[index] = stored && isReused ? entryOf(file, stored) : await this.#copy(bucket, file, stored);
+      entries[index] = stored && isReused ? entryOf(file, stored) : await this.#copy(info, file, stored);
     });
     await this.writer.flush();
     return entries.filter((entry) => entry !== undefined);
   }
 
   /** @returns undefined if the file was deleted meanwhile */
-  async #copy(bucket: string, listed: ListedFile, stored: StoredContent | undefined): Promise<Entry | undefined> {
+  async #copy(info: BucketInfo, listed: ListedFile, stored: StoredContent | undefined): Promise<Entry | undefined> {
     const { run, cluster } = this.#deps;
     const release = await this.#memory.acquire(Math.min(listed.size, packBytesMax));
     try {
@@ -302,10 +338,11 @@ class Copier {
       const source = await (listed.isInSnapshot ? read() : unlessMissing(read(listed.versionId)));
       if (!source) return undefined;
       const { file, content } = source;
-      const newContent = await (content
-        ? this.writer.add(file.size, [content])
-        : consuming(source.body, (body) => this.writer.add(file.size, body)));
-      run.reporter.detail(`copied ${bucket}/${file.path}`);
+      // By what was read, which may be newer than the listing.
+      const add = (body: Bytes) => this.#add(body, { size: file.size, needsKey: this.#needsKey(info, file) });
+      const newContent = await (content ? add([content]) : consuming(source.body, add));
+      if (!newContent) return failedEntry(listed, plaintextAdvice);
+      run.reporter.detail(`copied ${info.name}/${file.path}`);
       this.copied += 1;
       return entryOf(listed.isInSnapshot ? { ...listed, attributes: file.attributes } : file, newContent);
     } catch (thrown) {
@@ -314,12 +351,32 @@ class Copier {
       if (stored) return entryOf(listed, stored);
       run.reporter.problem(error);
       this.unreadable += 1;
-      return { ...entryOf(listed, { sha256: "", content: [] }), error: error.message };
+      return failedEntry(listed, error.message);
     } finally {
       run.progress.files += 1;
       release();
     }
   }
+
+  /** @returns undefined if the content needs a key, and there is none */
+  async #add(body: Bytes, { size, needsKey }: { size: number; needsKey: boolean }): Promise<StoredContent | undefined> {
+    const { run, key } = this.#deps;
+    if (!needsKey) return this.writer.add(size, body);
+    if (!key) return undefined;
+    const hash = createHash("sha256");
+    async function* hashed(): AsyncGenerator<Uint8Array> {
+      for await (const bytes of body) {
+        hash.update(bytes);
+        yield bytes;
+      }
+    }
+    const stored = await this.writer.add(ciphertextSizeOf(size), key.seal(hashed(), size, run.random));
+    return { ...stored, sha256: hash.digest("hex"), sealed: { key: key.fingerprint, sha256: stored.sha256 } };
+  }
+}
+
+function failedEntry(file: ListedFile, error: string): Entry {
+  return { ...entryOf(file, { sha256: "", content: [] }), error };
 }
 
 function entryOf(file: ListedFile, stored: StoredContent): Entry {
@@ -329,6 +386,7 @@ function entryOf(file: ListedFile, stored: StoredContent): Entry {
     ...{ path, size, etag, version, modifiedAt: modifiedAt.toISOString(), attributes },
     sha256: stored.sha256,
     content: stored.content,
+    ...(stored.sealed && { sealed: stored.sealed }),
     ...(versionId !== undefined && { versionId }),
     ...(isDeleteMarker && { deleteMarker: true }),
     ...(retention && { retention }),

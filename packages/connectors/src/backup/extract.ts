@@ -4,12 +4,14 @@ import { readContents } from "./content.js";
 import { corruptError, Repository } from "./repository.js";
 import { chooseSnapshot } from "./restore.js";
 import type { BackupRun } from "./run.js";
+import { ContentKey, keyRefusal, openedContent } from "./sealed-content.js";
 
 interface ExtractOptions {
   /** The id of the snapshot. Default: the newest that has the bucket. */
   readonly snapshot: string | undefined;
   readonly bucket: string;
   readonly path: string;
+  readonly secretsKey: Uint8Array | undefined;
   /** Gets the version that was current. The stream ends with a QuorumError `corrupt` if its bytes are damaged. */
   readonly write: (content: AsyncIterable<Uint8Array>) => Promise<void>;
 }
@@ -37,7 +39,10 @@ export async function extractFile(
     const message = `${name} is encrypted, and no backup has its key; use \`quorumfs backup restore\``;
     throw new QuorumError({ code: "precondition_failed", message });
   }
+  const key = options.secretsKey && new ContentKey(options.secretsKey);
+  const refusal = keyRefusal(entry, key);
+  if (refusal) throw new QuorumError({ code: "precondition_failed", message: `${name}: ${refusal.message}` });
   run.progress.totalBytes = entry.size;
-  await readContents(run, [entry], { act: (_entry, content) => write(content) });
+  await readContents(run, [entry], { act: (_entry, content) => write(openedContent(entry, content, key)) });
   return { snapshot: id, name, size: entry.size };
 }

@@ -29,6 +29,9 @@ export interface Extent {
 /** Listed in a snapshot's `requires` if it has ciphertext, which an earlier release would restore as content. */
 export const envelopesFeature = "encrypted objects";
 
+/** Listed in a snapshot's `requires` if an entry is `sealed`. */
+export const sealedFeature = "encrypted content";
+
 /** Listed in a snapshot's `requires` if its pages can have several entries for one path. */
 export const versionsFeature = "versions";
 
@@ -46,7 +49,9 @@ export interface Entry {
   readonly attributes: Readonly<Record<string, string>>;
   readonly sha256: string;
   readonly content: readonly Extent[];
-  /** Why the file could not be read from the cluster. The entry then has no content. */
+  /** Set if `content` is encrypted under the backup's key: that key's fingerprint, and the ciphertext's SHA-256. */
+  readonly sealed?: { readonly key: string; readonly sha256: string };
+  /** Why the file could not be read from the cluster, or was left out. The entry then has no content. */
   readonly error?: string;
   /** Set only in a versioned bucket. */
   readonly versionId?: string;

@@ -11,6 +11,7 @@ import {
   totalOf,
   envelopesFeature,
   policiesFeature,
+  sealedFeature,
   versionsFeature,
 } from "./format.js";
 import type { Place } from "./place.js";
@@ -108,7 +109,7 @@ export class Repository {
   async readSnapshot({ id, name }: SnapshotName): Promise<Snapshot> {
     const snapshot = JSON.parse((await this.#read(name, id)).toString()) as Snapshot;
     const unknownFeatures = snapshot.requires.filter(
-      (feature) => ![versionsFeature, policiesFeature, envelopesFeature].includes(feature),
+      (feature) => ![versionsFeature, policiesFeature, envelopesFeature, sealedFeature].includes(feature),
     );
     if (unknownFeatures.length === 0) return snapshot;
     throw invalidArgument(`snapshot ${id} has ${unknownFeatures.join(", ")}; use a newer quorumfs`);

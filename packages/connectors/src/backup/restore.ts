@@ -36,6 +36,7 @@ import {
   type WrittenStatement,
   writtenStatements,
 } from "@quorumfs/core";
+import { sseRefusal } from "../sse-refusal.js";
 import { unlessMissing, unlessDenied } from "../unless-missing.js";
 import { addPermissionAdvice, openKeys } from "./access-keys.js";
 import { readContents } from "./content.js";
@@ -56,6 +57,7 @@ import {
 } from "./restore-versions.js";
 import { RestoredKeys } from "./restore-keys.js";
 import { type BackupRun, countSkipped, Cursor } from "./run.js";
+import { ContentKey, keyRefusal, openedContent } from "./sealed-content.js";
 
 export interface RestoreOptions {
   /** The id of the snapshot. Default: the newest that has the bucket. */
@@ -73,6 +75,8 @@ export interface RestoreOptions {
   readonly overwrite: boolean;
   /** Restores files even where others can read what was hidden from them, and closes no bucket. */
   readonly allowsExposure: boolean;
+  /** Restores files that are encrypted in the backup even if the cluster cannot encrypt them. */
+  readonly allowsPlaintext: boolean;
   readonly dryRun: boolean;
 }
 
@@ -266,9 +270,11 @@ class BucketRestorer {
   readonly #unreadable = new WeakSet<Entry>();
   /** Whether the path to restore has turned out to be a saved file. */
   #hasNamedFile = false;
+  readonly #key: ContentKey | undefined;
 
   constructor(deps: RestorerDeps) {
     this.#deps = deps;
+    this.#key = deps.options.secretsKey && new ContentKey(deps.options.secretsKey);
   }
 
   /**
@@ -536,6 +542,17 @@ class BucketRestorer {
   ): FileWrites {
     const { run, options, bucket } = this.#deps;
     const { existing } = history;
+    // The whole history waits, since a version that is left out could not be inserted later.
+    const [sealed] = history.saved.flatMap((entry, index) => {
+      const isWanted = target.versioning === "enabled" || index === history.saved.length - 1;
+      const refusal = isWanted && this.#sealedRefusal(entry);
+      return refusal && !existing.some((file) => isSame(entry, file)) ? { entry, refusal } : [];
+    });
+    if (sealed) {
+      this.#reportFailure(sealed.entry, sealed.refusal);
+      for (const { size } of history.saved) countSkipped(run, size);
+      return { entries: [], version: undefined, originOf: undefined };
+    }
     // An earlier run has left the refused versions out, so they must not take part in the comparison.
     const saved = history.saved.filter((entry, index) => {
       const isOlder = target.versioning === "enabled" && index < history.saved.length - 1;
@@ -576,7 +593,7 @@ class BucketRestorer {
         ...cacheOption,
         act: async (entry, content) => {
           const file = filesByEntry.get(entry);
-          if (file) await this.#write(entry, content, { file, target });
+          if (file) await this.#write(entry, openedContent(entry, content, this.#key), { file, target });
         },
       });
       remainingFiles = remainingFiles.filter(({ entries }) => entries.length > round + 1);
@@ -586,17 +603,25 @@ class BucketRestorer {
   /** Decides whether to write an entry. If not, counts it in the result. */
   #shouldWrite(entry: Entry, existing: ListedFile | undefined): boolean {
     const { options, result } = this.#deps;
+    const sealedRefusal = this.#sealedRefusal(entry);
     if (existing && isSame(entry, existing)) result.unchanged += this.#unreadable.has(entry) ? 0 : 1;
     else if (entry.error !== undefined)
       this.#reportFailure(entry, corruptError(`it was unreadable during the backup: ${entry.error}`));
     else if (existing && !options.overwrite)
       this.#reportFailure(entry, conflict("the cluster has another version; --overwrite replaces it"));
     else if (this.#isRefused(entry)) this.#reportFailure(entry, plaintextError(this.#deps.bucket));
+    else if (sealedRefusal) this.#reportFailure(entry, sealedRefusal);
     else if (options.dryRun) {
       this.#deps.namedKeys.expect(entry);
       this.#countRestored(entry, "would restore");
     } else return true;
     return false;
+  }
+
+  #sealedRefusal(entry: Entry): QuorumError | undefined {
+    const { cluster, bucket, options } = this.#deps;
+    if (!entry.sealed) return undefined;
+    return keyRefusal(entry, this.#key) ?? (options.allowsPlaintext ? undefined : sseRefusal(cluster, bucket));
   }
 
   #isRefused(entry: Entry): boolean {
@@ -605,7 +630,7 @@ class BucketRestorer {
 
   async #write(
     entry: Entry,
-    content: AsyncIterable<Buffer>,
+    content: AsyncIterable<Uint8Array>,
     { file, target }: { readonly file: FileWrites; readonly target: Target },
   ): Promise<void> {
     const { version } = file;

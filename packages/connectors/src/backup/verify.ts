@@ -1,10 +1,11 @@
 /** Reads and checks everything that snapshots need. Data that several snapshots share is read once, unless damaged. */
-import { countText, gapText, QuorumError } from "@quorumfs/core";
+import { countText, gapText, invalidArgument, QuorumError } from "@quorumfs/core";
 import { openKeys } from "./access-keys.js";
 import { readContents } from "./content.js";
 import type { Page } from "./format.js";
 import { rethrowUnlessCorrupt, packName, Repository, sha256 } from "./repository.js";
 import { type BackupRun, countSkipped } from "./run.js";
+import { ContentKey, keyRefusal } from "./sealed-content.js";
 
 export interface Damage {
   readonly snapshot: string;
@@ -18,7 +19,7 @@ export interface Damage {
 export interface VerifyOptions {
   /** Default: all. */
   readonly snapshot: string | undefined;
-  /** If given, it must decrypt the access keys of the newest snapshot that has encrypted ones. */
+  /** If given, it must be the key of the newest snapshot that has encrypted access keys or content. */
   readonly secretsKey: Uint8Array | undefined;
   readonly onDamage: (damage: Damage) => Promise<void>;
 }
@@ -48,6 +49,12 @@ export async function verifySnapshots(run: BackupRun, options: VerifyOptions): P
       damagedFiles += page.files;
       countSkipped(run, page.bytes, page.files);
       return [{ name: `${bucket}/${page.first}`, lastName: `${bucket}/${page.last}`, message: entries.message }];
+    }
+    const sealed = entries.find((entry) => entry.sealed);
+    if (secretsKey && sealed) {
+      if (keyRefusal(sealed, new ContentKey(secretsKey)))
+        throw invalidArgument("--secrets-key is not the key that the snapshot was created with");
+      secretsKey = undefined;
     }
     const unchecked = entries.filter(({ content, size }) => {
       const isChecked = content.every(({ pack }) => intactIds.has(pack));

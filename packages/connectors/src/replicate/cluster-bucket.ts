@@ -1,5 +1,5 @@
 import type { FileInfo, OperationOptions, QuorumFs, ReadResult } from "@quorumfs/client";
-import { noop, type ListingGap } from "@quorumfs/core";
+import { noop, type ListingGap, reliesOnDisks } from "@quorumfs/core";
 import { unlessMissing } from "../unless-missing.js";
 
 export interface BucketPrefix {
@@ -46,6 +46,13 @@ export class ClusterBucket {
 
   async stat(path: string): Promise<FileInfo | undefined> {
     return (await unlessMissing(this.client.stat(this.nameOf(path), this.call)))?.file;
+  }
+
+  /** Whether the file has SSE-S3 here, and yet is read as plain text. */
+  reliesOnDisks(file: Parameters<typeof reliesOnDisks>[0]): boolean {
+    const { buckets } = this.client;
+    const { encryption } = buckets.known().find(({ name }) => name === this.place.bucket) ?? {};
+    return reliesOnDisks(file, { encryption, areDisksEncrypted: buckets.areEncrypted() });
   }
 
   /** An encrypted file is read as it is stored. */

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { chunkBytesMax, isContentHash, QuorumError, type Random } from "@quorumfs/core";
+import { sseRefusal } from "../sse-refusal.js";
 import type { ClusterBucket } from "./cluster-bucket.js";
 import type { Target, TargetFile } from "./target.js";
 
@@ -16,7 +17,9 @@ export async function clusterTarget(bucket: ClusterBucket, random: Random): Prom
     read: async (path) => (await bucket.read(path)).body,
     // Nothing to report, because isCopyOf already compares all attributes.
     alteredAttributes: async () => [],
-    async put(task, { file, body }, replacing) {
+    async put(task, { file, body, needsEncryption }, replacing) {
+      const refusal = needsEncryption && sseRefusal(client, bucket.place.bucket);
+      if (refusal) throw refusal;
       // For a file of several chunks, the task keeps the put's request id, so that a later attempt can resume it.
       const resume = task.upload !== undefined;
       if (file.size > chunkBytesMax)

@@ -15,6 +15,8 @@ export interface Sides {
   readonly deletes: boolean;
   /** Read each copy back instead of trusting the target's metadata. */
   readonly readsBack: boolean;
+  /** The target need not encrypt what the source's disks do. */
+  readonly allowsPlaintext: boolean;
 }
 
 /** What the replicator knows beside a task's proof. */
@@ -115,7 +117,8 @@ async function transfer(sides: CheckedSides, task: Task, replacing: TargetFile |
     // If this copy turns out wrong, the next attempt may replace it.
     task.proof ??= "written";
     if (task.upload?.version !== file.version) await abandonUpload(target, task);
-    await target.put(task, sourceRead, replacing);
+    const needsEncryption = !sides.allowsPlaintext && source.reliesOnDisks(file);
+    await target.put(task, { ...sourceRead, needsEncryption }, replacing);
   });
   const copy = await target.stat(task.path);
   if (copy) sides.downtimes.noteOwn(copy);

@@ -25,7 +25,7 @@ const denialsEveryMs = 5000;
 
 export interface ReplicationOptions extends Pick<
   ReplicatorOptions & Sides,
-  "once" | "deletes" | "readsBack" | "passEveryMs" | "parallel" | "clock" | "reporter"
+  "once" | "deletes" | "readsBack" | "allowsPlaintext" | "passEveryMs" | "parallel" | "clock" | "reporter"
 > {
   /** The caller closes this connection. */
   readonly from: BucketPrefix & { connect(): Promise<QuorumFs> };

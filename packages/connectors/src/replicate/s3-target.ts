@@ -14,6 +14,7 @@ import type { Target } from "./target.js";
 const bufferedBytesMax = 64 * 1024 * 1024;
 // Files up to this size do not wait behind large files; --parallel limits their number.
 const smallBytesMax = 1024 * 1024;
+const encryptionHeader = "x-amz-server-side-encryption";
 const emptyMetadata = { etag: "", version: 0, attributes: {} };
 
 /** Uses only the basic operations that all S3 stores have. A file's `etag` is the fingerprint of its source. */
@@ -75,8 +76,15 @@ export function s3Target(
       ) {
         throw invalidArgument("the file is itself a copy; the target seems to be inside the source");
       }
+      // Some stores ignore the header.
+      if (source.needsEncryption && !(await keepsHeader(encryptionHeader, "AES256"))) {
+        throw invalidArgument(
+          "the file has AES256, which the store does not offer; turn that on, or add --allow-plaintext",
+        );
+      }
       await names.check(task.path);
-      const { headers, dropped } = await headersOf(task.path, file, keepsHeader);
+      const { headers: ofFile, dropped } = await headersOf(task.path, file, keepsHeader);
+      const headers = { ...ofFile, ...(source.needsEncryption && { [encryptionHeader]: "AES256" }) };
       const onAccepted = (refused: readonly string[]): void => {
         const lostAttributes = [...dropped, ...refused];
         if (lostAttributes.length > 0)

@@ -33,6 +33,11 @@ export interface Task {
   readonly isListed?: boolean;
 }
 
+export interface SourceFile extends ReadResult {
+  /** It has SSE-S3 at the source, and arrives as plain text. The target must encrypt it, or refuse. */
+  readonly needsEncryption?: boolean;
+}
+
 export type TargetFile = Pick<FileInfo, "size" | "etag" | "version" | "attributes"> &
   Partial<Pick<FileInfo, "modifiedAt">>;
 
@@ -60,7 +65,7 @@ export interface Target {
    */
   alteredAttributes(path: string, source: TargetFile): Promise<readonly string[]>;
   /** Stores the whole file, verified, or nothing. */
-  put(task: Task, source: ReadResult, replacing: TargetFile | undefined): Promise<void>;
+  put(task: Task, source: SourceFile, replacing: TargetFile | undefined): Promise<void>;
   delete(path: string, file: TargetFile): Promise<void>;
   /** Frees what an open upload has stored. */
   abandon(path: string, upload: OpenUpload): Promise<void>;

@@ -23,6 +23,7 @@ import {
   type SiteLink,
   type SourceSnapshots,
 } from "@quorumfs/core";
+import type { Copy } from "../history/version.js";
 import { type Checkpoint, completeUntilMs, requireSameSource } from "../replicate/checkpoint.js";
 import { ClusterBucket } from "../replicate/cluster-bucket.js";
 import { Replicator } from "../replicate/replicator.js";
@@ -193,12 +194,17 @@ export class BucketCopy {
     return { there, first, bucket, cursor, confirmSince, copySettings };
   }
 
-  #sidesOf({ there, first }: Source, siteTurn: number): Sides {
+  #sidesOf({ there, first, bucket }: Source, siteTurn: number): Sides {
     const { here, keys, link, random } = this.#options;
     const side = { name: first.name, random, state: first.versioning ? "versioned" : "unversioned" } as const;
     const writing = { ...this.#call, siteTurn };
+    const beforeRead = (file: Copy): void => {
+      if (here.buckets.areEncrypted() || !bucket.reliesOnDisks(file)) return;
+      const message = `${file.key} has AES256 from the source's disks; start the copy's DataNodes with --encrypt-with too`;
+      throw new QuorumError({ code: "permission_denied", message });
+    };
     return {
-      source: new SiteBucket({ ...side, cluster: there, call: this.#call }),
+      source: new SiteBucket({ ...side, cluster: there, call: this.#call, beforeRead }),
       target: new SiteBucket({ ...side, cluster: here, call: writing }, keys.record),
       own: link.snapshots(first.name, siteTurn),
     };

@@ -20,7 +20,7 @@ import {
 import { consuming } from "@quorumfs/platform";
 import { dateOf } from "../backup/adapters/host.js";
 import { History, historyOf } from "../history/history.js";
-import { ClusterVersions, type Expected } from "../history/cluster-versions.js";
+import { ClusterVersions, type Expected, type VersionsOptions } from "../history/cluster-versions.js";
 import type { Copy } from "../history/version.js";
 import { ensureBucket } from "../stored-json.js";
 import { unlessMissing } from "../unless-missing.js";
@@ -45,11 +45,16 @@ export interface Addition {
   readonly keepsNumber: boolean;
 }
 
-export class SiteBucket extends ClusterVersions {
+interface SiteBucketOptions extends VersionsOptions {
+  /** For the source: throws if the content must not leave it. */
+  readonly beforeRead?: (file: Copy) => void;
+}
+
+export class SiteBucket extends ClusterVersions<SiteBucketOptions> {
   readonly #keys: KeyRecord | undefined;
 
   /** @param keys for the side that is written to */
-  constructor(options: ConstructorParameters<typeof ClusterVersions>[0], keys?: KeyRecord) {
+  constructor(options: SiteBucketOptions, keys?: KeyRecord) {
     super(options);
     this.#keys = keys;
   }
@@ -119,8 +124,10 @@ export class SiteBucket extends ClusterVersions {
     return found?.file.modifiedAt.getTime() === modifiedMs;
   }
 
-  read({ key, sequence }: Copy, snapshot?: string): Promise<ReadResult> {
-    const { cluster, name, call } = this.options;
+  async read(file: Copy, snapshot?: string): Promise<ReadResult> {
+    const { cluster, name, call, beforeRead } = this.options;
+    const { key, sequence } = file;
+    beforeRead?.(file);
     return cluster.read(`${snapshot ? snapshotBucketName({ bucket: name, snapshot }) : name}/${key}`, {
       ...call,
       ciphertext: true,

@@ -40,6 +40,11 @@ export function closeDataDirectory(directory: string): void {
   if (isShared || !close(directory)) closeEntries(directory, (name) => dataName.test(name));
 }
 
+/** Closes a directory in which everything is ours, or else its entries. */
+export function closeDirectory(directory: string): void {
+  if (!close(directory)) closeEntries(directory, () => true);
+}
+
 /** Closes those of this user's entries in a directory that `isOurs` names. */
 export function closeEntries(directory: string, isOurs: (name: string) => boolean): void {
   for (const name of readdirSync(directory).filter(isOurs)) {

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { mkdir, open, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
-import { isMissing, isNodeError, localError } from "@quorumfs/platform";
+import { closeDirectory, isMissing, isNodeError, localError } from "@quorumfs/platform";
 import type { Place } from "../place.js";
 
 /** A backup in a local directory, which only its owner can read. */
@@ -13,10 +13,15 @@ export function directoryPlace(directory: string): Place {
   const throwUnlessMissing = (verb: string, name: string) => (error: unknown) =>
     isMissing(error) ? undefined : throwLocalError(verb, name)(error);
 
+  let isClosed = false;
+
   async function write(name: string, bytes: Buffer): Promise<void> {
     const [draft, path] = [join(root, "tmp", randomBytes(16).toString("hex")), join(root, name)];
     await makeDirectory(dirname(draft));
     await makeDirectory(dirname(path));
+    // Not earlier: only a write shows that the directory is a backup's.
+    if (!isClosed) closeDirectory(root);
+    isClosed = true;
     try {
       await writeFile(draft, bytes, { mode: 0o600, flush: true });
       await rename(draft, path);
