@@ -148,7 +148,12 @@ test("a backup with secrets brings back policies, groups, service accounts and r
     ].map((step) => `deleted ${step}`),
   );
   expect(await run(`backup restore ${place} --keys`)).toMatch(/^restored policy own-folder\nrestored group staff\n/);
-  expect(await state()).toEqual(before);
+  const after = await state();
+  // The role's sessions derive from its pair, and some of them may have been revoked.
+  const [[pair], [newPair]] = [before, after].map(([, , keys]) => keys.find(({ trust }) => trust).pairs);
+  expect(newPair.secretKey).not.toBe(pair.secretKey);
+  Object.assign(newPair, { accessKey: pair.accessKey, secretKey: pair.secretKey });
+  expect(after).toEqual(before);
 });
 
 test("--prune takes from a key what the file does not give it, and spares those who operate through a group", async () => {

@@ -108,7 +108,8 @@ async function restoreKeys(
     const isOfOldMachine = isOfClusterSecret(key) || (isOperator && key.name === "root" && sameNameKey !== undefined);
     // Service accounts work only while their parent does.
     const needsNewSecret = isOfOldMachine && keys.some((one) => one.parent === key.name);
-    const pairs = key.pairs.map((pair) => (needsNewSecret ? { ...pair, ...newKeyPair(random) } : pair));
+    // Only a role's sessions derive from its pairs, and no backup says which of those were revoked.
+    const pairs = key.pairs.map((pair) => (needsNewSecret || key.trust ? { ...pair, ...newKeyPair(random) } : pair));
     const exposure = isOfOldMachine && !needsNewSecret ? "whoever has the old machine knows its secret" : undefined;
     const doubt = key.enabled ? (exposure ?? doubtAbout(key, { name, different, snapshot })) : undefined;
     const enabled = key.enabled && doubt === undefined;
