@@ -48,7 +48,7 @@ import { testIf } from "@quorumfs/test-support/needs";
 import { isSoak } from "@quorumfs/test-support/suite";
 import aws4 from "aws4";
 import { covers } from "../support/losses.js";
-import { accidents, ownPagesIn, pageBytes } from "../support/store-damage.js";
+import { accidents, meetDamage, ownPagesIn, pageBytes } from "../support/store-damage.js";
 
 const timeoutMs = 300_000;
 const sectorBytes = 512;
@@ -536,17 +536,34 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
       timeoutMs,
     );
 
+    function spoilLeafOfLargeStore() {
+      restore();
+      const victim = stored.find(({ name }) => name === "plain/object-135");
+      const [page] = ownPagesIn(inVolume("datanode"), isEncrypted ? bytesOf("key", 32) : undefined)(victim.content);
+      writeFileSync(tablesPath(), readFileSync(tablesPath()).fill(0, page * pageBytes, (page + 1) * pageBytes));
+      // Too large to be checked at the start.
+      truncateSync(tablesPath(), 33 * 2 ** 20);
+      return { victim, page };
+    }
+
+    test(
+      "gives every object after a mend that salvage finds just before it, also in the journal",
+      async () => {
+        const { victim, page } = spoilLeafOfLargeStore();
+        await meetDamage(inVolume("datanode"), isEncrypted ? bytesOf("key", 32) : undefined);
+        const { lost, saved } = await outcomeOf(`page ${page}`);
+        expect(lost).toContain(victim);
+        // In the soak suite, a start has made the journal useless.
+        if (!isSoak) expect(saved.filter((one) => lost.includes(one))).not.toEqual([]);
+      },
+      timeoutMs,
+    );
+
     test(
       "mends a bad leaf of a large store without a rebuild, and reports its records",
       async () => {
-        restore();
-        const [victim, other] = ["plain/object-135", "plain/object-9"].map((name) =>
-          stored.find((one) => one.name === name),
-        );
-        const [page] = ownPagesIn(inVolume("datanode"), isEncrypted ? bytesOf("key", 32) : undefined)(victim.content);
-        writeFileSync(tablesPath(), readFileSync(tablesPath()).fill(0, page * pageBytes, (page + 1) * pageBytes));
-        // Too large to be checked at the start.
-        truncateSync(tablesPath(), 33 * 2 ** 20);
+        const { victim, page } = spoilLeafOfLargeStore();
+        const other = stored.find(({ name }) => name === "plain/object-9");
         // The run that meets the damage first writes over a part of the journal. Which part is a matter of timing.
         const saved = await withoutJournal(() => salvagedOf(stored, flags()));
         {

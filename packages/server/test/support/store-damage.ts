@@ -1,7 +1,8 @@
 /** Larger damage to a DataNode's `data.mdb`, and which objects it hits. */
 import { createHash } from "node:crypto";
 import { join } from "node:path";
-import { readDamagedStore, readDataKeys, type SalvagedRow } from "@quorumfs/storage";
+import { expect } from "@jest/globals";
+import { openLmdbDisk, readDamagedStore, readDataKeys, type SalvagedRow } from "@quorumfs/storage";
 
 export const pageBytes = 4096;
 const pageHeaderBytes = 24;
@@ -62,4 +63,12 @@ export function ownPagesIn(dataDirectory: string, key: Buffer | undefined): (con
     byHash.set(hash, [name, record, contents.get(record.key.toString("hex"))].flatMap(pagesOf));
   }
   return (content) => byHash.get(createHash("sha256").update(content).digest("hex"));
+}
+
+/** Reads the records of a stopped DataNode until it meets damage, so that its next start begins with the mend. */
+export async function meetDamage(dataDirectory: string, key: Buffer | undefined): Promise<void> {
+  const keys = key && readDataKeys(dataDirectory, key);
+  const disk = openLmdbDisk({ directory: join(dataDirectory, "records"), keys });
+  expect(() => [...disk.table("records").range({ start: Buffer.of(0) })]).toThrow("damaged");
+  await disk.close();
 }
