@@ -4050,11 +4050,13 @@ interface Recovery {
    *
    * @param options.dropUnproven gives up the versions that are reported with `isUnproven`. By default they come back,
    * with their attributes and locks
-   * @throws QuorumError `precondition_failed`: one of them is `unreadable`, and `dropUnproven` is not set
+   * @param options.onOlderVersion gets each file that is reported with `hasOlderVersion`, before it comes back
+   * @throws QuorumError `precondition_failed`: an unproven file is `unreadable`, and `dropUnproven` is not set
    */
   finish(
     options?: OperationOptions & {
       readonly dropUnproven?: boolean;
+      readonly onOlderVersion?: (file: FileLoss) => void | Promise<void>;
     },
   ): Promise<void>;
   /**
@@ -4110,6 +4112,8 @@ interface FileLoss {
    * `possibly_old`. On one of several replicas, it is `unreadable`.
    */
   readonly isUnproven?: boolean;
+  /** {@link Recovery.finish} makes an older version current, although the file may have been deleted. */
+  readonly hasOlderVersion?: boolean;
   /**
    * Set if the names are lost too: any file from `name` to `to`, both inclusive, may be `missing`. Without `to`, the
    * range goes on to the end of the bucket.

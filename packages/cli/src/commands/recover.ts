@@ -91,7 +91,7 @@ const finish = command({
   describe: "Accept the losses, and end the recovery",
   details:
     "Save the report first: from now on it lists only unreadable files. The remains of lost files are deleted.\n" +
-    "A lost file that has older versions gets the newest of them. The files that the report calls unproven come back\n" +
+    "A lost file that has older versions gets the newest of them, and is named. The files that the report calls unproven come back\n" +
     "with their attributes and locks, although they may have been replaced or deleted.",
   options: {
     "drop-unproven": { type: "boolean", default: false, describe: "Give up the unproven files too" },
@@ -109,8 +109,12 @@ const finish = command({
     const unprovenText = hasLostRecords ? `${dropUnproven ? "delete" : "bring back"} any unproven ones, ` : "";
     if (!values.yes)
       await confirm(context, `Forget which files may be old, ${unprovenText}and delete the remains of lost files?`);
-    await recovery.finish({ ...options, dropUnproven });
-    await context.printer.one({ finished: true }, "The recovery is finished.");
+    const rows = context.printer.rows<FileLoss>({
+      line: ({ name }) => `${printable(name)} comes back with an older version; it may have been deleted`,
+      under: "files",
+    });
+    await recovery.finish({ ...options, dropUnproven, onOlderVersion: (file) => rows.add(file) });
+    await rows.end({ value: { finished: true }, text: "The recovery is finished." });
   },
 });
 
@@ -220,11 +224,13 @@ function nodesText({ lostNodes }: RecoveryRisk): string {
   return `DataNode${lostNodes.length === 1 ? "" : "s"} ${lostNodes.join(", ")}`;
 }
 
-function lossText({ kind, name, versionId, size, modifiedAt, lostBytes, range, isUnproven }: FileLoss): string {
+function lossText(loss: FileLoss): string {
+  const { kind, name, versionId, size, modifiedAt, lostBytes, range, isUnproven, hasOlderVersion } = loss;
   const end = range?.to === undefined ? "the end of the bucket" : printable(range.to);
   const subject = range ? `any file from ${printable(name)} to ${end}` : printable(name);
   const facts = [
     ...(isUnproven ? ["unproven"] : []),
+    ...(hasOlderVersion ? ["has an older version, which recover finish brings back"] : []),
     ...(versionId === undefined ? [] : [`version ${versionId}`]),
     ...(lostBytes === undefined ? [] : [`${formatBytes(lostBytes)} of ${formatBytes(size ?? 0)} lost`]),
     ...(modifiedAt === undefined ? [] : [`written ${timeText(modifiedAt)}`]),

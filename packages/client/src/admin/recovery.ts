@@ -121,18 +121,20 @@ export class ClusterRecovery implements Recovery {
     yield* otherLosses.values();
   }
 
-  async finish({ dropUnproven, ...options }: Parameters<Recovery["finish"]>[0] = {}): Promise<void> {
+  async finish({ dropUnproven, onOlderVersion, ...options }: Parameters<Recovery["finish"]>[0] = {}): Promise<void> {
     const cluster = await this.#fetchCluster(options);
     await this.#reinstateVersions(cluster, options);
     const damaged = cluster.nodes.filter(({ load }) => load?.damage?.lost);
     if (damaged.length > 0 && !dropUnproven) await this.#requireUnprovenCanReturn(cluster, options);
     for (const { id } of damaged) {
       const call = toCallOptions({ ...options, timeoutMs: scanTimeoutMs });
-      await required(this.#nodes().get(id), "DataNode").channel.unary(
-        RecoveryServiceService.acceptLostRecords,
-        { dropUnproven },
-        call,
-      );
+      const { channel } = required(this.#nodes().get(id), "DataNode");
+      if (onOlderVersion) {
+        const request = { layout: cluster.layout?.number ?? 0, onlyWithOlderVersion: true };
+        for await (const { files } of channel.serverStream(RecoveryServiceService.listLostVersions, request, call))
+          for (const file of files) if (file.hasOlderVersion) await onOlderVersion(toFileLoss(file));
+      }
+      await channel.unary(RecoveryServiceService.acceptLostRecords, { dropUnproven }, call);
     }
     await this.#control.command(
       RecoveryServiceService.finishRecovery,

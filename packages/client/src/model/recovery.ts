@@ -50,9 +50,15 @@ export interface Recovery {
    *
    * @param options.dropUnproven gives up the versions that are reported with `isUnproven`. By default they come back,
    * with their attributes and locks
-   * @throws QuorumError `precondition_failed`: one of them is `unreadable`, and `dropUnproven` is not set
+   * @param options.onOlderVersion gets each file that is reported with `hasOlderVersion`, before it comes back
+   * @throws QuorumError `precondition_failed`: an unproven file is `unreadable`, and `dropUnproven` is not set
    */
-  finish(options?: OperationOptions & { readonly dropUnproven?: boolean }): Promise<void>;
+  finish(
+    options?: OperationOptions & {
+      readonly dropUnproven?: boolean;
+      readonly onOlderVersion?: (file: FileLoss) => void | Promise<void>;
+    },
+  ): Promise<void>;
   /**
    * For `quorumfs kms rewrap`: has every DataNode obey the present record of named keys, and decide the writes that a
    * failure has left undecided. A listing then finds all objects under the versions that the record has fenced.
@@ -106,6 +112,8 @@ export interface FileLoss {
    * `possibly_old`. On one of several replicas, it is `unreadable`.
    */
   readonly isUnproven?: boolean;
+  /** {@link Recovery.finish} makes an older version current, although the file may have been deleted. */
+  readonly hasOlderVersion?: boolean;
   /**
    * Set if the names are lost too: any file from `name` to `to`, both inclusive, may be `missing`. Without `to`, the
    * range goes on to the end of the bucket.
@@ -123,7 +131,7 @@ const kinds: Readonly<Record<LossKind, FileLoss["kind"]>> = {
 };
 
 export function toFileLoss(message: FileLossMessage): FileLoss {
-  const { bucket, path, versionId, size, modifiedAtMs, lostBytes, range, isUnproven } = message;
+  const { bucket, path, versionId, size, modifiedAtMs, lostBytes, range, isUnproven, hasOlderVersion } = message;
   const kind = kinds[message.kind];
   return {
     kind,
@@ -132,6 +140,7 @@ export function toFileLoss(message: FileLossMessage): FileLoss {
     ...(kind !== "missing" && { size, modifiedAt: wallDate(modifiedAtMs) }),
     ...(kind === "unreadable" && { lostBytes }),
     ...(isUnproven && { isUnproven }),
+    ...(hasOlderVersion && { hasOlderVersion }),
     ...(range && { range: range.to === undefined ? {} : { to: `${bucket}/${range.to}` } }),
   };
 }

@@ -32,9 +32,9 @@ import type { LocalReplica } from "../vote/replica/local-replica.js";
 import type { DataIntegrity } from "../maintain/scrub/data-integrity.js";
 import { recordWalk } from "../maintain/scrub/walks.js";
 import type { SpareRecords } from "./spare/spare-records.js";
-import { forgetUnproven, keysOfUnproven, unprovenIn } from "./unproven-records.js";
+import { forgetUnproven, keysOfUnproven, replacedUnproven, unprovenIn, unprovenTable } from "./unproven-records.js";
 import { chunksByFile } from "../maintain/recovery/loss-report.js";
-import { type ReinstateOptions, reinstateVersions } from "../maintain/recovery/reinstate.js";
+import { pathsWithOlderVersion, type ReinstateOptions, reinstateVersions } from "../maintain/recovery/reinstate.js";
 import { withRetries } from "../maintain/recovery/retries.js";
 
 export interface LostRecordsOptions extends ReinstateOptions {
@@ -76,6 +76,11 @@ export class LostRecords {
     const hasDecodedKey = [...options.integrity.ledger.pending("record")].flat().some((key) => key.includes("\ufffd"));
     if (options.isStoreRebuilt || hasDecodedKey)
       options.jobs.get("damage").worker({ name: "lost-records", work: survey }).wake();
+    if (options.disk.table(unprovenTable).count() > 0)
+      options.jobs
+        .get("damage")
+        .worker({ name: "unproven-records", work: () => this.#dropReplacedUnproven() })
+        .wake();
   }
 
   /** The lost files and ranges that are known without a scan. */
@@ -95,7 +100,6 @@ export class LostRecords {
     // So that `status` shows what the scan has found.
     cluster.sendHeartbeatNow();
     const ranges = replica.repair.lostRanges;
-    if (ranges.length === 0) return;
     for (const id of store.view.buckets.keys()) {
       for (const range of partsIn(ranges, id)) {
         const { from, to } = pathsOf(range, id);
@@ -104,9 +108,22 @@ export class LostRecords {
       }
     }
     // Chunks are stored under the name of their file, which is so known even if its record is not.
-    for await (const [{ owner }] of chunksByFile(chunks, signal)) {
+    for await (const [{ owner }] of ranges.length > 0 ? chunksByFile(chunks, signal) : []) {
       const key = recordKey(owner.bucket, owner.path).bytes;
       if (replica.repair.classify(key).kind === "in lost range" && this.#isLost(key)) yield this.#lossOf(key);
+    }
+    if (this.count > 0) yield* this.withOlderVersions(signal);
+  }
+
+  /** The lost files that {@link accept} gives an older version, although what is lost may have been their deletion. */
+  async *withOlderVersions(signal: CancelSignal): AsyncGenerator<FileLoss> {
+    const { store, replica } = this.#options;
+    if (!replica.repair.hasOnlyCopies) return;
+    for (const bucket of store.view.buckets.values()) {
+      for await (const path of pathsWithOlderVersion(this.#options, bucket, signal)) {
+        const key = recordKey(bucket.id, path).bytes;
+        if (this.#isLost(key)) yield { ...this.#lossOf(key), hasOlderVersion: true };
+      }
     }
   }
 
@@ -144,6 +161,18 @@ export class LostRecords {
       ? `lost files: ${fields.files}, and ranges of names: ${ranges}, were given up; unproven records brought back: ${restored}`
       : `lost ranges of names: ${ranges}; they now hold what the other replicas have`;
     events.notice("loss.accepted", message, fields);
+  }
+
+  /** Votes drop these themselves, but a dropped partition or a store of 0.7.0 leaves some. */
+  async #dropReplacedUnproven(): Promise<true> {
+    const { disk, replica, clock } = this.#options;
+    for (const key of keysOfUnproven(disk)) {
+      const row = replica.repair.classify(key);
+      const isKnown = row.kind === "absent" || row.kind === "intact" || row.kind === "content lost";
+      const writes = isKnown ? replacedUnproven(disk, key, "record" in row ? row.record : undefined) : [];
+      await (writes.length > 0 ? disk.commit(writes) : new Promise<void>((resolve) => clock.endOfTurn(resolve)));
+    }
+    return true;
   }
 
   /** Those that no replica has repaired. To put one back would be to forget a vote, so they count as unreadable. */

@@ -6,10 +6,11 @@
  * fails, so no scan after further damage takes it for a row of `records`. Its content stays in `contents`.
  */
 import { Buffer } from "node:buffer";
-import type { Disk, TableWrite } from "@quorumfs/core";
+import { compareBallots, type Disk, type TableWrite } from "@quorumfs/core";
 import type { SalvagedTable } from "@quorumfs/storage";
 import { pagesOf, type RowEntry } from "../store/chunks/row-range.js";
 import { rawKey } from "../store/records/record-key.js";
+import type { StoredRecord } from "../store/records/record.js";
 import { classifyRow } from "./classify.js";
 
 export const unprovenTable = "unproven";
@@ -48,6 +49,25 @@ export function unprovenIn(disk: Pick<Disk, "table">, key: Buffer) {
   const stored = disk.table(unprovenTable).get(unprovenKey(key));
   const row = classifyRow(rawKey(key), stored, { contents: disk.table("contents") });
   return row.kind === "intact" ? row : undefined;
+}
+
+/**
+ * An unproven record goes when its file has a later one, or none. Otherwise later damage would bring it back.
+ *
+ * @param current what the store now has of the file
+ */
+export function replacedUnproven(
+  disk: Pick<Disk, "table">,
+  key: Buffer,
+  current?: StoredRecord,
+): readonly TableWrite[] {
+  const table = disk.table(unprovenTable);
+  const stored = table.get(unprovenKey(key));
+  if (!stored) return [];
+  const row = classifyRow(rawKey(key), stored);
+  // One that has been put back stays until the loss is accepted, which still has to look at the file's other versions.
+  if (current && row.kind === "intact" && compareBallots(current.accepted, row.record.accepted) <= 0) return [];
+  return [{ table, key: unprovenKey(key), value: undefined }];
 }
 
 export async function forgetUnproven(disk: Disk): Promise<void> {

@@ -39,10 +39,12 @@ export function recoveryRoutes(options: RecoveryRoutesOptions): readonly Route[]
       await lostRecords.accept({ by: principal, dropUnproven }, signal);
       return {};
     }),
-    serverStreamRoute(RecoveryServiceService.listLostVersions, async function* ({ layout }, { signal }) {
-      await waitForLayout(layout);
-      for await (const file of report.lostVersions(signal)) yield { files: [file] };
-      for await (const file of lostRecords.list(signal)) yield { files: [file] };
+    serverStreamRoute(RecoveryServiceService.listLostVersions, async function* (request, { signal }) {
+      await waitForLayout(request.layout);
+      const lists = request.onlyWithOlderVersion
+        ? [lostRecords.withOlderVersions(signal)]
+        : [report.lostVersions(signal), lostRecords.list(signal)];
+      for (const list of lists) for await (const file of list) yield { files: [file] };
     }),
     serverStreamRoute(RecoveryServiceService.checkFiles, async function* ({ layout, bucket }, { signal }) {
       await waitForLayout(layout);

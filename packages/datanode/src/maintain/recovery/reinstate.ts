@@ -52,6 +52,24 @@ export async function reinstateVersions(
   }
 }
 
+/** The files that would exist after {@link reinstateVersions} if they had lost their heads. */
+export async function* pathsWithOlderVersion(
+  options: ReinstateOptions,
+  bucket: BucketView,
+  signal: CancelSignal,
+): AsyncGenerator<string> {
+  if (!hasTwin(bucket)) return;
+  for await (const { path, blocks } of entriesOf(options, bucket, signal)) {
+    const newest = newestVersion(blocks);
+    if (newest && !newest.isMarker) yield path;
+  }
+}
+
+/** What is only preserved for a snapshot is no version. */
+function newestVersion(blocks: readonly VersionBlock[]): VersionBlock | undefined {
+  return blocks.find(({ original }) => !original);
+}
+
 async function reinstate(
   { history, versions }: ReinstateOptions,
   { blocks, ...file }: FileRequest & FileEntries,
@@ -60,7 +78,7 @@ async function reinstate(
   const head = blockOf((await unlessLost(history.read(file, { withContent: true, signal })))?.value);
   // Each entry records a chosen revision of the head, so a higher one proves that the head was rolled back.
   if (blocks.every(({ revision }) => revision <= head.revision)) return;
-  const newest = blocks.find(({ original }) => !original);
+  const newest = newestVersion(blocks);
   const entry = newest && (await unlessLost(history.entry(file, newest.id, { withContent: true, signal })));
   if (!entry && !blocks[0].original) return;
   // As in S3, a "null version" is one that was written while versioning was off or suspended.

@@ -16,6 +16,7 @@ import {
 import { withinMemoryLimit } from "@quorumfs/platform";
 import { classifyRow, type Evidence } from "../../damage/classify.js";
 import { LostRanges } from "../../damage/lost-ranges.js";
+import { replacedUnproven, unprovenTable } from "../../damage/unproven-records.js";
 import { allFetched } from "../all-fetched.js";
 import type { RowEntry } from "../chunks/row-range.js";
 import { asBuffer } from "./as-buffer.js";
@@ -55,6 +56,9 @@ export class FileTable {
     entriesMax: cachedFilesMax,
     isPinned: (file) => file.unsynced > 0,
   });
+  readonly #disk: Disk;
+  /** Only a mend or a rebuild adds any, before the store is opened. */
+  readonly #hasUnproven: boolean;
   readonly #tombstones: TombstoneIndex;
   readonly #ceiling: Ceiling;
   readonly #onDamage: (key: Buffer) => void;
@@ -72,6 +76,8 @@ export class FileTable {
     this.lost = new LostRanges(options.disk);
     this.#evidence = { lost: this.lost };
     this.#promiseCount = this.promises.count();
+    this.#disk = options.disk;
+    this.#hasUnproven = options.disk.table(unprovenTable).count() > 0;
     this.#tombstones = new TombstoneIndex(options.disk);
     this.#ceiling = options.ceiling;
     this.#onDamage = options.onDamage;
@@ -333,6 +339,7 @@ export class FileTable {
     if (tableContent || before?.contentInTable === true || file.forgotten) {
       writes.push({ table: this.contents, key: key.bytes, value: tableContent });
     }
+    if (this.#hasUnproven) writes.push(...replacedUnproven(this.#disk, key.bytes, record));
     if (file.forgotten && !file.forgotten.hasNoRow) this.#changes.invalidated();
     file.record = record;
     file.forgotten = undefined;

@@ -121,7 +121,14 @@ function withUnprovenRecord(story): Promise<void> {
     assert.deepEqual(await disaster.report(), { "files/plan": "possibly_old" }, "it is unreported");
     assert.equal(await disaster.read("files/plan"), "corrupt");
     await disaster.world.sleep(2000);
-    await story({ disaster, fs });
+    const unprovenRows = () => disaster.node(1).volume.rows(table.name);
+    await story({
+      disaster,
+      fs,
+      unprovenRows,
+      keepAgain: () => unprovenRows().set(key.toString("latin1"), row),
+      damage,
+    });
   });
 }
 
@@ -158,6 +165,43 @@ export const stories = {
     withUnprovenRecord(async ({ disaster, fs }) => {
       await fs.recovery.finish({ dropUnproven: true });
       assert.equal(await disaster.read("files/plan"), "not_found", "it is there again");
+    }),
+
+  "later damage does not bring back an unproven file that was deleted": () =>
+    withUnprovenRecord(async ({ disaster, fs, damage }) => {
+      await fs.delete("files/plan");
+      await damage({ value: Buffer.alloc(0) });
+      await disaster.report();
+      await acceptLoss(disaster);
+      assert.equal(await disaster.read("files/plan"), "not_found", "it is there again");
+    }),
+
+  "a start drops the unproven records of files that have changed": () =>
+    withUnprovenRecord(async ({ disaster, fs, unprovenRows, keepAgain }) => {
+      await fs.put("files/plan", "new");
+      await disaster.node(1).stop();
+      keepAgain();
+      await disaster.restart(1);
+      await disaster.world.sleep(2000);
+      assert.equal(unprovenRows().size, 0, "it is there again");
+    }),
+
+  "a deleted file that an older version brings back is named": () =>
+    play({ nodes: 1, replicas: 1, partitions: 1, dataNode }, async (disaster) => {
+      const { fs, world } = disaster;
+      await fs.buckets.create("box", { versioning: "enabled" });
+      for (const name of ["a", "deleted", "only", "revived"]) await fs.put(`box/${name}`, name);
+      for (const name of ["a", "deleted", "revived"]) await fs.delete(`box/${name}`);
+      // Its newest surviving version is a delete marker.
+      await fs.put("box/revived", "again");
+      await lose(disaster, ["b", "y"]);
+      await world.sleep(3000);
+      const reported = (await all(fs.recovery.report())).filter((loss) => loss.hasOlderVersion);
+      const named = [];
+      await fs.recovery.finish({ onOlderVersion: (loss) => void named.push(loss) });
+      const names = (files) => files.map(({ name }) => name);
+      assert.deepEqual(names(await all(fs.list("box"))), ["box/deleted"]);
+      assert.deepEqual([names(reported), names(named)], [["box/deleted"], ["box/deleted"]], "it is unreported");
     }),
 
   "a file that is unproven on all replicas is not given up unasked": () =>

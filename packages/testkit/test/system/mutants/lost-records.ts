@@ -24,6 +24,13 @@ const patches: Record<
   ],
   "an unproven record comes back when the loss is accepted": [lostRecords, "dropUnproven ? 0", "true ? 0"],
   "an unproven record stays away if the operator declines it": [lostRecords, "dropUnproven ? 0", "false ? 0"],
+  "later damage does not bring back an unproven file that was deleted": [
+    `${records}/file-table.ts`,
+    "if (this.#hasUnproven)",
+    "if (false)",
+  ],
+  "a start drops the unproven records of files that have changed": [lostRecords, "isKnown ?", "false ?"],
+  "a deleted file that an older version brings back is named": [lostRecords, "hasOlderVersion: true", ""],
   "a file that is unproven on all replicas is not given up unasked": [
     lostRecords,
     "if (loss.isUnproven)",

@@ -101,6 +101,8 @@ export interface ReinstateVersionsResponse {
 
 export interface ListLostVersionsRequest {
   layout: number;
+  /** Lists only the files with `has_older_version`, which takes no scan of all records. */
+  onlyWithOlderVersion?: boolean | undefined;
 }
 
 export interface ListLostVersionsResponse {
@@ -142,7 +144,11 @@ export interface FileLoss {
     | LostPaths
     | undefined;
   /** This version has survived damage intact, but is not served. If POSSIBLY_OLD, accepting the loss brings it back. */
-  isUnproven?: boolean | undefined;
+  isUnproven?:
+    | boolean
+    | undefined;
+  /** Accepting the loss makes an older version current, although the file may have been deleted. */
+  hasOlderVersion?: boolean | undefined;
 }
 
 export interface LostPaths {
@@ -885,13 +891,16 @@ export const ReinstateVersionsResponse: MessageFns<ReinstateVersionsResponse> = 
 };
 
 function createBaseListLostVersionsRequest(): ListLostVersionsRequest {
-  return { layout: 0 };
+  return { layout: 0, onlyWithOlderVersion: undefined };
 }
 
 export const ListLostVersionsRequest: MessageFns<ListLostVersionsRequest> = {
   encode(message: ListLostVersionsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
     if (message.layout !== 0) {
       writer.uint32(8).uint64(message.layout);
+    }
+    if (message.onlyWithOlderVersion !== undefined) {
+      writer.uint32(16).bool(message.onlyWithOlderVersion);
     }
     return writer;
   },
@@ -917,6 +926,14 @@ export const ListLostVersionsRequest: MessageFns<ListLostVersionsRequest> = {
             message.layout = reader.safeUint64();
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.onlyWithOlderVersion = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -935,6 +952,7 @@ export const ListLostVersionsRequest: MessageFns<ListLostVersionsRequest> = {
   fromPartial(object: DeepPartial<ListLostVersionsRequest>): ListLostVersionsRequest {
     const message = createBaseListLostVersionsRequest();
     message.layout = object.layout ?? 0;
+    message.onlyWithOlderVersion = object.onlyWithOlderVersion ?? undefined;
     return message;
   },
 };
@@ -1225,6 +1243,7 @@ function createBaseFileLoss(): FileLoss {
     lostBytes: 0,
     range: undefined,
     isUnproven: undefined,
+    hasOlderVersion: undefined,
   };
 }
 
@@ -1256,6 +1275,9 @@ export const FileLoss: MessageFns<FileLoss> = {
     }
     if (message.isUnproven !== undefined) {
       writer.uint32(72).bool(message.isUnproven);
+    }
+    if (message.hasOlderVersion !== undefined) {
+      writer.uint32(80).bool(message.hasOlderVersion);
     }
     return writer;
   },
@@ -1345,6 +1367,14 @@ export const FileLoss: MessageFns<FileLoss> = {
             message.isUnproven = reader.bool();
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.hasOlderVersion = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1373,6 +1403,7 @@ export const FileLoss: MessageFns<FileLoss> = {
       ? LostPaths.fromPartial(object.range)
       : undefined;
     message.isUnproven = object.isUnproven ?? undefined;
+    message.hasOlderVersion = object.hasOlderVersion ?? undefined;
     return message;
   },
 };
