@@ -76,7 +76,7 @@ function start() {
   const bugs: unknown[] = [];
   const session = new Session({
     cluster: new Proxy(
-      { ...cluster, buckets: { encryptionOf() {} } },
+      { ...cluster, buckets: { encryptionOf() {}, canEncrypt: () => false } },
       { get: (all, method) => all[method] ?? (() => refusal("permission_denied")) },
     ),
     channel: { send: (parts) => replies.push(Buffer.concat(parts)), sendInBackground: async () => {} },

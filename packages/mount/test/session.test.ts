@@ -16,6 +16,7 @@ function start() {
   const expiredNames = [];
   const session = new Session({
     cluster: {
+      buckets: { canEncrypt: () => false },
       watch: () => ({ batches: () => feed }),
       stat: (name, { signal }) =>
         new Promise((resolve, reject) => {
