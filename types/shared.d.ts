@@ -1373,12 +1373,12 @@ type BucketSettingsChange = { readonly [Kind in keyof BucketSettings]?: BucketSe
 /**
  * `name` is what the task is about: the access key of a user or of a service account, or the name of a group, a policy
  * or a bucket. Tasks that attach policies take `user/ACCESS_KEY` or `group/NAME`. `names` are members, policies, or the
- * users whose service accounts are listed.
+ * users whose service accounts are listed. `reset-user` is `add-user`, and deletes the user's service accounts too.
  */
 type AdminTask =
   | "info"
   | `${"get" | "set"}-quota`
-  | `${"add" | "remove" | "get" | "enable"}-user`
+  | `${"add" | "reset" | "remove" | "get" | "enable"}-user`
   | `${"add" | "remove"}-members`
   | `${"get" | "enable"}-group`
   | `${"set" | "remove" | "get"}-policy`
@@ -2496,6 +2496,26 @@ interface UnconfirmedServers {
   /** The addresses of S3 gateways. */
   readonly gateways: readonly string[];
 }
+interface RevokeOptions extends OperationOptions {
+  /**
+   * Keys that it made before this time are not disabled. Default: its previous revocation, if any; for the key of an
+   * earlier cluster secret, now. The default also applies if no SuperNode answers.
+   */
+  readonly madeSince?: WallDate | undefined;
+}
+interface RevocationResult {
+  /** The ids of the DataNodes that were not reached; 0 stands for the SuperNode. */
+  readonly unreached: readonly number[];
+  /**
+   * The names of the keys that this one has created, or given a secret or a certificate, also by way of others. Absent
+   * if there are none, or no SuperNode has answered.
+   */
+  readonly made?: {
+    /** Its service accounts. */ readonly revoked: readonly string[];
+    readonly disabled: readonly string[] /** Those that still work: the caller's, the machines', the last operator's, and those before `madeSince`. */;
+    readonly kept: readonly string[];
+  };
+}
 interface RevocationsOptions extends OperationOptions {
   /**
    * The previous result. The DataNode of an unused single machine then waits up to four seconds for news, on top of
@@ -2597,17 +2617,19 @@ interface AccessKeys {
   /** Requests with the key are refused until it is enabled. */
   disable(name: string, options?: OperationOptions): Promise<AccessKeyInfo>;
   delete(name: string, options?: OperationOptions): Promise<void>;
-  /** Gives a key a new pair. @throws QuorumError `precondition_failed` if the key already has five valid pairs */
+  /** Gives a key a new pair. Its service accounts keep theirs. @throws QuorumError `precondition_failed` if the key already has five valid pairs */
   rotate(name: string, options?: RotateAccessKeyOptions): Promise<NewAccessKey>;
   /**
-   * Permanently revokes all secrets and certificates of a key, and ends the calls that use them. The DataNodes are
-   * notified directly, so this works while the SuperNode is down. {@link rotate} gives the key a new secret.
+   * Permanently revokes all secrets and certificates of a key and of its service accounts, and ends the calls that use
+   * them. The DataNodes are notified directly, so this works while the SuperNode is down. The SuperNode also disables
+   * the other keys that it has made, and ends all join tokens if it was an operator. {@link rotate} gives the key a new
+   * secret.
    * The key `anonymous` has no secret and is disabled instead, which needs the SuperNode.
    *
    * @returns the nodes that were unreachable; they learn of it from the others, or when they return
    * @throws QuorumError `unavailable` if no node could be reached
    */
-  revoke(name: string, options?: OperationOptions): Promise<RevocationResult>;
+  revoke(name: string, options?: RevokeOptions): Promise<RevocationResult>;
   /**
    * Waits until all servers enforce the keys, groups and named policies as they are now, for about eight seconds at
    * most. It brings them to the DataNodes that this client reaches and the SuperNode does not.
@@ -2661,10 +2683,6 @@ interface AccessKeys {
       readonly confirms?: boolean;
     },
   ): AsyncIterable<AccessKeySet>;
-}
-interface RevocationResult {
-  /** The ids of the DataNodes that were not reached; 0 stands for the SuperNode. */
-  readonly unreached: readonly number[];
 }
 interface NamedPolicy {
   readonly name: string;
@@ -5543,6 +5561,7 @@ export {
   type RestoreSnapshotOptions,
   type RevocationResult,
   type RevocationsOptions,
+  type RevokeOptions,
   type Right,
   type RoleTrust,
   type RoleTrustOptions,

@@ -34,13 +34,12 @@ export {
 export type {
   AccessKeys,
   CreateAccessKeyOptions,
-  RevocationResult,
   NamesChange,
   RotateAccessKeyOptions,
   ChangedAccessKey,
   SetAccessKeyOptions,
 } from "./admin/access-keys.js";
-export type { RevocationsOptions, UnconfirmedServers } from "./admin/revocation.js";
+export type { RevocationResult, RevocationsOptions, RevokeOptions, UnconfirmedServers } from "./admin/revocation.js";
 export type {
   AdminCaller,
   AdminRequest,

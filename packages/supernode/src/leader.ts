@@ -374,7 +374,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       gaps: new AcceptedGaps({ disk, notice, clock, log }),
       state,
     }),
-    ...trustRoutes({ authority, tlsMode, clusterId, keys: knownKeys, gateways, notice, clock }),
+    ...trustRoutes({ authority, tlsMode, clusterId, keys: knownKeys, storedKeys: keys, gateways, notice, clock }),
     ...activityRoutes({ history, clusterId, watchers, stopping: stopping.signal }),
     ...workloadRoutes({ disk, log }),
     ...rosterRoutes({ roster, state, address, network, hasTls }),

@@ -15,6 +15,7 @@ import type { Login } from "@quorumfs/security";
 import { Metrics } from "@quorumfs/service/metrics";
 import type { ProcessFacts, VolumeMeasurement } from "@quorumfs/service/process";
 import { watchedDisk } from "@quorumfs/storage";
+import { tokenEpochOf } from "./access/revocation.js";
 import type { Authority } from "./authority/authority.js";
 import { startRenewalGrace } from "./authority/renewal-grace.js";
 import type { TlsSetting } from "./authority/tls-setting.js";
@@ -419,7 +420,7 @@ class Server {
     const keys = ControlStore.identityOn(this.#options.disk)?.isOutdated ? undefined : this.#leader?.keys;
     return {
       operatorKey: await keys?.createOperator(async (key) => security.keepLogin?.({ ...login, key })),
-      joinToken: authority.joinToken(joinTokenMs).joinToken,
+      joinToken: authority.joinToken(joinTokenMs, { epoch: keys ? tokenEpochOf(keys.state) : "" }).joinToken,
       authority: authority.certificate,
     };
   }

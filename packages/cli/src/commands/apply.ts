@@ -1,7 +1,7 @@
 import { readText } from "../adapters/read-text.js";
 import { command } from "../command.js";
 import { operationOptions } from "../context.js";
-import { noteUnconfirmed } from "../output/access-change.js";
+import { noteLastingAccounts, noteUnconfirmed } from "../output/access-change.js";
 import type { Step } from "../declare/step.js";
 
 /** Loaded on demand, so that other commands do not wait for the YAML library. */
@@ -53,6 +53,12 @@ export const apply = command({
       await rows.end();
     }
     const changesRights = steps.some(({ action, kind }) => action !== "create" && accessKinds.includes(kind));
+    const withNewSecret = steps.filter(({ action, fields }) => action === "change" && fields?.includes("secretKey"));
+    if (!dryRun)
+      await noteLastingAccounts(
+        context,
+        withNewSecret.map(({ name }) => name),
+      );
     if (changesRights && !dryRun) await noteUnconfirmed(context);
     if (steps.length === 0 && context.printer.format === "table") await context.printer.one({}, "nothing to change");
   },

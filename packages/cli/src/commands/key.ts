@@ -8,12 +8,13 @@ import {
   QuorumError,
   withWrittenAllow,
 } from "@quorumfs/core";
+import { dateAt } from "../adapters/parse-time.js";
 import { readSecret } from "../adapters/read-text.js";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { grantOptions, grantsOf } from "../options/grant-options.js";
-import { parseExpiry } from "../options/moment.js";
-import { noteUnconfirmed, printAccessChange } from "../output/access-change.js";
+import { parseExpiry, parseMoment } from "../options/moment.js";
+import { noteLastingAccounts, noteUnconfirmed, printAccessChange } from "../output/access-change.js";
 import { factBlock, grantsText, keyFacts, noteUnreached } from "../output/access-text.js";
 import { tableText } from "../output/table.js";
 import { timeText } from "../output/wording.js";
@@ -234,17 +235,41 @@ const revoke = command({
   operands: "<name>",
   shape: "NAME",
   completes: ["key"],
-  describe: "Permanently revoke all secrets and certificates of an access key at once",
+  describe: "Permanently revoke all secrets and certificates of an access key at once, and end what it has made",
   details:
     "For a secret that has leaked. Requests that use it end within seconds, even while the SuperNode is down. The key keeps\n" +
-    "its name and rules; key rotate gives it a new secret.",
-  options: {},
+    "its name and rules; key rotate gives it a new secret. Its service accounts are revoked too. Other keys that it has\n" +
+    "created, or given a secret or a certificate, are disabled, unless it is the key of an earlier cluster secret.",
+  options: {
+    since: {
+      type: "string",
+      describe: "Disable only the keys that it has made since then: an age like 2d, or a time; 0s: none",
+      requiresArg: true,
+    },
+  },
   canBeSilent: true,
-  examples: [["$0 key revoke ci && $0 key rotate ci", "Lock the thief out, then give the programs a new secret"]],
-  async run({ operands: [name = ""] }, context) {
+  examples: [
+    ["$0 key revoke ci && $0 key rotate ci", "Lock the thief out, then give the programs a new secret"],
+    ["$0 key revoke ada --since 2d", "An operator's key was stolen yesterday; the users that it made before stay"],
+  ],
+  async run({ operands: [name = ""], values: { since } }, context) {
+    const madeSince = since === undefined ? undefined : dateAt(parseMoment("since", since, context.clock));
     await using cluster = await context.connect(context.config, { connectFromCache: true });
-    const { unreached } = await cluster.keys.revoke(name, operationOptions(context));
-    await context.printer.one({ name, revoked: true, unreached }, `access key ${name} revoked`);
+    const { unreached, made } = await cluster.keys.revoke(name, { ...operationOptions(context), madeSince });
+    const text = factBlock(`access key ${name} revoked`, [
+      ["also revoked", made?.revoked],
+      ["disabled", made?.disabled],
+      ["still works", made?.kept],
+    ]);
+    await context.printer.one({ name, revoked: true, unreached, ...(made && { made }) }, text);
+    if (made)
+      context.printer.note(
+        `${name} has made these keys. \`quorumfs key rotate\` brings a revoked one back, and \`quorumfs key enable\` a disabled one.`,
+      );
+    if (unreached.includes(0))
+      context.printer.note(
+        "Its service accounts have ended. Other keys that it has made work until a SuperNode is back.",
+      );
     if (name === anonymousName) {
       context.printer.note(
         "A policy or an ACL can still open a bucket; `quorumfs bucket set --public none` ends that.",
@@ -271,7 +296,7 @@ const rotate = command({
   },
   examples: [
     ["$0 key rotate ci", "Clients have a day to change over"],
-    ["$0 key rotate ci --grace 0s", "The old secret has leaked"],
+    ["$0 key rotate ci --grace 0s", "At once; if the old secret has leaked, use key revoke first"],
   ],
   async run({ operands: [name = ""], values }, context) {
     const graceMs = parseDuration(values.grace);
@@ -282,6 +307,7 @@ const rotate = command({
     const [, oldPair] = key.pairs;
     const old = key.trust ? "Earlier sessions work at most" : "The old secret works";
     if (oldPair?.expiresAt) context.printer.note(`${old} until ${timeText(oldPair.expiresAt)}.`);
+    await noteLastingAccounts(context, [name]);
     await noteUnconfirmed(context);
   },
 });

@@ -1,6 +1,6 @@
 /** A change of keys, groups or policies is done only once every server enforces it. */
 import type { UnconfirmedServers } from "@quorumfs/client";
-import { QuorumError } from "@quorumfs/core";
+import { lastingAccountsText, QuorumError } from "@quorumfs/core";
 import { type Context, operationOptions } from "../context.js";
 
 type Unconfirmed = UnconfirmedServers | { readonly reason: string };
@@ -16,6 +16,16 @@ export async function printAccessChange(context: Context, value: object, text: s
 export async function noteUnconfirmed(context: Context): Promise<void> {
   const unconfirmed = await awaitServers(context);
   if (unconfirmed) context.printer.note(unconfirmedText(unconfirmed));
+}
+
+/** After these users have got new secrets. Never throws, since one of them may be the caller. */
+export async function noteLastingAccounts(context: Context, users: readonly string[]): Promise<void> {
+  if (users.length === 0) return;
+  const keys = await (await context.cluster()).keys.list(operationOptions(context)).catch(() => []);
+  for (const user of users) {
+    const accounts = keys.flatMap(({ name, parent, pairs }) => (parent === user && pairs.length > 0 ? name : []));
+    if (accounts.length > 0) context.printer.note(lastingAccountsText(user, accounts));
+  }
 }
 
 /** Never throws: the change is stored, and may have taken the caller's own rights. */

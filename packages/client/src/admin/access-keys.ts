@@ -33,8 +33,10 @@ import {
   confirmKeys,
   listRevocations,
   type ListRevocationsDeps,
+  type RevocationResult,
   type RevocationsOptions,
   revoke,
+  type RevokeOptions,
   type UnconfirmedServers,
 } from "./revocation.js";
 
@@ -124,17 +126,19 @@ export interface AccessKeys {
   /** Requests with the key are refused until it is enabled. */
   disable(name: string, options?: OperationOptions): Promise<AccessKeyInfo>;
   delete(name: string, options?: OperationOptions): Promise<void>;
-  /** Gives a key a new pair. @throws QuorumError `precondition_failed` if the key already has five valid pairs */
+  /** Gives a key a new pair. Its service accounts keep theirs. @throws QuorumError `precondition_failed` if the key already has five valid pairs */
   rotate(name: string, options?: RotateAccessKeyOptions): Promise<NewAccessKey>;
   /**
-   * Permanently revokes all secrets and certificates of a key, and ends the calls that use them. The DataNodes are
-   * notified directly, so this works while the SuperNode is down. {@link rotate} gives the key a new secret.
+   * Permanently revokes all secrets and certificates of a key and of its service accounts, and ends the calls that use
+   * them. The DataNodes are notified directly, so this works while the SuperNode is down. The SuperNode also disables
+   * the other keys that it has made, and ends all join tokens if it was an operator. {@link rotate} gives the key a new
+   * secret.
    * The key `anonymous` has no secret and is disabled instead, which needs the SuperNode.
    *
    * @returns the nodes that were unreachable; they learn of it from the others, or when they return
    * @throws QuorumError `unavailable` if no node could be reached
    */
-  revoke(name: string, options?: OperationOptions): Promise<RevocationResult>;
+  revoke(name: string, options?: RevokeOptions): Promise<RevocationResult>;
   /**
    * Waits until all servers enforce the keys, groups and named policies as they are now, for about eight seconds at
    * most. It brings them to the DataNodes that this client reaches and the SuperNode does not.
@@ -177,11 +181,6 @@ export interface AccessKeys {
    * @param options.confirms for gateways: asking for the next set tells the SuperNode that the last one is enforced
    */
   watch(options?: OperationOptions & { readonly confirms?: boolean }): AsyncIterable<AccessKeySet>;
-}
-
-export interface RevocationResult {
-  /** The ids of the DataNodes that were not reached; 0 stands for the SuperNode. */
-  readonly unreached: readonly number[];
 }
 
 const graceMsDefault = 24 * 60 * 60 * 1000;
@@ -238,7 +237,7 @@ export function accessKeysOf(watch: AccessKeyWatch & ListRevocationsDeps & { rea
       await control.command(AccessServiceService.importAccessKey, request, { title, ...toCallOptions(options) });
     },
     async revoke(name, options = {}) {
-      if (name !== anonymousName) return { unreached: await revoke(watch, name, options) };
+      if (name !== anonymousName) return revoke(watch, name, options);
       await setEnabled(control, { name, enabled: false }, options);
       return { unreached: [] };
     },

@@ -13,8 +13,7 @@ import { ControlServiceService, IdentityServiceService } from "@quorumfs/proto";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
-import type { RevocationResult } from "./access-keys.js";
-import { revoke, type RevocationDeps } from "./revocation.js";
+import { revoke, type RevocationDeps, type RevocationResult } from "./revocation.js";
 
 export interface NamedPolicy {
   readonly name: string;
@@ -165,7 +164,7 @@ export function accessOf(deps: RevocationDeps & { readonly log: Log }): Access {
       const name = sessionRevocationName(target);
       if (!isSessionRevocation(name))
         throw invalidArgument("name a session by its id, which begins with ASIA, or a role and a person");
-      return { unreached: await revoke(deps, name, options) };
+      return revoke(deps, name, options);
     },
   };
 }

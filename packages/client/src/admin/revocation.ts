@@ -1,6 +1,7 @@
 /** Brings revocations and other changes of keys to and from the DataNodes, which stand in for a SuperNode out of reach. */
 import { type Clock, type KeyRights, QuorumError, type Random, restTickMs } from "@quorumfs/core";
 import { AccessServiceService, type Cluster, type ViewPosition } from "@quorumfs/proto";
+import type { WallDate } from "../adapters/wall-date.js";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { toCallOptions } from "../operation/call-options.js";
@@ -26,6 +27,30 @@ export interface UnconfirmedServers {
   readonly gateways: readonly string[];
 }
 
+export interface RevokeOptions extends OperationOptions {
+  /**
+   * Keys that it made before this time are not disabled. Default: its previous revocation, if any; for the key of an
+   * earlier cluster secret, now. The default also applies if no SuperNode answers.
+   */
+  readonly madeSince?: WallDate | undefined;
+}
+
+export interface RevocationResult {
+  /** The ids of the DataNodes that were not reached; 0 stands for the SuperNode. */
+  readonly unreached: readonly number[];
+  /**
+   * The names of the keys that this one has created, or given a secret or a certificate, also by way of others. Absent
+   * if there are none, or no SuperNode has answered.
+   */
+  readonly made?: {
+    /** Its service accounts. */
+    readonly revoked: readonly string[];
+    readonly disabled: readonly string[];
+    /** Those that still work: the caller's, the machines', the last operator's, and those before `madeSince`. */
+    readonly kept: readonly string[];
+  };
+}
+
 export interface RevocationsOptions extends OperationOptions {
   /**
    * The previous result. The DataNode of an unused single machine then waits up to four seconds for news, on top of
@@ -43,17 +68,20 @@ const superNodeTimeoutMs = 5_000;
 /** DataNodes forward revocations to each other, so a few know them all. */
 const nodesAskedMax = 3;
 
-/** @returns the DataNodes that were not reached, and 0 if no SuperNode was */
 export async function revoke(
   { control, nodes, clock }: RevocationDeps,
   name: string,
-  options: OperationOptions,
-): Promise<readonly number[]> {
+  options: RevokeOptions,
+): Promise<RevocationResult> {
   const method = AccessServiceService.revokeAccessKey;
   const call = toCallOptions(options);
   // The SuperNode comes first: it may refuse, and its clock has dated the secrets.
   const answer = await control.channel
-    .unary(method, { name, revokedAtMs: 0 }, { ...call, timeoutMs: Math.min(call.timeoutMs, superNodeTimeoutMs) })
+    .unary(
+      method,
+      { name, revokedAtMs: 0, madeSinceMs: options.madeSince?.getTime() },
+      { ...call, timeoutMs: Math.min(call.timeoutMs, superNodeTimeoutMs) },
+    )
     .catch((thrown: unknown) => QuorumError.from(thrown));
   const isAccepted = !(answer instanceof QuorumError);
   if (!isAccepted && isRefusal(answer)) throw answer;
@@ -62,8 +90,15 @@ export async function revoke(
   const failures = answers.flatMap(({ node, error }) => (error ? [{ node, error }] : []));
   // A caller that revokes its own key is refused by the nodes that know it already.
   const unreached = failures.filter(({ error }) => error.code !== "permission_denied").map(({ node }) => node);
-  if (isAccepted) return unreached;
-  if (failures.length < answers.length) return [0, ...unreached];
+  if (isAccepted) {
+    const { revokedAccounts, disabledKeys, keptKeys } = answer;
+    const hasMade = revokedAccounts.length + disabledKeys.length + keptKeys.length > 0;
+    return {
+      unreached,
+      ...(hasMade && { made: { revoked: revokedAccounts, disabled: disabledKeys, kept: keptKeys } }),
+    };
+  }
+  if (failures.length < answers.length) return { unreached: [0, ...unreached] };
   throw failures.find(({ error }) => isRefusal(error))?.error ?? answer;
 }
 

@@ -5,7 +5,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import type { ExportedAccessKey, QuorumFs } from "@quorumfs/client";
-import { anonymousName, isAllowedInCluster, newKeyPair, parseAccessRule } from "@quorumfs/core";
+import { anonymousName, isAllowedInCluster, isOfClusterSecret, newKeyPair, parseAccessRule } from "@quorumfs/core";
 import type { Snapshot } from "./format.js";
 import { denialsOf } from "./restore-policy.js";
 import type { BackupRun } from "./run.js";
@@ -105,7 +105,8 @@ async function restoreKeys(
     presentNames.set(key.name, name);
     const isOperator = isAllowedInCluster(key.allow.map(parseAccessRule), "operate");
     // As in MinIO, another root user replaces the earlier one.
-    const isOfOldMachine = isOfClusterSecret(key) || (isOperator && key.name === "root" && sameNameKey !== undefined);
+    const isOfOldMachine =
+      key.pairs.some(isOfClusterSecret) || (isOperator && key.name === "root" && sameNameKey !== undefined);
     // Service accounts work only while their parent does.
     const needsNewSecret = isOfOldMachine && keys.some((one) => one.parent === key.name);
     // Only a role's sessions derive from its pairs, and no backup says which of those were revoked.
@@ -150,13 +151,6 @@ function doubtAbout(
     denialsOf(documents?.policy, one).some((denial) => denial.reach(as(oldName), one) && !denial.reach(as(name), one)),
   );
   return bucket && `the policy of bucket ${bucket.name} has a Deny for its old name`;
-}
-
-/** No backup marks it, and it can have any name. But unlike a random pair, `ClusterSecret.key` is hexadecimal. */
-function isOfClusterSecret({ pairs }: Pick<ExportedAccessKey, "pairs">): boolean {
-  return pairs.some(
-    ({ accessKey, secretKey }) => /^QFS[\dA-F]{17}$/.test(accessKey) && /^[\da-f]{40}$/.test(secretKey),
-  );
 }
 
 function replacementName(original: string, count: number): string {

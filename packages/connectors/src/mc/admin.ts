@@ -1,6 +1,6 @@
 /** `mc admin`: users, groups, policies and service accounts, and the token for Prometheus. */
 import { createHmac } from "node:crypto";
-import { invalidArgument, isRecord, newKeyPair, strangerAt } from "@quorumfs/core";
+import { invalidArgument, isRecord, lastingAccountsText, newKeyPair, strangerAt } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { print } from "./adapters/local.js";
 import { readPolicy } from "./anonymous.js";
@@ -36,8 +36,11 @@ export const adminCommands: readonly McCommand[] = [
     const lines = given.length < 2 ? (await readPolicy("-")).toString().split("\n") : [];
     const [accessKey = "", secretKey = ""] = [...given, ...lines];
     const body = await sealed(remote, { secretKey, status: "enabled" });
+    // First, since the caller may be changing its own password.
+    const accounts = await accountsOf(remote, accessKey);
     await remote.admin("PUT", "add-user", { query: { accessKey }, body });
     await mc.say(`Added user \`${accessKey}\` successfully.`, { accessKey });
+    if (accounts.length > 0) await print(`mc: ${lastingAccountsText(accessKey, accounts)}\n`, process.stderr);
   }),
   admin(["user remove", "user rm"], "USER", async (remote, [accessKey = ""], mc) => {
     await remote.admin("DELETE", "remove-user", { query: { accessKey } });
@@ -158,6 +161,15 @@ async function associate(remote: Remote, verb: "attach" | "detach", policies: re
   const [done, to] = verb === "attach" ? ["Attached", "To"] : ["Detached", "From"];
   const holder = user === undefined ? `Group: ${group}` : `User: ${user}`;
   await mc.say(`${done} Policies: [${policies.join(" ")}]\n${to} ${holder}`, { user, group });
+}
+
+/** Empty also if the user is new, or the caller may not list them. */
+async function accountsOf(remote: Remote, user: string): Promise<string[]> {
+  const answer = await remote.admin("GET", "list-service-accounts", { query: { user } }).catch(() => undefined);
+  if (!answer) return [];
+  const { unseal } = await import("@quorumfs/s3-gateway/documents");
+  const { accounts } = recordOf(await unseal(answer, sealerOf(remote)));
+  return [accounts].flat().flatMap((account) => (isRecord(account) ? String(account["accessKey"]) : []));
 }
 
 function userOf(accessKey: string, fields: unknown) {

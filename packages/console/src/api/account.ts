@@ -27,4 +27,6 @@ export interface OwnAccountRequest {
 export interface PasswordRequest {
   readonly current: string;
   readonly password: string;
+  /** Also deletes the user's service accounts. */
+  readonly endsAccounts?: boolean;
 }

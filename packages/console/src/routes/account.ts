@@ -35,12 +35,13 @@ export function accountRoutes(random: Random): Routes {
       context.response.statusCode = 204;
     },
     "POST /api/account/password": async (context) => {
-      const fields = await readFields(context, ["current", "password"]);
+      const fields = await readFields(context, ["current", "password", "endsAccounts"]);
       const key = context.viewer().connection.login?.key;
       // Otherwise an unattended browser would be enough to take the user over.
       if (!key || fields.text("current") !== key.secretKey) throw invalidArgument("the current password is wrong");
       const secretKey = required(passwordOf(fields), "password");
-      await administer(context, { task: "add-user", name: key.accessKey, secretKey });
+      const task = fields.flag("endsAccounts") ? "reset-user" : "add-user";
+      await administer(context, { task, name: key.accessKey, secretKey });
       context.response.statusCode = 204;
     },
   };

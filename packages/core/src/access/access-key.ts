@@ -132,3 +132,16 @@ export function checkAnonymousRules(rules: readonly AccessRule[]): void {
     }
   }
 }
+
+/** Nothing marks such a pair, and its key can have any name. But unlike a random one, it is hexadecimal. */
+export function isOfClusterSecret({ accessKey, secretKey }: KeyPair): boolean {
+  return /^QFS[\dA-F]{17}$/.test(accessKey) && /^[\da-f]{40}$/.test(secretKey);
+}
+
+/** For whoever has just given a user a new secret. */
+export function lastingAccountsText(user: string, accounts: readonly string[]): string {
+  return (
+    `The service accounts of ${user} keep working: ${accounts.join(", ")}. If the old secret has leaked, a thief may ` +
+    `have made one. To end them all, run \`quorumfs key revoke ${user}\`, and then \`quorumfs key rotate ${user}\`.`
+  );
+}

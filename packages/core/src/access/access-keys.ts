@@ -130,7 +130,10 @@ export class AccessKeys {
     );
   }
 
-  #revokedAtMs({ name, revokedAtMs }: AccessCredential): number {
-    return Math.max(revokedAtMs, this.#revoked.get(name) ?? 0);
+  /** A service account is revoked with its user, or a new secret for the user would bring a thief's account back. */
+  #revokedAtMs(credential: AccessCredential): number {
+    const ownMs = Math.max(credential.revokedAtMs, this.#revoked.get(credential.name) ?? 0);
+    const parent = credential.identity?.parent && this.#parentsOf(credential)[0];
+    return parent ? Math.max(ownMs, this.#revokedAtMs(parent)) : ownMs;
   }
 }

@@ -3,12 +3,12 @@
 /**
  * `name` is what the task is about: the access key of a user or of a service account, or the name of a group, a policy
  * or a bucket. Tasks that attach policies take `user/ACCESS_KEY` or `group/NAME`. `names` are members, policies, or the
- * users whose service accounts are listed.
+ * users whose service accounts are listed. `reset-user` is `add-user`, and deletes the user's service accounts too.
  */
 export type AdminTask =
   | "info"
   | `${"get" | "set"}-quota`
-  | `${"add" | "remove" | "get" | "enable"}-user`
+  | `${"add" | "reset" | "remove" | "get" | "enable"}-user`
   | `${"add" | "remove"}-members`
   | `${"get" | "enable"}-group`
   | `${"set" | "remove" | "get"}-policy`

@@ -27,6 +27,8 @@ export interface TokenAuthority {
   /** The authority's private key, which is also the key of the MAC. */
   readonly privateKey: string;
   readonly fingerprint: Uint8Array;
+  /** All tokens end when this changes. Default: empty. */
+  readonly epoch?: string;
 }
 
 /** @param expiresAtMs rounded up to seconds */
@@ -54,7 +56,9 @@ export function checkJoinToken(authority: TokenAuthority, token: string, wallMs:
   const command = authority.kind === "supernode" ? "`quorumfs supernode token`" : "`quorumfs token`";
   const expected = macOf(authority, bytes.subarray(0, offsets.mac));
   if (!timingSafeEqual(expected, bytes.subarray(offsets.mac, offsets.fingerprint))) {
-    throw denied(`the join token is for another cluster or another kind of node; create the right one with ${command}`);
+    throw denied(
+      `the join token is for another cluster or another kind of node, or was revoked; create the right one with ${command}`,
+    );
   }
   if (wallMs >= bytes.readUInt32BE() * 1000) {
     throw denied(`the join token has expired; create a new one with ${command}`);
@@ -82,10 +86,11 @@ export function parseJoin(text: string): { readonly token: string; readonly addr
   };
 }
 
-function macOf({ privateKey, kind }: TokenAuthority, expiry: Uint8Array): Buffer {
+function macOf({ privateKey, kind, epoch = "" }: TokenAuthority, expiry: Uint8Array): Buffer {
   return createHmac("sha256", privateKey)
     .update(kind === "supernode" ? "quorumfs supernode token\n" : "quorumfs join token\n")
     .update(expiry)
+    .update(epoch)
     .digest()
     .subarray(0, macBytes);
 }

@@ -8,7 +8,9 @@ import { finished } from "node:stream/promises";
 import { S3Client } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type AuditEntry, logIn, type NewAccessKey, type QuorumFs } from "@quorumfs/client";
-import { type KeyPair, QuorumError } from "@quorumfs/core";
+import { type KeyPair, QuorumError, silentLog } from "@quorumfs/core";
+import { grpcNetwork } from "@quorumfs/rpc";
+import { enrol } from "@quorumfs/security";
 import { type Cluster, startCluster, waitUntil } from "@quorumfs/test-support";
 import { runAsUser } from "@quorumfs/test-support/cli";
 import { send } from "@quorumfs/test-support/s3";
@@ -379,6 +381,65 @@ test("a caller that saves a policy which shuts it out is told so, even if a Data
     cluster.program(1).signal("SIGCONT");
   }
   await cluster.ready();
+});
+
+describe("a revocation", () => {
+  const stateOf = async (...names: string[]) => {
+    const keys = await admin.keys.list();
+    return names.map((name) => keys.find((key) => key.name === name)?.enabled);
+  };
+
+  test("ends the key's service accounts, also after a new secret; a rotation alone names them", async () => {
+    await admin.keys.create("alice", { allow: ["read:files"] });
+    const stolen = await admin.keys.create("alice-thief", { parent: "alice" });
+    const rotation = await runAsUser(join(cluster.directory, "home"), ["key", "rotate", "alice"]);
+    expect(rotation.stderr).toContain("The service accounts of alice keep working: alice-thief.");
+    await untilGatewaySays(stolen, "ok");
+    expect(await quorumfs("key", "revoke", "alice")).toMatch(/also revoked +alice-thief/);
+    await untilGatewaySays(await admin.keys.rotate("alice"), "ok");
+    expect(await s3(stolen, "ListBuckets", {})).toBe("InvalidAccessKeyId");
+    await untilGatewaySays(await admin.keys.rotate("alice-thief"), "ok");
+    await untilGatewaySays(await admin.keys.create("alice-new", { parent: "alice" }), "ok");
+  });
+
+  test("that comes with an imported user ends its service accounts", async () => {
+    await admin.keys.create("copied", { allow: ["read:files"] });
+    const account = await admin.keys.create("copied-account", { parent: "copied" });
+    await untilGatewaySays(account, "ok");
+    const revokedAtMs = Date.now();
+    await waitUntil("a millisecond has passed", () => Date.now() > revokedAtMs);
+    const rotated = await admin.keys.rotate("copied");
+    for (const user of (await admin.keys.export()).filter(({ name }) => name === "copied"))
+      await admin.keys.import({ ...user, revokedAtMs }, { replaces: true });
+    await untilGatewaySays(account, "InvalidAccessKeyId");
+    expect(await s3(rotated, "ListBuckets", {})).toBe("ok");
+    expect(await admin.keys.list()).toContainEqual(expect.objectContaining({ name: "copied-account", pairs: [] }));
+  });
+
+  test("of an operator disables what it has made or opened, also by way of a deleted key, and ends its token", async () => {
+    for (const name of ["rotated", "certified", "untouched"]) await admin.keys.create(name, { allow: ["read:files"] });
+    const thief = await clientOf("stolen", "operate:*");
+    await thief.keys.create("earlier", { allow: ["read:files"] });
+    await thief.security.createCertificate("admin");
+    const madeSince = new Date();
+    const middle = await thief.keys.create("middle", { allow: ["operate:*"] });
+    await (await cluster.client(await logIn(cluster.endpoint, middle))).keys.create("backdoor", { allow: ["all:*"] });
+    await thief.keys.delete("middle");
+    await thief.keys.rotate("rotated");
+    await thief.security.createCertificate("certified");
+    const { token } = await thief.security.createJoinToken();
+    const networkFor: Parameters<typeof enrol>[0]["networkFor"] = (tls) => grpcNetwork({ log: silentLog, tls });
+    const joinWith = (one: string) =>
+      enrol({ join: `${one}@${cluster.endpoint}`, kind: "datanode", hosts: [], networkFor, log: silentLog });
+    await joinWith(token);
+
+    const { made } = await admin.keys.revoke("stolen", { madeSince });
+    expect(made?.disabled).toEqual(["backdoor", "certified", "rotated"]);
+    expect(made?.kept).toEqual(expect.arrayContaining(["admin", "earlier"]));
+    expect(await stateOf("backdoor", "rotated", "earlier", "untouched")).toEqual([false, false, true, true]);
+    await expect(joinWith(token)).rejects.toThrow("was revoked");
+    await joinWith((await admin.security.createJoinToken()).token);
+  });
 });
 
 // Last, because it stops the SuperNode. sts.test.ts also restarts the gateway after such a revocation.

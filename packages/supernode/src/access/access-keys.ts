@@ -1,7 +1,7 @@
 /**
  * Creates, changes and deletes access keys. Keys are not part of the cluster state that every client gets: only callers
  * that watch or export the keys see their secrets. No secret ever appears in a log line, an event or an error. `by`
- * names the caller, for the change's event.
+ * names the caller, for the change's event. `maker` is the name of its key, if it has one; see `makers.ts`.
  *
  * A key has a name, rules and pairs. A pair is an S3-style credential: a public id, which the code calls `accessKey`,
  * and its `secretKey`. After a rotation a key has several pairs, newest first, until the old ones expire.
@@ -43,7 +43,9 @@ import type { Notice } from "../events/event-log.js";
 import { AccessState, type AccessStateOptions, type StoredKey, withoutClientSecret } from "./access-state.js";
 import { changedIdentity, changeTo } from "./key-identity.js";
 import { KeyUse } from "./key-use.js";
+import { rowsToLink, rowsToUnlink } from "./makers.js";
 import { checkOperatorsRemain, hasOperator } from "./operators.js";
+import { planRevocation, type RevocationOutcome, type RevocationTerms, revokedUpTo } from "./revocation.js";
 
 /** Kept low, so that an old pair that is still in use gets noticed: it has the same rights as the newest. */
 const pairsMax = 5;
@@ -102,12 +104,15 @@ export class AccessKeys {
   }
 
   /**
-   * Omits replaced pairs that have expired.
+   * Omits replaced pairs that have expired, and those of a service account that were revoked with its user. Another
+   * site, a backup or an earlier release may have stored only the user's revocation.
    * @throws QuorumError `not_found`
    */
   get(name: string): StoredKey {
     const key = this.#keys.get(name);
-    if (key) return withoutExpired(key, this.#options.clock.wallMs());
+    const ofUserMs = this.#revokedAtMsOf(key?.key.identity?.parent);
+    const isRevoked = key?.key.pairs.some(({ createdAtMs }) => ofUserMs > 0 && createdAtMs <= ofUserMs);
+    if (key) return withoutExpired(isRevoked ? revokedUpTo(key, ofUserMs) : key, this.#options.clock.wallMs());
     const message = `there is no access key ${JSON.stringify(name.slice(0, 80))}; \`quorumfs key list\` shows all`;
     throw new QuorumError({ code: "not_found", message });
   }
@@ -133,6 +138,7 @@ export class AccessKeys {
   async create(
     request: CreateAccessKeyRequest & Pick<AccessKey, "gateway"> & Labels,
     by: string,
+    maker?: string,
   ): Promise<CreateAccessKeyResponse> {
     const name = checkKeyName(request.name);
     const rules = request.identity && request.rules.length === 0 ? [] : checkRules(name, request.rules);
@@ -146,7 +152,7 @@ export class AccessKeys {
       const identity = changedIdentity({ name, rules }, request.identity, { state: this.state, isNew: true });
       requireSupported(identity);
       if (pair) this.#requireUnusedAccessKey(pair.accessKey);
-      const createdAtMs = this.#options.clock.wallMs();
+      const createdAtMs = this.#timeForPair({ revokedAtMs: 0, identity });
       const pairs = pair ? [{ accessKey: pair.accessKey, createdAtMs, expiresAtMs }] : [];
       const key: AccessKey = {
         name,
@@ -160,7 +166,7 @@ export class AccessKeys {
         ...(identity && { identity }),
         ...labelsOf(request),
       };
-      await this.#put({ key, secrets: new Map(pair && [[pair.accessKey, pair.secretKey]]) });
+      await this.#put({ key, secrets: new Map(pair && [[pair.accessKey, pair.secretKey]]) }, { maker });
       this.#recordEvent("key.created", name, "was created", by);
       return withSecret(key, pair?.secretKey ?? "");
     });
@@ -179,7 +185,11 @@ export class AccessKeys {
    *
    * @throws QuorumError as {@link create}
    */
-  async import(exported: AccessKeySecrets | undefined, by: string, replaces = false): Promise<void> {
+  async import(
+    exported: AccessKeySecrets | undefined,
+    by: string,
+    { replaces = false, maker }: { readonly replaces?: boolean | undefined; readonly maker?: string | undefined } = {},
+  ): Promise<void> {
     if (!exported?.key) throw invalidArgument("there is no access key to import");
     const { key, secrets } = exported;
     const name = checkKeyName(key.name);
@@ -208,7 +218,7 @@ export class AccessKeys {
         wallMs,
       );
       if (before) this.#checkOperatorsRemain(name, stored);
-      await this.#put(stored);
+      await this.#put(stored, { maker });
       this.#recordEvent(before ? "key.changed" : "key.created", name, "was imported", by);
     });
   }
@@ -248,7 +258,7 @@ export class AccessKeys {
    * @throws QuorumError `not_found`; `invalid_argument`; `precondition_failed` if the pair is taken or the key was
    *   revoked
    */
-  async set(request: SetAccessKeyRequest & Labels, by: string): Promise<SetAccessKeyResponse> {
+  async set(request: SetAccessKeyRequest & Labels, by: string, maker?: string): Promise<SetAccessKeyResponse> {
     const { name } = request;
     const pair = givenPair(name, request);
     const requireSupported = await this.#prepareIdentity(request.identity);
@@ -277,7 +287,9 @@ export class AccessKeys {
       ].filter(Boolean);
       this.#checkOperatorsRemain(name, { key, secrets });
       if (changedParts.length > 0 && !request.dryRun) {
-        await this.#put({ key, secrets });
+        // A role's trust says who gets in, as a secret does.
+        const admitsOthers = pairChanged || !isDeepStrictEqual(identity?.trust, stored.key.identity?.trust);
+        await this.#put({ key, secrets }, { maker: admitsOthers ? maker : undefined });
         this.#recordEvent("key.changed", name, `had its ${changedParts.join(" and ")} changed`, by);
       }
       const shown = { ...withoutClientSecret(key), lastUsedAtMs: this.#usage.lastUsedAtMs(key) };
@@ -291,7 +303,7 @@ export class AccessKeys {
       throw refused(`access key ${key.name} was revoked, perhaps with this very secret; if not, delete the key first`);
     }
     if (!secrets.has(accessKey)) this.#requireUnusedAccessKey(accessKey);
-    const pairs = [{ accessKey, createdAtMs: this.#options.clock.wallMs(), expiresAtMs: 0 }];
+    const pairs = [{ accessKey, createdAtMs: this.#timeForPair(key), expiresAtMs: 0 }];
     return { key: { ...key, pairs }, secrets: new Map([[accessKey, secretKey]]) };
   }
 
@@ -317,8 +329,13 @@ export class AccessKeys {
       this.get(name);
       this.#checkOperatorsRemain(name, undefined);
       const names = [name, ...this.state.accountsOf((parent) => parent === name)];
-      const tombstones = this.#options.isShared?.() ? names.map((one) => this.get(one).key) : [];
-      await this.state.commit({ keys: new Map(names.map((one) => [one, undefined])), tombstones, isRevocation: true });
+      const deleted = names.map((one) => this.get(one).key);
+      await this.state.commit({
+        keys: new Map(names.map((one) => [one, undefined])),
+        tombstones: this.#options.isShared?.() ? deleted : [],
+        rows: rowsToUnlink(this.state, deleted),
+        isRevocation: true,
+      });
       for (const one of names) {
         this.#usage.forget(one);
         this.#recordEvent("key.deleted", one, "was deleted", by);
@@ -327,14 +344,17 @@ export class AccessKeys {
   }
 
   /** @throws QuorumError `not_found`; `invalid_argument`; `precondition_failed` if too many pairs are still in use */
-  async rotate({ name, graceMs }: RotateAccessKeyRequest, by: string): Promise<RotateAccessKeyResponse> {
+  async rotate(
+    { name, graceMs }: RotateAccessKeyRequest,
+    by: string,
+    maker?: string,
+  ): Promise<RotateAccessKeyResponse> {
     if (name === anonymousName) throw invalidArgument(`${anonymousName} has no secret that could be replaced`);
     if (graceMs > graceMsMax) throw invalidArgument("the old secret can keep working for at most a year");
     return this.#options.changes.run(async () => {
-      const { clock, random } = this.#options;
+      const { random } = this.#options;
       const { key, secrets } = this.get(name);
-      // A pair created in the same millisecond as a revocation would be revoked from the start.
-      const wallMs = Math.max(clock.wallMs(), key.revokedAtMs + 1);
+      const wallMs = this.#timeForPair(key);
       if (wallMs >= (key.expiresAtMs ?? Infinity)) {
         throw refused(`access key ${name} has expired; extend it first with \`quorumfs key set ${name} --expires\``);
       }
@@ -353,33 +373,54 @@ export class AccessKeys {
         );
       }
       this.#checkOperatorsRemain(name, rotated);
-      await this.#put(rotated);
+      await this.#put(rotated, { maker });
       this.#recordEvent("key.rotated", name, "was given a new secret", by);
       return withSecret(rotated.key, secretKey);
     });
   }
 
   /**
-   * Revokes the key's secrets and certificates that were created up to `atMs`. `anonymous` has neither, and is
-   * disabled instead.
+   * Revokes the key's secrets and certificates that were created up to `atMs`, and ends what it has made.
    *
    * @param source.isInForce DataNodes already enforce the revocation, so it cannot be refused
-   * @throws QuorumError `not_found`
+   * @returns undefined if it was known. @throws QuorumError `not_found`
    */
-  revoke(name: string, atMs: number, source: { readonly by: string; readonly isInForce: boolean }): Promise<void> {
-    return this.#options.changes.run(async () => {
-      const { key, secrets } = this.get(name);
-      const revokedAtMs = Math.min(atMs, this.#options.clock.wallMs());
-      if (revokedAtMs <= key.revokedAtMs) return;
+  revoke(
+    name: string,
+    atMs: number,
+    source: Pick<RevocationTerms, "sinceMs" | "caller"> & { readonly by: string; readonly isInForce: boolean },
+  ): Promise<RevocationOutcome | undefined> {
+    const { changes, clock, machinesPair } = this.#options;
+    return changes.run(async () => {
+      const stored = this.get(name);
+      const wallMs = clock.wallMs();
+      const revokedAtMs = Math.min(atMs, wallMs);
+      if (revokedAtMs <= stored.key.revokedAtMs) return undefined;
       // DataNodes still remember the revocation of a deleted key with this name.
-      if (source.isInForce && revokedAtMs < key.createdAtMs) return;
-      const pairs = key.pairs.filter(({ createdAtMs }) => createdAtMs > revokedAtMs);
-      const remainingSecrets = pairs.flatMap(({ accessKey }) => [[accessKey, secrets.get(accessKey) ?? ""] as const]);
-      const enabled = key.enabled && name !== anonymousName;
-      const revoked = { key: { ...key, enabled, pairs, revokedAtMs }, secrets: new Map(remainingSecrets) };
-      if (!source.isInForce) this.#checkOperatorsRemain(name, revoked);
-      await this.#put(revoked, { isRevocation: true });
+      if (source.isInForce && revokedAtMs < stored.key.createdAtMs) return undefined;
+      const { outcome, ...change } = planRevocation(this.state, stored, {
+        ...source,
+        revokedAtMs,
+        machinesPair,
+        wallMs,
+      });
+      if (!source.isInForce) this.#checkOperatorsRemain(name, change.keys.get(name));
+      await this.state.commit({ ...change, isRevocation: true });
       this.#recordEvent("key.revoked", name, "was revoked", source.by);
+      for (const one of outcome.revokedAccounts)
+        this.#recordEvent("key.revoked", one, `was revoked with its user ${name}`, source.by);
+      for (const one of outcome.disabledKeys)
+        this.#recordEvent("key.disabled", one, `was made by the revoked key ${name}, and so disabled`, source.by);
+      return outcome;
+    });
+  }
+
+  /** Call before a certificate for the key is handed out. @throws QuorumError `not_found`; `permission_denied` */
+  noteCertificate(name: string, maker: string | undefined): Promise<void> {
+    const { changes, clock } = this.#options;
+    return changes.run(async () => {
+      const rows = rowsToLink(this.state, { maker, key: this.get(name).key, wallMs: clock.wallMs() });
+      if (rows.size > 0) await this.state.commit({ rows });
     });
   }
 
@@ -437,8 +478,21 @@ export class AccessKeys {
     }
   }
 
-  #put(stored: StoredKey, { isRevocation = false } = {}): Promise<void> {
-    return this.state.commit({ keys: new Map([[stored.key.name, stored]]), isRevocation });
+  #revokedAtMsOf(name = ""): number {
+    return this.#keys.get(name)?.key.revokedAtMs ?? 0;
+  }
+
+  /** A pair created in the same millisecond as a revocation would be revoked from the start. */
+  #timeForPair({ revokedAtMs, identity }: Pick<AccessKey, "revokedAtMs" | "identity">): number {
+    return Math.max(this.#options.clock.wallMs(), revokedAtMs + 1, this.#revokedAtMsOf(identity?.parent) + 1);
+  }
+
+  #put(
+    stored: StoredKey,
+    { isRevocation = false, maker }: { readonly isRevocation?: boolean; readonly maker?: string | undefined } = {},
+  ): Promise<void> {
+    const rows = rowsToLink(this.state, { maker, key: stored.key, wallMs: this.#options.clock.wallMs() });
+    return this.state.commit({ keys: new Map([[stored.key.name, stored]]), rows, isRevocation });
   }
 
   /** Resolves to the check to run under the lock, for a key that is to have more than rules. */

@@ -14,7 +14,12 @@ import {
   serverStreamRoute,
   unaryRoute,
 } from "@quorumfs/core";
-import { AccessServiceService, IdentityServiceService, type RevokeAccessKeyRequest } from "@quorumfs/proto";
+import {
+  AccessServiceService,
+  IdentityServiceService,
+  type RevokeAccessKeyRequest,
+  RevokeAccessKeyResponse,
+} from "@quorumfs/proto";
 import { checkCallersCluster } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireConfirmed, requireFollowable } from "../cluster/confirmation.js";
@@ -26,6 +31,7 @@ import type { Documents } from "./documents.js";
 import type { GatewayKeys } from "./gateway-keys.js";
 import type { KeyConfirmations } from "./key-confirmations.js";
 import { watchKeys } from "./key-feed.js";
+import { makerOf } from "./makers.js";
 
 export interface AccessRoutesOptions {
   readonly keys: AccessKeys;
@@ -73,7 +79,7 @@ export function accessRoutes({
   return [
     unaryRoute(
       createAccessKey,
-      withClusterCheck((request, by) => keys.create(request, by)),
+      withClusterCheck((request, by, { principal }) => keys.create(request, by, makerOf(principal))),
     ),
     unaryRoute(
       listAccessKeys,
@@ -83,7 +89,7 @@ export function accessRoutes({
     ),
     unaryRoute(
       AccessServiceService.setAccessKey,
-      withClusterCheck((request, by) => keys.set(request, by)),
+      withClusterCheck((request, by, { principal }) => keys.set(request, by, makerOf(principal))),
     ),
     unaryRoute(
       setAccessKeyEnabled,
@@ -98,7 +104,7 @@ export function accessRoutes({
     ),
     unaryRoute(
       rotateAccessKey,
-      withClusterCheck((request, by) => keys.rotate(request, by)),
+      withClusterCheck((request, by, { principal }) => keys.rotate(request, by, makerOf(principal))),
     ),
     unaryRoute(
       AccessServiceService.exportAccessKeys,
@@ -106,8 +112,8 @@ export function accessRoutes({
     ),
     unaryRoute(
       AccessServiceService.importAccessKey,
-      withClusterCheck(async ({ key, replaces }, by) => {
-        await keys.import(key, by, replaces);
+      withClusterCheck(async ({ key, replaces }, by, { principal }) => {
+        await keys.import(key, by, { replaces, maker: makerOf(principal) });
         return {};
       }),
     ),
@@ -139,9 +145,11 @@ export function accessRoutes({
       // Otherwise a typing error would pass for a revocation.
       const role = roleOfRevocation(request.name);
       if (role !== undefined && !isInForce) keys.get(role);
-      if (isSessionRevocation(request.name)) await documents.revokeSessions(request.name, atMs, by);
-      else await keys.revoke(request.name, atMs, { by, isInForce });
-      return { revokedAtMs: atMs };
+      const source = { by, isInForce, sinceMs: request.madeSinceMs, caller: makerOf(principal) };
+      const outcome = isSessionRevocation(request.name)
+        ? await documents.revokeSessions(request.name, atMs, by)
+        : await keys.revoke(request.name, atMs, source);
+      return RevokeAccessKeyResponse.create({ ...outcome, revokedAtMs: atMs });
     }),
     unaryRoute(AccessServiceService.removeAnonymousRules, async (request, call) => {
       checkCluster(call);

@@ -2,19 +2,39 @@
 import {
   type AccessCredential,
   checkNoLockout,
+  compileStoredPolicy,
   everyBucket,
   isAllowed,
+  isAllowedInCluster,
   type KeyPair,
   machinesNeedKey,
   operableUntilMs,
+  parseAccessRule,
+  parseGroup,
 } from "@quorumfs/core";
-import type { AccessKeySecrets } from "@quorumfs/proto";
+import type { AccessKey, AccessKeySecrets } from "@quorumfs/proto";
 import { accessKeySetOf } from "@quorumfs/security";
+import type { AccessState } from "./access-state.js";
 
 type Keys = readonly AccessKeySecrets[];
 
 export function hasOperator(keys: Keys, wallMs: number): boolean {
   return wallMs < operableUntilMs(credentialsOf(keys));
+}
+
+/** Whether the rights of a key or a group include operating, in any way and under any condition. */
+export function mayOperate(state: AccessState, holder: AccessKey | { readonly group: string }): boolean {
+  const key = "group" in holder ? undefined : (state.keys.get(holder.identity?.parent ?? "")?.key ?? holder);
+  const { groups: own = [], trust } = key?.identity ?? {};
+  const textOf = (kind: string, name: string) => state.documents.get(`${kind}/${name}`)?.text;
+  const groups = ("group" in holder ? [holder.group] : [...own, ...(trust?.groupByClaim.values() ?? [])])
+    .flatMap((name) => textOf("group", name) ?? [])
+    .map(parseGroup);
+  const rules = [key, ...groups].flatMap((one) => one?.rules ?? []).map(parseAccessRule);
+  const statements = [key?.identity, ...groups]
+    .flatMap((one) => one?.policies ?? [])
+    .flatMap((name) => compileStoredPolicy(textOf("policy", name), { title: name }));
+  return isAllowedInCluster(rules, "operate") || statements.some(({ makesOperator }) => makesOperator);
 }
 
 /**

@@ -76,22 +76,26 @@ export class Authority {
     return code.update(publicKey).digest().toString("hex", 0, idBytes);
   }
 
-  joinToken(validMs: number, kind: TokenKind = "node"): { readonly joinToken: string; readonly expiresAtMs: number } {
+  /** @param epoch the token is valid only while `tokenEpochOf` stays at this */
+  joinToken(
+    validMs: number,
+    { kind = "node", epoch }: { readonly kind?: TokenKind; readonly epoch: string },
+  ): { readonly joinToken: string; readonly expiresAtMs: number } {
     const expiresAtMs = this.#options.clock.wallMs() + validMs;
-    return { joinToken: makeJoinToken({ ...this.#secrets, kind }, expiresAtMs), expiresAtMs };
+    return { joinToken: makeJoinToken({ ...this.#secrets, kind, epoch }, expiresAtMs), expiresAtMs };
   }
 
   /** @throws QuorumError `permission_denied`, `invalid_argument` */
-  checkJoinToken(token: string): void {
-    checkJoinToken(this.#secrets, token, this.#options.clock.wallMs());
+  checkJoinToken(token: string, epoch: string): void {
+    checkJoinToken({ ...this.#secrets, epoch }, token, this.#options.clock.wallMs());
   }
 
   /**
    * The authority's certificate and private key, for a new SuperNode. @throws QuorumError `permission_denied`,
    * `invalid_argument`
    */
-  share(token: string): OwnCertificate {
-    checkJoinToken({ ...this.#secrets, kind: "supernode" }, token, this.#options.clock.wallMs());
+  share(token: string, epoch: string): OwnCertificate {
+    checkJoinToken({ ...this.#secrets, kind: "supernode", epoch }, token, this.#options.clock.wallMs());
     return this.#options.own;
   }
 

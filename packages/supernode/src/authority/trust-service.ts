@@ -30,8 +30,11 @@ import {
   TrustServiceService,
 } from "@quorumfs/proto";
 import { answerProof, checkHosts } from "@quorumfs/security";
+import type { AccessKeys } from "../access/access-keys.js";
 import type { GatewayKeys } from "../access/gateway-keys.js";
 import type { KnownKeys } from "../access/guard.js";
+import { makerOf } from "../access/makers.js";
+import { tokenEpochOf } from "../access/revocation.js";
 import type { Notice } from "../events/event-log.js";
 import { type Authority, nodeCertificateDays } from "./authority.js";
 import type { TlsSetting } from "./tls-setting.js";
@@ -50,6 +53,7 @@ export interface TrustServiceOptions {
   readonly tlsMode: TlsSetting;
   readonly clusterId: string;
   readonly keys: KnownKeys;
+  readonly storedKeys: AccessKeys;
   readonly gateways: GatewayKeys;
   readonly notice: Notice;
   readonly clock: Clock;
@@ -103,14 +107,17 @@ class TrustService {
   #nameByToken({ joinToken, kind, publicKey }: IssueCertificateRequest, { proved }: CallContext): NodeName {
     if (!proved) throw invalidArgument("a join token must only be sent over TLS");
     const authority = this.#authority();
-    authority.checkJoinToken(joinToken);
+    authority.checkJoinToken(joinToken, this.#epoch);
     return { role: roleOf(kind), id: authority.idFor(publicKey) };
   }
 
   async createJoinToken(request: CreateJoinTokenRequest, call: CallContext): Promise<CreateJoinTokenResponse> {
     const { validMs, superNode } = request;
     if (validMs > tokenMsMax) throw invalidArgument("a join token can be valid for at most 7 days");
-    const token = this.#authority().joinToken(validMs === 0 ? hourMs : validMs, superNode ? "supernode" : "node");
+    const token = this.#authority().joinToken(validMs === 0 ? hourMs : validMs, {
+      kind: superNode ? "supernode" : "node",
+      epoch: this.#epoch,
+    });
     const by = describePrincipal(call.principal);
     const nodeKinds = superNode ? "SuperNodes" : "DataNodes and gateways";
     this.#options.notice("token.created", `a join token for ${nodeKinds} was created by ${by}`, {
@@ -126,7 +133,7 @@ class TrustService {
     if (joinToken === "") throw notAllowed(principal, "to join as a SuperNode without a token");
     const { clusterId, tlsMode } = this.#options;
     if (!proved) throw invalidArgument("a join token must only be sent over TLS");
-    return { ...this.#authority().share(joinToken), clusterId, tlsMode };
+    return { ...this.#authority().share(joinToken, this.#epoch), clusterId, tlsMode };
   }
 
   async issueClientCertificate(
@@ -148,6 +155,7 @@ class TrustService {
     const nextTick = () => pause(clock, certificateTickMs - (clock.wallMs() % certificateTickMs) + 1, call.signal);
     if (!keys.named(name, clock.wallMs() - certificateTickMs)) await nextTick();
     const issued = await authority.issue({ role: "client", id: name, hosts: [], publicKey, days });
+    await this.#options.storedKeys.noteCertificate(name, makerOf(call.principal));
     await nextTick();
     const by = describePrincipal(call.principal);
     notice("key.certified", `access key ${name} was given a certificate by ${by}`, { fields: { key: name, by } });
@@ -163,6 +171,10 @@ class TrustService {
       clusterId,
       wallMs: clock.wallMs(),
     });
+  }
+
+  get #epoch(): string {
+    return tokenEpochOf(this.#options.storedKeys.state);
   }
 
   #authority(): Authority {

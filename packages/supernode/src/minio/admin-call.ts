@@ -7,7 +7,6 @@ import {
   type AccessDocument,
   type AdminAction,
   type AdminObstacle,
-  compileStoredPolicy,
   decideFor,
   describeDecision,
   isAllowedInCluster,
@@ -17,7 +16,6 @@ import {
   minioPolicies,
   notAllowed,
   parseAccessRule,
-  parseGroup,
   type Principal,
   type Random,
   standInName,
@@ -25,6 +23,7 @@ import {
 import type { AccessKey, AdministerRequest, AdministerResponse } from "@quorumfs/proto";
 import type { AccessKeys } from "../access/access-keys.js";
 import type { Documents } from "../access/documents.js";
+import { mayOperate } from "../access/operators.js";
 import type { SettingsOptions } from "../buckets/settings.js";
 
 export interface AdminParts {
@@ -89,16 +88,7 @@ export function requireMayTakeOver(call: AdminCall, holder: AccessKey | { readon
   const { caller } = call;
   const key = "group" in holder ? undefined : holder;
   if (key?.name === caller.name && !caller.session && !isOperator(key)) return;
-  const groupNames = "group" in holder ? [holder.group] : (holder.identity?.groups ?? []);
-  const groups = groupNames
-    .flatMap((name) => findDocument(call, "group", name) ?? [])
-    .map(({ text }) => parseGroup(text));
-  const rules = [key, ...groups].flatMap((one) => one?.rules ?? []).map(parseAccessRule);
-  const statements = [key?.identity, ...groups]
-    .flatMap((one) => one?.policies ?? [])
-    .flatMap((name) => compileStoredPolicy(findDocument(call, "policy", name)?.text, { title: name }));
-  if (isAllowedInCluster(rules, "operate") || statements.some(({ makesOperator }) => makesOperator))
-    requireAdmin(call, "quorumfs:Operate");
+  if (mayOperate(call.keys.state, holder)) requireAdmin(call, "quorumfs:Operate");
 }
 
 /** Whether it can have service accounts: a user or an operator. */

@@ -24,6 +24,15 @@ const ownAccountsMax = 100;
 
 export const userTasks = {
   "add-user": addUser,
+  async "reset-user"(call) {
+    const { keys, request, by } = call;
+    const user = findUser(call, request.name);
+    requireMayManage(call, "admin:RemoveServiceAccount", user);
+    // The password goes first, so that the old one cannot make a further account.
+    const outcome = user ? await addUser(call) : "no-user";
+    for (const name of keys.state.accountsOf((parent) => parent === user?.name)) await keys.delete(name, by);
+    return outcome;
+  },
   async "remove-user"(call) {
     requireAdmin(call, "admin:DeleteUser");
     const user = findUser(call, call.request.name);
@@ -59,7 +68,7 @@ export const userTasks = {
       const { secretKey, policy: limit, enabled, expiresAtMs, label, description } = call.request;
       const pair = secretKey ? { accessKey: call.request.name, secretKey } : {};
       const change = SetAccessKeyRequest.fromPartial({ name, ...pair, expiresAtMs, identity: { limit } });
-      await call.keys.set({ ...change, label, description }, call.by);
+      await call.keys.set({ ...change, label, description }, call.by, call.caller.name);
       if (enabled !== undefined) await call.keys.setEnabled({ name, enabled }, call.by);
       return {};
     }),
@@ -103,7 +112,7 @@ export const userTasks = {
 
 /** For a user that exists, this changes the secret. */
 async function addUser(call: AdminCall): Promise<Outcome> {
-  const { keys, request, by } = call;
+  const { keys, request, caller, by } = call;
   const { name: accessKey, secretKey = "", enabled = true } = request;
   const existing = findKey(call, accessKey);
   requireAdmin(call, "admin:CreateUser", existing && isUser(existing) ? existing : undefined);
@@ -113,10 +122,15 @@ async function addUser(call: AdminCall): Promise<Outcome> {
   if (accessKey === "") throw invalidArgument("a user needs an access key");
   if (!existing) requireRoom(call, "keys");
   const name = existing?.name ?? freeName(call, accessKey);
-  if (existing) await keys.set(SetAccessKeyRequest.fromPartial({ name, accessKey, secretKey }), by);
-  else await keys.create(CreateAccessKeyRequest.fromPartial({ name, accessKey, secretKey, identity: {} }), by);
+  if (existing) await keys.set(SetAccessKeyRequest.fromPartial({ name, accessKey, secretKey }), by, caller.name);
+  else
+    await keys.create(
+      CreateAccessKeyRequest.fromPartial({ name, accessKey, secretKey, identity: {} }),
+      by,
+      caller.name,
+    );
   // The caller was enabled when it called. If it is not any more, an operator has just disabled it.
-  if (!enabled || name !== call.caller.name) await keys.setEnabled({ name, enabled }, by);
+  if (!enabled || name !== caller.name) await keys.setEnabled({ name, enabled }, by);
   return {};
 }
 
@@ -128,14 +142,19 @@ async function addAccount(call: AdminCall): Promise<Outcome> {
   if (!owner) return "no-user";
   if (findKey(call, accessKey)) return "access-key-taken";
   const isOwn = owner.name === caller.name && !isOperator(owner);
-  if (isOwn && keysWhere(call, ({ identity }) => identity?.parent === owner.name).length >= ownAccountsMax) {
+  const isUnrevoked = ({ identity, pairs }: AccessKey) => identity?.parent === owner.name && pairs.length > 0;
+  if (isOwn && keysWhere(call, isUnrevoked).length >= ownAccountsMax) {
     throw invalidArgument(`a user can give itself at most ${ownAccountsMax} service accounts`);
   }
   requireRoomForAccount(call, owner);
   // A bucket's policy may name a key that does not exist yet, so a user must not choose the name of its own.
   const name = freeName(call, isOwn ? `${owner.name.slice(0, 40)}.${newKeyPair(random).accessKey}` : accessKey);
   const identity = KeyIdentityChange.fromPartial({ parent: owner.name, limit });
-  await keys.create({ name, rules: [], accessKey, secretKey, expiresAtMs, identity, label, description }, by);
+  await keys.create(
+    { name, rules: [], accessKey, secretKey, expiresAtMs, identity, label, description },
+    by,
+    caller.name,
+  );
   return {};
 }
 

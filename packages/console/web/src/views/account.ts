@@ -15,7 +15,7 @@ import { itemList, listItem, panel } from "../ui/panel.js";
 import { reportOutcome } from "../ui/report-outcome.js";
 import { note } from "../ui/state.js";
 import { relativeTime } from "../ui/time.js";
-import { lifetimes, limitField, passwordField } from "./keys/edit.js";
+import { accountsChoice, lifetimes, limitField, passwordField } from "./keys/edit.js";
 import { showSecret } from "./keys/secret.js";
 import { logOut } from "./navigation.js";
 
@@ -56,7 +56,7 @@ function panels({ serviceAccounts, hasPassword }: AccountView, reload: () => voi
     ),
     hasPassword &&
       panel(
-        { title: "Password", actions: button("Change password", changePassword) },
+        { title: "Password", actions: button("Change password", () => changePassword(serviceAccounts)) },
         h("p", { class: "muted" }, "It is also your secret key for S3 clients."),
       ),
   );
@@ -103,8 +103,9 @@ async function createAccount(reload: () => void): Promise<void> {
   reload();
 }
 
-async function changePassword(): Promise<void> {
+async function changePassword(accounts: readonly KeyView[]): Promise<void> {
   const [current, password, repeated] = [signal(""), signal(""), signal("")];
+  const ending = accountsChoice(accounts);
   const input = { type: "password", autocomplete: "current-password", required: true };
   await formDialog({
     title: "Change your password",
@@ -113,11 +114,12 @@ async function changePassword(): Promise<void> {
       textField({ label: "Current password", value: current, input }),
       passwordField("New password", password),
       passwordField("New password again", repeated),
-      h("p", { class: "muted" }, "Your share links end. Your service accounts keep working."),
+      h("p", { class: "muted" }, "Your share links end."),
+      ending.element(),
     ],
     submit: async () => {
       if (password() !== repeated()) throw new Error("The two new passwords differ.");
-      await api.changePassword({ current: current(), password: password() });
+      await api.changePassword({ current: current(), password: password(), endsAccounts: ending.isChosen() });
       await logOut();
     },
   });

@@ -228,7 +228,7 @@ function actions(key: KeyView, all: Identities): Child {
     trust && plainButton("Revoke sessions", () => revokeSessions(name)),
     // A role has no secret to show, but one that was revoked needs a new one.
     origin ??
-      ((trust ? state === "revoked" : name !== "anonymous") && plainButton("Rotate", () => rotateKey(key, reload))),
+      ((trust ? state === "revoked" : name !== "anonymous") && plainButton("Rotate", () => rotateKey(key, all))),
     plainButton("Edit", () => editKey(key, all)),
     plainButton(state === "disabled" ? "Enable" : "Disable", () => toggle(key, reload)),
     iconButton("trash", `Delete ${name}`, () => remove(key, reload)),

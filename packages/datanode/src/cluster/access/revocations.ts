@@ -18,7 +18,13 @@ import {
   unaryRoute,
 } from "@quorumfs/core";
 import type { PrivateFile } from "@quorumfs/platform";
-import { AccessServiceService, type Cluster, type RevokeAccessKeyRequest, type ViewPosition } from "@quorumfs/proto";
+import {
+  AccessServiceService,
+  type Cluster,
+  type RevokeAccessKeyRequest,
+  RevokeAccessKeyResponse,
+  type ViewPosition,
+} from "@quorumfs/proto";
 
 export interface RevocationsOptions {
   readonly file: PrivateFile;
@@ -69,7 +75,7 @@ export class Revocations {
           if (!request.isAccepted) this.#check(request);
         }
         await this.accept(request.name, this.#timeOf(request));
-        return {};
+        return RevokeAccessKeyResponse.create();
       }),
       unaryRoute(AccessServiceService.listRevocations, async ({ known, position }, { signal }) => {
         const { clock, rightsRevision, clusterAfter } = this.#options;

@@ -3,10 +3,12 @@ import { signal } from "alien-signals";
 import type { KeyRequest, KeyView } from "../../../../src/api/index.js";
 import { api } from "../../api.js";
 import { ownKey } from "../../store.js";
-import { fieldRow, selectField, suggestingField, textField } from "../../ui/fields.js";
+import { slot } from "../../ui/dynamic.js";
+import { checkboxes, fieldRow, selectField, suggestingField, textField } from "../../ui/fields.js";
 import { formDialog } from "../../ui/form-dialog.js";
 import { formatTime } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
+import { reportOutcome } from "../../ui/report-outcome.js";
 import type { Signal } from "../../ui/scope.js";
 import { note } from "../../ui/state.js";
 import { dayMs, hourMs } from "../../ui/time.js";
@@ -47,6 +49,7 @@ export async function editKey(subject: KeyView | KeyKind, all: Identities): Prom
   const currentExpiryChoice = key?.expiresAtMs ? [[keepExpiry, formatTime(key.expiresAtMs)] as const] : [];
   const validMs = signal<number>(currentExpiryChoice.length > 0 ? keepExpiry : 0);
   const editor = kind === "service account" ? accountEditor(key, all) : rightsEditor(key, kind, all);
+  const ending = accountsChoice(all.keys.filter(({ parent }) => parent === key?.name));
   const secret = await formDialog({
     title: key ? `Edit the ${kind} ${key.name}` : kind === "key" ? "Create an access key" : `Create a ${kind}`,
     action: key ? "Save" : `Create ${kind}`,
@@ -65,6 +68,7 @@ export async function editKey(subject: KeyView | KeyKind, all: Identities): Prom
         kind === "user" && passwordField("Password", password, { isOptional: key !== undefined }),
         selectField({ label: "Expires", value: validMs, choices: [...currentExpiryChoice, ...lifetimes] }),
       ),
+      slot(() => (password() === "" ? undefined : ending.element())),
       editor.element(),
     ],
     submit: async () => {
@@ -75,6 +79,7 @@ export async function editKey(subject: KeyView | KeyKind, all: Identities): Prom
         ...(validMs() !== keepExpiry && { validMs: validMs() }),
       };
       const created = key ? await api.changeKey(request) : await api.createKey(request);
+      if (request.password && ending.isChosen()) await deleteAccounts(request.name);
       // There is no secret to show after a change, for a user, for a role, or for the key `anonymous`.
       const isShown = kind !== "user" && Boolean(created?.secretKey);
       if (!isShown) toast("good", `Saved ${request.name}`);
@@ -142,6 +147,27 @@ export function passwordField(label: string, value: Signal<string>, { isOptional
   return textField({ label, value, input });
 }
 
+/** Lists a user's service accounts beside its new secret, and offers to delete them. */
+export function accountsChoice(accounts: readonly KeyView[]): {
+  element(): HTMLElement | undefined;
+  isChosen(): boolean;
+} {
+  const chosen = signal<readonly "delete"[]>([]);
+  const names = accounts.map(({ label, userName }) => label ?? userName).join(", ");
+  const label = `These service accounts keep working after a new secret: ${names}`;
+  const choices = [["delete", "Delete them, since the old secret may have leaked"]] as const;
+  return {
+    element: () => (accounts.length > 0 ? checkboxes({ label, value: chosen, choices }) : undefined),
+    isChosen: () => chosen().length > 0,
+  };
+}
+
+/** Reads them anew, since the old secret may have made more while the dialog was open. */
+async function deleteAccounts(user: string): Promise<void> {
+  for (const { name, parent } of (await api.keys(new AbortController().signal)).keys)
+    if (parent === user) await api.deleteKey(name);
+}
+
 export function limitField(value: Signal<string>): HTMLElement {
   return policyField({
     label: "Limit",
@@ -151,7 +177,8 @@ export function limitField(value: Signal<string>): HTMLElement {
   });
 }
 
-export async function rotateKey({ name }: KeyView, onSaved: () => void): Promise<void> {
+export async function rotateKey({ name }: KeyView, all: Identities): Promise<void> {
+  const ending = accountsChoice(all.keys.filter(({ parent }) => parent === name));
   const graceMs = signal(dayMs);
   const secret = await formDialog({
     title: `Rotate the key ${name}`,
@@ -163,10 +190,19 @@ export async function rotateKey({ name }: KeyView, onSaved: () => void): Promise
         value: graceMs,
         choices: [[0, "at once"], ...lifetimes.slice(1, 4)],
       }),
+      ending.element(),
     ],
     submit: () => api.rotateKey(name, graceMs()),
   });
   if (!secret) return;
-  if (secret.secretKey) await showSecret(secret);
-  onSaved();
+  // Neither waits for the other: the secret is shown only once.
+  await Promise.all([
+    secret.secretKey && showSecret(secret),
+    ending.isChosen() &&
+      reportOutcome(deleteAccounts(name), {
+        what: "delete the service accounts",
+        done: "Deleted the service accounts",
+      }),
+  ]);
+  all.reload();
 }

@@ -181,12 +181,23 @@ export interface RevokeAccessKeyRequest {
   /** 0 means now. A node that forwards a revocation sends its original time. */
   revokedAtMs: number;
   /** For DataNodes. True: the SuperNode has checked and stored it. False: none has answered, so the DataNode checks it. */
-  isAccepted?: boolean | undefined;
+  isAccepted?:
+    | boolean
+    | undefined;
+  /** For a SuperNode: keys that this one made before that time are not disabled. */
+  madeSinceMs?: number | undefined;
 }
 
 export interface RevokeAccessKeyResponse {
   /** From a SuperNode: the time that it has recorded. */
-  revokedAtMs?: number | undefined;
+  revokedAtMs?:
+    | number
+    | undefined;
+  /** The key's service accounts, which are revoked with it. */
+  revokedAccounts: string[];
+  /** The other keys that it has made: those that are now disabled, and those that still work. */
+  disabledKeys: string[];
+  keptKeys: string[];
 }
 
 export interface ListRevocationsRequest {
@@ -2011,7 +2022,7 @@ export const RotateAccessKeyResponse: MessageFns<RotateAccessKeyResponse> = {
 };
 
 function createBaseRevokeAccessKeyRequest(): RevokeAccessKeyRequest {
-  return { name: "", revokedAtMs: 0, isAccepted: undefined };
+  return { name: "", revokedAtMs: 0, isAccepted: undefined, madeSinceMs: undefined };
 }
 
 export const RevokeAccessKeyRequest: MessageFns<RevokeAccessKeyRequest> = {
@@ -2024,6 +2035,9 @@ export const RevokeAccessKeyRequest: MessageFns<RevokeAccessKeyRequest> = {
     }
     if (message.isAccepted !== undefined) {
       writer.uint32(800).bool(message.isAccepted);
+    }
+    if (message.madeSinceMs !== undefined) {
+      writer.uint32(808).uint64(message.madeSinceMs);
     }
     return writer;
   },
@@ -2065,6 +2079,14 @@ export const RevokeAccessKeyRequest: MessageFns<RevokeAccessKeyRequest> = {
             message.isAccepted = reader.bool();
             continue;
           }
+          case 101: {
+            if (tag !== 808) {
+              break;
+            }
+
+            message.madeSinceMs = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2085,18 +2107,28 @@ export const RevokeAccessKeyRequest: MessageFns<RevokeAccessKeyRequest> = {
     message.name = object.name ?? "";
     message.revokedAtMs = object.revokedAtMs ?? 0;
     message.isAccepted = object.isAccepted ?? undefined;
+    message.madeSinceMs = object.madeSinceMs ?? undefined;
     return message;
   },
 };
 
 function createBaseRevokeAccessKeyResponse(): RevokeAccessKeyResponse {
-  return { revokedAtMs: undefined };
+  return { revokedAtMs: undefined, revokedAccounts: [], disabledKeys: [], keptKeys: [] };
 }
 
 export const RevokeAccessKeyResponse: MessageFns<RevokeAccessKeyResponse> = {
   encode(message: RevokeAccessKeyResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
     if (message.revokedAtMs !== undefined) {
       writer.uint32(800).uint64(message.revokedAtMs);
+    }
+    for (const v of message.revokedAccounts) {
+      writer.uint32(810).string(v!);
+    }
+    for (const v of message.disabledKeys) {
+      writer.uint32(818).string(v!);
+    }
+    for (const v of message.keptKeys) {
+      writer.uint32(826).string(v!);
     }
     return writer;
   },
@@ -2122,6 +2154,30 @@ export const RevokeAccessKeyResponse: MessageFns<RevokeAccessKeyResponse> = {
             message.revokedAtMs = reader.safeUint64();
             continue;
           }
+          case 101: {
+            if (tag !== 810) {
+              break;
+            }
+
+            message.revokedAccounts.push(reader.string());
+            continue;
+          }
+          case 102: {
+            if (tag !== 818) {
+              break;
+            }
+
+            message.disabledKeys.push(reader.string());
+            continue;
+          }
+          case 103: {
+            if (tag !== 826) {
+              break;
+            }
+
+            message.keptKeys.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2140,6 +2196,9 @@ export const RevokeAccessKeyResponse: MessageFns<RevokeAccessKeyResponse> = {
   fromPartial(object: DeepPartial<RevokeAccessKeyResponse>): RevokeAccessKeyResponse {
     const message = createBaseRevokeAccessKeyResponse();
     message.revokedAtMs = object.revokedAtMs ?? undefined;
+    message.revokedAccounts = object.revokedAccounts?.map((e) => e) || [];
+    message.disabledKeys = object.disabledKeys?.map((e) => e) || [];
+    message.keptKeys = object.keptKeys?.map((e) => e) || [];
     return message;
   },
 };
@@ -5743,8 +5802,9 @@ export const AccessServiceService = {
     responseDeserialize: (value: Buffer): RotateAccessKeyResponse => RotateAccessKeyResponse.decode(value),
   },
   /**
-   * Permanently invalidates all of the key's secrets and all certificates with its name. RotateAccessKey gives it a new
-   * secret. DataNodes also accept this call and forward it, so that it works while no SuperNode is up.
+   * Permanently invalidates all of the key's secrets and all certificates with its name, and those of its service
+   * accounts. Disables the other keys that it has made. RotateAccessKey gives it a new secret.
+   * DataNodes also accept this call and forward it, so that it works while no SuperNode is up.
    */
   revokeAccessKey: {
     path: "/quorumfs.v1.AccessService/RevokeAccessKey" as const,
@@ -5979,8 +6039,9 @@ export interface AccessServiceServer extends UntypedServiceImplementation {
   /** Gives the key a new pair. Its existing pairs keep working for a grace period. */
   rotateAccessKey: handleUnaryCall<RotateAccessKeyRequest, RotateAccessKeyResponse>;
   /**
-   * Permanently invalidates all of the key's secrets and all certificates with its name. RotateAccessKey gives it a new
-   * secret. DataNodes also accept this call and forward it, so that it works while no SuperNode is up.
+   * Permanently invalidates all of the key's secrets and all certificates with its name, and those of its service
+   * accounts. Disables the other keys that it has made. RotateAccessKey gives it a new secret.
+   * DataNodes also accept this call and forward it, so that it works while no SuperNode is up.
    */
   revokeAccessKey: handleUnaryCall<RevokeAccessKeyRequest, RevokeAccessKeyResponse>;
   /** Served by DataNodes: the revocations that they have received, which the SuperNode may not know yet. */
@@ -6130,8 +6191,9 @@ export interface AccessServiceClient extends Client {
     callback: (error: ServiceError | null, response: RotateAccessKeyResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Permanently invalidates all of the key's secrets and all certificates with its name. RotateAccessKey gives it a new
-   * secret. DataNodes also accept this call and forward it, so that it works while no SuperNode is up.
+   * Permanently invalidates all of the key's secrets and all certificates with its name, and those of its service
+   * accounts. Disables the other keys that it has made. RotateAccessKey gives it a new secret.
+   * DataNodes also accept this call and forward it, so that it works while no SuperNode is up.
    */
   revokeAccessKey(
     request: RevokeAccessKeyRequest,
