@@ -720,10 +720,12 @@ interface ActionRequest {
   /**
    * The tags of the stored version, in the format of `x-amz-tagging`; empty if it is new or missing. Without them, a
    * condition on them counts against the caller. With `later`, it counts for the caller, so ask again with the version.
+   * The same holds for the named key that the version is encrypted with.
    */
   readonly existing?:
     | {
         readonly tags: string;
+        readonly namedKey?: string | undefined;
       }
     | "later"
     | undefined;
@@ -756,6 +758,8 @@ interface RequestFacts {
   readonly metadataDirective?: string | undefined;
   readonly encryption?: string | undefined;
   readonly kmsKeyId?: string | undefined;
+  /** The named key that is really used, whether or not the request has chosen it. */
+  readonly namedKey?: string | undefined;
   readonly customerAlgorithm?: string | undefined;
   readonly storageClass?: string | undefined;
   /** In the format of the header `x-amz-tagging`. */

@@ -272,8 +272,8 @@ export class Client implements QuorumFs {
     this.audit = auditOf({ control: this.#control, nodes });
     const position = () => this.#clusterWatch.view?.position;
     const adoptView = this.#clusterWatch.adopt.bind(this.#clusterWatch);
-    this.keys = accessKeysOf({ control: this.#control, nodes, position, adoptView, clock, random, log });
-    this.access = accessOf({ control: this.#control, nodes, clock, random, log });
+    this.keys = accessKeysOf({ control: this.#control, nodes, position, adoptView, clock, random });
+    this.access = accessOf({ control: this.#control, nodes, clock, random });
     this.gateways = gatewaysOf(this.#control);
     const clusterId = () => this.#clusterWatch.view?.clusterId ?? "";
     this.security = securityOf({ control: this.#control, endpoints: options.endpoints, clusterId, nodes, clock });

@@ -10,10 +10,3 @@ test("an import names --trusted-proxy for each policy that depends on the client
   minioBucketPolicyOf(JSON.stringify(policyOf({ ...reading, Principal: "*" })), "office", (one) => remarks.push(one));
   expect(remarks.filter((remark) => remark.includes("--trusted-proxy"))).toHaveLength(2);
 });
-
-test("an import says that a Deny of kms:Decrypt has no effect", () => {
-  const remarks: string[] = [];
-  const Statement = [{ Effect: "Deny", Action: ["kms:Decrypt"] }];
-  accountPolicyOf({ Version: "2012-10-17", Statement }, (remark) => remarks.push(remark));
-  expect(remarks).toEqual([expect.stringContaining("denies kms: actions")]);
-});

@@ -62,7 +62,7 @@ export * from "./policy/ip-range.js";
 export * from "./access/admin-task.js";
 export * from "./policy/minio-bucket-policy.js";
 export * from "./policy/minio-policies.js";
-export { compilePolicy, compileStoredPolicy, ignoredDenyWarning } from "./policy/policy.js";
+export { compilePolicy, compileStoredPolicy } from "./policy/policy.js";
 export * from "./policy/question.js";
 export { bucketsMax, notificationTargetsMax } from "./bucket-rules/cluster-limits.js";
 export * from "./bucket-rules/lifecycle.js";

@@ -66,13 +66,9 @@ afterAll(async () => {
   await cluster?.[Symbol.asyncDispose]();
 });
 
-test("doctor names policies that are more open than in MinIO, or whose Deny has no effect", async () => {
+test("doctor names policies that are more open than in MinIO", async () => {
   await output("policy set old -", policyOf({ Effect: "Allow", Action: "s3:*", NotResource: "arn:aws:s3:::docs/*" }));
-  const saved = await admin("policy set no-keys - --quiet", policyOf({ Effect: "Deny", Action: "kms:De*" }));
   const { out } = await admin("doctor --no-disk");
-  for (const text of [saved.err, out])
-    expect(text).toContain("policy no-keys denies kms: actions, which has no effect");
-  await cluster.admin.access.deletePolicy("no-keys");
   expect(out).toContain("than they would in MinIO: policy old");
   expect(out).toMatch(/ok +tls +required/);
   await cluster.admin.access.deletePolicy("old");

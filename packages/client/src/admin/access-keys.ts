@@ -4,7 +4,6 @@ import {
   checkBucketName,
   checkKeyName,
   invalidArgument,
-  type Log,
   noop,
   parseAccessRule,
   QuorumError,
@@ -28,7 +27,7 @@ import {
 import { required } from "../model/required.js";
 import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
-import { requirePolicySupport, warnOfIgnoredDeny } from "./access.js";
+import { requirePolicySupport } from "./access.js";
 import {
   confirmKeys,
   listRevocations,
@@ -190,17 +189,11 @@ type AccessKeyWatch = Pick<ResumedStreamOptions<never>, "control" | "clock" | "r
   readonly position: () => ViewPosition | undefined;
 };
 
-export function accessKeysOf(watch: AccessKeyWatch & ListRevocationsDeps & { readonly log: Log }): AccessKeys {
-  const { control, log } = watch;
+export function accessKeysOf(watch: AccessKeyWatch & ListRevocationsDeps): AccessKeys {
+  const { control } = watch;
   return {
-    async create(name, options) {
-      warnOfIgnoredDeny(log, options.limit, `the limit of ${name}`);
-      return create(control, name, options);
-    },
-    async set(name, options) {
-      warnOfIgnoredDeny(log, options.limit, `the limit of ${name}`);
-      return set(control, name, options);
-    },
+    create: (name, options) => create(control, name, options),
+    set: (name, options) => set(control, name, options),
     async list(options = {}) {
       const { keys } = await control.ask(AccessServiceService.listAccessKeys, {}, toCallOptions(options));
       return keys.map(toAccessKeyInfo);
@@ -231,7 +224,6 @@ export function accessKeysOf(watch: AccessKeyWatch & ListRevocationsDeps & { rea
     },
     async import(key, options = {}) {
       const request = { key: fromExportedAccessKey(key), replaces: options.replaces };
-      warnOfIgnoredDeny(log, request.key.key?.identity?.limit, `the limit of ${key.name}`);
       const title = `key import ${key.name}`;
       if (request.key.key?.identity) await requirePolicySupport(control, options);
       await control.command(AccessServiceService.importAccessKey, request, { title, ...toCallOptions(options) });

@@ -1,10 +1,8 @@
 import {
   checkBucketName,
   type Group,
-  ignoredDenyWarning,
   invalidArgument,
   isSessionRevocation,
-  type Log,
   parseGroup,
   QuorumError,
   sessionRevocationName,
@@ -114,12 +112,7 @@ export interface Access {
 /** The first store format of a SuperNode that has policies. */
 const policiesFormat = 6;
 
-export function warnOfIgnoredDeny(log: Log, policy: string | undefined, title: string): void {
-  const reason = ignoredDenyWarning(policy, title);
-  if (reason) log.warn("policy.deny-ignored", { reason });
-}
-
-export function accessOf(deps: RevocationDeps & { readonly log: Log }): Access {
+export function accessOf(deps: RevocationDeps): Access {
   const { control } = deps;
   const service = IdentityServiceService;
   const list = async (kind: string, options: OperationOptions = {}) => {
@@ -136,7 +129,6 @@ export function accessOf(deps: RevocationDeps & { readonly log: Log }): Access {
     policies: async (options) => (await list("policy", options)).map(({ name, text }) => ({ name, policy: text })),
     async setPolicy(name, policy, options) {
       if (typeof policy !== "string" || policy === "") throw invalidArgument("the policy must be JSON text");
-      warnOfIgnoredDeny(deps.log, policy, `policy ${name}`);
       return set({ kind: "policy", name, text: policy }, options);
     },
     deletePolicy: (name, options) => set({ kind: "policy", name, text: "" }, options),

@@ -6,7 +6,6 @@ import {
   cappedBucketPolicy,
   compilePolicy,
   fromMinioPolicy,
-  ignoredDenyWarning,
   invalidArgument,
   isBasicPolicy,
   isRecord,
@@ -41,8 +40,6 @@ export function accountPolicyOf(document: unknown, say: Say): string | undefined
       (one) => fromMinioPolicy(policyOf([one])),
       say,
     );
-    const warning = ignoredDenyWarning(policyOf(statements), title);
-    if (warning) say(warning);
     return statements.length === 0 ? undefined : fromMinioPolicy(policyOf(statements));
   } catch (thrown) {
     say(`whoever has this policy is refused everything until you rewrite it, because ${reasonOf(thrown)}`);

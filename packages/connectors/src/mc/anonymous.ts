@@ -1,6 +1,5 @@
 /** `mc anonymous`, which earlier clients call `mc policy`. It edits the bucket's policy, and keeps other statements. */
 import {
-  ignoredDenyWarning,
   invalidArgument,
   isForEverybody,
   isRecord,
@@ -56,10 +55,7 @@ export const anonymousCommands: readonly McCommand[] = [
 
 export async function readPolicy(file: string): Promise<Buffer> {
   const bytes = await readSmallStream(readLocal(file), { name: file, bytesMax: policyBytesMax });
-  const policy = Buffer.from(decodeText(bytes, file));
-  const warning = ignoredDenyWarning(policy.toString(), file);
-  if (warning) await print(`mc: ${warning}\n`, process.stderr);
-  return policy;
+  return Buffer.from(decodeText(bytes, file));
 }
 
 async function setPermission(permission: string, operand: string, mc: Invocation): Promise<void> {

@@ -2,6 +2,8 @@
  * `s3:ExistingObjectTag`. The evaluator looks nothing up: whoever serves a version passes its tags. Code that does not
  * gets the answer for the worst tags that the version could have, so forgetting them can only refuse too much.
  */
+import { envelopeOf, s3EnvelopeAttribute } from "../content/envelope.js";
+import { s3TagsAttribute } from "../content/s3-facts.js";
 import type { Action } from "./actions.js";
 import type { Decision } from "./decide.js";
 import type { ActionRequest } from "./question.js";
@@ -13,9 +15,22 @@ export function hasExistingTags(action: Action): boolean {
   return /^s3:GetObject(Version)?$|Object(Version)?(Tagging|Acl)$/.test(action);
 }
 
-/** @param tags left out for a version that has none, is missing, or is being created */
-export function withExistingTags(request: ActionRequest, tags = ""): ActionRequest {
-  return { ...request, existing: { tags } };
+type Attributes = ReadonlyMap<string, string> | Readonly<Record<string, string>>;
+
+/**
+ * Also passes the version's named key, for a Deny of `kms:Decrypt`.
+ *
+ * @param attributes left out for a version that is missing, or is being created
+ */
+export function withExistingTags(request: ActionRequest, attributes: Attributes = {}): ActionRequest {
+  const valueOf = (name: string) => (isMap(attributes) ? attributes.get(name) : attributes[name]);
+  const envelope = valueOf(s3EnvelopeAttribute);
+  const namedKey = envelope && envelopeOf({ attributes: { [s3EnvelopeAttribute]: envelope } })?.key;
+  return { ...request, existing: { tags: valueOf(s3TagsAttribute) ?? "", namedKey } };
+}
+
+function isMap(attributes: Attributes): attributes is ReadonlyMap<string, string> {
+  return typeof attributes.get === "function";
 }
 
 /** Whether the outcome is open until the version's tags are known. */

@@ -17,6 +17,7 @@ import {
 import { variableOf } from "./condition-keys.js";
 import { type Condition, parseConditions, patternAt } from "./conditions.js";
 import { hasExistingTags } from "./existing-tags.js";
+import { keyUseTest } from "./key-use.js";
 import {
   aclCallInMinio,
   cappedId,
@@ -86,25 +87,6 @@ export function compilePolicy(text: string, owner: PolicyOwner): Policy {
     // A twin may allow more than the statement that it stands beside. A Deny is never left out.
     return isTwin && statement.effect === "Allow" ? [] : statement;
   });
-}
-
-/**
- * The one part of a policy that is accepted and not enforced: as in MinIO, the rights to a file include the use of its
- * named key. Stored and imported policies have such statements, so they cannot be refused.
- *
- * @returns a warning if the policy denies that use; undefined also if the text is no policy
- */
-export function ignoredDenyWarning(text: string | undefined, title: string): string | undefined {
-  const isAboutUse = (action: Place) =>
-    /^kms:/i.test(action.text) && ["kms:Decrypt", "kms:Encrypt", "kms:GenerateDataKey"].some(actionMatcher(action));
-  const deniesUse = (statement: Place) =>
-    statement.fields().get("Effect")?.value === "Deny" && statement.fields().get("Action")?.items().some(isAboutUse);
-  try {
-    if (!text || !new Place(parseJson(text)).fields().get("Statement")?.items().some(deniesUse)) return undefined;
-  } catch {
-    return undefined;
-  }
-  return `${title} denies kms: actions, which has no effect: whoever may read or write a file can use its key`;
 }
 
 function sidOf(statement: Place): string {
@@ -192,6 +174,7 @@ class PolicyStatement implements Statement {
   readonly #actions: ReadonlySet<Action>;
   readonly #resources: Selection<Resource>;
   readonly #conditions: readonly Condition[];
+  readonly #isAboutKeyUse: ReturnType<typeof keyUseTest>;
 
   constructor(
     place: Place,
@@ -216,7 +199,9 @@ class PolicyStatement implements Statement {
       items.flatMap((item) => withImplied(item, parseAction(item, { effect, bucket }), isDenial));
     const named = select("Action", (list) => parseActions(list.items()));
     const listed = fields.get("Action")?.items() ?? [];
-    const isKms = listed.length > 0 && listed.every(({ text }) => /^kms:/i.test(text));
+    const ofKms = listed.filter(({ text }) => /^kms:/i.test(text)).map(actionMatcher);
+    const isKms = listed.length > 0 && ofKms.length === listed.length;
+    this.#isAboutKeyUse = isDenial ? keyUseTest(fields, (action) => ofKms.some((names) => names(action))) : undefined;
     const needsNoResource = listed.length > 0 && listed.every(({ text }) => /^(admin|kms):/i.test(text));
     const hasResource = fields.has("Resource") || fields.has("NotResource");
     this.#resources =
@@ -301,6 +286,7 @@ class PolicyStatement implements Statement {
   }
 
   applies(question: Question): boolean {
+    if (this.#isAboutKeyUse?.(question.request) && this.#fits(question)) return true;
     if (!(this.isOfMinio ? this.#appliesInMinio(question) : this.#applies(question))) return false;
     const effects = this.#cap?.filter((statement) => statement.applies(question)).map(({ effect }) => effect);
     return effects === undefined || (effects.length > 0 && !effects.includes("Deny"));
@@ -397,7 +383,7 @@ function parseAction(place: Place, { effect, bucket }: { effect: string; bucket:
     throw place.error("is about the cluster, so it belongs in the policy of a user, a group or a role");
   }
   if (named.length > 0 || foreignActions.some(isNamed)) return named;
-  // No call that such an action could allow or deny is served.
+  // No such call is served. `key-use.ts` has what a Deny of them means for files.
   if (bucket === undefined && /^kms:/i.test(place.text)) return [];
   const includingAction = Object.entries(includedActions).find(([name]) => isNamed(name))?.[1];
   if (includingAction && effect === "Allow") return [];

@@ -1,14 +1,11 @@
-import { ignoredDenyWarning, mayLackMinioMeaning } from "@quorumfs/core";
+import { mayLackMinioMeaning } from "@quorumfs/core";
 import type { Facts } from "./facts.js";
 import { type CheckResult, warning } from "./finding.js";
 
 /** Says nothing unless a policy may be more open than its author meant. */
 export function checkPolicies({ policies = [] }: Facts): readonly CheckResult[] {
-  const ignored = policies
-    .flatMap(({ title, text }) => ignoredDenyWarning(text, title) ?? [])
-    .map((message) => warning(message, "deny s3:GetObject or s3:PutObject instead"));
   const titles = policies.filter(({ text }) => mayLackMinioMeaning(text)).map(({ title }) => title);
-  if (titles.length === 0) return ignored;
+  if (titles.length === 0) return [];
   const advice = "if release 0.3.0 got one from mc or an import, save it again with mc; one written for AWS can stay";
-  return [...ignored, warning(`these allow more here than they would in MinIO: ${titles.join(", ")}`, advice)];
+  return [warning(`these allow more here than they would in MinIO: ${titles.join(", ")}`, advice)];
 }

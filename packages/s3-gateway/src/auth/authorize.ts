@@ -21,7 +21,6 @@ import {
   type Policy,
   policyAtSite,
   type RequestFacts,
-  s3TagsAttribute,
   scopeOf,
   withExistingTags,
 } from "@quorumfs/core";
@@ -30,7 +29,7 @@ import type { CachedSettings, SettingsCache } from "../buckets/settings-cache.js
 import { isoDateOf } from "../http/adapters/http-date.js";
 import type { Address } from "../http/address.js";
 import { decodePercent, parameterOf, type RequestHead } from "../http/request-head.js";
-import { aclOf, currentFile, storedTags } from "../objects/stored-file.js";
+import { aclOf, currentFile, storedAttributes } from "../objects/stored-file.js";
 import type { FailureLog } from "../operations/failure-log.js";
 import { S3Error } from "../s3-error.js";
 import { actingFor } from "./acting-for.js";
@@ -111,7 +110,7 @@ export function onVersionId(request: ActionRequest, versionId: string | undefine
 
 /** The same request for a version whose tags are at hand. */
 export function onFile(request: ActionRequest, file: Pick<FileInfo, "attributes">): ActionRequest {
-  return withExistingTags(request, file.attributes[s3TagsAttribute]);
+  return withExistingTags(request, file.attributes);
 }
 
 function isAbout({ bucket, path, facts }: ActionRequest, { name, versionId }: NamedVersion): boolean {
@@ -242,6 +241,13 @@ export class RequestAccess {
     if (!(await this.allows(request))) throw this.refuse(request);
   }
 
+  /** Call this before a named key wraps what the operation writes. @throws S3Error `AccessDenied` */
+  checkNamedKey(namedKey: string): void {
+    const admitted = this.request();
+    const request = { ...admitted, facts: { ...admitted.facts, namedKey } };
+    if (this.decideNow(request).outcome === "denied") throw this.refuse(request);
+  }
+
   /** With the cached settings. Only for a bucket that this request has been allowed into already. */
   decideNow(request: ActionRequest): Decision {
     return this.#decideWith(request, this.#context.settings.peek(this.#bucketOf(request)));
@@ -325,7 +331,7 @@ export class RequestAccess {
   async #withStoredTags(request: ActionRequest): Promise<ActionRequest> {
     const { fs, buckets } = this.#context;
     const versionId = this.originalOf(request.bucket) ? undefined : request.facts?.versionId;
-    const stat = () => storedTags(fs, `${request.bucket}/${request.path}`, versionId);
+    const stat = () => storedAttributes(fs, `${request.bucket}/${request.path}`, versionId);
     return withExistingTags(request, await (buckets.areAudited ? actingFor(auditNameOf(this.identity), stat) : stat()));
   }
 

@@ -43,7 +43,7 @@ export class ObjectKey {
 
   /** Wraps a new data key, or the given one. @throws S3Error if the key service fails */
   static async wrap(
-    { context }: Call,
+    { context, access }: Call,
     wrapping: WrappingKey,
     dataKey = context.random.bytes(objectKeyBytes),
   ): Promise<ObjectKey> {
@@ -52,6 +52,7 @@ export class ObjectKey {
       const wrapped = wrapForCustomer(dataKey, { key: wrapping.customerKey, random });
       return new ObjectKey({ kind: "customer", wrapped }, dataKey, random);
     }
+    access.checkNamedKey(wrapping.key);
     const wrapped = await requireKeyService(context).wrap(dataKey, {
       keyName: wrapping.key,
       context: wrapping.context ?? "",

@@ -1,6 +1,6 @@
 /** What both the operations and the checks of access ask about a stored object. */
 import type { FileInfo, QuorumFs } from "@quorumfs/client";
-import { isPublicAcl, type PublicAcl, QuorumError, s3AclAttribute, s3TagsAttribute } from "@quorumfs/core";
+import { isPublicAcl, type PublicAcl, QuorumError, s3AclAttribute } from "@quorumfs/core";
 
 export async function currentFile(fs: Pick<QuorumFs, "stat">, name: string): Promise<FileInfo | undefined> {
   try {
@@ -17,14 +17,14 @@ export function aclOf({ attributes }: Pick<FileInfo, "attributes">): PublicAcl |
   return isPublicAcl(acl) ? acl : undefined;
 }
 
-/** In the format of `x-amz-tagging`. @returns undefined if there are none, or no such version */
-export async function storedTags(
+/** @returns undefined if there is no such version */
+export async function storedAttributes(
   fs: Pick<QuorumFs, "stat">,
   name: string,
   versionId: string | undefined,
-): Promise<string | undefined> {
+): Promise<FileInfo["attributes"] | undefined> {
   try {
-    return (await fs.stat(name, versionId ? { versionId } : {})).file.attributes[s3TagsAttribute];
+    return (await fs.stat(name, versionId ? { versionId } : {})).file.attributes;
   } catch (thrown) {
     // The operation reports a malformed name or id, if the caller gets that far.
     if (["not_found", "invalid_argument"].includes(QuorumError.from(thrown).code)) return undefined;

@@ -102,7 +102,7 @@ function tagCheckOf(principal: Principal | undefined, requests: readonly ActionR
 
 /** A restore and new attributes keep the version's envelope, so a policy that demands one goes by that. */
 function withFactsOf(attributes: ReadonlyMap<string, string> | undefined, request: ActionRequest): ActionRequest {
-  const tagged = request.existing ? request : withExistingTags(request, attributes?.get(s3TagsAttribute));
+  const tagged = request.existing ? request : withExistingTags(request, attributes);
   if (request.action !== "s3:PutObject" || !attributes?.has(s3EnvelopeAttribute)) return tagged;
   return { ...tagged, facts: { ...request.facts, ...encryptionFactsOf(attributes) } };
 }
@@ -265,9 +265,9 @@ function encryptionFactsOf(attributes: ReadonlyMap<string, string>): RequestFact
   const envelope = text === undefined ? undefined : envelopeOf({ attributes: { [s3EnvelopeAttribute]: text } });
   switch (envelope?.kind) {
     case "kms":
-      return { encryption: "aws:kms", kmsKeyId: envelope.key };
+      return { encryption: "aws:kms", kmsKeyId: envelope.key, namedKey: envelope.key };
     case "s3":
-      return { encryption: "AES256" };
+      return { encryption: "AES256", namedKey: envelope.key };
     case "customer":
       return { customerAlgorithm: "AES256" };
     case undefined:
@@ -300,7 +300,7 @@ export function attributeFilterFor(
     const hidden = guardedAttributes.filter(([name, action]) => {
       if (!file.attributes.has(name)) return false;
       const request = { action: actionOnVersion(action, versionId), bucket, path };
-      const { outcome } = decideFor(caller, withExistingTags(request, file.attributes.get(s3TagsAttribute)));
+      const { outcome } = decideFor(caller, withExistingTags(request, file.attributes));
       return outcome !== "allowed" && !(outcome === "not allowed" && isAllowed(rules, { right: "list", bucket, path }));
     });
     if (hidden.length === 0) return file;

@@ -82,7 +82,7 @@ export function tagKeeperOfPut(
     may(atSource, { action, ...source, isPartial: true, existing: "later" }) ||
     (source.bucket !== put.bucket && may(atSource, { action: "s3:PutBucketPolicy", bucket: source.bucket }));
   return (stored) => {
-    if (stored.size > 0) requireAction(atSource, withExistingTags(read, stored.get(s3TagsAttribute)));
+    if (stored.size > 0) requireAction(atSource, withExistingTags(read, stored));
     const hidden = hiddenIn?.(stored);
     const attributes = new Map([...(hidden ?? []), ...put.attributes]);
     // What the caller cannot see, it cannot leave unchanged on purpose. A right guess must fail like a wrong one.

@@ -8,7 +8,6 @@ import {
   addingMark,
   type Clock,
   type Disk,
-  ignoredDenyWarning,
   type ItemHistory,
   lastChangeOf,
   type Log,
@@ -147,7 +146,6 @@ export class AccessState {
     const hasPolicies = document ? document.kind !== "revocation" : [...keys.values()].some((one) => one?.key.identity);
     const histories = this.#historiesAfter(change);
     await commit(this.#store.writesFor({ ...change, histories }, revision), { hasPolicies });
-    for (const reason of warningsAbout(change)) this.#options.log.warn("policy.deny-ignored", { reason });
     for (const [title, history] of histories) this.#histories.set(title, history);
     this.#revision = revision;
     Object.assign(this.#bytes, bytes);
@@ -209,12 +207,4 @@ export function bytesOfKey(key: StoredKey | undefined): number {
 
 function bytesOfDocument(document: AccessDocument | undefined): number {
   return document?.text ? Buffer.byteLength(documentKeyOf(document) + document.text) : 0;
-}
-
-/** MinIO's admin API has no way to tell its caller. */
-function warningsAbout({ keys, document }: AccessChange<StoredKey>): readonly string[] {
-  return [
-    ...[...(keys ?? [])].map(([name, one]) => ignoredDenyWarning(one?.key.identity?.limit, `the limit of ${name}`)),
-    document?.kind === "policy" ? ignoredDenyWarning(document.text, `policy ${document.name}`) : undefined,
-  ].filter((warning) => warning !== undefined);
 }

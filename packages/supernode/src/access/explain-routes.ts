@@ -25,10 +25,12 @@ import {
   reachIn,
   type RequestFacts,
   type Route,
+  s3TagsAttribute,
   scopeOf,
   type Semaphore,
   unaryRoute,
   withExistingTags,
+  withoutKeyPrefix,
 } from "@quorumfs/core";
 import {
   type Bucket,
@@ -46,7 +48,7 @@ import { requireDocument } from "./key-identity.js";
 
 export interface ExplainOptions {
   readonly state: ClusterState;
-  readonly dataNodes: Pick<DataNodes, "tagsOf">;
+  readonly dataNodes: Pick<DataNodes, "attributesOf">;
   readonly keys: AccessKeys;
   readonly knownKeys: KnownKeys;
   /** The lock that serializes all changes to the cluster. */
@@ -112,13 +114,19 @@ async function check(request: CheckAccessRequest, options: ExplainOptions): Prom
     const question = { identity, request: one, ...circumstances };
     return shown ? decideInSnapshot(question, shown.bucket, policy) : decide(question, policy);
   };
-  const storedTags = () =>
+  const storedAttributes = () =>
     shown
-      ? options.dataNodes.tagsOf({ ...shown, bucket: shown.bucket.name, path: request.path })
-      : options.dataNodes.tagsOf(request, facts.versionId);
-  const asked = { action, bucket, path, facts };
-  const tags = existingTags ?? (dependsOnTags(asked, decideOn) ? await storedTags() : undefined);
-  const decision = decideOn(withExistingTags(asked, tags));
+      ? options.dataNodes.attributesOf({ ...shown, bucket: shown.bucket.name, path: request.path })
+      : options.dataNodes.attributesOf(request, facts.versionId);
+  const asked = {
+    action,
+    bucket,
+    path,
+    facts: { ...facts, namedKey: facts.kmsKeyId && withoutKeyPrefix(facts.kmsKeyId) },
+  };
+  const given = existingTags === undefined ? undefined : { [s3TagsAttribute]: existingTags };
+  const attributes = given ?? (dependsOnTags(asked, decideOn) ? await storedAttributes() : undefined);
+  const decision = decideOn(withExistingTags(asked, attributes));
   return {
     allowed: decision.outcome === "allowed",
     reason: describeDecision(decision),

@@ -8,7 +8,6 @@ import {
   type Network,
   type NodeId,
   QuorumError,
-  s3TagsAttribute,
 } from "@quorumfs/core";
 import {
   AuditServiceService,
@@ -105,11 +104,11 @@ export class DataNodes {
     await this.#nextChannel().unary(AuditServiceService.recordRefusals, refusals, options);
   }
 
-  /** @returns undefined if the version has no tags, or does not exist */
-  async tagsOf(
+  /** @returns undefined if the version does not exist */
+  async attributesOf(
     file: { readonly bucket: string; readonly path: string; readonly snapshot?: string },
     versionId = "",
-  ): Promise<string | undefined> {
+  ): Promise<ReadonlyMap<string, string> | undefined> {
     const [channel, options] = [this.#nextChannel(), { timeoutMs: answerTimeoutMs }];
     try {
       const found = await (versionId || file.snapshot
@@ -119,7 +118,7 @@ export class DataNodes {
             { ...file, consistency: Consistency.CONSISTENCY_UNSPECIFIED },
             options,
           ));
-      return found.file?.attributes.get(s3TagsAttribute);
+      return found.file?.attributes;
     } catch (thrown) {
       if (QuorumError.from(thrown).code === "not_found") return undefined;
       throw thrown;

@@ -8,7 +8,6 @@ import {
   hasTwin,
   may,
   QuorumError,
-  s3TagsAttribute,
   sameBytes,
   Semaphore,
   type Value,
@@ -78,7 +77,7 @@ export class TaggedReads {
     const { history, current } = this.#options;
     const { principal, signal } = call;
     const allows = (action: "s3:GetObject" | "s3:GetObjectVersion", { attributes }: Value) =>
-      may(principal, withExistingTags({ action, bucket, path }, attributes.get(s3TagsAttribute)));
+      may(principal, withExistingTags({ action, bucket, path }, attributes));
     return this.#withHead({ bucket, path }, call, async (head, file) => {
       if (!head) return false;
       const hasChunk = async (version: Value) =>

@@ -41,11 +41,7 @@ export function policyField(options: {
     Resource: `arn:aws:s3:::${bucket ?? "BUCKET"}/*`,
   };
   const placeholder = rows > 8 && JSON.stringify({ Version: "2012-10-17", Statement: [statement] }, undefined, 2);
-  const warning = () =>
-    /"Deny"/.test(options.value()) && /"kms:/i.test(options.value())
-      ? " A Deny of kms: actions has no effect: whoever may read or write a file can use its key."
-      : "";
-  return textArea({ ...options, hint: [options.hint, warning], input: { rows, placeholder } });
+  return textArea({ ...options, input: { rows, placeholder } });
 }
 
 /** Indents JSON that is on one line. Other text stays as its author wrote it. */
