@@ -431,6 +431,16 @@ test("a user with a password and a ready-made policy looks after itself", async 
   expect((await again("GET /api/account")).json.serviceAccounts).toEqual([]);
 });
 
+test("a user that changes its password can end its service accounts with that", async () => {
+  const ines = await newUser("ines", { policies: ["readonly"] });
+  await ines("POST /api/account/keys", { label: "made by a thief" });
+  const accounts = async () => (await cluster.admin.keys.list()).filter(({ parent }) => parent === "ines");
+  expect(await accounts()).toHaveLength(1);
+  const change = { current: "ines's password", password: "a better one", endsAccounts: true };
+  expect((await ines("POST /api/account/password", change)).status).toBe(204);
+  expect(await accounts()).toEqual([]);
+});
+
 test("during a rotation's grace period, the old secret gets no new password and no service account", async () => {
   const rita = await newUser("rita", { policies: ["readonly"] });
   const { accessKey } = await cluster.admin.keys.rotate("rita");
