@@ -1,6 +1,7 @@
 import { expect, test } from "@jest/globals";
 import { allow, anonymous, arn, ask, bucketPolicy, deny, textOf, user } from "@quorumfs/test-support/policies";
 import {
+  decide,
   cappedBucketPolicy,
   compilePolicy,
   fromMinioPolicy,
@@ -143,4 +144,19 @@ test.each([
 ])("a policy with %j may lack MinIO's meaning: %s", (statement, mayLack) => {
   const text = textOf(allow("s3:*", "*"), statement);
   expect([text, fromMinioPolicy(text)].map(mayLackMinioMeaning)).toEqual([mayLack, false]);
+});
+
+test("a Deny of kms: actions keeps its meaning when it comes from MinIO, and spares plain files", () => {
+  const caller = userWith(textOf(allow("s3:*", "*"), { Effect: "Deny", Action: ["kms:*"] }));
+  const outcomeFor = (namedKey?: string) =>
+    decide(
+      {
+        identity: caller,
+        request: { action: "s3:GetObject", bucket: "box", path: "a", existing: { tags: "", namedKey } },
+        origin: { address: undefined, isEncrypted: true },
+        wallMs: 0,
+      },
+      [],
+    ).outcome;
+  expect([outcomeFor("main"), outcomeFor()]).toEqual(["denied", "allowed"]);
 });

@@ -150,6 +150,50 @@ test("the console and its links do only what their access key may do", async () 
   expect((await visit(link)).status).toBe(403);
 });
 
+test("a Deny of kms: actions holds through S3, the SDK and the console, but not for other keys' files", async () => {
+  const userWith = async (name: string, denial: object) => {
+    await fs.access.setPolicy(name, JSON.stringify({ Statement: { Effect: "Deny", ...denial } }));
+    const pair = await fs.keys.create(name, { allow: ["all:*"], policies: [name] });
+    await fs.keys.confirm();
+    return pair;
+  };
+  const outcomesOf = async (pair: typeof key & { name: string }) => {
+    const [client, browser] = [s3At(cluster.s3Url, pair), await logIn(pair)];
+    const sdk = await cluster.client({ ...(await cluster.login()), key: pair });
+    const codeOf = (call: Promise<unknown>) =>
+      call.then(
+        () => 200,
+        (error) => (error.name === "AccessDenied" || error.code === "permission_denied" ? 403 : error),
+      );
+    const reads = [
+      await codeOf(send(client, "GetObject", { Bucket, Key: "s3/small" }).then(({ Body }) => Body.transformToString())),
+      await codeOf(sdk.get(`${Bucket}/s3/small`)),
+      await codeOf(sdk.get(`${Bucket}/s3/large`)),
+      (await browser.content("s3/small")).status,
+      (await fs.access.check({ who: pair.name, action: "GetObject", resource: `${Bucket}/s3/small` })).allowed
+        ? 200
+        : 403,
+    ];
+    const writes = [
+      await codeOf(send(client, "PutObject", { Bucket, Key: "kms", Body: "x" })),
+      await codeOf(sdk.put(`${Bucket}/kms`, "x")),
+      (await browser.content("kms", { method: "PUT", body: "x" })).status,
+    ];
+    const copies = [
+      await codeOf(send(client, "CopyObject", { Bucket, Key: "kms", CopySource: `${Bucket}/s3/small` })),
+      await codeOf(sdk.copy(`${Bucket}/s3/small`, `${Bucket}/kms`)),
+    ];
+    client.destroy();
+    return [reads, writes, copies].map((codes) => [...new Set(codes)].join());
+  };
+  expect(await outcomesOf(await userWith("no-decrypt", { Action: "kms:Decrypt" }))).toEqual(["403", "200", "403"]);
+  const noEncrypt = { Action: "kms:GenerateDataKey", Resource: "arn:aws:kms:ma*" };
+  expect(await outcomesOf(await userWith("no-encrypt", noEncrypt))).toEqual(["200", "403", "403"]);
+  const otherKey = { Action: "kms:*", Resource: "arn:minio:kms:::other" };
+  expect(await outcomesOf(await userWith("other-key", otherKey))).toEqual(["200", "200", "200"]);
+  await fs.delete(`${Bucket}/kms`);
+});
+
 test("listings, size filters and comparisons go by the size of the plaintext", async () => {
   const sizes = [{ size: 0 }, {}, { size: large.length }, { size: 6 }];
   expect((await page.api(`?bucket=${Bucket}&prefix=s3/`)).json).toMatchObject({ entries: sizes });
