@@ -26,6 +26,7 @@ import { explainRoutes } from "./access/explain-routes.js";
 import { GatewayKeys } from "./access/gateway-keys.js";
 import { guardSuperNode, KnownKeys } from "./access/guard.js";
 import { KeyConfirmations } from "./access/key-confirmations.js";
+import { blockTestOf, followBlocks, withoutBlockedRules } from "./access/public-blocks.js";
 import { ActivityHistory } from "./activity/activity-history.js";
 import { activityRoutes } from "./activity/activity-routes.js";
 import { workloadRoutes } from "./activity/workload-routes.js";
@@ -226,11 +227,13 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const queries = new StateQueries({ state, dataNodes, initialNodes, instruments, clock });
   const preparePolicies = (): Promise<() => void> =>
     prepareUpgradeCheck(upgradeGate, "the cluster cannot have policies, groups or roles", policiesFormat);
+  const settingsOf = (bucket: Bucket) => parsedSettingsOf(bucket, { state, log });
   // A change of the keys counts as one of the view, so that the DataNodes notice a store that lacks it.
   const keys = new AccessKeys({
     disk,
     commit: (writes, change) => state.apply(change, writes),
     preparePolicies,
+    isBlocked: blockTestOf(state, settingsOf),
     isShared: () => state.buckets.some(({ site }) => site?.withUsers),
     newChangeId: (isRevocation) => newChangeId(state.buckets, { random, isRevocation }),
     changes,
@@ -295,7 +298,6 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   });
   const quotas = { state, changes, queries, stopping: stopping.signal, notice, clock, log };
   const usage = new BucketUsage({ ...quotas, disk });
-  const settingsOf = (bucket: Bucket) => parsedSettingsOf(bucket, { state, log });
   const policies = new BucketPolicies({ state, access: keys.state, settingsOf });
   const documents = new Documents({ access: keys.state, changes, preparePolicies, notice, log });
   const targets = new NotificationTargets({ state, changes, settingsOf, disk, log });
@@ -303,6 +305,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const passes = new LifecyclePasses(lifecycle);
   const { runPass: run } = options;
   const schedule = run && new LifecycleSchedule({ ...lifecycle, passes, run, stopping: stopping.signal });
+  const confirmations = new KeyConfirmations({ clock, log });
   const settings = { ...upgradeGate, ...quotas, requests, targets, policies, timeoutMs: config.deletionTimeoutMs };
   const snapshotOptions = { ...upgradeGate, ...quotas, requests, dataNodes };
   const snapshots = new Snapshots(snapshotOptions);
@@ -312,7 +315,6 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   declareSchedules(gauges, scheduler);
   const authorityExpiresAtMs = tlsMode === "off" ? undefined : authority?.expiresAtMs;
   declareAuthority(gauges, authorityExpiresAtMs);
-  const confirmations = new KeyConfirmations({ clock, log });
   const relaysTo = () => relayedNodes(state, { address: address(), hostName: options.hostName });
   const routes = [
     ...clusterRoutes({
@@ -357,7 +359,8 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       documents,
       gateways,
       confirmations,
-      keysOfferedTo: (principal) => sites.keysOfferedTo(principal),
+      keysOfferedTo: (principal) =>
+        sites.keysOfferedTo(principal)?.map((key) => withoutBlockedRules(key, keys.state.blockedBuckets)),
       state,
       clock,
       stopping: stopping.signal,
@@ -414,6 +417,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       void watchQuotas({ ...quotas, dataNodes });
       void usage.record();
       void policies.follow(stopping.signal);
+      void followBlocks({ state, access: keys.state, changes, stopping: stopping.signal });
       void new SnapshotUpkeep({ ...snapshotOptions, snapshots }).run();
       void scheduler.run();
       schedule?.start();

@@ -79,7 +79,8 @@ export const set = command({
     },
     "block-public": {
       choices: ["on", "off"] as const,
-      describe: "on: public policies and ACLs are refused, and open nothing; off: remove the public access block",
+      describe:
+        "on: public policies and ACLs are refused, and open nothing, nor does the key anonymous; off: remove the public access block",
       requiresArg: true,
     },
     "cors-origin": {
@@ -201,9 +202,10 @@ async function noteStillPublic(
 ): Promise<void> {
   const { keys } = await context.cluster();
   const ofKey = await keys.removeAnonymousRules(bucket, { ...operationOptions(context), dryRun: true });
-  const overlapping = [...publicRules(settings, bucket), ...ofKey.map(parseAccessRule)].filter((rule) =>
-    prefixes.some((prefix) => prefix.startsWith(rule.prefix) || rule.prefix.startsWith(prefix)),
-  );
+  const overlapping = [
+    ...publicRules(settings, bucket),
+    ...(settings.publicAccessBlock?.restrictPublicBuckets ? [] : ofKey).map(parseAccessRule),
+  ].filter((rule) => prefixes.some((prefix) => prefix.startsWith(rule.prefix) || rule.prefix.startsWith(prefix)));
   const open = writtenAccessRules(overlapping).map(formatAccessRule);
   if (open.length > 0) context.printer.note(`Still public: ${open.join(" ")}. --public none closes everything.`);
 }
@@ -299,7 +301,9 @@ async function print(context: Context, name: string, info: BucketSettingsInfo): 
   const allowed = [
     ...textsOf("Allow"),
     ...grants.map(grantText),
-    ...writtenAllow(anonymousRules).map((rule) => `everybody, by key anonymous: ${rule}`),
+    ...writtenAllow(block?.restrictPublicBuckets ? [] : anonymousRules).map(
+      (rule) => `everybody, by key anonymous: ${rule}`,
+    ),
   ];
   const policyFacts: Fact[] = [
     ["denies", textsOf("Deny")],

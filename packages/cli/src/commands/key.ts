@@ -84,12 +84,12 @@ const create = command({
     });
     // The user supplied the secret, and may not want it in a log.
     await printNew(context, accessKey === undefined ? key : { ...key, secretKey: "" });
-    await noteMissingBuckets(context, grants.allow);
+    await noteVoidRules(context, name, grants.allow);
   },
 });
 
 /** A rule may name a bucket that is created later, but more often the name is mistyped. */
-async function noteMissingBuckets(context: Context, rules: readonly string[] = []): Promise<void> {
+async function noteVoidRules(context: Context, key: string, rules: readonly string[] = []): Promise<void> {
   const { buckets } = await context.cluster();
   for (const name of new Set(rules.map((rule) => parseAccessRule(rule).bucket))) {
     if (name === everyBucket) continue;
@@ -98,6 +98,12 @@ async function noteMissingBuckets(context: Context, rules: readonly string[] = [
       (thrown: unknown) => QuorumError.from(thrown).code === "not_found",
     );
     if (isMissing) context.printer.note(`quorumfs: there is no bucket ${name}; its rule applies once it is created`);
+    if (isMissing || key !== anonymousName) continue;
+    const info = await buckets.settings(name, operationOptions(context)).catch(() => undefined);
+    if (info?.settings.publicAccessBlock?.restrictPublicBuckets)
+      context.printer.note(
+        `quorumfs: bucket ${name} stays closed until \`quorumfs bucket set ${name} --block-public off\``,
+      );
   }
 }
 
@@ -138,7 +144,7 @@ const set = command({
     });
     const shown = withWrittenAllow(key);
     await printAccessChange(context, shown, keyBlock(shown));
-    await noteMissingBuckets(context, grants.allow);
+    await noteVoidRules(context, name, grants.allow);
   },
 });
 

@@ -53,6 +53,7 @@ export function grantViews(bucket: string, settings: BucketSettings, keys: reado
     const id = JSON.stringify([view.to, view.isPublic, view.paths]);
     merged.set(id, { ...view, rights: [...new Set([...(merged.get(id)?.rights ?? []), ...view.rights])] });
   }
+  if (settings.publicAccessBlock?.restrictPublicBuckets) return [...merged.values()];
   const anonymous = keysOfBucket(keys, bucket).find(({ name, state }) => name === anonymousName && state === "active");
   const anonymousGrants = (anonymous?.rules ?? []).map(({ rights, prefix }): GrantView => {
     return {

@@ -33,7 +33,7 @@ import { type BucketEncryption, isBucketEncryption } from "./named-keys.js";
 export const publicAcls = ["public-read", "public-read-write", "authenticated-read"] as const;
 export type PublicAcl = (typeof publicAcls)[number];
 
-/** Limits the access that ACLs and the policy can grant. It does not limit the rules of the key `anonymous`. */
+/** Limits the access that ACLs, the policy and the key `anonymous` can grant. */
 export interface PublicAccessBlock {
   /** Requests that set a public ACL are refused. */
   readonly blockPublicAcls: boolean;
@@ -41,7 +41,7 @@ export interface PublicAccessBlock {
   readonly ignorePublicAcls: boolean;
   /** A new policy with a statement for everybody is refused. */
   readonly blockPublicPolicy: boolean;
-  /** The policy's statements for everybody are ignored. */
+  /** The policy's statements for everybody are ignored, and so are the rules of the key `anonymous`. */
   readonly restrictPublicBuckets: boolean;
 }
 

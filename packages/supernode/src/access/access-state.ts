@@ -6,11 +6,13 @@ import {
   accessBytesMax,
   type AccessDocument,
   addingMark,
+  anonymousName,
   type Clock,
   type Disk,
   type ItemHistory,
   lastChangeOf,
   type Log,
+  parseAccessRule,
   QuorumError,
   type TableWrite,
   withChanges,
@@ -25,12 +27,17 @@ export interface StoredKey extends AccessKeySecrets {
   key: AccessKey;
 }
 
+/** The name of a row, before that of a bucket whose block overrides a rule of the key `anonymous`. */
+const blockedPrefix = "blocked/";
+
 export interface AccessStateOptions {
   readonly disk: Disk;
   /** Stores a change. Default: straight to `disk`. */
   readonly commit?: (writes: readonly TableWrite[], change: { readonly hasPolicies: boolean }) => Promise<void>;
   /** Names a change, if another site must hear of it. */
   readonly newChangeId?: (isRevocation: boolean) => string | undefined;
+  /** Whether a bucket keeps the key `anonymous` out; see `public-blocks.ts`. Default: none does. */
+  readonly isBlocked?: (bucket: string) => boolean;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -47,6 +54,8 @@ export class AccessState {
   #bucketPolicies: readonly AccessDocument[] = [];
   readonly #bytes = { keys: 0, documents: 0 };
   #revision: number;
+  #narrowedAtRevision = 0;
+  #blockedBuckets: readonly string[];
 
   /** @param normalized updates the form of a key that an earlier release has stored */
   constructor(options: AccessStateOptions, normalized: (key: AccessKey) => AccessKey) {
@@ -58,6 +67,7 @@ export class AccessState {
     );
     this.#documents = new Map(documents.map((document) => [documentKeyOf(document), document]));
     this.#histories = this.#store.readHistories();
+    this.#blockedBuckets = this.#store.rowNames(blockedPrefix).map((row) => row.slice(blockedPrefix.length));
     for (const key of this.#keys.values()) this.#bytes.keys += bytesOfKey(key);
     for (const document of documents) this.#bytes.documents += bytesOfDocument(document);
     // Keys without a revision mean that the revision's row was damaged.
@@ -67,6 +77,16 @@ export class AccessState {
   /** Increases with every change; 0 if no key has ever been created. */
   get revision(): number {
     return this.#revision;
+  }
+
+  /** The revision of this leader's last change that may have taken a right away; 0 if there was none. */
+  get narrowedAtRevision(): number {
+    return this.#narrowedAtRevision;
+  }
+
+  /** The buckets for which the rules of the key `anonymous` do not count, sorted. Replaced when it changes. */
+  get blockedBuckets(): readonly string[] {
+    return this.#blockedBuckets;
   }
 
   get keys(): ReadonlyMap<string, StoredKey> {
@@ -123,6 +143,11 @@ export class AccessState {
     await write().finally(() => this.#conditions.delete(condition));
   }
 
+  /** Makes a new revision if {@link blockedBuckets} is out of date. Call only while holding the `changes` lock. */
+  async commitBlocks(): Promise<void> {
+    if (this.#blockedAfter({}) !== this.#blockedBuckets) await this.commit({});
+  }
+
   /** Call only while holding the `changes` lock. @throws QuorumError `resource_exhausted`; `precondition_failed` */
   async commit(change: AccessChange<StoredKey>): Promise<void> {
     const { disk, commit = (writes) => disk.commit(writes), clock } = this.#options;
@@ -145,7 +170,16 @@ export class AccessState {
     const revision = Math.max(this.#revision + 1, clock.wallMs());
     const hasPolicies = document ? document.kind !== "revocation" : [...keys.values()].some((one) => one?.key.identity);
     const histories = this.#historiesAfter(change);
-    await commit(this.#store.writesFor({ ...change, histories }, revision), { hasPolicies });
+    const blocked = this.#blockedAfter(change);
+    const rows = new Map(change.rows);
+    if (blocked !== this.#blockedBuckets) {
+      for (const bucket of this.#blockedBuckets) rows.set(blockedPrefix + bucket, undefined);
+      for (const bucket of blocked) rows.set(blockedPrefix + bucket, Uint8Array.of(1));
+    }
+    const narrows = change.isRevocation || !takesNothingAway(change, this);
+    await commit(this.#store.writesFor({ ...change, histories, rows }, revision), { hasPolicies });
+    this.#blockedBuckets = blocked;
+    if (narrows) this.#narrowedAtRevision = revision;
     for (const [title, history] of histories) this.#histories.set(title, history);
     this.#revision = revision;
     Object.assign(this.#bytes, bytes);
@@ -156,6 +190,14 @@ export class AccessState {
     if (document?.text) this.#documents.set(documentKeyOf(document), document);
     else if (document) this.#documents.delete(documentKeyOf(document));
     this.changed.announce();
+  }
+
+  /** @returns the same array if nothing changes */
+  #blockedAfter({ keys }: AccessChange<StoredKey>): readonly string[] {
+    const { rules = [] } = (keys?.has(anonymousName) ? keys : this.#keys).get(anonymousName)?.key ?? {};
+    const named = new Set(rules.map((rule) => parseAccessRule(rule).bucket));
+    const blocked = [...named].filter((bucket) => this.#options.isBlocked?.(bucket)).sort();
+    return blocked.join() === this.#blockedBuckets.join() ? this.#blockedBuckets : blocked;
   }
 
   #checkConditions(change: AccessChange): void {

@@ -1,10 +1,11 @@
 /** Turns the access keys into the messages of WatchAccessKeys. */
-import { type AccessDocument, type CancelSignal, type Clock, pause, watchForStep } from "@quorumfs/core";
+import { type AccessDocument, anonymousName, type CancelSignal, type Clock, pause, watchForStep } from "@quorumfs/core";
 import { AccessKeySecrets, type DayKeys, type WatchAccessKeysResponse } from "@quorumfs/proto";
 import { dayKeyOf, dayOf } from "@quorumfs/security";
 import type { AccessKeys } from "./access-keys.js";
 import { type StoredKey, withoutClientSecret } from "./access-state.js";
 import { documentKeyOf } from "./key-store.js";
+import { withoutBlockedRules } from "./public-blocks.js";
 
 /** How often day keys are refreshed. A DataNode can do without the SuperNode for a week minus this interval. */
 const dayKeysEveryMs = 12 * 60 * 60 * 1000;
@@ -31,6 +32,7 @@ export interface KeyFeedOptions {
 export class KeyFeed {
   readonly #options: KeyFeedOptions;
   #keys: ReadonlyMap<string, StoredKey> | undefined;
+  #blockedBuckets: readonly string[] = [];
   #documents: ReadonlyMap<string, AccessDocument> = new Map();
   #sent: { readonly revision: number; readonly bucketPolicies: unknown } | undefined;
 
@@ -47,16 +49,20 @@ export class KeyFeed {
   /** The messages that bring the watcher up to date. */
   next({ isWhole = false } = {}): WatchAccessKeysResponse[] {
     const { keys, isDataNode, takesChanges } = this.#options;
-    const { revision, bucketPolicies } = keys.state;
+    const { revision, bucketPolicies, blockedBuckets } = keys.state;
     const sentKeys = isWhole || !takesChanges ? undefined : this.#keys;
     const sentDocuments = sentKeys ? this.#documents : new Map<string, AccessDocument>();
     const ofBuckets = isDataNode ? bucketPolicies.map((document) => [documentKeyOf(document), document] as const) : [];
     const documents = new Map([...keys.state.documents, ...ofBuckets]);
     const currentKeys = new Map(keys.state.keys);
     [this.#keys, this.#documents, this.#sent] = [currentKeys, documents, { revision, bucketPolicies }];
-    const changedKeys = [...currentKeys].flatMap(([name, key]) => (sentKeys?.get(name) === key ? [] : name));
+    const haveBlocksChanged = blockedBuckets !== this.#blockedBuckets;
+    this.#blockedBuckets = blockedBuckets;
+    const changedKeys = [...currentKeys].flatMap(([name, key]) =>
+      sentKeys?.get(name) !== key || (name === anonymousName && haveBlocksChanged) ? name : [],
+    );
     const items = [
-      ...changedKeys.sort().map((name) => keys.get(name)),
+      ...changedKeys.sort().map((name) => withoutBlockedRules(keys.get(name), blockedBuckets)),
       ...[...documents].flatMap(([key, document]) => (sentDocuments.get(key) === document ? [] : document)),
       ...[...sentDocuments].flatMap(([key, document]) => (documents.has(key) ? [] : { ...document, text: "" })),
     ];
