@@ -1312,7 +1312,7 @@ type BucketEncryption = "AES256" | "aws:kms" | `aws:kms:${string}`;
 /** The canned ACLs that grant something. Without one, a bucket or an object is `private`. */
 declare const publicAcls: readonly ["public-read", "public-read-write", "authenticated-read"];
 type PublicAcl = (typeof publicAcls)[number];
-/** Limits the access that ACLs and the policy can grant. It does not limit the rules of the key `anonymous`. */
+/** Limits the access that ACLs, the policy and the key `anonymous` can grant. */
 interface PublicAccessBlock {
   /** Requests that set a public ACL are refused. */
   readonly blockPublicAcls: boolean;
@@ -1320,7 +1320,7 @@ interface PublicAccessBlock {
   readonly ignorePublicAcls: boolean;
   /** A new policy with a statement for everybody is refused. */
   readonly blockPublicPolicy: boolean;
-  /** The policy's statements for everybody are ignored. */
+  /** The policy's statements for everybody are ignored, and so are the rules of the key `anonymous`. */
   readonly restrictPublicBuckets: boolean;
 }
 /** Which web pages may use a bucket. An origin or a header may contain one `*`. */
@@ -2499,6 +2499,8 @@ interface UnconfirmedServers {
   readonly nodes: readonly number[];
   /** The addresses of S3 gateways. */
   readonly gateways: readonly string[];
+  /** Set if one of them is up, and so may still serve somebody by the earlier rights. */
+  readonly isAnyUp?: true;
 }
 interface RevokeOptions extends OperationOptions {
   /**
@@ -2621,7 +2623,10 @@ interface AccessKeys {
   /** Requests with the key are refused until it is enabled. */
   disable(name: string, options?: OperationOptions): Promise<AccessKeyInfo>;
   delete(name: string, options?: OperationOptions): Promise<void>;
-  /** Gives a key a new pair. Its service accounts keep theirs. @throws QuorumError `precondition_failed` if the key already has five valid pairs */
+  /**
+   * Gives a key a new pair. Its service accounts keep theirs.
+   * @throws QuorumError `precondition_failed` if the key already has five valid pairs
+   */
   rotate(name: string, options?: RotateAccessKeyOptions): Promise<NewAccessKey>;
   /**
    * Permanently revokes all secrets and certificates of a key and of its service accounts, and ends the calls that use
@@ -2635,7 +2640,7 @@ interface AccessKeys {
    */
   revoke(name: string, options?: RevokeOptions): Promise<RevocationResult>;
   /**
-   * Waits until all servers enforce the keys, groups and named policies as they are now, for about eight seconds at
+   * Waits until all servers enforce the keys, groups and named policies as they are now, for about 14 seconds at
    * most. It brings them to the DataNodes that this client reaches and the SuperNode does not.
    *
    * @returns the servers that have not confirmed: they are down, cut off, or DataNodes of a release before 0.6.0
@@ -2687,6 +2692,212 @@ interface AccessKeys {
       readonly confirms?: boolean;
     },
   ): AsyncIterable<AccessKeySet>;
+}
+/**
+ * A snapshot shows a bucket at one moment, and never changes. Read it as the bucket {@link SnapshotInfo.readAs}, with
+ * the rights that older versions of the real bucket need. Writes there fail with `permission_denied`. Once the snapshot
+ * is deleted, reads fail with `precondition_failed`, so that they cannot be mistaken for missing files.
+ *
+ * To create, lock, delete or restore a snapshot, the caller needs the bucket's `admin` right; at a copy, `operate`.
+ */
+interface Snapshots {
+  /**
+   * Takes a snapshot, which has every write that was acknowledged before the call. It copies nothing. `timeoutMs`
+   * defaults to 90 s here.
+   *
+   * @throws QuorumError `invalid_argument`, `not_found`, `quorum_unavailable`, `unknown_outcome`;
+   *   `precondition_failed` if the name is taken, or while a part of the cluster runs an earlier release
+   */
+  create(bucket: string, options?: CreateSnapshotOptions): Promise<SnapshotInfo>;
+  /** Oldest first. @throws QuorumError `not_found` */
+  list(bucket: string, options?: ListSnapshotsOptions): Promise<readonly SnapshotInfo[]>;
+  /** Prevents everybody from deleting it before `until`. A lock can only be extended. */
+  lock(bucket: string, name: string, until: WallDate, options?: OperationOptions): Promise<SnapshotInfo>;
+  /**
+   * Its space is freed in the background.
+   * @throws QuorumError `not_found`; `permission_denied` with `details.locked`
+   */
+  delete(bucket: string, name: string, options?: OperationOptions): Promise<void>;
+  /**
+   * The files whose content or attributes have changed since the snapshot, by path. It lists both sides in full.
+   *
+   * @param where `bucket`, `bucket/directory` or `bucket/file`
+   * @throws QuorumError from the loop: `not_found` (no such bucket or snapshot), and the errors of `list`
+   */
+  diff(where: string, name: string, options?: DiffSnapshotOptions): AsyncIterable<SnapshotDifference>;
+  /**
+   * Makes the files equal to the snapshot's, one by one, and deletes those that it lacks. It copies no content. Unless
+   * nothing differs, it first takes a snapshot, whose restore undoes this one. Writes after that moment are kept. If
+   * it fails halfway, call it again. `timeoutMs` is per request.
+   *
+   * @param where `bucket`, `bucket/directory` or `bucket/file`
+   * @throws QuorumError the errors of {@link create}, {@link diff} and `put`
+   */
+  restore(where: string, name: string, options?: RestoreSnapshotOptions): Promise<SnapshotRestore>;
+}
+interface SnapshotInfo {
+  readonly bucket: string;
+  readonly name: string;
+  /** The read-only bucket that shows it: `BUCKET--NAME`. */
+  readonly readAs: string;
+  readonly createdAt: WallDate;
+  /** Absent if it was never locked. */
+  readonly lockedUntil?: WallDate;
+  /** Whether the bucket's schedule took it, and will delete it. */
+  readonly scheduled: boolean;
+  /** Set if it was taken of the copy at a second site. Its files need not be one moment of the source. */
+  readonly own?: boolean;
+  /** With `withSpace`: the size of its files that have since been changed or deleted. */
+  readonly heldBytes?: number;
+  /** With `withSpace`: the part of `heldBytes` that no other snapshot shows. */
+  readonly exclusiveBytes?: number;
+}
+interface CreateSnapshotOptions extends OperationOptions {
+  /** Lower-case letters and digits, with single hyphens between them. Default: the time in UTC, `20270131-235959`. */
+  readonly name?: string | undefined;
+  readonly lockedUntil?: WallDate | undefined;
+}
+interface ListSnapshotsOptions extends OperationOptions {
+  /** Also counts their space, which takes longer the more files have changed. `timeoutMs` applies to each part. */
+  readonly withSpace?: boolean | undefined;
+}
+interface DiffSnapshotOptions extends OperationOptions {
+  /** Leaves out the changed and added files. */
+  readonly onlyDeleted?: boolean | undefined;
+  /** The name of another snapshot to compare with, instead of the current files. */
+  readonly to?: string | undefined;
+  /**
+   * Called for each place where damage has destroyed records. A file that the snapshot lacks there does not count
+   * as added. Without it, the loop throws `corrupt` after the last difference.
+   */
+  readonly onGap?: ((gap: ListingGap) => void) | undefined;
+}
+type SnapshotDifference = {
+  readonly path: string;
+} & (
+  | {
+      readonly kind: "added";
+      readonly after: FileInfo;
+    }
+  | {
+      readonly kind: "changed";
+      readonly before: FileInfo;
+      readonly after: FileInfo;
+    }
+  | {
+      readonly kind: "deleted";
+      readonly before: FileInfo;
+    }
+);
+interface RestoreSnapshotOptions extends OperationOptions {
+  /** The name of the snapshot that is taken first. Default: `undo1-NAME`, then `undo2-NAME`, and so on. */
+  readonly undoName?: string | undefined;
+  /** Brings back only the files that were deleted since, and leaves the changed and added ones. */
+  readonly onlyDeleted?: boolean | undefined;
+  /** Called before the first change, which waits for it. The arguments are those of {@link SnapshotRestore}. */
+  readonly onUndo?: (undo: SnapshotInfo, earlierUndos: readonly SnapshotInfo[]) => void | Promise<void>;
+  readonly onFile?: (path: string, outcome: "restored" | "deleted" | "skipped") => void;
+  /**
+   * Called for each place where damage has destroyed files of the snapshot or the bucket. Nothing is deleted there.
+   * Without it, the call throws `corrupt` once it has restored the other files.
+   */
+  readonly onGap?: ((gap: ListingGap) => void) | undefined;
+}
+interface SnapshotRestore {
+  /** The bucket just before this call changed it. Absent if nothing differed. */
+  readonly undo?: SnapshotInfo;
+  /** The same for earlier attempts to restore this snapshot, oldest first, unless they had an `undoName`. */
+  readonly earlierUndos: readonly SnapshotInfo[];
+  readonly restored: number;
+  readonly deleted: number;
+  /** Files that were left alone, because somebody changed them during the restore. `onFile` names them. */
+  readonly skipped: number;
+}
+/** A namespace of files with its own quorums, which never change. */
+interface BucketInfo {
+  readonly name: string;
+  /** Never reused: a bucket recreated under an old name gets a new id. */
+  readonly id: number;
+  /** N, the number of DataNodes that hold each file. It is the same for the whole cluster. */
+  readonly replicas: number;
+  /** R: answers that a read needs. */
+  readonly readQuorum: number;
+  /** W: acknowledgements that a write needs. */
+  readonly writeQuorum: number;
+  readonly durability: DurabilityClass;
+  readonly createdAt: WallDate;
+  /** What the audit log records; unlike the quorums, this can be changed. */
+  readonly audit: AuditSetting;
+  /** How long its change feed keeps changes; 0 if the feed was turned off. Absent until the bucket is first watched. */
+  readonly feedKeepMs?: number;
+  /** Grows with every change of its {@link BucketSettings}. Absent if it has never had any. */
+  readonly settingsRevision?: number;
+  /**
+   * Set if it has a policy that every door enforces: the `settingsRevision` at which that last changed, and whether it
+   * has a Deny.
+   */
+  readonly policy?: {
+    readonly revision: number;
+    readonly denies: boolean;
+  };
+  /** Absent if it has never been versioned. */
+  readonly versioning?: BucketVersioning;
+  /** Absent if it has no Object Lock. */
+  readonly objectLock?: ObjectLockSettings;
+  /** The limit for the total size of all versions of its files. Absent if it has none. */
+  readonly quotaBytes?: number;
+  /** With a quota: whether it has been reached, so that writes are refused. */
+  readonly full?: boolean;
+  /** Its default encryption. One that 0.3.0 or earlier has saved is only in the settings. */
+  readonly encryption?: BucketEncryption;
+  /** How it stores its large files. Absent if they have only ever been N copies. */
+  readonly store?: BucketStoreInfo;
+  /** Oldest first. Absent if it has never had one. */
+  readonly snapshots?: readonly SnapshotInfo[];
+  /** Absent if it has never had a second site. */
+  readonly site?: BucketSite | undefined;
+}
+/** A bucket's size at one time. Each file counts once, however many replicas it has. */
+interface BucketUsage {
+  readonly at: WallDate;
+  readonly files: number;
+  readonly bytes: number;
+  /** Older versions, which `files` and `bytes` leave out. */
+  readonly olderVersions: number;
+  readonly olderBytes: number;
+}
+/** How far a copy of a bucket is behind. */
+interface ReplicationReport {
+  /** The part of the bucket that is replicated. */
+  readonly prefix: string;
+  /** The destination, for display. */
+  readonly target: string;
+  /** The target has every change that is older than this. */
+  readonly lagMs: number;
+  /** Files waiting to be replicated; `failing` counts those whose last attempt failed. */
+  readonly pending: number;
+  readonly failing: number;
+}
+interface ReplicationInfo extends ReplicationReport {
+  readonly reportedAt: WallDate;
+  /** For a second site: what holds it up. */
+  readonly problem?: string | undefined;
+}
+interface BucketSettingsInfo {
+  /** The bucket's id. */
+  readonly id: number;
+  /** Grows with every change; 0 if the bucket has never had settings. */
+  readonly revision: number;
+  readonly settings: BucketSettings;
+  /** Set if every door enforces its policy. One that an earlier release has saved counts only for S3. */
+  readonly isPolicyEnforced?: true;
+  /** How an S3 client has written the default encryption, so that gateways can return it in that form. */
+  readonly encryptionForm?: {
+    readonly hasKeyPrefix: boolean;
+    readonly blocksNone: boolean;
+  };
+  /** For each notification target that has rules: the change feed's cursor at the time its first rule was added. */
+  readonly notificationCursors?: Readonly<Record<string, string>>;
 }
 interface NamedPolicy {
   readonly name: string;
@@ -2818,6 +3029,10 @@ interface GatewayReport extends Pick<
   /** Removes the gateway from the list. */
   readonly stopping: boolean;
   readonly heldKeys?: HeldKeys | undefined;
+  /** All its threads go by the buckets' settings of this view; see {@link Gateways.nextView}. */
+  readonly viewRevision?: number | undefined;
+  /** Tells the processes of a gateway apart, if it has several. */
+  readonly processId?: number | undefined;
 }
 /** How a gateway's named keys compare with those that the cluster's objects need. */
 interface HeldKeys {
@@ -2898,12 +3113,15 @@ interface Gateways {
       readonly onKeysRound?: (round: number) => void;
     },
   ): Promise<void>;
+  /** For gateways: resolves with the revision of this client's view once that is not `known`, or when aborted. */
+  nextView(known: number, signal: AbortSignal): Promise<number>;
   /**
    * For gateways: does a task with the rights of the caller, whose signature the gateway has checked. Resolves once
    * the gateways that are connected enforce it, or after waiting 10 seconds for one.
    *
    * @param caller undefined stands for this client's own access key, which needs no gateway
-   * @throws QuorumError `permission_denied`, `invalid_argument`, `unavailable`, `unknown_outcome`
+   * @throws QuorumError `permission_denied`, `invalid_argument`, `unavailable`, `unknown_outcome`; `precondition_failed`
+   *   also if a right was taken away, and a server that is up has not confirmed that
    */
   administer(caller: AdminCaller | undefined, request: AdminRequest, options?: OperationOptions): Promise<AdminResult>;
 }
@@ -3747,212 +3965,6 @@ interface WorkloadReports {
   save(report: string, options?: OperationOptions): Promise<void>;
   /** Newest first. */
   list(options?: OperationOptions): Promise<readonly string[]>;
-}
-/**
- * A snapshot shows a bucket at one moment, and never changes. Read it as the bucket {@link SnapshotInfo.readAs}, with
- * the rights that older versions of the real bucket need. Writes there fail with `permission_denied`. Once the snapshot
- * is deleted, reads fail with `precondition_failed`, so that they cannot be mistaken for missing files.
- *
- * To create, lock, delete or restore a snapshot, the caller needs the bucket's `admin` right; at a copy, `operate`.
- */
-interface Snapshots {
-  /**
-   * Takes a snapshot, which has every write that was acknowledged before the call. It copies nothing. `timeoutMs`
-   * defaults to 90 s here.
-   *
-   * @throws QuorumError `invalid_argument`, `not_found`, `quorum_unavailable`, `unknown_outcome`;
-   *   `precondition_failed` if the name is taken, or while a part of the cluster runs an earlier release
-   */
-  create(bucket: string, options?: CreateSnapshotOptions): Promise<SnapshotInfo>;
-  /** Oldest first. @throws QuorumError `not_found` */
-  list(bucket: string, options?: ListSnapshotsOptions): Promise<readonly SnapshotInfo[]>;
-  /** Prevents everybody from deleting it before `until`. A lock can only be extended. */
-  lock(bucket: string, name: string, until: WallDate, options?: OperationOptions): Promise<SnapshotInfo>;
-  /**
-   * Its space is freed in the background.
-   * @throws QuorumError `not_found`; `permission_denied` with `details.locked`
-   */
-  delete(bucket: string, name: string, options?: OperationOptions): Promise<void>;
-  /**
-   * The files whose content or attributes have changed since the snapshot, by path. It lists both sides in full.
-   *
-   * @param where `bucket`, `bucket/directory` or `bucket/file`
-   * @throws QuorumError from the loop: `not_found` (no such bucket or snapshot), and the errors of `list`
-   */
-  diff(where: string, name: string, options?: DiffSnapshotOptions): AsyncIterable<SnapshotDifference>;
-  /**
-   * Makes the files equal to the snapshot's, one by one, and deletes those that it lacks. It copies no content. Unless
-   * nothing differs, it first takes a snapshot, whose restore undoes this one. Writes after that moment are kept. If
-   * it fails halfway, call it again. `timeoutMs` is per request.
-   *
-   * @param where `bucket`, `bucket/directory` or `bucket/file`
-   * @throws QuorumError the errors of {@link create}, {@link diff} and `put`
-   */
-  restore(where: string, name: string, options?: RestoreSnapshotOptions): Promise<SnapshotRestore>;
-}
-interface SnapshotInfo {
-  readonly bucket: string;
-  readonly name: string;
-  /** The read-only bucket that shows it: `BUCKET--NAME`. */
-  readonly readAs: string;
-  readonly createdAt: WallDate;
-  /** Absent if it was never locked. */
-  readonly lockedUntil?: WallDate;
-  /** Whether the bucket's schedule took it, and will delete it. */
-  readonly scheduled: boolean;
-  /** Set if it was taken of the copy at a second site. Its files need not be one moment of the source. */
-  readonly own?: boolean;
-  /** With `withSpace`: the size of its files that have since been changed or deleted. */
-  readonly heldBytes?: number;
-  /** With `withSpace`: the part of `heldBytes` that no other snapshot shows. */
-  readonly exclusiveBytes?: number;
-}
-interface CreateSnapshotOptions extends OperationOptions {
-  /** Lower-case letters and digits, with single hyphens between them. Default: the time in UTC, `20270131-235959`. */
-  readonly name?: string | undefined;
-  readonly lockedUntil?: WallDate | undefined;
-}
-interface ListSnapshotsOptions extends OperationOptions {
-  /** Also counts their space, which takes longer the more files have changed. `timeoutMs` applies to each part. */
-  readonly withSpace?: boolean | undefined;
-}
-interface DiffSnapshotOptions extends OperationOptions {
-  /** Leaves out the changed and added files. */
-  readonly onlyDeleted?: boolean | undefined;
-  /** The name of another snapshot to compare with, instead of the current files. */
-  readonly to?: string | undefined;
-  /**
-   * Called for each place where damage has destroyed records. A file that the snapshot lacks there does not count
-   * as added. Without it, the loop throws `corrupt` after the last difference.
-   */
-  readonly onGap?: ((gap: ListingGap) => void) | undefined;
-}
-type SnapshotDifference = {
-  readonly path: string;
-} & (
-  | {
-      readonly kind: "added";
-      readonly after: FileInfo;
-    }
-  | {
-      readonly kind: "changed";
-      readonly before: FileInfo;
-      readonly after: FileInfo;
-    }
-  | {
-      readonly kind: "deleted";
-      readonly before: FileInfo;
-    }
-);
-interface RestoreSnapshotOptions extends OperationOptions {
-  /** The name of the snapshot that is taken first. Default: `undo1-NAME`, then `undo2-NAME`, and so on. */
-  readonly undoName?: string | undefined;
-  /** Brings back only the files that were deleted since, and leaves the changed and added ones. */
-  readonly onlyDeleted?: boolean | undefined;
-  /** Called before the first change, which waits for it. The arguments are those of {@link SnapshotRestore}. */
-  readonly onUndo?: (undo: SnapshotInfo, earlierUndos: readonly SnapshotInfo[]) => void | Promise<void>;
-  readonly onFile?: (path: string, outcome: "restored" | "deleted" | "skipped") => void;
-  /**
-   * Called for each place where damage has destroyed files of the snapshot or the bucket. Nothing is deleted there.
-   * Without it, the call throws `corrupt` once it has restored the other files.
-   */
-  readonly onGap?: ((gap: ListingGap) => void) | undefined;
-}
-interface SnapshotRestore {
-  /** The bucket just before this call changed it. Absent if nothing differed. */
-  readonly undo?: SnapshotInfo;
-  /** The same for earlier attempts to restore this snapshot, oldest first, unless they had an `undoName`. */
-  readonly earlierUndos: readonly SnapshotInfo[];
-  readonly restored: number;
-  readonly deleted: number;
-  /** Files that were left alone, because somebody changed them during the restore. `onFile` names them. */
-  readonly skipped: number;
-}
-/** A namespace of files with its own quorums, which never change. */
-interface BucketInfo {
-  readonly name: string;
-  /** Never reused: a bucket recreated under an old name gets a new id. */
-  readonly id: number;
-  /** N, the number of DataNodes that hold each file. It is the same for the whole cluster. */
-  readonly replicas: number;
-  /** R: answers that a read needs. */
-  readonly readQuorum: number;
-  /** W: acknowledgements that a write needs. */
-  readonly writeQuorum: number;
-  readonly durability: DurabilityClass;
-  readonly createdAt: WallDate;
-  /** What the audit log records; unlike the quorums, this can be changed. */
-  readonly audit: AuditSetting;
-  /** How long its change feed keeps changes; 0 if the feed was turned off. Absent until the bucket is first watched. */
-  readonly feedKeepMs?: number;
-  /** Grows with every change of its {@link BucketSettings}. Absent if it has never had any. */
-  readonly settingsRevision?: number;
-  /**
-   * Set if it has a policy that every door enforces: the `settingsRevision` at which that last changed, and whether it
-   * has a Deny.
-   */
-  readonly policy?: {
-    readonly revision: number;
-    readonly denies: boolean;
-  };
-  /** Absent if it has never been versioned. */
-  readonly versioning?: BucketVersioning;
-  /** Absent if it has no Object Lock. */
-  readonly objectLock?: ObjectLockSettings;
-  /** The limit for the total size of all versions of its files. Absent if it has none. */
-  readonly quotaBytes?: number;
-  /** With a quota: whether it has been reached, so that writes are refused. */
-  readonly full?: boolean;
-  /** Its default encryption. One that 0.3.0 or earlier has saved is only in the settings. */
-  readonly encryption?: BucketEncryption;
-  /** How it stores its large files. Absent if they have only ever been N copies. */
-  readonly store?: BucketStoreInfo;
-  /** Oldest first. Absent if it has never had one. */
-  readonly snapshots?: readonly SnapshotInfo[];
-  /** Absent if it has never had a second site. */
-  readonly site?: BucketSite | undefined;
-}
-/** A bucket's size at one time. Each file counts once, however many replicas it has. */
-interface BucketUsage {
-  readonly at: WallDate;
-  readonly files: number;
-  readonly bytes: number;
-  /** Older versions, which `files` and `bytes` leave out. */
-  readonly olderVersions: number;
-  readonly olderBytes: number;
-}
-/** How far a copy of a bucket is behind. */
-interface ReplicationReport {
-  /** The part of the bucket that is replicated. */
-  readonly prefix: string;
-  /** The destination, for display. */
-  readonly target: string;
-  /** The target has every change that is older than this. */
-  readonly lagMs: number;
-  /** Files waiting to be replicated; `failing` counts those whose last attempt failed. */
-  readonly pending: number;
-  readonly failing: number;
-}
-interface ReplicationInfo extends ReplicationReport {
-  readonly reportedAt: WallDate;
-  /** For a second site: what holds it up. */
-  readonly problem?: string | undefined;
-}
-interface BucketSettingsInfo {
-  /** The bucket's id. */
-  readonly id: number;
-  /** Grows with every change; 0 if the bucket has never had settings. */
-  readonly revision: number;
-  readonly settings: BucketSettings;
-  /** Set if every door enforces its policy. One that an earlier release has saved counts only for S3. */
-  readonly isPolicyEnforced?: true;
-  /** How an S3 client has written the default encryption, so that gateways can return it in that form. */
-  readonly encryptionForm?: {
-    readonly hasKeyPrefix: boolean;
-    readonly blocksNone: boolean;
-  };
-  /** For each notification target that has rules: the change feed's cursor at the time its first rule was added. */
-  readonly notificationCursors?: Readonly<Record<string, string>>;
 }
 interface ClusterStatus {
   readonly clusterId: string;
@@ -5073,7 +5085,8 @@ interface Buckets {
    */
   settings(name: string, options?: OperationOptions): Promise<BucketSettingsInfo>;
   /**
-   * Atomically replaces the settings in `change`. S3 gateways apply them within about a second. A change of
+   * Atomically replaces the settings in `change`. S3 gateways apply them within about a second. One that
+   * bears on requests, such as a policy, resolves once all servers that are up enforce it. A change of
    * versioning, Object Lock, the quota or `leadingSlash` resolves once every live DataNode has applied it. To set
    * `leadingSlash`, the caller must be able to list the bucket, and no path in it may begin with a slash.
    *

@@ -238,6 +238,7 @@ export class Client implements QuorumFs {
     this.layout = layoutOf({ control: this.#control, nodeCount: () => dataNodes.targets.size, clock, random });
     const nodes = () => new Map([...dataNodes.targets].map(([id, { bulk }]) => [id, bulk]));
     this.buckets = bucketsOf({
+      log: options.log,
       dataKeys,
       control: this.#control,
       view: () => this.#clusterWatch.view,
@@ -274,7 +275,7 @@ export class Client implements QuorumFs {
     const adoptView = this.#clusterWatch.adopt.bind(this.#clusterWatch);
     this.keys = accessKeysOf({ control: this.#control, nodes, position, adoptView, clock, random });
     this.access = accessOf({ control: this.#control, nodes, clock, random });
-    this.gateways = gatewaysOf(this.#control);
+    this.gateways = gatewaysOf(this.#control, this.#clusterWatch);
     const clusterId = () => this.#clusterWatch.view?.clusterId ?? "";
     this.security = securityOf({ control: this.#control, endpoints: options.endpoints, clusterId, nodes, clock });
   }

@@ -581,7 +581,8 @@ export interface Buckets {
    */
   settings(name: string, options?: OperationOptions): Promise<BucketSettingsInfo>;
   /**
-   * Atomically replaces the settings in `change`. S3 gateways apply them within about a second. A change of
+   * Atomically replaces the settings in `change`. S3 gateways apply them within about a second. One that
+   * bears on requests, such as a policy, resolves once all servers that are up enforce it. A change of
    * versioning, Object Lock, the quota or `leadingSlash` resolves once every live DataNode has applied it. To set
    * `leadingSlash`, the caller must be able to list the bucket, and no path in it may begin with a slash.
    *

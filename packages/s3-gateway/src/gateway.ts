@@ -78,7 +78,13 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   });
   const health = new Health(parts);
   const keyWatch = new KeyWatch({ record, service, accepted, clock, log });
-  const reports = new Reports({ ...parts, health, kms: service, keyWatch });
+  const reports = new Reports({
+    ...parts,
+    health,
+    kms: service,
+    keyWatch,
+    catchUp: async (change) => (await threads?.catchUp(change)) ?? true,
+  });
   let page: Promise<MetricsPage> | undefined;
   const metricsPage = async (scope: MetricsScope): Promise<string> => {
     const sources = { fs, health, instruments, readings, clock, server: identity.address };

@@ -12,6 +12,8 @@ import {
   routineOf,
 } from "@quorumfs/core";
 import { installedVersion } from "@quorumfs/platform";
+import { workerId } from "./adapters/worker-processes.js";
+import type { BucketChange } from "./buckets/bucket-names.js";
 import type { S3GatewayConfig } from "./config.js";
 import type { KeyWatch } from "./encryption/key-watch.js";
 import type { Health } from "./health.js";
@@ -27,6 +29,8 @@ export interface ReportsOptions {
   readonly health: Pick<Health, "check" | "last">;
   readonly kms?: Pick<KeyService, "fault"> | undefined;
   readonly keyWatch: KeyWatch;
+  /** Resolves to whether the gateway's other threads go by this change. */
+  readonly catchUp: (change: BucketChange) => Promise<boolean>;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -38,6 +42,8 @@ export class Reports {
   #keysRound = 0;
   #answeredRound = 0;
   #heldKeys: HeldKeys | undefined;
+  #viewRevision = 0;
+  #confirming: Promise<void> | undefined;
   #running: Promise<void> | undefined;
 
   constructor(options: ReportsOptions) {
@@ -58,6 +64,7 @@ export class Reports {
       });
     }
     await this.#send(identity);
+    this.#confirming = this.#confirmViews(identity);
     this.#running = this.#repeat(identity);
   }
 
@@ -80,7 +87,32 @@ export class Reports {
       await pause(routineOf(clock), alignedMs(clock, reportEveryMs), signal);
       if (!signal.aborted) await Promise.all([this.#options.health.check({ isRoutine: true }), this.#lookAtKeys()]);
       stopping = signal.aborted;
+      // No other report may arrive after the last one.
+      if (stopping) await this.#confirming;
       await this.#send(identity, stopping);
+    }
+  }
+
+  /** Reports each view at once, since a change of who has access to a bucket is answered only when all gateways have it. */
+  async #confirmViews(identity: Identity): Promise<void> {
+    const { fs, catchUp, clock } = this.#options;
+    const { signal } = this.#closing;
+    let confirmed = new Map<string, number>();
+    for (;;) {
+      const revision = await fs.gateways.nextView(this.#viewRevision, signal);
+      if (signal.aborted) return;
+      const present = new Map(fs.buckets.known().map(({ name, settingsRevision = 0 }) => [name, settingsRevision]));
+      const changed = [...present].filter(
+        ([name, settingsRevision]) => settingsRevision !== (confirmed.get(name) ?? 0),
+      );
+      const seen = await Promise.all(changed.map(([name, settingsRevision]) => catchUp({ name, settingsRevision })));
+      if (signal.aborted) return;
+      if (seen.includes(false)) {
+        await pause(clock, timeoutMs, signal);
+        continue;
+      }
+      [confirmed, this.#viewRevision] = [present, revision];
+      await this.#send(identity);
     }
   }
 
@@ -98,7 +130,10 @@ export class Reports {
     this.#usedKeys = new Set();
     try {
       const report = { ...identity, usedKeys, stopping, fault, keyServiceFault, heldKeys: this.#heldKeys };
-      await fs.gateways.report(report, { timeoutMs, onKeysRound: (round) => (this.#keysRound = round) });
+      await fs.gateways.report(
+        { ...report, viewRevision: this.#viewRevision, processId: workerId },
+        { timeoutMs, onKeysRound: (round) => (this.#keysRound = round) },
+      );
     } catch (thrown) {
       for (const name of usedKeys) this.#usedKeys.add(name);
       log.debug("s3.not-reported", { reason: QuorumError.from(thrown).message });

@@ -42,8 +42,8 @@ export interface Serving {
   readonly buckets: BucketNames;
   readonly settings: SettingsCache;
   readonly uploads: UploadRecords;
-  /** Waits until this thread goes by a change that another has made. Gives up without an error. */
-  readonly catchUp: (change: BucketChange) => Promise<void>;
+  /** Waits until this thread goes by a change that another has made. @returns false if it has given up */
+  readonly catchUp: (change: BucketChange) => Promise<boolean>;
 }
 
 export function servingOf(options: ServingOptions): Serving {
@@ -78,10 +78,11 @@ export function servingOf(options: ServingOptions): Serving {
       return handler.handle(exchange, port === "s3" ? sites.onS3Port(host) : sites.onWebsitePort(host));
     },
   });
-  const catchUp = async (change: BucketChange): Promise<void> => {
-    await buckets.untilSeen(change);
+  const catchUp = async (change: BucketChange): Promise<boolean> => {
+    const isSeen = await buckets.untilSeen(change);
     const bucket = buckets.find(change.name);
     if (bucket) await settings.of(bucket).catch(noop);
+    return isSeen;
   };
   return { server, buckets, settings, uploads, catchUp };
 }

@@ -306,7 +306,16 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const { runPass: run } = options;
   const schedule = run && new LifecycleSchedule({ ...lifecycle, passes, run, stopping: stopping.signal });
   const confirmations = new KeyConfirmations({ clock, log });
-  const settings = { ...upgradeGate, ...quotas, requests, targets, policies, timeoutMs: config.deletionTimeoutMs };
+  const servers = { keys, state, gatewayList, confirmations, clock };
+  const settings = {
+    ...upgradeGate,
+    ...quotas,
+    requests,
+    targets,
+    policies,
+    servers,
+    timeoutMs: config.deletionTimeoutMs,
+  };
   const snapshotOptions = { ...upgradeGate, ...quotas, requests, dataNodes };
   const snapshots = new Snapshots(snapshotOptions);
   const sites = new Sites({ ...settings, buckets, snapshots, keys, documents, run: options.runLink, disk, random });
@@ -358,6 +367,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       keys,
       documents,
       gateways,
+      servers,
       confirmations,
       keysOfferedTo: (principal) =>
         sites.keysOfferedTo(principal)?.map((key) => withoutBlockedRules(key, keys.state.blockedBuckets)),
@@ -365,7 +375,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       clock,
       stopping: stopping.signal,
     }),
-    awaitKeysRoute({ keys, state, gatewayList, confirmations, clock }),
+    awaitKeysRoute(servers),
     administerRoute({ keys, knownKeys, documents, confirmations, settings, random }),
     ...dataKeyRoutes({ state, keyHolder }),
     endAutoEncryptionRoute({ state, keyHolder, changes, notice }),

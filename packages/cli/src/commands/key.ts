@@ -280,9 +280,9 @@ const revoke = command({
       context.printer.note(
         "A policy or an ACL can still open a bucket; `quorumfs bucket set --public none` ends that.",
       );
-      await noteUnconfirmed(context);
     }
     noteUnreached(context.printer, { unreached });
+    if (!unreached.includes(0)) await noteUnconfirmed(context);
   },
 });
 

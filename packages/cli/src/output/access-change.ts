@@ -9,13 +9,20 @@ type Unconfirmed = UnconfirmedServers | { readonly reason: string };
 export async function printAccessChange(context: Context, value: object, text: string): Promise<void> {
   const unconfirmed = await awaitServers(context);
   await context.printer.one({ ...value, ...(unconfirmed && { unconfirmed }) }, text);
-  if (unconfirmed) context.printer.note(unconfirmedText(unconfirmed));
+  report(context, unconfirmed);
 }
 
 /** For a command whose result must not wait, as one with a secret that is shown only once. */
 export async function noteUnconfirmed(context: Context): Promise<void> {
-  const unconfirmed = await awaitServers(context);
-  if (unconfirmed) context.printer.note(unconfirmedText(unconfirmed));
+  report(context, await awaitServers(context));
+}
+
+/** Servers that are down fail no command, or no script could change a key while a machine is off. */
+function report({ printer }: Context, unconfirmed: Unconfirmed | undefined): void {
+  if (!unconfirmed) return;
+  const message = unconfirmedText(unconfirmed);
+  if ("nodes" in unconfirmed && unconfirmed.isAnyUp) throw new QuorumError({ code: "unknown_outcome", message });
+  printer.note(message);
 }
 
 /** After these users have got new secrets. Never throws, since one of them may be the caller. */
@@ -42,5 +49,8 @@ function unconfirmedText(unconfirmed: Unconfirmed): string {
   if ("reason" in unconfirmed) return `The change is stored, but no server has confirmed it: ${unconfirmed.reason}`;
   const { nodes, gateways } = unconfirmed;
   const names = [...nodes.map((id) => `node ${id}`), ...gateways.map((address) => `the gateway at ${address}`)];
-  return `Not confirmed by ${names.join(", ")}. A server that is cut off from all others keeps the earlier rights.`;
+  const meaning = unconfirmed.isAnyUp
+    ? "The change is stored, but they may still go by the earlier rights."
+    : "A server that is cut off from all others keeps the earlier rights.";
+  return `Not confirmed by ${names.join(", ")}. ${meaning}`;
 }

@@ -49,7 +49,7 @@ export function withWarnings(inner: Log, print: (text: string) => void): Log {
       const reason = String(fields?.reason);
       if (event === "kms.not-usable")
         warn(`storing plain text in bucket ${String(fields?.bucket)}, where it should be encrypted: ${reason}`);
-      else if (event === "policy.deny-ignored") warn(reason);
+      else if (event === "bucket.not-confirmed") warn(reason);
       else inner.warn(event, fields);
     },
     child: () => log,

@@ -125,7 +125,10 @@ export interface AccessKeys {
   /** Requests with the key are refused until it is enabled. */
   disable(name: string, options?: OperationOptions): Promise<AccessKeyInfo>;
   delete(name: string, options?: OperationOptions): Promise<void>;
-  /** Gives a key a new pair. Its service accounts keep theirs. @throws QuorumError `precondition_failed` if the key already has five valid pairs */
+  /**
+   * Gives a key a new pair. Its service accounts keep theirs.
+   * @throws QuorumError `precondition_failed` if the key already has five valid pairs
+   */
   rotate(name: string, options?: RotateAccessKeyOptions): Promise<NewAccessKey>;
   /**
    * Permanently revokes all secrets and certificates of a key and of its service accounts, and ends the calls that use
@@ -139,7 +142,7 @@ export interface AccessKeys {
    */
   revoke(name: string, options?: RevokeOptions): Promise<RevocationResult>;
   /**
-   * Waits until all servers enforce the keys, groups and named policies as they are now, for about eight seconds at
+   * Waits until all servers enforce the keys, groups and named policies as they are now, for about 14 seconds at
    * most. It brings them to the DataNodes that this client reaches and the SuperNode does not.
    *
    * @returns the servers that have not confirmed: they are down, cut off, or DataNodes of a release before 0.6.0

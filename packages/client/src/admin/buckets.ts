@@ -8,6 +8,7 @@ import {
   isInternalBucket,
   pause,
   QuorumError,
+  type Log,
   type Random,
 } from "@quorumfs/core";
 import {
@@ -43,6 +44,7 @@ interface BucketsDeps {
   readonly files: Pick<QuorumFs, "versions">;
   readonly clock: Clock;
   readonly random: Random;
+  readonly log: Log;
 }
 
 /** Several DataNodes are asked, because any one of them may be cut off from the SuperNode, just as this client is. */
@@ -132,9 +134,13 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
       const feedCursor = change.notifications ? await feedCursorFor(deps, { name, change }, options) : undefined;
       const request = { name, documents: JSON.stringify(change), ifRevision, feedCursor, actsFor, encryptionForm };
       const call = { title: `bucket set ${name}`, ...toCallOptions(options) };
-      const { settings } = await control
+      const { settings, unconfirmedGateways } = await control
         .commandWithId(AdminServiceService.setBucketSettings, request, call)
         .catch((thrown: unknown) => rethrowWithUpgradeHint(control, QuorumError.from(thrown), options));
+      if (unconfirmedGateways.length > 0) {
+        const reason = `the settings of bucket ${name} are not confirmed by the gateway at ${unconfirmedGateways.join(", ")}, which is down, cut off, or of release 0.7.0`;
+        deps.log.warn("bucket.not-confirmed", { reason });
+      }
       return toBucketSettingsInfo(required(settings, "settings"));
     },
     ...monitoringOf(control),

@@ -9,6 +9,7 @@ import {
 } from "@quorumfs/core";
 import { AccessServiceService } from "@quorumfs/proto";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
+import type { ClusterWatch } from "../cluster/cluster-watch.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { type AccessKeyInfo, toAccessKeyInfo } from "../model/access-key.js";
 import { toCallOptions } from "../operation/call-options.js";
@@ -50,6 +51,10 @@ export interface GatewayReport extends Pick<
   /** Removes the gateway from the list. */
   readonly stopping: boolean;
   readonly heldKeys?: HeldKeys | undefined;
+  /** All its threads go by the buckets' settings of this view; see {@link Gateways.nextView}. */
+  readonly viewRevision?: number | undefined;
+  /** Tells the processes of a gateway apart, if it has several. */
+  readonly processId?: number | undefined;
 }
 
 /** How a gateway's named keys compare with those that the cluster's objects need. */
@@ -127,12 +132,15 @@ export interface Gateways {
     report: GatewayReport,
     options?: OperationOptions & { readonly onKeysRound?: (round: number) => void },
   ): Promise<void>;
+  /** For gateways: resolves with the revision of this client's view once that is not `known`, or when aborted. */
+  nextView(known: number, signal: AbortSignal): Promise<number>;
   /**
    * For gateways: does a task with the rights of the caller, whose signature the gateway has checked. Resolves once
    * the gateways that are connected enforce it, or after waiting 10 seconds for one.
    *
    * @param caller undefined stands for this client's own access key, which needs no gateway
-   * @throws QuorumError `permission_denied`, `invalid_argument`, `unavailable`, `unknown_outcome`
+   * @throws QuorumError `permission_denied`, `invalid_argument`, `unavailable`, `unknown_outcome`; `precondition_failed`
+   *   also if a right was taken away, and a server that is up has not confirmed that
    */
   administer(caller: AdminCaller | undefined, request: AdminRequest, options?: OperationOptions): Promise<AdminResult>;
 }
@@ -165,8 +173,9 @@ export interface ShareLink {
 
 const validMsDefault = 24 * 60 * 60 * 1000;
 
-export function gatewaysOf(control: ControlPlane): Gateways {
+export function gatewaysOf(control: ControlPlane, views: Pick<ClusterWatch, "nextRevision">): Gateways {
   return {
+    nextView: (known, signal) => views.nextRevision(known, signal),
     async list(options = {}) {
       const { gateways } = await control.ask(AccessServiceService.listGateways, {}, toCallOptions(options));
       return gateways.map(({ up, lastSeenAtMs, fault, keyServiceFault, settings, ...gateway }) => ({

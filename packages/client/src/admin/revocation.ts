@@ -25,6 +25,8 @@ export interface UnconfirmedServers {
   readonly nodes: readonly number[];
   /** The addresses of S3 gateways. */
   readonly gateways: readonly string[];
+  /** Set if one of them is up, and so may still serve somebody by the earlier rights. */
+  readonly isAnyUp?: true;
 }
 
 export interface RevokeOptions extends OperationOptions {
@@ -110,21 +112,25 @@ export async function confirmKeys(
   { control, nodes }: RevocationDeps,
   options: OperationOptions,
 ): Promise<UnconfirmedServers> {
-  const { rights, ...behind } = await control
+  const { rights, slowNodes, slowGateways, ...behind } = await control
     .ask(AccessServiceService.awaitAccessKeys, {}, toCallOptions(options))
     .catch((cause: unknown) => {
       if (QuorumError.from(cause).code !== "internal") throw cause;
       const message = "this cluster's SuperNode does not collect confirmations; upgrade it";
       throw new QuorumError({ code: "precondition_failed", message, cause });
     });
-  if (!rights) return behind;
+  const without = (confirmed: readonly number[]): UnconfirmedServers => ({
+    nodes: behind.nodes.filter((node) => !confirmed.includes(node)),
+    gateways: behind.gateways,
+    ...((slowGateways.length > 0 || slowNodes.some((node) => !confirmed.includes(node))) && { isAnyUp: true }),
+  });
+  if (!rights) return without([]);
   // A gateway may reach any DataNode, and without TLS none has the rights yet.
   const asked = [...nodes().keys()].filter((node) => behind.gateways.length > 0 || behind.nodes.includes(node));
   const answers = await askNodes(nodes, { ...options, nodes: asked, timeoutMs: offerTimeoutMs }, (channel, call) =>
     channel.unary(AccessServiceService.exchangeKeyRights, { offered: rights, isWanted: false }, call),
   );
-  const confirmed = answers.flatMap(({ node, answer }) => (answer && answer.revision >= rights.revision ? node : []));
-  return { ...behind, nodes: behind.nodes.filter((node) => !confirmed.includes(node)) };
+  return without(answers.flatMap(({ node, answer }) => (answer && answer.revision >= rights.revision ? node : [])));
 }
 
 export async function listRevocations(

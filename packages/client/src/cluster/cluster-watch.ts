@@ -99,6 +99,20 @@ export class ClusterWatch {
     throw noSuperNodeError(this.#options.endpoints, this.#lastError);
   }
 
+  /** Resolves with the view's revision once that is not this one, or the signal is aborted. */
+  async nextRevision(known: number, signal: AbortSignal): Promise<number> {
+    while ((this.#view?.revision ?? known) === known && !signal.aborted) {
+      let wake = noop;
+      await new Promise<void>((resolve) => {
+        this.#viewWaiters.add((wake = resolve));
+        signal.addEventListener("abort", wake);
+      });
+      this.#viewWaiters.delete(wake);
+      signal.removeEventListener("abort", wake);
+    }
+    return this.#view?.revision ?? known;
+  }
+
   /** Takes a later view from a DataNode, while no SuperNode is in reach. */
   adopt(cluster: Cluster): void {
     const { control, cache, log } = this.#options;

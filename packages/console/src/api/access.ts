@@ -10,7 +10,7 @@
  * | `DELETE /api/access/policy?name`, `DELETE /api/access/group?name` | | 204; 412 while it is in use |
  * | `POST /api/access/check` | {@link CheckRequest} | {@link CheckAnswer} |
  * | `GET /api/access/reach?bucket` | | a list of {@link ReachView} |
- * | `GET /api/access/unconfirmed` | | {@link UnconfirmedView}, after up to eight seconds |
+ * | `GET /api/access/unconfirmed` | | {@link UnconfirmedView}, after up to 14 seconds |
  * | `POST /api/access/revoke` | {@link RevokeRequest} | {@link RevokeReport} |
  */
 import type { AccessRule } from "./keys.js";

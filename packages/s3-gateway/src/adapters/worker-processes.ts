@@ -29,6 +29,8 @@ export interface WorkerProcesses {
 
 /** Whether this process was started by {@link startWorkers}. */
 export const isWorker = cluster.isWorker;
+/** Undefined unless this process is one. */
+export const workerId = cluster.worker?.id;
 
 /** @throws QuorumError if the first worker cannot start; the worker prints details to stderr */
 export async function startWorkers({

@@ -126,8 +126,8 @@ export class BucketNames {
     await Promise.all([this.untilSeen(change), this.spread(change)]);
   }
 
-  /** Waits for this thread's view. Gives up after `propagationMsMax`, without an error. */
-  async untilSeen({ name, settingsRevision }: BucketChange): Promise<void> {
+  /** Waits for this thread's view. @returns false if it has given up, after `propagationMsMax` */
+  async untilSeen({ name, settingsRevision }: BucketChange): Promise<boolean> {
     const isSeen = (bucket: BucketInfo | undefined): boolean =>
       settingsRevision === "gone"
         ? !bucket
@@ -136,6 +136,7 @@ export class BucketNames {
     while (!isSeen(this.find(name)) && this.#clock.nowMs() < deadlineMs) {
       await new Promise<void>((resolve) => void this.#clock.after(pollEveryMs, resolve));
     }
+    return isSeen(this.find(name));
   }
 }
 

@@ -233,6 +233,30 @@ test("a bucket that the key anonymous has opened is closed by --public none, app
   }
 });
 
+test("a public access block overrides the key anonymous at once, also a later rule, until it is removed", async () => {
+  await admin.keys.set("anonymous", { allow: ["read:site"] });
+  await admin.keys.enable("anonymous");
+  await untilStatus("site/a", 200);
+  const stranger = await cluster.client({ ...(await cluster.login()), key: undefined });
+  const doors = async (bucket: string) => [
+    (await fetch(`${url}/${bucket}/a`, { method: "HEAD" })).status,
+    await codeOf(stranger.stat(`${bucket}/a`)),
+    (await admin.access.check({ who: "anonymous", action: "GetObject", resource: `${bucket}/a` })).allowed,
+  ];
+  const [open, closed] = [
+    [200, "ok", true],
+    [403, "permission_denied", false],
+  ];
+  for (const bucket of ["site", "blog"]) await quorumfs("bucket", "set", bucket, "--block-public", "on");
+  expect(await doors("site")).toEqual(closed);
+  expect(await quorumfs("bucket", "settings", "site")).not.toContain("by key anonymous");
+  await quorumfs("key", "set", "anonymous", "--allow", "read:site", "--allow", "read:blog", "--allow", "read:wiki");
+  expect([await doors("blog"), await doors("wiki")]).toEqual([closed, open]);
+  for (const bucket of ["site", "blog"]) await quorumfs("bucket", "set", bucket, "--block-public", "off");
+  await admin.keys.confirm();
+  expect(await doors("site")).toEqual(open);
+});
+
 test("a bucket that was closed while the key anonymous was disabled stays closed when that is enabled", async () => {
   await admin.keys.set("anonymous", { allow: ["read:site", "read:wiki"] });
   await admin.keys.disable("anonymous");

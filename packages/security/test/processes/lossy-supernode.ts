@@ -83,7 +83,7 @@ export async function startLossySuperNode() {
       new Promise<void>((resolve) => losses.set(method, () => Promise.resolve(onLoss?.()).then(resolve))),
     /** The value of `--join`. */
     token: (kind: Kind, validMs = 3_600_000) =>
-      `${authority.joinToken(validMs, kind === "supernode" ? kind : "node").joinToken}@${address}`,
+      `${authority.joinToken(validMs, { kind: kind === "supernode" ? kind : "node", epoch: "" }).joinToken}@${address}`,
     /** Starts a process with the data directory of this name. */
     start(kind: Kind, name: string, ...args: readonly string[]): Program {
       const script = kind === "gateway" ? `${clone}packages/s3-gateway/bin/quorumfs-s3.js` : binary(kind);

@@ -27,6 +27,7 @@ import { outdatedMessage, policiesFormat, replicatedFormat, shardsFormat } from 
 import { Watchers } from "../watchers.js";
 import type { AccessKeys } from "./access-keys.js";
 import { type StoredKey, withoutClientSecret } from "./access-state.js";
+import { type AwaitKeysOptions, awaitServers, requireEnforced } from "./await-keys.js";
 import type { Documents } from "./documents.js";
 import type { GatewayKeys } from "./gateway-keys.js";
 import type { KeyConfirmations } from "./key-confirmations.js";
@@ -38,6 +39,7 @@ export interface AccessRoutesOptions {
   readonly documents: Documents;
   readonly gateways: GatewayKeys;
   readonly confirmations: KeyConfirmations;
+  readonly servers: AwaitKeysOptions;
   /** The keys that another site gets; undefined for an operator. Throws for any other caller. */
   readonly keysOfferedTo: (principal: Principal | undefined) => StoredKey[] | undefined;
   readonly state: ClusterState;
@@ -52,6 +54,7 @@ export function accessRoutes({
   documents,
   gateways,
   confirmations,
+  servers,
   keysOfferedTo,
   state,
   clock,
@@ -155,7 +158,11 @@ export function accessRoutes({
       checkCluster(call);
       const { bucket, dryRun } = request;
       if (!dryRun) requireAction(call.principal, { action: "s3:PutBucketPolicy", bucket, isPartial: true });
-      return { rules: await keys.removeAnonymousRules(request, describePrincipal(call.principal)) };
+      const rules = await keys.removeAnonymousRules(request, describePrincipal(call.principal));
+      // The caller may be no operator, and cannot ask for confirmations then. The SDK would repeat an unknown outcome.
+      if (!dryRun && rules.length > 0)
+        requireEnforced(await awaitServers(servers, { keys: keys.revision }, call.signal), "unavailable");
+      return { rules };
     }),
     unaryRoute(
       AccessServiceService.confirmAccessKeys,

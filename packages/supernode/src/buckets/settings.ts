@@ -27,6 +27,7 @@ import {
   removesAllVersions,
   requireAction,
   type Route,
+  settingKindsIn,
   unaryRoute,
   isReadOnlyHere,
 } from "@quorumfs/core";
@@ -34,8 +35,10 @@ import {
   AdminServiceService,
   type Bucket,
   type SetBucketSettingsRequest,
+  type SetBucketSettingsResponse,
   type StoredBucketSettings,
 } from "@quorumfs/proto";
+import { type AwaitKeysOptions, awaitServers, requireEnforced } from "../access/await-keys.js";
 import { checkCallersCluster, describeCaller } from "../caller.js";
 import { envelopesFormat, minioFormat, policiesFormat, snapshotsFormat } from "../cluster/identity.js";
 import type { RequestLog } from "../cluster/request-log.js";
@@ -53,6 +56,7 @@ export interface SettingsOptions extends UpgradeGateOptions, QuotasOptions {
   readonly requests: RequestLog;
   readonly targets: NotificationTargets;
   readonly policies: BucketPolicies;
+  readonly servers: AwaitKeysOptions;
   /** How long to wait for the DataNodes to confirm a change. */
   readonly timeoutMs: number;
 }
@@ -76,7 +80,7 @@ export function settingsRoutes(options: SettingsOptions): readonly Route[] {
     }),
     unaryRoute(AdminServiceService.setBucketSettings, async (request, call) => {
       checkCallersCluster(call, state.clusterId);
-      return { settings: await setSettings(request, call.principal, options) };
+      return setSettings(request, call.principal, options);
     }),
   ];
 }
@@ -127,7 +131,7 @@ export async function setSettings(
   { name, documents, ifRevision, feedCursor, encryptionForm: givenForm, actsFor, requestId }: SetBucketSettingsRequest,
   principal: Principal | undefined,
   options: SettingsOptions,
-): Promise<StoredBucketSettings> {
+): Promise<SetBucketSettingsResponse> {
   const { state, changes, requests, targets, policies, clock } = options;
   const change = parseSettings(documents, name);
   const needed = actionsToChange(change);
@@ -186,6 +190,12 @@ export async function setSettings(
     recordChange({ bucket: name, change, by: describeCaller(principal, actsFor) }, options);
     return settingsOf(state.requireBucket(name), options);
   });
+  const { keys } = options.servers;
+  if (change.publicAccessBlock !== undefined) await changes.run(() => keys.state.commitBlocks());
+  const isForGateways = settingKindsIn("requests").some((kind) => change[kind] !== undefined);
+  const revisions = { view: state.revision, keys: keys.state.blockedBuckets.includes(name) ? keys.revision : 0 };
+  // It runs beside the waits below, so that a machine that has just died is waited for only once.
+  const confirming = isForGateways ? awaitServers(options.servers, revisions) : undefined;
   if (change.quotaBytes) await applyQuota(state.requireBucket(name), options);
   // DataNodes enforce these settings, so the change is in effect only once they know of it.
   const touchesPolicy =
@@ -204,7 +214,9 @@ export async function setSettings(
       throw new QuorumError({ code: "unknown_outcome", message });
     }
   }
-  return settings;
+  const behind = await confirming;
+  if (behind) requireEnforced(behind, "unknown_outcome");
+  return { settings, unconfirmedGateways: behind?.gateways ?? [] };
 }
 
 /**

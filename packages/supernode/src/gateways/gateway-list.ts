@@ -39,6 +39,8 @@ interface Report extends Identity {
   readonly isInherited: boolean;
   /** The sender, as `gatewayCallerOf` identifies it. */
   readonly caller?: string | undefined;
+  /** The revision of the view that each of its processes has confirmed, by process id. Absent for one of 0.7.0. */
+  readonly views?: ReadonlyMap<number, { readonly revision: number; readonly receivedAtMs: number }> | undefined;
 }
 
 export interface GatewayListOptions {
@@ -80,10 +82,8 @@ export class GatewayList {
   }
 
   /** @throws QuorumError `invalid_argument` */
-  addReport(
-    { address, url: urlText, version, stopping, fault, keyServiceFault, heldKeys, settings }: ReportGatewayRequest,
-    caller?: string,
-  ): void {
+  addReport(sent: ReportGatewayRequest, caller?: string): void {
+    const { address, url: urlText, version, stopping, fault, keyServiceFault, heldKeys, settings } = sent;
     if ([address, urlText, version].some((text) => text.length > textCharsMax || !/^[!-~]+$/.test(text))) {
       throw invalidArgument(`a gateway's address, URL and version must each have 1 to ${textCharsMax} characters`);
     }
@@ -94,7 +94,7 @@ export class GatewayList {
     const kept = [...(settings?.flags ?? [])].join().length <= settingsCharsMax ? settings : undefined;
     this.#note(
       { address, url, version, stopping, heldKeys, settings: kept, ...faults },
-      { isInherited: false, caller },
+      { isInherited: false, caller, views: this.#viewsAfter(sent) },
     );
     for (const report of this.#reports.values()) {
       if (this.#reports.size <= gatewaysMax) {
@@ -132,6 +132,14 @@ export class GatewayList {
         caller: report.caller,
         isSilent: this.#ageMs(report) >= downAfterMs,
       }));
+  }
+
+  /** Whether each process of this gateway that still reports goes by the view. Undefined if it never tells. */
+  hasView(address: string, revision: number): boolean | undefined {
+    const report = this.#reports.get(address);
+    if (report?.isInherited) return false;
+    const views = report?.views && [...report.views.values()];
+    return views?.every((view) => view.revision >= revision || this.#ageMs(view) >= downAfterMs);
   }
 
   /** When it changes, each gateway compares its named keys with the cluster's record again. */
@@ -185,9 +193,18 @@ export class GatewayList {
     }
   }
 
+  #viewsAfter({ address, viewRevision, processId = 0 }: ReportGatewayRequest): Report["views"] {
+    if (viewRevision === undefined) return undefined;
+    const before = [...(this.#reports.get(address)?.views ?? [])];
+    const views = new Map(before.filter(([, view]) => this.#ageMs(view) < downAfterMs));
+    // Reports may overtake each other.
+    const revision = Math.max(viewRevision, views.get(processId)?.revision ?? 0);
+    return views.set(processId, { revision, receivedAtMs: this.#options.clock.nowMs() });
+  }
+
   #note(
     { address, url, version, stopping, fault, keyServiceFault, heldKeys, settings }: Identity,
-    { isInherited, caller }: Pick<Report, "isInherited" | "caller">,
+    { isInherited, caller, views }: Pick<Report, "isInherited" | "caller" | "views">,
   ): void {
     const { clock } = this.#options;
     const times = { lastSeenAtMs: clock.wallMs(), receivedAtMs: clock.nowMs() };
@@ -203,11 +220,12 @@ export class GatewayList {
       settings,
       isInherited,
       caller,
+      views,
       ...times,
     });
   }
 
-  #ageMs({ receivedAtMs }: Report): number {
+  #ageMs({ receivedAtMs }: Pick<Report, "receivedAtMs">): number {
     return this.#options.clock.nowMs() - receivedAtMs;
   }
 

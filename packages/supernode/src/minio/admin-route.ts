@@ -21,6 +21,7 @@ import {
   unaryRoute,
 } from "@quorumfs/core";
 import { AccessServiceService, type AdminCaller, AdministerResponse } from "@quorumfs/proto";
+import { awaitServers, requireEnforced } from "../access/await-keys.js";
 import type { KnownKeys } from "../access/guard.js";
 import type { KeyConfirmations } from "../access/key-confirmations.js";
 import { setSettings } from "../buckets/settings.js";
@@ -73,16 +74,30 @@ export function administerRoute(options: AdminRouteOptions): Route {
     const task = tasks.get(request.task);
     if (!task && context.principal?.kind === "key") throw notAllowed(context.principal, "to make an unknown call");
     if (!task) throw invalidArgument("the SuperNode does not know this call; upgrade it");
+    let hasNarrowed = false;
     const run = async () => {
       const caller = callerOf(context.principal, request.caller, options);
-      return task({ ...options, request, caller, by: describeCaller(context.principal, auditNameOf(caller)) });
+      const before = keys.revision;
+      const done = await task({
+        ...options,
+        request,
+        caller,
+        by: describeCaller(context.principal, auditNameOf(caller)),
+      });
+      hasNarrowed = keys.state.narrowedAtRevision > before;
+      return done;
     };
     // A quota is one write, which then waits for the DataNodes.
     const outcome = await calls.run(sharer, () =>
       request.task === "set-quota" ? run() : turns.run(run, context.signal),
     );
     const { revision } = keys;
-    await confirmations.wait(revision);
+    const [behind] = await Promise.all([
+      hasNarrowed ? awaitServers(settings.servers, { keys: revision }, context.signal) : undefined,
+      confirmations.wait(revision),
+    ]);
+    // MinIO's clients show nothing but errors. They would repeat the call after a 503, and then find nothing to change.
+    if (behind) requireEnforced(behind, "precondition_failed");
     return {
       ...AdministerResponse.create(),
       ...(typeof outcome === "string" ? { obstacle: outcome } : outcome),

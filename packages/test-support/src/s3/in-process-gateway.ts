@@ -5,17 +5,23 @@ import { systemClock, systemRandom } from "@quorumfs/platform";
 import { type S3GatewayConfig, s3GatewayConfig, type S3GatewayOptions, startS3Gateway } from "@quorumfs/s3-gateway";
 import { awsCredentials } from "./gateway.js";
 
-/** A gateway in the test's process, with settings of its own. It knows only the keys that exist when it starts. */
+/** A gateway in the test's process, with settings of its own. */
 export async function startInProcessGateway(
   fs: QuorumFs,
   config: Partial<S3GatewayConfig> = {},
   options: Partial<S3GatewayOptions> = {},
 ) {
   const credentials = new AccessKeys();
-  for await (const keys of fs.keys.watch()) {
-    credentials.install(keys);
-    break;
-  }
+  const closing = new AbortController();
+  await new Promise<void>((resolve, reject) => {
+    const follow = async () => {
+      for await (const keys of fs.keys.watch({ signal: closing.signal, confirms: true })) {
+        credentials.install(keys);
+        resolve();
+      }
+    };
+    follow().catch(reject);
+  });
   const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
   const gateway = await startS3Gateway({ config: s3GatewayConfig(config), fs, credentials, ...ports, ...options });
   const url = `http://${gateway.address}`;
@@ -31,6 +37,7 @@ export async function startInProcessGateway(
     },
     async close(): Promise<void> {
       for (const client of clients) client.destroy();
+      closing.abort();
       await gateway.close();
     },
   };

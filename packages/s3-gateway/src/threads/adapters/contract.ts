@@ -82,7 +82,7 @@ export interface ThreadApi {
   /** Resolves when the connection has closed. */
   serve(socket: Socket, port: PortKind): Promise<void>;
   install(secrets: Secrets): void;
-  catchUp(change: BucketChange): Promise<void>;
+  catchUp(change: BucketChange): Promise<boolean>;
   sampleLoad(): Promise<Load>;
   takeNews(): Promise<News>;
   shed(connections: number): Promise<void>;

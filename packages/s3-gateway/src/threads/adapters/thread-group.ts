@@ -102,8 +102,13 @@ export class ThreadGroup {
     await this.#onAll((thread) => thread.install(this.#options.secrets()));
   }
 
-  catchUp(change: BucketChange): Promise<void> {
-    return this.#askAll(({ remote }) => remote.call("catchUp", change), propagationMsMax);
+  /** @returns whether each thread goes by the change, or has ended */
+  async catchUp(change: BucketChange): Promise<boolean> {
+    const behind = new Set(this.#threads.values());
+    await this.#askAll(async (thread) => {
+      if (await thread.remote.call("catchUp", change).catch(() => true)) behind.delete(thread);
+    }, propagationMsMax);
+    return behind.size === 0;
   }
 
   /** Brings the metrics up to date. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { inflateSync } from "node:zlib";
-import { noop, silentLog } from "@quorumfs/core";
+import { noop, publicAccessBlock, type QuorumError, silentLog } from "@quorumfs/core";
 import { AccessServiceService } from "@quorumfs/proto";
 import { CachedAccessKeys, packRights } from "@quorumfs/service/access";
 import { ControlBed } from "../../../src/system/control/control-bed.js";
@@ -12,6 +12,10 @@ export const stories = {
   "changes of keys and buckets reach a gateway through the DataNodes": () => {
     const world = new World({ seed: 1, readable: false });
     return world.run(story(new ControlBed(world)));
+  },
+  "what takes access away is confirmed only when the gateways have it": () => {
+    const world = new World({ seed: 1, readable: false });
+    return world.run(confirmationStory(new ControlBed(world)));
   },
 };
 
@@ -69,8 +73,65 @@ async function story(bed: ControlBed): Promise<void> {
   assert(cache.find("kept"), "a DataNode has overruled the SuperNode");
 }
 
+/** A gateway's second process keeps reporting, but is late with each view. */
+async function confirmationStory(bed: ControlBed): Promise<void> {
+  const { world } = bed;
+  await bed.start(1);
+  const { keys, buckets } = (await bed.addClient()).client;
+  const { cache, client } = await startGateway(bed, { viewRevision: Number.MAX_SAFE_INTEGER, processId: 1 });
+  let viewRevision = 0;
+  const report = () => client.gateways.report({ ...gatewayReport, viewRevision, processId: 2 });
+  const Statement = { Effect: "Deny", Principal: "*", Action: "s3:DeleteObject", Resource: "arn:aws:s3:::files/*" };
+  const deny = () =>
+    buckets.setSettings("files", { policy: JSON.stringify({ Statement }) }).then(
+      () => "confirmed",
+      (error: QuorumError) => error.code,
+    );
+  await report();
+  const first = deny();
+  await world.sleep(5000);
+  await report();
+  assert.equal(await first, "unknown_outcome", "a Deny is confirmed before a gateway has it");
+  viewRevision = await client.gateways.nextView(0, new AbortController().signal);
+  await report();
+  assert.equal(await deny(), "confirmed");
+
+  // From now on, that process is dead. And a gateway of 0.7.0, which confirms no view, gets time but fails no change.
+  await world.sleep(10_000);
+  await client.gateways.report({ ...gatewayReport, address: "old:9000" });
+  let isAnswered = false;
+  const beside = deny().finally(() => (isAnswered = true));
+  await world.sleep(1500);
+  assert(!isAnswered, "a gateway of 0.7.0 gets no time");
+  assert.equal(await beside, "confirmed");
+
+  await keys.create("anonymous", { allow: ["read:files"] });
+  await buckets.setSettings("files", { publicAccessBlock: publicAccessBlock(true) });
+  assert.equal(cache.anonymousRules.length, 0, "the key anonymous opens a blocked bucket");
+
+  // The gateway hears of a revocation that the SuperNode has missed, and then of the user's new secret.
+  await keys.create("user", { allow: ["read:files"] });
+  const { accessKey } = await keys.create("account", { parent: "user" });
+  await keys.confirm();
+  assert(cache.find(accessKey));
+  cache.revoke("user", cache.find(accessKey).createdAtMs);
+  await world.sleep(1000);
+  const rotated = await keys.rotate("user");
+  await keys.confirm();
+  assert(cache.find(rotated.accessKey));
+  assert(!cache.find(accessKey), "a service account has outlived the revocation of its user");
+}
+
+const gatewayReport = {
+  address: "gateway:9000",
+  url: "http://gateway:9000",
+  version: "1",
+  usedKeys: [],
+  stopping: false,
+};
+
 /** What a gateway does about keys. */
-async function startGateway({ cluster, world }: ControlBed) {
+async function startGateway({ cluster, world }: ControlBed, more = {}) {
   const { client, process } = await cluster.connect();
   const cache = new CachedAccessKeys({
     watch: (signal) => client.keys.watch({ signal, confirms: true }),
@@ -79,11 +140,10 @@ async function startGateway({ cluster, world }: ControlBed) {
     random: process.random,
     log: silentLog,
   });
-  const report = { address: "gateway:9000", url: "http://gateway:9000", version: "1", usedKeys: [], stopping: false };
   const repeat = async (step: () => Promise<unknown>) => {
     for (;;) await step().then(() => world.sleep(1000));
   };
-  void repeat(() => client.gateways.report(report).catch(noop));
+  void repeat(() => client.gateways.report({ ...gatewayReport, ...more }).catch(noop));
   void repeat(() => client.keys.revocations({ cache, timeoutMs: 2000 }));
   await cache.ready;
   return { cache, process, client };

@@ -37,11 +37,42 @@ const rows = [
   ],
 ] as const;
 
-export const mutants: Mutant[] = rows.map(([rule, file, find, replace, failure]) => ({
-  rule,
-  story: "through the DataNodes",
-  file,
-  find,
-  replace,
-  failure,
-}));
+const confirmationRows = [
+  [
+    "a change of a bucket's access waits for the gateways",
+    "supernode/src/gateways/gateway-list.ts",
+    "view.revision >= revision",
+    "true",
+    /before a gateway has it/,
+  ],
+  [
+    "a gateway that confirms no view gets time",
+    "supernode/src/access/await-keys.ts",
+    " && waitedMs >= untoldWaitMs",
+    "",
+    /gets no time/,
+  ],
+  [
+    "a public access block takes the bucket out of the rules of anonymous",
+    "supernode/src/access/public-blocks.ts",
+    "!blockedBuckets.includes(parseAccessRule(rule).bucket)",
+    "true",
+    /opens a blocked bucket/,
+  ],
+  [
+    "a service account is revoked with its user",
+    "core/src/access/access-keys.ts",
+    "Math.max(ownMs, this.#revokedAtMs(parent))",
+    "ownMs",
+    /has outlived/,
+  ],
+] as const;
+
+export const mutants: Mutant[] = (
+  [
+    ["through the DataNodes", rows],
+    ["only when the gateways have it", confirmationRows],
+  ] as const
+).flatMap(([story, some]) =>
+  some.map(([rule, file, find, replace, failure]) => ({ rule, story, file, find, replace, failure })),
+);

@@ -258,7 +258,12 @@ export interface AwaitAccessKeysResponse {
   nodes: number[];
   gateways: string[];
   /** If there are any: for the caller to offer to the DataNodes. Absent if they do not fit into a message. */
-  rights: KeyRights | undefined;
+  rights:
+    | KeyRights
+    | undefined;
+  /** Those among them that are up, and so may still serve somebody by the earlier keys. */
+  slowNodes: number[];
+  slowGateways: string[];
 }
 
 export interface RemoveAnonymousRulesRequest {
@@ -410,7 +415,15 @@ export interface ReportGatewayRequest {
     | undefined;
   /** Absent until it has read the cluster's record of named keys. */
   heldKeys?: HeldKeys | undefined;
-  settings?: GatewaySettings | undefined;
+  settings?:
+    | GatewaySettings
+    | undefined;
+  /** All its threads go by the buckets' settings of this revision of the view. Gateways of 0.7.0 report none. */
+  viewRevision?:
+    | number
+    | undefined;
+  /** Tells the processes of a gateway apart, if it has several. */
+  processId?: number | undefined;
 }
 
 /** The settings that clients notice when they turn to another gateway. */
@@ -2682,7 +2695,7 @@ export const AwaitAccessKeysRequest: MessageFns<AwaitAccessKeysRequest> = {
 };
 
 function createBaseAwaitAccessKeysResponse(): AwaitAccessKeysResponse {
-  return { nodes: [], gateways: [], rights: undefined };
+  return { nodes: [], gateways: [], rights: undefined, slowNodes: [], slowGateways: [] };
 }
 
 export const AwaitAccessKeysResponse: MessageFns<AwaitAccessKeysResponse> = {
@@ -2699,6 +2712,16 @@ export const AwaitAccessKeysResponse: MessageFns<AwaitAccessKeysResponse> = {
     }
     if (message.rights !== undefined) {
       KeyRights.encode(message.rights, writer.uint32(26).fork()).join();
+    }
+    if (message.slowNodes.length !== 0) {
+      writer.uint32(34).fork();
+      for (const v of message.slowNodes) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    for (const v of message.slowGateways) {
+      writer.uint32(42).string(v!);
     }
     return writer;
   },
@@ -2750,6 +2773,32 @@ export const AwaitAccessKeysResponse: MessageFns<AwaitAccessKeysResponse> = {
             message.rights = KeyRights.decode(reader, reader.uint32());
             continue;
           }
+          case 4: {
+            if (tag === 32) {
+              message.slowNodes.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 34) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.slowNodes.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.slowGateways.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2772,6 +2821,8 @@ export const AwaitAccessKeysResponse: MessageFns<AwaitAccessKeysResponse> = {
     message.rights = (object.rights !== undefined && object.rights !== null)
       ? KeyRights.fromPartial(object.rights)
       : undefined;
+    message.slowNodes = object.slowNodes?.map((e) => e) || [];
+    message.slowGateways = object.slowGateways?.map((e) => e) || [];
     return message;
   },
 };
@@ -3982,6 +4033,8 @@ function createBaseReportGatewayRequest(): ReportGatewayRequest {
     keyServiceFault: undefined,
     heldKeys: undefined,
     settings: undefined,
+    viewRevision: undefined,
+    processId: undefined,
   };
 }
 
@@ -4013,6 +4066,12 @@ export const ReportGatewayRequest: MessageFns<ReportGatewayRequest> = {
     }
     if (message.settings !== undefined) {
       GatewaySettings.encode(message.settings, writer.uint32(666).fork()).join();
+    }
+    if (message.viewRevision !== undefined) {
+      writer.uint32(672).uint64(message.viewRevision);
+    }
+    if (message.processId !== undefined) {
+      writer.uint32(680).uint32(message.processId);
     }
     return writer;
   },
@@ -4102,6 +4161,22 @@ export const ReportGatewayRequest: MessageFns<ReportGatewayRequest> = {
             message.settings = GatewaySettings.decode(reader, reader.uint32());
             continue;
           }
+          case 84: {
+            if (tag !== 672) {
+              break;
+            }
+
+            message.viewRevision = reader.safeUint64();
+            continue;
+          }
+          case 85: {
+            if (tag !== 680) {
+              break;
+            }
+
+            message.processId = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4132,6 +4207,8 @@ export const ReportGatewayRequest: MessageFns<ReportGatewayRequest> = {
     message.settings = (object.settings !== undefined && object.settings !== null)
       ? GatewaySettings.fromPartial(object.settings)
       : undefined;
+    message.viewRevision = object.viewRevision ?? undefined;
+    message.processId = object.processId ?? undefined;
     return message;
   },
 };
@@ -5929,7 +6006,7 @@ export const AccessServiceService = {
     responseSerialize: (value: AdministerResponse): Buffer => asBuffer(AdministerResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AdministerResponse => AdministerResponse.decode(value),
   },
-  /** Each S3 gateway calls this every 3 seconds. */
+  /** Each S3 gateway calls this every 3 seconds, and when its view has changed. */
   reportGateway: {
     path: "/quorumfs.v1.AccessService/ReportGateway" as const,
     requestStream: false as const,
@@ -6068,7 +6145,7 @@ export interface AccessServiceServer extends UntypedServiceImplementation {
    * gateway's. An access key names no caller, and asks for itself. Answers a change once the gateways enforce it.
    */
   administer: handleUnaryCall<AdministerRequest, AdministerResponse>;
-  /** Each S3 gateway calls this every 3 seconds. */
+  /** Each S3 gateway calls this every 3 seconds, and when its view has changed. */
   reportGateway: handleUnaryCall<ReportGatewayRequest, ReportGatewayResponse>;
   /** The gateways that have reported to this leader within an hour, in order of address. */
   listGateways: handleUnaryCall<ListGatewaysRequest, ListGatewaysResponse>;
@@ -6354,7 +6431,7 @@ export interface AccessServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AdministerResponse) => void,
   ): ClientUnaryCall;
-  /** Each S3 gateway calls this every 3 seconds. */
+  /** Each S3 gateway calls this every 3 seconds, and when its view has changed. */
   reportGateway(
     request: ReportGatewayRequest,
     callback: (error: ServiceError | null, response: ReportGatewayResponse) => void,

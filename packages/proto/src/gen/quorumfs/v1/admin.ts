@@ -323,7 +323,11 @@ export interface SetBucketSettingsRequest {
 }
 
 export interface SetBucketSettingsResponse {
-  settings: StoredBucketSettings | undefined;
+  settings:
+    | StoredBucketSettings
+    | undefined;
+  /** The addresses of the gateways that have not confirmed the change: they are down, cut off, or of release 0.7.0. */
+  unconfirmedGateways: string[];
 }
 
 export interface GetLifecycleRequest {
@@ -3390,13 +3394,16 @@ export const SetBucketSettingsRequest: MessageFns<SetBucketSettingsRequest> = {
 };
 
 function createBaseSetBucketSettingsResponse(): SetBucketSettingsResponse {
-  return { settings: undefined };
+  return { settings: undefined, unconfirmedGateways: [] };
 }
 
 export const SetBucketSettingsResponse: MessageFns<SetBucketSettingsResponse> = {
   encode(message: SetBucketSettingsResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
     if (message.settings !== undefined) {
       StoredBucketSettings.encode(message.settings, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.unconfirmedGateways) {
+      writer.uint32(18).string(v!);
     }
     return writer;
   },
@@ -3422,6 +3429,14 @@ export const SetBucketSettingsResponse: MessageFns<SetBucketSettingsResponse> = 
             message.settings = StoredBucketSettings.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.unconfirmedGateways.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3442,6 +3457,7 @@ export const SetBucketSettingsResponse: MessageFns<SetBucketSettingsResponse> = 
     message.settings = (object.settings !== undefined && object.settings !== null)
       ? StoredBucketSettings.fromPartial(object.settings)
       : undefined;
+    message.unconfirmedGateways = object.unconfirmedGateways?.map((e) => e) || [];
     return message;
   },
 };
