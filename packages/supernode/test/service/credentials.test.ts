@@ -29,14 +29,23 @@ test("a crash before the administrator's login is written leaves no key with a l
 });
 
 test("a user that is disabled while it changes its password stays disabled", async () => {
-  const keys = keysOn(new MemoryDisk());
   const name = "anna";
   const user = { name, accessKey: name, secretKey: "first password", identity: {} };
-  await keys.create(CreateAccessKeyRequest.fromPartial(user), "an operator");
   const request = AdministerRequest.fromPartial({ name, secretKey: "second password" });
-  const changing = userTasks["add-user"]({ keys, request, caller: { kind: "key", name, rules: [] }, by: name });
-  await Promise.all([changing, keys.setEnabled({ name, enabled: false }, "an operator")]);
-  expect(keys.get(name).key.enabled).toBe(false);
+  const outcomes = new Set<string>();
+  for (let ticks = 0; ticks < 20; ticks += 1) {
+    const keys = keysOn(new MemoryDisk());
+    await keys.create(CreateAccessKeyRequest.fromPartial(user), "an operator");
+    const changing = userTasks["add-user"]({ keys, request, caller: { kind: "key", name, rules: [] }, by: name }).then(
+      () => "changed",
+      ({ code }) => code,
+    );
+    for (let tick = 0; tick < ticks; tick += 1) await Promise.resolve();
+    await keys.setEnabled({ name, enabled: false }, "an operator");
+    outcomes.add(await changing);
+    expect(keys.get(name).key.enabled).toBe(false);
+  }
+  expect([...outcomes]).toEqual(["permission_denied", "changed"]);
 });
 
 test("a partly written authority is ignored, but a complete one whose key is missing is an error", async () => {
