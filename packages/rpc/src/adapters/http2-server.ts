@@ -8,19 +8,19 @@ export type StreamHandler = (stream: ServerHttp2Stream, headers: IncomingHttpHea
 
 /** A server's open sessions. */
 export class OpenSessions {
-  readonly #sessions = new Set<ServerHttp2Session>();
-  readonly #callers = new Map<string, ProvedCaller>();
+  readonly #byPeer = new Map<
+    string,
+    { readonly session: ServerHttp2Session; readonly caller: ProvedCaller | undefined }
+  >();
 
   add(session: ServerHttp2Session): void {
     const { remoteAddress, remotePort } = session.socket;
     const peer = `${remoteAddress}:${remotePort}`;
-    const caller = provedOf(session.socket);
-    this.#sessions.add(session);
-    if (caller) this.#callers.set(peer, caller);
+    // That one is dead, or another user's: a port can be connected to two of our addresses at once.
+    this.#byPeer.get(peer)?.session.destroy();
+    this.#byPeer.set(peer, { session, caller: provedOf(session.socket) });
     session.once("close", () => {
-      this.#sessions.delete(session);
-      // A new connection from the same port may have replaced it already.
-      if (this.#callers.get(peer) === caller) this.#callers.delete(peer);
+      if (this.#byPeer.get(peer)?.session === session) this.#byPeer.delete(peer);
     });
   }
 
@@ -31,12 +31,14 @@ export class OpenSessions {
    * @returns undefined if its connection is plaintext
    */
   callerAt(peer: string): ProvedCaller | undefined {
-    return this.#callers.get(peer);
+    return this.#byPeer.get(peer)?.caller;
   }
 
   /** Resolves when all currently open sessions have closed. */
   async ended(): Promise<void> {
-    await Promise.all([...this.#sessions].map((session) => new Promise((resolve) => session.once("close", resolve))));
+    await Promise.all(
+      [...this.#byPeer.values()].map(({ session }) => new Promise((resolve) => session.once("close", resolve))),
+    );
   }
 }
 
