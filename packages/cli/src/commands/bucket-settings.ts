@@ -134,6 +134,8 @@ export const set = command({
     const folders = foldersOf(values);
     if (prefixes && !folders && (access ?? "none") === "none")
       throw invalidArgument("--prefix needs --public read, --public list, --add-public or --remove-public");
+    // That is what an unset variable leaves, and it would open the whole bucket.
+    if (prefixes?.includes("")) throw invalidArgument("--prefix is empty; for the whole bucket, leave it out");
     if (block === "on" && acls === "honor") throw invalidArgument("--block-public on contradicts --public-acls honor");
     const store = storeChangeOf(values);
     const cluster = await context.cluster();

@@ -32,6 +32,7 @@ test("public folders are added and removed one at a time, and --public names tho
 
 test.each([
   ["--add-public read", "needs --prefix"],
+  ["--public read --prefix ", "--prefix is empty"],
   ["--remove-public --public read --prefix a/", "neither together"],
   ["--remove-public --prefix a/inner/", "would stay public, since other rules open files/a/*"],
 ])("bucket set %s is refused", async (flags, reason) => {
