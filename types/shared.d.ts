@@ -2185,6 +2185,11 @@ interface SetAttributesOptions extends OperationOptions, ConditionOptions {
    */
   readonly versionId?: string;
   /**
+   * With `versionId`: sets or removes only the attributes of these names. No condition protects an older version, so
+   * this keeps what others change meanwhile. A DataNode of 0.7.0 replaces all, so pass the others too.
+   */
+  readonly only?: readonly string[];
+  /**
    * Changes the current version in place, as S3 does for tags: the file keeps its `modifiedAt`, and so its age for
    * lifecycle rules, and no notification is sent. This holds once all DataNodes run 0.3.0 or later. Default: false.
    */

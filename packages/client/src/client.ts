@@ -3,6 +3,7 @@ import {
   checkBucketName,
   checkPrefix,
   type Clock,
+  invalidArgument,
   type Log,
   type Network,
   type PortProbe,
@@ -328,6 +329,7 @@ export class Client implements QuorumFs {
   ): Promise<PutResult> {
     if (this.#snapshotNames.mayBeSnapshot(name)) await this.#snapshotNames.requireWritable(name);
     if (options.versionId !== undefined) return this.#versions.setAttributes(name, attributes, options);
+    if (options.only) throw invalidArgument("`only` needs a versionId");
     // Validate the condition before sending any request.
     mutationOf(name, options, this.#options.random);
     const timeoutMs = checkTimeout(options.timeoutMs);

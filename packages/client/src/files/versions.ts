@@ -121,7 +121,11 @@ export class Versions {
   ): Promise<PutResult> {
     return await this.#amend(
       name,
-      { attributes: { attributes: attributesOf(attributes) }, rewrap: options.rewrap },
+      {
+        attributes: { attributes: attributesOf(attributes) },
+        rewrap: options.rewrap,
+        only: options.only && { names: [...options.only] },
+      },
       options,
     );
   }

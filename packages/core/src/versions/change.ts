@@ -56,6 +56,8 @@ export interface Amendment {
   readonly attributes?: ReadonlyMap<string, string> | undefined;
   /** See {@link keepingEnvelope}. */
   readonly rewrap?: boolean | undefined;
+  /** The attributes that change. Default: all. */
+  readonly only?: readonly string[] | undefined;
   readonly retention?: Retention | "none" | undefined;
   readonly legalHold?: boolean | undefined;
   readonly bypass: boolean;
@@ -289,10 +291,13 @@ function promoteToHead(version: Value, ballot: Ballot, changed: Partial<VersionB
 }
 
 /** A rewrap changes nothing but the envelope, so it cannot undo a concurrent change of tags. */
-function amendedAttributes(target: Value, { attributes, rewrap }: Amendment): ReadonlyMap<string, string> | undefined {
+function amendedAttributes(target: Value, change: Amendment): ReadonlyMap<string, string> | undefined {
+  const { attributes, rewrap } = change;
   const wanted = attributes && keepingEnvelope(attributes, { stored: target.attributes, rewrap });
-  if (!wanted || !rewrap) return wanted;
-  return new Map([...withoutBlock(target.attributes), ...[...wanted].filter(([name]) => name === s3EnvelopeAttribute)]);
+  const only = rewrap ? [s3EnvelopeAttribute] : change.only;
+  if (!wanted || !only) return wanted;
+  const kept = [...withoutBlock(target.attributes)].filter(([name]) => !only.includes(name));
+  return new Map([...kept, ...[...wanted].filter(([name]) => only.includes(name))]);
 }
 
 function amend(history: History, target: Value, change: Amendment): ChangePlan {

@@ -37,8 +37,10 @@ export function amendAttributes(call: Call, version: ObjectVersion, attributesFr
     const wanted = attributesFrom(file);
     if (isDeepStrictEqual(wanted, file.attributes)) return file;
     const attributes = { ...wanted, ...attributeOfFacts(file.etag, factsOf(file)) };
+    const names = Object.keys({ ...file.attributes, ...attributes });
+    const changed = file.versionId && { only: names.filter((name) => attributes[name] !== file.attributes[name]) };
     await onVersion({ name: version.name, versionId: file.versionId }, (name, versionOption) =>
-      fs.setAttributes(name, attributes, { ...versionOption, ...ifUnchanged, inPlace: true, signal }),
+      fs.setAttributes(name, attributes, { ...versionOption, ...changed, ...ifUnchanged, inPlace: true, signal }),
     );
     return file;
   });

@@ -136,6 +136,18 @@ describe("in a versioned bucket", () => {
     expect(await text(object)).toBe("one");
   });
 
+  test("the tags and the ACL of an older version can change at the same moment", async () => {
+    const object = { Bucket: "docs", Key: "raced" };
+    const older = { ...object, VersionId: await put(object, "one") };
+    await put(object, "two");
+    await Promise.all([
+      s3("PutObjectTagging", { ...older, Tagging: { TagSet: [{ Key: "a", Value: "b" }] } }),
+      s3("PutObjectAcl", { ...older, ACL: "public-read" }),
+    ]);
+    expect((await s3("GetObjectTagging", older)).TagSet).toHaveLength(1);
+    expect((await s3("GetObjectAcl", older)).Grants).toHaveLength(2);
+  });
+
   test("the id that a version had in another store names the source of a copy, encoded or not", async () => {
     const versionId = "from+another/store=";
     await fs.put("docs/imported", "old", { origin: { versionId, modifiedAt: new Date(0) } });

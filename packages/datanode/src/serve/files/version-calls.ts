@@ -304,7 +304,7 @@ function changeOf(
   }
 }
 
-function amendmentOf({ attributes, retention, legalHold, rewrap }: AmendVersion, bucket: BucketView) {
+function amendmentOf({ attributes, retention, legalHold, rewrap, only }: AmendVersion, bucket: BucketView) {
   if (retention || legalHold !== undefined) checkLockable(bucket, undefined);
   else if (!attributes) throw invalidArgument("an amendment needs attributes, a retention or a legal hold");
   if (attributes) checkAttributes(attributes.attributes);
@@ -313,6 +313,7 @@ function amendmentOf({ attributes, retention, legalHold, rewrap }: AmendVersion,
   return {
     attributes: attributes?.attributes,
     rewrap,
+    only: only?.names,
     retention: isRemoved ? ("none" as const) : retention && retentionFromWire(retention),
     legalHold,
   };

@@ -478,7 +478,15 @@ export interface AmendVersion {
     | boolean
     | undefined;
   /** Lets `attributes` replace `s3:envelope`, which is otherwise kept, and nothing else. Needs the `purge` right. */
-  rewrap?: boolean | undefined;
+  rewrap?:
+    | boolean
+    | undefined;
+  /** Set if only some attributes change. The others stay as they are at that moment, whatever `attributes` has. */
+  only?: AttributeNames | undefined;
+}
+
+export interface AttributeNames {
+  names: string[];
 }
 
 export interface VersionAttributes {
@@ -3774,7 +3782,7 @@ export const RestoreVersion: MessageFns<RestoreVersion> = {
 };
 
 function createBaseAmendVersion(): AmendVersion {
-  return { attributes: undefined, retention: undefined, legalHold: undefined, rewrap: undefined };
+  return { attributes: undefined, retention: undefined, legalHold: undefined, rewrap: undefined, only: undefined };
 }
 
 export const AmendVersion: MessageFns<AmendVersion> = {
@@ -3790,6 +3798,9 @@ export const AmendVersion: MessageFns<AmendVersion> = {
     }
     if (message.rewrap !== undefined) {
       writer.uint32(32).bool(message.rewrap);
+    }
+    if (message.only !== undefined) {
+      AttributeNames.encode(message.only, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -3839,6 +3850,14 @@ export const AmendVersion: MessageFns<AmendVersion> = {
             message.rewrap = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.only = AttributeNames.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3864,6 +3883,64 @@ export const AmendVersion: MessageFns<AmendVersion> = {
       : undefined;
     message.legalHold = object.legalHold ?? undefined;
     message.rewrap = object.rewrap ?? undefined;
+    message.only = (object.only !== undefined && object.only !== null)
+      ? AttributeNames.fromPartial(object.only)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseAttributeNames(): AttributeNames {
+  return { names: [] };
+}
+
+export const AttributeNames: MessageFns<AttributeNames> = {
+  encode(message: AttributeNames, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.names) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AttributeNames {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAttributeNames();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.names.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<AttributeNames>): AttributeNames {
+    return AttributeNames.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<AttributeNames>): AttributeNames {
+    const message = createBaseAttributeNames();
+    message.names = object.names?.map((e) => e) || [];
     return message;
   },
 };
