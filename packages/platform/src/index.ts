@@ -15,6 +15,7 @@ export { closeDataDirectory, closeDirectory, closeEntries, closeNewFiles } from 
 export { isFromOwner } from "./adapters/connection-owner.js";
 export { decodeText } from "./adapters/decode-text.js";
 export { lockDirectory, ownDirectory } from "./adapters/directory-lock.js";
+export { DiskKey, type EncryptionSettings } from "./adapters/disk-key.js";
 export { doubledFile } from "./adapters/doubled-file.js";
 export { lockFile, LockHeld } from "./adapters/file-lock.js";
 export { tryRecordLock } from "./adapters/kernel-lock.js";
