@@ -6,7 +6,7 @@ import { hostname, networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { type GatewayInfo, logIn, type Login } from "@quorumfs/client";
 import { addressOf, isLoopback, type KeyPair, QuorumError } from "@quorumfs/core";
-import { outerAddress } from "@quorumfs/platform";
+import { DiskKey, outerAddress } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { readTextFile } from "@quorumfs/service/settings";
 import type { ClusterAddress, Environment } from "../settings.js";
@@ -62,7 +62,7 @@ export async function localServerLogin(address: ClusterAddress, environment: Env
   const endpoint = address.endpoints.find(isOnThisMachine);
   if (endpoint === undefined || loginFileInUse(address, environment) !== undefined) return undefined;
   try {
-    const key = serverKeyIn(environment);
+    const key = await serverKeyIn(environment);
     if (key) return await logIn(endpoint, key);
     // In our image, no variables mean that `server DIR` has the default root user. If not, the first refusal stands.
     return environment["QUORUMFS_IMAGE_VOLUMES"]
@@ -76,7 +76,7 @@ export async function localServerLogin(address: ClusterAddress, environment: Env
   }
 }
 
-function serverKeyIn(environment: Environment): KeyPair | undefined {
+async function serverKeyIn(environment: Environment): Promise<KeyPair | undefined> {
   const read = (name: string): string | undefined => {
     const file = environment[`${name}_FILE`];
     const path = file && [file, join("/run/secrets", file)].find((one) => existsSync(one));
@@ -98,8 +98,12 @@ function serverKeyIn(environment: Environment): KeyPair | undefined {
   return (
     pairOf("MINIO_ROOT_USER", "MINIO_ROOT_PASSWORD") ??
     pairOf("MINIO_ACCESS_KEY", "MINIO_SECRET_KEY") ??
-    (secretFile ? ClusterSecret.read(secretFile).key : pairOf("QUORUMFS_ACCESS_KEY", "QUORUMFS_SECRET_KEY"))
+    (secretFile ? await keyOfSecret(secretFile, environment) : pairOf("QUORUMFS_ACCESS_KEY", "QUORUMFS_SECRET_KEY"))
   );
+}
+
+async function keyOfSecret(path: string, environment: Environment): Promise<KeyPair> {
+  return ClusterSecret.read(path, await DiskKey.forText(readTextFile(path), environment)).key;
 }
 
 /** A gateway that listens on all addresses of this machine may know only 127.0.0.1, which is of no use to others. */

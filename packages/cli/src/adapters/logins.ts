@@ -18,12 +18,17 @@ import {
   storeLogin,
 } from "@quorumfs/client";
 import { type Log, silentLog } from "@quorumfs/core";
-import { privateFile } from "@quorumfs/platform";
+import { DiskKey, privateFile } from "@quorumfs/platform";
 import type { Context } from "../context.js";
 import type { ClusterAddress, Environment } from "../settings.js";
 import { canStoreContexts, type NamedCluster, readContexts, writeContexts } from "./context-file.js";
 import { withWriteError } from "./part-file.js";
-import { readText } from "./read-text.js";
+import { readSecretFile } from "./read-text.js";
+
+interface LoginFileOptions extends Pick<Context, "terminal" | "clock" | "environment"> {
+  /** The value of `--encrypt-with`. */
+  readonly keySource?: string | undefined;
+}
 
 type Cluster = Pick<Login, "clusterId" | "endpoints">;
 
@@ -132,15 +137,15 @@ export function loginInUse(address: ClusterAddress, environment: Environment): P
  */
 export async function openLoginFile(
   path: string,
-  { terminal, clock }: Pick<Context, "terminal" | "clock">,
+  { keySource, clock, ...context }: LoginFileOptions,
   log: Log = silentLog,
 ): Promise<RenewedLogin> {
-  const login = parseLogin(await readText(path, terminal), path === "-" ? "standard input" : path);
+  const login = parseLogin(await readSecretFile(path, context, { keySource }), path === "-" ? "standard input" : path);
   return new RenewedLogin(login, { update: path === "-" ? undefined : loginUpdateAt(path), clock, log });
 }
 
 /** The login in a file, renewed first if its session ends soon. */
-export async function freshLoginIn(path: string, context: Pick<Context, "terminal" | "clock">): Promise<Login> {
+export async function freshLoginIn(path: string, context: LoginFileOptions): Promise<Login> {
   const login = await openLoginFile(path, context);
   try {
     await login.ensureFresh();
@@ -188,7 +193,10 @@ function storedPath(endpoints: readonly string[]): string | undefined {
 async function readLogin(find: () => string | undefined): Promise<Login | undefined> {
   try {
     const path = find();
-    return path === undefined ? undefined : parseLogin((await privateFile(path).read()) ?? "", path);
+    if (path === undefined) return undefined;
+    const text = (await privateFile(path).read()) ?? "";
+    const diskKey = await DiskKey.forText(text, process.env);
+    return parseLogin(diskKey.decrypt(text, path), path);
   } catch {
     // Ignore a damaged login here. A command that needs it reports the problem when it connects.
     return undefined;

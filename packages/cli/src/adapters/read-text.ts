@@ -1,6 +1,7 @@
 import { invalidArgument } from "@quorumfs/core";
-import { decodeText, localError, readSmallStream, smallFileBytesMax } from "@quorumfs/platform";
+import { decodeText, DiskKey, localError, readSmallStream, smallFileBytesMax } from "@quorumfs/platform";
 import { readTextFile } from "@quorumfs/service/settings";
+import type { Context } from "../context.js";
 import type { Terminal } from "../terminal.js";
 
 /** Far more than a secret needs, so naming the wrong file by mistake gives an error. */
@@ -23,6 +24,22 @@ export async function readText(
   } catch (error) {
     throw localError(`cannot read ${path}`, error);
   }
+}
+
+/**
+ * Like {@link readText}, for a file that a server may have encrypted.
+ *
+ * @param options.keySource the value of `--encrypt-with`
+ * @throws QuorumError `permission_denied` if its key is missing or wrong
+ */
+export async function readSecretFile(
+  path: string,
+  { terminal, environment }: Pick<Context, "terminal" | "environment">,
+  { keySource, bytesMax }: { readonly keySource?: string | undefined; readonly bytesMax?: number } = {},
+): Promise<string> {
+  const text = await readText(path, terminal, bytesMax);
+  const diskKey = await DiskKey.forText(text, environment, keySource);
+  return diskKey.decrypt(text, path === "-" ? "standard input" : path);
 }
 
 /**

@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import { parseLogin } from "@quorumfs/client";
 import { invalidArgument, parseEndpoint, QuorumError } from "@quorumfs/core";
 import { findContext, type NamedCluster, readContexts, writeContexts } from "../adapters/context-file.js";
-import { readText } from "../adapters/read-text.js";
+import { readSecretFile } from "../adapters/read-text.js";
 import { command, group } from "../command.js";
 import { tableText } from "../output/table.js";
 
@@ -38,7 +38,9 @@ const add = command({
       });
     }
     const loginFile = values.login && resolve(values.login);
-    const defaults = loginFile ? parseLogin(await readText(loginFile, terminal), loginFile) : config;
+    const defaults = loginFile
+      ? parseLogin(await readSecretFile(loginFile, { terminal, environment }), loginFile)
+      : config;
     const endpoints = addresses.length > 0 ? addresses.flatMap((text) => text.split(",")) : defaults.endpoints;
     const newContext = { name, endpoints: endpoints.map(parseEndpoint), ...(loginFile && { loginFile }) };
     await writeContexts(environment, {

@@ -8,6 +8,7 @@ import { cat } from "./cat.js";
 import { completion } from "./completion.js";
 import { context } from "./context.js";
 import { cp } from "./cp.js";
+import { decrypt } from "./decrypt.js";
 import { df } from "./df.js";
 import { diff } from "./diff.js";
 import { doctor } from "./doctor.js";
@@ -68,7 +69,7 @@ const commandsByJob: Readonly<Record<string, readonly Command[]>> = {
   "Give access": [key, groupCommand, policy, role, access, session],
   "Connect to a cluster": [login, logout, whoami, context, cert, completion],
   "Check the cluster": [status, doctor, top, events, wait, jobs, state, explain, time],
-  "Add and remove machines": [secret, token, node, supernode, gateway, layout],
+  "Add and remove machines": [secret, decrypt, token, node, supernode, gateway, layout],
   "Deal with damage": [scrub, recover, salvage, quarantine],
 };
 

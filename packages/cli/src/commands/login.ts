@@ -3,11 +3,12 @@ import { invalidArgument, parseEndpoint, pause, QuorumError, type SigningKey } f
 import { exposureWarning } from "@quorumfs/platform";
 import { ClusterSecret, firstAnswer } from "@quorumfs/security";
 import { clusterCacheOptions, forgetLogin, freshLoginIn, saveLogin, useCluster } from "../adapters/logins.js";
-import { readSecret, readText } from "../adapters/read-text.js";
+import { readSecret, readSecretFile } from "../adapters/read-text.js";
 import { command } from "../command.js";
 import type { Context } from "../context.js";
 import { printable } from "../output/wording.js";
 import { logInWithRole } from "../role-login.js";
+import { encryptWithOption } from "./decrypt.js";
 
 const keyVariable = "QUORUMFS_ACCESS_KEY";
 const secretVariable = "QUORUMFS_SECRET_KEY";
@@ -38,6 +39,7 @@ export const login = command({
       describe: "Log in as the administrator with the secret of quorumfs-server; waits up to --timeout for the cluster",
       requiresArg: true,
     },
+    "encrypt-with": encryptWithOption,
     "access-key": { type: "string", describe: `Access key; default: ${keyVariable}, or asked for`, requiresArg: true },
     "secret-key-file": {
       type: "string",
@@ -70,7 +72,7 @@ export const login = command({
   async run({ operands: [address], values }, context) {
     const { config, environment, printer } = context;
     const { file, "access-key": accessKey, "secret-key-file": secretKeyFile } = values;
-    const { "secret-file": clusterSecretFile } = values;
+    const { "secret-file": clusterSecretFile, "encrypt-with": keySource } = values;
     if (clusterSecretFile !== undefined && (file ?? accessKey ?? secretKeyFile) !== undefined) {
       throw invalidArgument("--secret-file cannot be used together with --file, --access-key or --secret-key-file");
     }
@@ -87,10 +89,10 @@ export const login = command({
       address === undefined ? (config.isClusterNamed ? config.endpoints : undefined) : endpointsOf(address);
     const loginEndpoints = explicitEndpoints ?? config.endpoints;
     let newLogin: Login;
-    if (file !== undefined) newLogin = await freshLoginIn(file, context);
+    if (file !== undefined) newLogin = await freshLoginIn(file, { ...context, keySource });
     else if (hasRole) newLogin = await logInWithRole(loginEndpoints, { role, tokenFile, fingerprint }, context);
     else if (clusterSecretFile !== undefined)
-      newLogin = await logInWithSecret(loginEndpoints, clusterSecretFile, context);
+      newLogin = await logInWithSecret(loginEndpoints, { file: clusterSecretFile, keySource }, context);
     else
       newLogin = await logInAtAny(loginEndpoints, await askForKey({ accessKey, secretFile: secretKeyFile }, context));
     // This checks the login, and fetches the addresses of the other SuperNodes.
@@ -150,9 +152,14 @@ async function logInAtAny(endpoints: readonly string[], key: SigningKey): Promis
 }
 
 /** Waits for the cluster, since a script logs in right after it has started the machines. */
-async function logInWithSecret(endpoints: readonly string[], file: string, context: Context): Promise<Login> {
-  const { clock, config, printer, stopping, terminal } = context;
-  const { key } = new ClusterSecret(await readText(file, terminal), file === "-" ? "standard input" : file);
+async function logInWithSecret(
+  endpoints: readonly string[],
+  { file, keySource }: { readonly file: string; readonly keySource: string | undefined },
+  context: Context,
+): Promise<Login> {
+  const { clock, config, printer, stopping } = context;
+  const text = await readSecretFile(file, context, { keySource });
+  const { key } = new ClusterSecret(text, file === "-" ? "standard input" : file);
   const warning = file === "-" ? undefined : exposureWarning(file);
   if (warning) printer.note(`quorumfs: ${warning}`);
   const untilMs = clock.nowMs() + config.timeoutMs;

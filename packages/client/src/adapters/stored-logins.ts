@@ -1,10 +1,10 @@
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { homedir } from "node:os";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
-import { lockFile, LockHeld, privateFile } from "@quorumfs/platform";
+import { DiskKey, lockFile, LockHeld, privateFile } from "@quorumfs/platform";
 import { formatLogin, type Login, parseLogin } from "@quorumfs/security";
 import type { LoginUpdate } from "../login-renewal.js";
 
@@ -52,10 +52,23 @@ export interface StoredLogin {
 export async function storedLogin(endpoints: readonly string[]): Promise<StoredLogin | undefined> {
   const explicitPath = process.env["QUORUMFS_LOGIN"];
   for (const path of explicitPath ? [explicitPath] : storedPaths(endpoints)) {
-    const text = await privateFile(path, { isUsers: true }).read();
-    if (text !== undefined) return { login: parseLogin(text, path), path };
+    const login = await readLoginFile(path);
+    if (login) return { login, path };
   }
   return undefined;
+}
+
+/** @returns undefined if there is no such file */
+async function readLoginFile(path: string): Promise<Login | undefined> {
+  const text = await privateFile(path, { isUsers: true }).read();
+  if (text === undefined) return undefined;
+  const diskKey = await DiskKey.forText(text, process.env);
+  return parseLogin(diskKey.decrypt(text, path), path);
+}
+
+/** With the variables of a server that encrypts, as in its container, the login is encrypted with the server's key. */
+async function writeLoginFile(path: string, login: Login): Promise<void> {
+  await privateFile(path).write((await DiskKey.inEnvironment(process.env)).encrypt(formatLogin(login)));
 }
 
 /** A user who has no home directory, or cannot enter it, has no logins and can still use a cluster without TLS. */
@@ -66,21 +79,21 @@ function storedPaths(endpoints: readonly string[]): readonly string[] {
 /** Stores a login for each of its endpoints. @returns the paths written */
 export async function storeLogin(login: Login): Promise<readonly string[]> {
   const paths = login.endpoints.map(loginPath);
-  for (const path of paths) await privateFile(path).write(formatLogin(login));
+  for (const path of paths) await writeLoginFile(path, login);
   return paths;
 }
 
 /** Keeps a renewed login in the file that it came from, and in those of the cluster's other SuperNodes. */
 export function loginUpdateAt(path: string): LoginUpdate {
-  const file = privateFile(path, { isUsers: true });
-  const isStored = configDirectory() !== undefined && dirname(file.path) === dirname(loginPath(""));
+  const file = resolve(path);
+  const isStored = configDirectory() !== undefined && dirname(file) === dirname(loginPath(""));
   return async (renew) => {
-    const unlock = await lock(`${isStored ? dirname(file.path) : file.path}.lock`);
+    const unlock = await lock(`${isStored ? dirname(file) : file}.lock`);
     try {
-      const text = await file.read();
-      if (text === undefined) throw new QuorumError({ code: "permission_denied", message: "you have logged out" });
-      const login = await renew(parseLogin(text, path));
-      await file.write(formatLogin(login));
+      const stored = await readLoginFile(path);
+      if (!stored) throw new QuorumError({ code: "permission_denied", message: "you have logged out" });
+      const login = await renew(stored);
+      await writeLoginFile(file, login);
       if (isStored) await storeLogin(login);
       return login;
     } finally {

@@ -4,7 +4,7 @@
  */
 import { createHmac } from "node:crypto";
 import { invalidArgument, type KeyPair, QuorumError, type Random } from "@quorumfs/core";
-import { decodeText, readSmallFileSync } from "@quorumfs/platform";
+import { decodeText, DiskKey, readSmallFileSync } from "@quorumfs/platform";
 
 /** Anybody who can reach a machine can test guesses offline, so a human-chosen password would be too weak. */
 const charsMin = 32;
@@ -30,8 +30,8 @@ export class ClusterSecret {
     return `qfs-secret-${Buffer.from(random.bytes(32)).toString("hex")}`;
   }
 
-  /** @throws QuorumError `invalid_argument` */
-  static read(path: string): ClusterSecret {
+  /** @throws QuorumError `invalid_argument`; `permission_denied` if it is encrypted, and not with this key */
+  static read(path: string, diskKey = DiskKey.none): ClusterSecret {
     let text: string;
     try {
       const bytes = readSmallFileSync(path, fileBytesMax);
@@ -41,7 +41,7 @@ export class ClusterSecret {
       const reason = cause instanceof Error ? cause.message : String(cause);
       throw new QuorumError({ code: "invalid_argument", message: `cannot read the secret: ${reason}`, cause });
     }
-    return new ClusterSecret(text, path);
+    return new ClusterSecret(diskKey.decrypt(text, path), path);
   }
 
   /** The access key derived from this secret. Clusters store this key, so the derivation must never change. */
