@@ -288,107 +288,6 @@ interface VolumeMeasurement {
     readonly bytes: number;
   }[];
 }
-interface DataKey {
-  /** The key's number, which starts at 1 and grows with each rotation. */
-  readonly number: number;
-  readonly bytes: Uint8Array;
-}
-declare class DataKeys {
-  /** The data keys, oldest first. There are several while data under older keys is being re-encrypted. */
-  readonly all: readonly DataKey[];
-  /** The key for all new writes. */
-  readonly current: DataKey;
-  constructor(all: readonly DataKey[]);
-  /** @returns undefined if there is no such key (any more) */
-  derive(number: number, purpose: string, salt: Uint8Array): Buffer$1 | undefined;
-}
-/** The result of re-encrypting one batch of rows or files with the current data key. */
-interface RewriteStep {
-  /** Bytes written. */
-  readonly bytes: number;
-  /** The fraction of the store checked so far, 0 to 1. */
-  readonly share: number;
-}
-/** A store whose older data can be encrypted while it is used. */
-interface Rewritable {
-  /**
-   * Re-encrypts a batch of data that is unencrypted or uses an old key. Calls must not overlap.
-   *
-   * @returns undefined if nothing is left to do
-   * @throws QuorumError
-   */
-  rewriteSome(): Promise<RewriteStep | undefined>;
-}
-interface KeyRingOptions {
-  /** The directory of the keys, and of the node's stores. */
-  readonly dataDirectory: string;
-  /** A further directory with stores of the node. */
-  readonly storesDirectory?: string | undefined;
-  /** Whether any store is encrypted. If so, the data keys must exist. */
-  readonly isEncrypted: boolean;
-  /** The operator's key, 32 bytes. */
-  readonly key: Uint8Array;
-  /** The previous operator key, in case the data keys are still wrapped with it. */
-  readonly oldKey?: Uint8Array | undefined;
-  readonly log: Log;
-}
-/** The data keys of a node, in its data directory. */
-declare class KeyRing {
-  #private;
-  private constructor();
-  /**
-   * Reads the data keys, or creates the first one. If the operator key has changed, rewraps them and adds a new data
-   * key, so that the old key and an old copy of the file cannot decrypt new data.
-   *
-   * @throws QuorumError `permission_denied`: wrong key; `corrupt`; `unavailable`
-   */
-  static open(options: KeyRingOptions): KeyRing;
-  get keys(): DataKeys;
-  /** Whether everything is encrypted with the current data key. */
-  get isComplete(): boolean;
-  /**
-   * Records that everything is encrypted with the current data key, and drops the older keys, unless a store that was
-   * set aside may need them.
-   */
-  complete(): void;
-  /**
-   * Unencrypted stores that were moved to `set-aside-N` before encryption was enabled. The operator should delete them.
-   */
-  plainStores(): readonly string[];
-  /** Idempotent. */
-  close(): void;
-}
-/** Measures how long a disk takes to make something durable. */
-interface DiskProbe {
-  /**
-   * Writes, syncs and removes 4 KiB files one at a time.
-   *
-   * @returns the milliseconds for each file; fewer entries than requested if time ran out
-   * @throws QuorumError `resource_exhausted` (also if another measurement is running), `internal`
-   */
-  measure(files: number): Promise<readonly number[]>;
-}
-/** The stores that have been set aside in a data directory. */
-interface SetAsideStores {
-  usage(): Promise<{
-    readonly stores: number;
-    readonly bytes: number;
-  }>;
-  /** Deletes all of them. */
-  remove(): Promise<void>;
-}
-/** Shows that a volume still completes writes. */
-interface VolumeProbe {
-  readonly directory: string;
-  /** Equal for the probes of one file system. */
-  readonly device: bigint;
-  /** Whether a write is under way, or hangs. */
-  readonly isWriting: boolean;
-  /** Overwrites one page durably. Hangs if the disk does, and rejects if it fails, but not if it is only full. */
-  write(): Promise<void>;
-  /** Does not wait for a write, which may hang. Idempotent. */
-  close(): void;
-}
 interface AdmissionLimits {
   /** Hard limit on operations that are running or queued, however fast they are. */
   readonly operationsMax: number;
@@ -569,6 +468,107 @@ declare class Counter {
   #private;
   get value(): number;
   add(count?: number): void;
+}
+interface DataKey {
+  /** The key's number, which starts at 1 and grows with each rotation. */
+  readonly number: number;
+  readonly bytes: Uint8Array;
+}
+declare class DataKeys {
+  /** The data keys, oldest first. There are several while data under older keys is being re-encrypted. */
+  readonly all: readonly DataKey[];
+  /** The key for all new writes. */
+  readonly current: DataKey;
+  constructor(all: readonly DataKey[]);
+  /** @returns undefined if there is no such key (any more) */
+  derive(number: number, purpose: string, salt: Uint8Array): Buffer$1 | undefined;
+}
+/** The result of re-encrypting one batch of rows or files with the current data key. */
+interface RewriteStep {
+  /** Bytes written. */
+  readonly bytes: number;
+  /** The fraction of the store checked so far, 0 to 1. */
+  readonly share: number;
+}
+/** A store whose older data can be encrypted while it is used. */
+interface Rewritable {
+  /**
+   * Re-encrypts a batch of data that is unencrypted or uses an old key. Calls must not overlap.
+   *
+   * @returns undefined if nothing is left to do
+   * @throws QuorumError
+   */
+  rewriteSome(): Promise<RewriteStep | undefined>;
+}
+interface KeyRingOptions {
+  /** The directory of the keys, and of the node's stores. */
+  readonly dataDirectory: string;
+  /** A further directory with stores of the node. */
+  readonly storesDirectory?: string | undefined;
+  /** Whether any store is encrypted. If so, the data keys must exist. */
+  readonly isEncrypted: boolean;
+  /** The operator's key, 32 bytes. */
+  readonly key: Uint8Array;
+  /** The previous operator key, in case the data keys are still wrapped with it. */
+  readonly oldKey?: Uint8Array | undefined;
+  readonly log: Log;
+}
+/** The data keys of a node, in its data directory. */
+declare class KeyRing {
+  #private;
+  private constructor();
+  /**
+   * Reads the data keys, or creates the first one. If the operator key has changed, rewraps them and adds a new data
+   * key, so that the old key and an old copy of the file cannot decrypt new data.
+   *
+   * @throws QuorumError `permission_denied`: wrong key; `corrupt`; `unavailable`
+   */
+  static open(options: KeyRingOptions): KeyRing;
+  get keys(): DataKeys;
+  /** Whether everything is encrypted with the current data key. */
+  get isComplete(): boolean;
+  /**
+   * Records that everything is encrypted with the current data key, and drops the older keys, unless a store that was
+   * set aside may need them.
+   */
+  complete(): void;
+  /**
+   * Unencrypted stores that were moved to `set-aside-N` before encryption was enabled. The operator should delete them.
+   */
+  plainStores(): readonly string[];
+  /** Idempotent. */
+  close(): void;
+}
+/** Measures how long a disk takes to make something durable. */
+interface DiskProbe {
+  /**
+   * Writes, syncs and removes 4 KiB files one at a time.
+   *
+   * @returns the milliseconds for each file; fewer entries than requested if time ran out
+   * @throws QuorumError `resource_exhausted` (also if another measurement is running), `internal`
+   */
+  measure(files: number): Promise<readonly number[]>;
+}
+/** The stores that have been set aside in a data directory. */
+interface SetAsideStores {
+  usage(): Promise<{
+    readonly stores: number;
+    readonly bytes: number;
+  }>;
+  /** Deletes all of them. */
+  remove(): Promise<void>;
+}
+/** Shows that a volume still completes writes. */
+interface VolumeProbe {
+  readonly directory: string;
+  /** Equal for the probes of one file system. */
+  readonly device: bigint;
+  /** Whether a write is under way, or hangs. */
+  readonly isWriting: boolean;
+  /** Overwrites one page durably. Hangs if the disk does, and rejects if it fails, but not if it is only full. */
+  write(): Promise<void>;
+  /** Does not wait for a write, which may hang. Idempotent. */
+  close(): void;
 }
 /** `repair` restores lost redundancy. `upkeep` is everything else, and gives way to it. */
 type Priority = "repair" | "upkeep";

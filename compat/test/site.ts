@@ -45,10 +45,12 @@ export class Site {
   }
 
   /**
+   * Does not wait for the server.
+   *
    * @param options.clone a built release. Default: today's code
    * @param options.hasDefaultRoot leaves MinIO's variables for the root user unset
    */
-  async start({ clone = undefined, flags = [], hasDefaultRoot = false } = {}): Promise<void> {
+  launch({ clone = undefined, flags = [], hasDefaultRoot = false } = {}): void {
     const args = ["server", join(this.#directory, this.name), `--address=${this.s3Address}`, `--port=${this.#port}`];
     args.push("--kms-key-file=kms.keys", "--minio-metrics=public", ...flags);
     if (this.name === "backup") args.push("--encrypt-with=node.key");
@@ -58,8 +60,13 @@ export class Site {
       ...(!hasDefaultRoot && { MINIO_ROOT_USER: root.accessKey, MINIO_ROOT_PASSWORD: root.secretKey }),
     };
     this.server = new Program(binaryScript("quorumfs-server", clone), args, environment, this.#directory);
+  }
+
+  /** Takes the options of {@link launch}. */
+  async start(options: Parameters<Site["launch"]>[0] = {}): Promise<void> {
+    this.launch(options);
     await this.server.said(/^ready .*\n/m);
-    this.login = await logIn(this.server.address, hasDefaultRoot ? defaultRoot : root);
+    this.login = await logIn(this.server.address, options.hasDefaultRoot ? defaultRoot : root);
     writeFileSync(this.loginFile, formatLogin(this.login), { mode: 0o600 });
     this.client = await connect({ endpoints: this.login.endpoints, login: this.login, timeoutMs: 60_000 });
   }

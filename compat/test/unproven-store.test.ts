@@ -2,10 +2,11 @@
  * Two machines of release 0.7.0. One has unproven records, and holes with their ballast. The other encrypts its disk,
  * remembers auto-encryption, and has the default root user. `make-unproven-store.ts` says what is in them.
  */
-import { existsSync, rmSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, watch } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import { buildOnce } from "@quorumfs/test-support";
+import { buildOnce, ClusterSecret, leaksIn } from "@quorumfs/test-support";
+import { soakTest } from "@quorumfs/test-support/suite";
 import { encryptingCommands, recoveryCommands } from "../0.7.0/commands.js";
 import { compatDirectory, patienceMs } from "./clone.js";
 import { outcomesOf } from "./command-line.js";
@@ -29,12 +30,40 @@ if (recording === "0.7.0" && !existsSync(join(compatDirectory, folder, "store.ta
 let directory: string;
 let hadBallast: boolean;
 let [main, backup]: Site[] = [];
+let secrets: Record<string, string>;
+let leaksBefore: string[];
+
+/** The first start encrypts the secrets, which 0.7.0 has left plain. This kills it after so many changes to them. */
+async function killFirstStart(site: Site, store: string, changes: number): Promise<"killed" | "ready"> {
+  const places = ["", "supernode", "supernode/authority", "supernode/control", "supernode/control-copy"];
+  let left = changes;
+  const watchers = [...places, "datanode/tls", "s3", "s3/tls"].map((place) =>
+    watch(join(store, "backup/_quorumfs", place), () => (left -= 1) === 0 && site.server.signal("SIGKILL")),
+  );
+  site.launch({ hasDefaultRoot: true });
+  try {
+    await site.server.said(/^ready /m);
+    return "ready";
+  } catch (error) {
+    if (left > 0) throw error;
+    return "killed";
+  } finally {
+    for (const watcher of watchers) watcher.close();
+    await site.server.stop("SIGKILL");
+  }
+}
 
 beforeAll(async () => {
   buildOnce();
   directory = unpackStore(folder);
   hadBallast = existsSync(ballastIn(directory));
   [main, backup] = await Site.pairIn(directory);
+  const secret = readFileSync(join(directory, "backup/_quorumfs/secret"), "utf8").trim();
+  const admin = new ClusterSecret(secret, "the store").key.secretKey;
+  secrets = { secret, admin, ann: ann.secretKey, "a private key": "PRIVATE KEY" };
+  leaksBefore = leaksIn(join(directory, "backup"), secrets);
+  // About when the SuperNode's store is half done.
+  await killFirstStart(backup, directory, 50);
   await Promise.all([main.start(), backup.start({ hasDefaultRoot: true })]);
 });
 
@@ -80,3 +109,30 @@ test("auto-encryption is still on without its flag, until it is ended", async ()
   const outcomes = await outcomesOf(encryptingCommands, backup.place);
   expect(lostSince("unproven-encrypting-commands.json", outcomes)).toEqual([]);
 });
+
+test("its disk no longer gives away a secret, although the first start was killed", async () => {
+  await backup.stop();
+  expect(leaksBefore).toContain("ann in _quorumfs/supernode/control/data.mdb");
+  expect(leaksIn(join(directory, "backup"), secrets)).toEqual([]);
+});
+
+soakTest(
+  "wherever the first start is killed, the next one has all keys and leaves no secret",
+  async () => {
+    for (let changes = 1, ending = "killed"; ending === "killed"; changes += 4) {
+      const store = unpackStore(folder);
+      const [, site] = await Site.pairIn(store);
+      try {
+        ending = await killFirstStart(site, store, changes);
+        await site.start({ hasDefaultRoot: true });
+        expect(await askS3(site, [`GET /${letter.name}`], ann)).toMatchObject({ status: 200, body: letter.text });
+        await site.stop();
+        expect({ changes, leaks: leaksIn(join(store, "backup"), secrets) }).toEqual({ changes, leaks: [] });
+      } finally {
+        await site.stop();
+        rmSync(store, { recursive: true });
+      }
+    }
+  },
+  20 * 60_000,
+);

@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { connect, logIn, type QuorumFs } from "@quorumfs/client";
 import { inlineBytesMax } from "@quorumfs/core";
+import { DiskKey } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { retry } from "../peer-processes.js";
 import { bucket, S3Client } from "../s3/client.js";
@@ -71,7 +72,11 @@ async function withClient(
 ): Promise<void> {
   await using _server = await startServer(name, options);
   const endpoint = "127.0.0.1:7000";
-  const { key } = ClusterSecret.read(secretIn(options.volume));
+  const diskKey = await DiskKey.read({
+    encryptWith: name === "encrypted" ? keyFileIn(options.volume) : "",
+    oldKey: "",
+  });
+  const { key } = ClusterSecret.read(secretIn(options.volume), diskKey);
   await using client = await retry(async () => connect({ endpoints: [endpoint], login: await logIn(endpoint, key) }));
   await use(client);
 }

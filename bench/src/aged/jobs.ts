@@ -1,5 +1,7 @@
 /** The work that goes through a whole store, or might. The jobs run in this order, and change the store for good. */
 import { randomInt } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { noop } from "@quorumfs/core";
 import { retry } from "../peer-processes.js";
 import { bucket, S3Client } from "../s3/client.js";
@@ -7,7 +9,7 @@ import { namespaceHosts } from "../s3/namespace.js";
 import { run } from "../s3/workload.js";
 import type { Machine } from "./machine.js";
 import { contentOf, keyOf } from "./objects.js";
-import { secretIn } from "./server.js";
+import { keyFileIn, loginFlagsIn, secretIn } from "./server.js";
 import { forgetDigests, markDamaged, objectInLeaf, spoilLeaf } from "./stopped-store.js";
 
 export interface Job {
@@ -59,7 +61,7 @@ export const jobs: Readonly<Record<string, Job>> = {
   site: {
     prepare: async (machine) => {
       const volume = await machine.startOther("127.0.0.1:9500", ["--port=8000"]);
-      await machine.quorumfs(["login", "127.0.0.1:8000", "--secret-file", secretIn(volume), "--no-use"]);
+      await machine.quorumfs(["login", "127.0.0.1:8000", ...loginFlagsIn(volume), "--no-use"]);
       await machine.quorumfs("context add second 127.0.0.1:8000");
     },
     begin: (machine) => machine.quorumfs(`site replicate ${bucket} second`),
@@ -97,7 +99,10 @@ export const jobs: Readonly<Record<string, Job>> = {
     prepare: async (machine) => {
       await machine.stop();
       const [own, ...others] = namespaceHosts;
-      const cluster = ["--peers", namespaceHosts.join(), "--secret-file", secretIn(machine.options.volume)];
+      const { volume } = machine.options;
+      const secret = await machine.quorumfs(["decrypt", secretIn(volume), "--encrypt-with", keyFileIn(volume)]);
+      writeFileSync(join(volume, "secret"), secret, { mode: 0o600 });
+      const cluster = ["--peers", namespaceHosts.join(), "--secret-file", join(volume, "secret")];
       const flagsOf = (host: string) => [...cluster, "--host", host, "--machine", host];
       await Promise.all([
         machine.start(flagsOf(own)),

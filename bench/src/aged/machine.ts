@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import { assert } from "@quorumfs/core";
 import { commandScript } from "@quorumfs/platform";
 import type { MemoryLimit } from "../memory-limit.js";
-import { secretIn, type Server, startServer, type StoreName } from "./server.js";
+import { loginFlagsIn, type Server, startServer, type StoreName } from "./server.js";
 
 export interface MachineOptions {
   readonly name: StoreName;
@@ -66,7 +66,7 @@ export class Machine implements AsyncDisposable {
   }
 
   logIn(endpoint: string): Promise<string> {
-    return this.quorumfs(["login", endpoint, "--secret-file", secretIn(this.options.volume), "--timeout=5m"]);
+    return this.quorumfs(["login", endpoint, ...loginFlagsIn(this.options.volume), "--timeout=5m"]);
   }
 
   /** Runs a command in the volume's directory. @returns its output */

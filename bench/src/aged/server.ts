@@ -16,6 +16,13 @@ export const credentials = { accessKey: "bench", secretKey: "bench-password" };
 
 export const keyFileIn = (volume: string): string => join(volume, "node.key");
 export const secretIn = (volume: string): string => join(volume, "data/_quorumfs/secret");
+/** The flags of `quorumfs login`. It reads the key only if the secret is encrypted. */
+export const loginFlagsIn = (volume: string) => [
+  "--secret-file",
+  secretIn(volume),
+  "--encrypt-with",
+  keyFileIn(volume),
+];
 
 export interface Server extends Store {
   /** Those that it has logged about its store. */

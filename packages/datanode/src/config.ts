@@ -1,13 +1,21 @@
 import { resolve } from "node:path";
 import { checkMachineName, invalidArgument, parseBytes, parseDuration, parsePercentage } from "@quorumfs/core";
+import type { EncryptionSettings } from "@quorumfs/platform";
 import { parseJoin } from "@quorumfs/security";
-import { type FlagValues, type LogConfig, logConfigOf, logFlags, Secret } from "@quorumfs/service/flags";
+import {
+  encryptionFlags,
+  encryptionOf,
+  type FlagValues,
+  type LogConfig,
+  logConfigOf,
+  logFlags,
+  Secret,
+} from "@quorumfs/service/flags";
 import { witnessWaitMsDefault } from "./cluster/witness/store-check.js";
 import { processDirectory } from "./machine/adapters/machine-directory.js";
 import { parseDisks } from "./machine/disks.js";
 import { parseProcesses, type ProcessesSetting, type Slot } from "./machine/process-count.js";
 import { type MetricsSettings, metricsSettings } from "./metrics-settings.js";
-import type { EncryptionSettings } from "./store/open-encryption.js";
 import type { AdmissionLimits } from "./serve/admission/admission.js";
 import { tombstoneGraceMsDefault } from "./maintain/gc/tombstone-collector.js";
 import { ownersPerSecondDefault } from "./maintain/reconcile/file-duties.js";
@@ -349,20 +357,7 @@ export const flags = {
     describe:
       "Existing directory, on an SSD, for the records, indexes and small files of all processes and disks; they move there at the next start",
   },
-  "encrypt-with": {
-    type: "string",
-    default: "",
-    defaultDescription: "no encryption",
-    describe:
-      "Encrypt everything in --data-dir, in --metadata-dir or on --disks with the key in this file, or with the one that a command prints: " +
-      "a value with a space, or after !, is a command. Existing data is encrypted in the background",
-  },
-  "old-key": {
-    type: "string",
-    default: "",
-    defaultDescription: "none",
-    describe: "File or command with the key that --encrypt-with had before, to change it",
-  },
+  ...encryptionFlags,
   ...logFlags,
 } as const;
 
@@ -428,7 +423,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
     countsOperations: values["count-operations"],
     directIo: values["direct-io"],
     blockingJournal: values["blocking-journal"],
-    encryption: { encryptWith: values["encrypt-with"], oldKey: values["old-key"] },
+    encryption: encryptionOf(values),
     dataDirectory: resolve(values["data-dir"]),
     metadataDirectory: values["metadata-dir"] ? resolve(values["metadata-dir"]) : undefined,
     socketDirectory: values["socket-dir"] ? resolve(values["socket-dir"]) : undefined,

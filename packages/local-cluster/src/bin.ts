@@ -59,7 +59,7 @@ await runBinary({
       type: "boolean",
       default: false,
       describe:
-        "Encrypt the DataNodes' data from now on, with a key in --data-dir; for trying applications that demand it",
+        "Encrypt the stored files and secrets from now on, with a key in --data-dir; for trying applications that demand it",
     },
     "lifecycle-day": {
       type: "string",

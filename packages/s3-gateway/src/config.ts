@@ -1,9 +1,11 @@
 import { resolve } from "node:path";
 import type { ChunkCacheOptions } from "@quorumfs/client";
 import { invalidArgument, type KmsSettings, parseBytes, parseDuration, parseIpRange } from "@quorumfs/core";
-import { canTransferSockets } from "@quorumfs/platform";
+import { canTransferSockets, type EncryptionSettings } from "@quorumfs/platform";
 import { parseJoin, parseTlsNames } from "@quorumfs/security";
 import {
+  encryptionFlags,
+  encryptionOf,
   type FlagValues,
   gatewayKmsFlags,
   kmsSettingsOf,
@@ -265,6 +267,7 @@ export const flags = {
     default: "data/s3",
     describe: "Directory for slow uploads, and for copies of keys, settings and layout to start without a SuperNode",
   },
+  ...encryptionFlags,
   ...gatewayKmsFlags,
   ...logFlags,
 } as const;
@@ -281,6 +284,7 @@ export interface BinaryConfig extends LogConfig {
   /** `anyPortDoes` is set if the port is only the default; a free port is then used if it is taken. */
   readonly metrics: { readonly host: string; readonly port: number; readonly anyPortDoes: boolean } | undefined;
   readonly dataDirectory: string;
+  readonly encryption: EncryptionSettings;
   readonly socketDirectory?: string | undefined;
 }
 
@@ -326,6 +330,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
     chunkCache: chunkCacheOf(values),
     metrics: metricsPort === undefined ? undefined : { host: values["metrics-host"], port: metricsPort, anyPortDoes },
     dataDirectory: resolve(values["data-dir"]),
+    encryption: encryptionOf(values),
     socketDirectory: values["socket-dir"] ? resolve(values["socket-dir"]) : undefined,
     ...logConfigOf(values),
   };

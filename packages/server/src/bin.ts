@@ -1,5 +1,7 @@
 import { lookup } from "node:dns/promises";
+import { existsSync } from "node:fs";
 import { homedir, hostname, networkInterfaces } from "node:os";
+import { resolve } from "node:path";
 import { addressOf, isLoopback, type Log } from "@quorumfs/core";
 import { exposureWarning, installedVersion, outerAddress, systemClock, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
@@ -16,6 +18,7 @@ import { ClusterAccess } from "./cluster-access.js";
 import { addressAt, endpointsOf, type Peer, portOffsets, type ServerConfig, serverConfigOf } from "./config.js";
 import { flags } from "./flags.js";
 import { imageVolumesVariable } from "./image-volume.js";
+import { quoted } from "./join-command.js";
 import { FolderBuckets } from "./minio/adapters/folder-buckets.js";
 import { SecretExchange } from "./minio/adapters/secret-exchange.js";
 import { systemFiles } from "./minio/adapters/system-files.js";
@@ -84,7 +87,7 @@ async function start(config: ServerConfig): Promise<Running> {
   warnOfUnknownName(config, log);
   const exchange = config.sharedRoot && new SecretExchange(config.sharedRoot, { config, directory, log });
   if (directory.lacksSecret) await exchange?.obtain();
-  const secret = ClusterSecret.read(directory.secretFile);
+  const secret = ClusterSecret.read(directory.secretFile, directory.diskKey);
   const exposure = exposureWarning(directory.secretFile);
   if (exposure) log.warn("secret.exposed", { reason: exposure });
   void keepBallast(config.dataDirectory, log);
@@ -147,11 +150,18 @@ function outsideAddressLine({ publicUrl, peers }: ServerConfig): string {
   );
 }
 
-function overview({ self, listen, superNodes, s3Port, minio }: ServerConfig, directory: DataDirectory): string {
+/** The flag that opens the stored secret. A command is not printed, since it may have a token among its arguments. */
+function keyFlagOf({ encryption: { encryptWith }, secretFile }: ServerConfig, directory: DataDirectory): string {
+  if (encryptWith === "" || (secretFile ?? directory.path("secret")) !== directory.path("secret")) return "";
+  return ` --encrypt-with ${existsSync(encryptWith) ? quoted(resolve(encryptWith)) : "KEY_COMMAND"}`;
+}
+
+function overview(config: ServerConfig, directory: DataDirectory): string {
+  const { self, listen, superNodes, s3Port, minio } = config;
   const scheme = isLoopback(self.host) && isLoopback(listen) ? "http" : "https";
   const [first = self] = superNodes;
   const consolePeer = superNodes.includes(self) ? self : first;
-  const login = `login quorumfs login ${addressAt(consolePeer)} --secret-file ${directory.secretFile}`;
+  const login = `login quorumfs login ${addressAt(consolePeer)} --secret-file ${directory.secretFile}${keyFlagOf(config, directory)}`;
   if (minio) {
     // A certificate is unlikely to have the outer address.
     const nameOf = (peer: Peer) => (isLoopback(peer.host) && minio.scheme === "http" && outerAddress()) || peer.host;

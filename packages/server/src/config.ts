@@ -2,9 +2,12 @@ import { isIP } from "node:net";
 import { join, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { addressOf, checkBucketName, checkKeyPair, invalidArgument } from "@quorumfs/core";
+import type { EncryptionSettings } from "@quorumfs/platform";
 import { threadsOf } from "@quorumfs/s3-gateway/config";
 import { isContainerId, parseTlsNames } from "@quorumfs/security";
 import {
+  type encryptionFlags,
+  encryptionOf,
   type FlagValues,
   type KmsFlagValues,
   kmsSettingsOf,
@@ -62,6 +65,7 @@ export interface ServerConfig extends LogConfig, MachineSettings, Summary {
   readonly rebalances: boolean;
   /** Undefined: the machine keeps the secret in its data directory. */
   readonly secretFile: string | undefined;
+  readonly encryption: EncryptionSettings;
   /** Set if the machines share no secret file: they pass the secret to those that know this root user. */
   readonly sharedRoot?: RootUser | undefined;
   readonly firstKey: { readonly accessKey: string; readonly secretKey: Secret } | undefined;
@@ -99,7 +103,10 @@ export interface Machine {
   readonly addresses: readonly string[];
 }
 
-type Values = FlagValues<typeof ownFlags> & KmsFlagValues & Readonly<Record<string, unknown>>;
+type Values = FlagValues<typeof ownFlags> &
+  Partial<FlagValues<typeof encryptionFlags>> &
+  KmsFlagValues &
+  Readonly<Record<string, unknown>>;
 
 /** @throws QuorumError `invalid_argument` */
 export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSettings): ServerConfig {
@@ -187,14 +194,14 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
     replicas,
     rebalances: values.rebalance,
     secretFile: secretFile === undefined ? undefined : resolve(secretFile),
+    encryption: encryptionOf(values),
     sharedRoot: isAlone || secretFile !== undefined ? undefined : minio?.root,
     firstKey: firstKeyOf(values),
     buckets: listOf(values.buckets).map((name) => (checkBucketName(name), name)),
     tlsNames: parseTlsNames(values["tls-name"]),
     hasWorkingDirectory,
     areDisksDrives,
-    // The copies have secrets, which an encrypted disk of --disks is trusted not to give away.
-    keepsCopiesOnDisks: areDisksDrives || (isAlone && disks.length > 1 && !values["encrypt-with"]),
+    keepsCopiesOnDisks: areDisksDrives || (isAlone && disks.length > 1),
     reseeds: listOf(values["reseed-from"]).length > 0,
     givenFor,
     ...summaryOf(settings, givenFor),

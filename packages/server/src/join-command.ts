@@ -44,6 +44,6 @@ function minioWords({ s3Host, console: page, scheme }: MinioSettings, { s3Port, 
   ];
 }
 
-function quoted(word: string): string {
+export function quoted(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }

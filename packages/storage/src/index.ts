@@ -9,6 +9,7 @@ export {
 export { type CommittedGroup, openLmdbDisk } from "./adapters/lmdb-disk.js";
 export { hasDataKeys, KeyRing, readDataKeys } from "./adapters/key-ring.js";
 export { openDiskProbe } from "./adapters/open-disk-probe.js";
+export { openEncryption } from "./adapters/open-encryption.js";
 export { isEncrypted, requireRoomToEncrypt } from "./adapters/open-tables.js";
 export { readContentFile } from "./adapters/read-content-file.js";
 export { type FileSystem, nodeFileSystem, type OpenFile } from "./adapters/released-file-system.js";

@@ -1,7 +1,15 @@
 import { join as joinPath, resolve } from "node:path";
 import { checkQuorum, dayMs, invalidArgument, parseDuration, parseEndpoint, partitionCount } from "@quorumfs/core";
+import type { EncryptionSettings } from "@quorumfs/platform";
 import { parseTlsNames } from "@quorumfs/security";
-import { type FlagValues, type LogConfig, logConfigOf, logFlags } from "@quorumfs/service/flags";
+import {
+  encryptionFlags,
+  encryptionOf,
+  type FlagValues,
+  type LogConfig,
+  logConfigOf,
+  logFlags,
+} from "@quorumfs/service/flags";
 import { tlsFlags, type TlsSettings } from "./authority/tls-setting.js";
 
 /** A SuperNode's settings. */
@@ -237,6 +245,7 @@ export const flags = {
     defaultDescription: "a random key",
   },
   "data-dir": { type: "string", default: "data/supernode", describe: "Directory of the store" },
+  ...encryptionFlags,
   ...logFlags,
 } as const;
 
@@ -249,6 +258,7 @@ export interface BinaryConfig extends LogConfig {
   readonly secretFile: string | undefined;
   readonly dataDirectory: string;
   readonly copyDirectories: readonly string[];
+  readonly encryption: EncryptionSettings;
 }
 
 /** @throws QuorumError `invalid_argument` */
@@ -282,6 +292,7 @@ export function binaryConfigOf(values: SuperNodeFlags): BinaryConfig {
     secretFile: values["secret-file"],
     dataDirectory: resolve(values["data-dir"]),
     copyDirectories: values["copy-dir"] === "" ? [] : values["copy-dir"].split(",").map((path) => resolve(path)),
+    encryption: encryptionOf(values),
     ...logConfigOf(values),
   };
 }

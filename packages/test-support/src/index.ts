@@ -6,10 +6,11 @@ export { debianRoot, imageNode, isInstalled, pathOf } from "../../../scripts/tes
 export { seededRandom } from "../../local-cluster/src/cluster/seeded-random.js";
 export * from "./clusters/changes.js";
 export * from "./clusters/moves.js";
-export { connectAs } from "./clusters/machine.js";
+export { adminKeyIn, connectAs } from "./clusters/machine.js";
 export { localPorts } from "./clusters/process-cluster.js";
 export * from "./clusters/start-cluster.js";
 export * from "./clusters/workers.js";
+export * from "./disks/leaks.js";
 export * from "./otlp-receiver.js";
 export * from "./processes/built.js";
 export * from "./processes/program.js";

@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { addressOf, type Log, noop, QuorumError, type Tracer } from "@quorumfs/core";
 import {
   closeDataDirectory,
+  DiskKey,
   installedVersion,
   ownDirectory,
   requireOwnData,
@@ -25,20 +26,28 @@ import { openTracing } from "@quorumfs/service/tracing";
 import {
   isLargeStore,
   isMarkedDamaged,
-  markIfRestored,
   type KeyRing,
+  markIfRestored,
   openContentFiles,
   openDiskProbe,
+  openEncryption,
   openLmdbDisk,
   openVolumeProbe,
+  requireRoomToEncrypt,
   setAsideStoresIn,
 } from "@quorumfs/storage";
 import { grpcNetwork, probePort } from "@quorumfs/rpc";
-import { type CertificateKeeper, certificateFiles, certificateHosts, nodeCertificate } from "@quorumfs/security";
+import {
+  certificateFiles,
+  certificateHosts,
+  type CertificateKeeper,
+  nodeCertificate,
+  type NodeCertificateOptions,
+} from "@quorumfs/security";
 import { type BinaryConfig, binaryConfigOf, flags } from "../config.js";
 import { type DataNode, startDataNode } from "../datanode.js";
 import { mainStore, spareStore } from "../machine/adapters/machine-directory.js";
-import { locateStore } from "../machine/adapters/metadata-directory.js";
+import { locateStore, type NodeDirectories, storesDirectoryOf } from "../machine/adapters/metadata-directory.js";
 import type { Slot } from "../machine/process-count.js";
 import { setStoresAside } from "./retire-store.js";
 import { openLog } from "./node-processes.js";
@@ -52,11 +61,15 @@ import { type MetricsPage, openMetricsPage } from "../metrics-page.js";
 import { metricsAddressFor } from "../metrics-settings.js";
 import { openAuditFilesWithKeyCopy } from "../observe/audit/adapters/open-audit-files.js";
 import { StoreMeter } from "../observe/store-meter.js";
-import { openEncryption } from "../store/open-encryption.js";
 import { nodeVolumeMeter } from "./node-volumes.js";
 
 /** For `quorumfs-server`, which takes back a disk that it has replaced. */
 export { retireStore } from "./retire-store.js";
+
+/** For `quorumfs-server`, which checks this before any role encrypts. @throws QuorumError `resource_exhausted` */
+export function requireRoomToEncryptNode(directories: NodeDirectories): void {
+  requireRoomToEncrypt(join(storesDirectoryOf(directories), mainStore));
+}
 
 const version = installedVersion();
 
@@ -106,11 +119,17 @@ async function startNode(config: BinaryConfig, { number, count, disk }: Slot, ho
   // One for each volume with a store. A server keeps that of its only DataNode's data directory.
   if (disk || (number === 1 && (metadataDirectory || count > 1 || !(hasParent() || isShared))))
     void keepBallast(storesDirectory, log);
-  const keyRing = await openEncryption(config.encryption, { dataDirectory, storesDirectory, mainStore, log });
+  const diskKey = await DiskKey.read(config.encryption);
+  const keyRing = openEncryption(diskKey, { dataDirectory, storesDirectory, mainStore, log });
   cleanup.defer(() => keyRing?.close());
   // Where the certificate is renewed: at the configured SuperNodes, and once the node runs, at those that it knows.
   let superNodes = (): readonly string[] => [config.node.supernode];
-  const certificate = config.insecure ? undefined : await certificateFor(config, () => superNodes(), log);
+  const files = certificateFiles(join(dataDirectory, "tls"), log, diskKey);
+  // Reading encrypts the private key, which is valid even while it is not used.
+  if (config.insecure && keyRing) await files.read().catch(noop);
+  const certificate = config.insecure
+    ? undefined
+    : await certificateFor(config, { files, superNodes: () => superNodes(), log });
   cleanup.defer(() => certificate?.close());
   const page = await openMetricsPage(config.metrics, { certificate, version, log });
   cleanup.defer(() => page.serving?.close());
@@ -156,13 +175,12 @@ function ownProcessNeededError(cause?: QuorumError): QuorumError {
 
 /** @returns undefined if the node does not use TLS */
 function certificateFor(
-  { node, metrics, join: joinSetting, dataDirectory }: BinaryConfig,
-  superNodes: () => readonly string[],
-  log: Log,
+  { node, metrics, join: joinSetting }: BinaryConfig,
+  { files, superNodes, log }: Pick<NodeCertificateOptions, "files" | "superNodes" | "log">,
 ) {
   const { host, advertise } = node;
   return nodeCertificate({
-    files: certificateFiles(join(dataDirectory, "tls"), log),
+    files,
     join: joinSetting?.reveal(),
     kind: "datanode",
     hosts: certificateHosts([host, advertise.replace(/:\d+$/, ""), metrics?.host ?? host]),

@@ -1,5 +1,5 @@
 import { assert, QuorumError } from "@quorumfs/core";
-import { systemClock } from "@quorumfs/platform";
+import { DiskKey, systemClock } from "@quorumfs/platform";
 import { closeTimeoutMsFor, type Host, type Running } from "@quorumfs/service/process";
 import { type BinaryConfig, configFor } from "../config.js";
 import type { Siblings } from "../machine/disks.js";
@@ -21,7 +21,7 @@ export async function startMachine(
 ): Promise<Running> {
   const start = (slot: Slot) => startNode(configFor(slot, config), slot);
   const slot = host.slot as Slot | undefined;
-  if (slot) return slot.disk ? startOnDisk(slot, host, start) : start(slot);
+  if (slot) return slot.disk ? startOnDisk(slot, { ...host, config }, start) : start(slot);
   if (config.disks.length === 0) {
     // With more stores, the start on a shared thread fails, and the next one has a process of its own.
     const { count, machine } = await processesOf(host.isShared ? { ...config, processes: 1 } : config);
@@ -39,7 +39,11 @@ export async function startMachine(
 }
 
 /** Starts the node of one disk, once the main process has admitted that. The node ends when its disk fails. */
-async function startOnDisk(slot: Slot, { admit }: Host, start: (slot: Slot) => Promise<Running>): Promise<Running> {
+async function startOnDisk(
+  slot: Slot,
+  { admit, config }: Host & { readonly config: BinaryConfig },
+  start: (slot: Slot) => Promise<Running>,
+): Promise<Running> {
   assert(slot.disk !== undefined && admit !== undefined, "the process of a disk has a host");
   const { path } = slot.disk;
   const facts = await inspectDisk(path);
@@ -48,7 +52,7 @@ async function startOnDisk(slot: Slot, { admit }: Host, start: (slot: Slot) => P
   const failure = waitForDiskFailure(() => probeDisk(path, { ...facts, hasStore: isServing }), systemClock()).then(
     (reason) => Promise.reject(new QuorumError({ code: "unavailable", message: `the disk has failed: ${reason}` })),
   );
-  const disk = { path, onVolume, joinToken: joinTokenOn(path) };
+  const disk = { path, onVolume, joinToken: joinTokenOn(path, await DiskKey.read(config.encryption)) };
   const node = await Promise.race([start({ ...slot, count, disk }), failure]);
   isServing = true;
   removeJoinFile(path);

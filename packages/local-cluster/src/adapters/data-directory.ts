@@ -49,7 +49,7 @@ export function prepareDataDirectory(options: {
 }
 
 /**
- * Returns the DataNodes' key file if it exists or `create` is set. An existing key is always used, because encrypted
+ * Returns the processes' key file if it exists or `create` is set. An existing key is always used, because encrypted
  * data cannot be opened without it.
  */
 export function encryptionKeyFile(path: string, { create }: { readonly create: boolean }): string | undefined {

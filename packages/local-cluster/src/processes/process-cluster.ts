@@ -32,7 +32,7 @@ export interface ProcessClusterOptions {
   readonly dataNodeArgs?: readonly string[];
   /** Settings for all processes, as `QUORUMFS_` variables. They inherit none. */
   readonly environment?: Readonly<Record<string, string>>;
-  /** Encrypts the DataNodes' data with a key in `dataDir`. Later starts keep encrypting. Default: off. */
+  /** Encrypts the stored files and secrets with a key in `dataDir`. Later starts keep encrypting. Default: off. */
   readonly encrypt?: boolean;
   /** The SuperNodes' `--lifecycle-day`, such as `10s`. */
   readonly lifecycleDay?: string;
@@ -81,9 +81,9 @@ export async function startProcessCluster(options: ProcessClusterOptions): Promi
   );
   const unlock = prepareDataDirectory({ path: options.dataDir, nodes: options.nodes, replicas: options.replicas });
   const keyFile = encryptionKeyFile(options.dataDir, { create: options.encrypt === true });
-  const dataNodeArgs = [...(options.dataNodeArgs ?? []), ...(keyFile === undefined ? [] : ["--encrypt-with", keyFile])];
+  const environment = { ...options.environment, ...(keyFile !== undefined && { QUORUMFS_ENCRYPT_WITH: keyFile }) };
   const cluster = new ProcessCluster(
-    { ...options, dataNodeArgs, consolePort, s3Port, s3MetricsPort },
+    { ...options, environment, consolePort, s3Port, s3MetricsPort },
     systemClock(),
     unlock,
   );

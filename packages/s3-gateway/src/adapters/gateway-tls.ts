@@ -1,7 +1,7 @@
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { addressOf, invalidArgument, type Log, type TlsSource } from "@quorumfs/core";
-import { certificateFromFiles, systemClock, systemRandom } from "@quorumfs/platform";
+import { certificateFromFiles, type DiskKey, systemClock, systemRandom } from "@quorumfs/platform";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { certificateFiles, certificateHosts, type CertificateKeeper, nodeCertificate } from "@quorumfs/security";
 import type { Secret } from "@quorumfs/service/settings";
@@ -44,7 +44,7 @@ export async function openGatewayTls(
     };
     readonly metrics: { readonly host: string } | undefined;
   },
-  log: Log,
+  { diskKey, log }: { readonly diskKey: DiskKey; readonly log: Log },
 ): Promise<GatewayTls> {
   const { tls, endpoints, dataDirectory, gateway, metrics } = config;
   const { certificateFile, keyFile } = tls;
@@ -55,7 +55,7 @@ export async function openGatewayTls(
   // Undefined if the gateway has neither a certificate nor a join token. `place` identifies this gateway: when it
   // joins, the cluster disables the key of an earlier gateway in the same place.
   const clusterCertificate = await nodeCertificate({
-    files: certificateFiles(join(dataDirectory, "tls"), log),
+    files: certificateFiles(join(dataDirectory, "tls"), log, diskKey),
     join: tls.join?.reveal(),
     kind: "gateway",
     hosts: certificateHosts([gateway.host, metrics?.host ?? gateway.host, ...domains, ...tls.names]),

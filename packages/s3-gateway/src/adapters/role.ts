@@ -1,8 +1,9 @@
 import { join } from "node:path";
-import { addressOf, assert, type TlsSource } from "@quorumfs/core";
+import { addressOf, assert, noop, type TlsSource } from "@quorumfs/core";
 import {
   canTransferSockets,
   closeDataDirectory,
+  DiskKey,
   installedVersion,
   memoryLimitBytes,
   processClock,
@@ -69,7 +70,7 @@ async function serveWithWorkers(
   { values = {} }: Host,
 ): Promise<Running> {
   // Do this before starting the workers, or each would request its own certificate.
-  const tls = await openGatewayTls(config, log);
+  const tls = await openGatewayTls(config, { diskKey: await openDiskKey(config), log });
   // The metrics page opens first, and reports `starting` until the workers are there.
   const started: { workers?: WorkerProcesses } = {};
   const page = await openMetricsPage(config, log, {
@@ -110,7 +111,8 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
   };
   if (isWorker) answerMetricsRequests(text);
   let status: "starting" | "serving" | "closing" = "starting";
-  const tls = await openGatewayTls(config, log);
+  const diskKey = await openDiskKey(config);
+  const tls = await openGatewayTls(config, { diskKey, log });
   cleanup.defer(() => tls.close());
   const page = isWorker
     ? undefined
@@ -153,7 +155,7 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
       }
     },
     onChange: shareSecrets,
-    file: privateFile(join(dataDirectory, "access-keys")),
+    file: diskKey.protect(privateFile(join(dataDirectory, "access-keys"))),
     clock,
     random,
     log,
@@ -192,7 +194,7 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
     config: config.gateway,
     fs,
     credentials: keys,
-    settingsFile: privateFile(join(dataDirectory, "bucket-settings")),
+    settingsFile: diskKey.protect(privateFile(join(dataDirectory, "bucket-settings"))),
     issuerKeysFile: privateFile(join(dataDirectory, "issuer-keys")),
     tls: tls.forClients,
     tlsNames: config.tls.names,
@@ -208,6 +210,19 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
   // The setting is for the whole process, so a DataNode beside the gateway makes it.
   if (!host.isShared) keepHeapHeadroom();
   return { ready: gateway.address, log, close: cleanup.run };
+}
+
+/**
+ * Checks the key, and encrypts the cached secrets with it. That cannot wait until they are needed: the cluster may be
+ * out of reach, and workers would get in each other's way.
+ */
+async function openDiskKey({ encryption, dataDirectory }: BinaryConfig): Promise<DiskKey> {
+  const diskKey = await DiskKey.read(encryption);
+  const caches = ["access-keys", "bucket-settings"].map((name) => join(dataDirectory, name));
+  await diskKey.requireOpens([...caches, join(dataDirectory, "tls", "certificate.json")]);
+  // The later read reports a failure.
+  for (const path of diskKey.current ? caches : []) await diskKey.protect(privateFile(path)).read().catch(noop);
+  return diskKey;
 }
 
 function copyOf(source: TlsSource | undefined): Certificate | undefined {

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { type Log, noop, QuorumError } from "@quorumfs/core";
-import { doubledFile } from "@quorumfs/platform";
+import { DiskKey, doubledFile } from "@quorumfs/platform";
 import type { StoredCertificate } from "../certificates/certificate-keeper.js";
 import type { CertificateFiles } from "../certificates/node-certificate.js";
 
@@ -8,8 +8,8 @@ import type { CertificateFiles } from "../certificates/node-certificate.js";
  * Stores the certificate and its key in a single file, `certificate.json`: several processes may renew it, and a key
  * must never be paired with another process's certificate. `authority.pem` is for people and other programs.
  */
-export function certificateFiles(directory: string, log?: Log): CertificateFiles {
-  const file = doubledFile(join(directory, "certificate.json"), { log });
+export function certificateFiles(directory: string, log?: Log, diskKey = DiskKey.none): CertificateFiles {
+  const file = diskKey.protect(doubledFile(join(directory, "certificate.json"), { log }));
   const authorityFile = doubledFile(join(directory, "authority.pem"), { log });
   return {
     directory,

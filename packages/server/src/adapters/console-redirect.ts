@@ -32,7 +32,7 @@ export async function redirectToConsole(cluster: QuorumFs, options: ConsoleRedir
     return `${minio?.scheme ?? "https"}://${address}/`;
   };
   try {
-    const files = certificateFiles(directory.path("s3", "tls"));
+    const files = certificateFiles(directory.path("s3", "tls"), undefined, directory.diskKey);
     let certificate = await files.read();
     const listeners = new Set<() => void>();
     const tls: TlsSource = {

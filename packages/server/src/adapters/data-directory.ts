@@ -4,15 +4,25 @@
 import { accessSync, constants, existsSync, mkdirSync } from "node:fs";
 import { rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { invalidArgument, type LogFields } from "@quorumfs/core";
-import { doubledFile, localError, privateFile, requireOwnData, systemClock, systemRandom } from "@quorumfs/platform";
+import { invalidArgument, type LogFields, noop } from "@quorumfs/core";
+import {
+  DiskKey,
+  doubledFile,
+  localError,
+  privateFile,
+  type PrivateFile,
+  requireOwnData,
+  systemClock,
+  systemRandom,
+} from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { releaseBallastIfFull } from "@quorumfs/service/process";
 import type { ServerConfig } from "../config.js";
-import { DiskSet } from "../disks/adapters/disk-set.js";
+import { DiskSet, removeCopies } from "../disks/adapters/disk-set.js";
 import type { Role } from "../flags.js";
 import { systemFiles } from "../minio/adapters/system-files.js";
 import { refuseMinioData, storeName } from "../minio/drives.js";
+import { checkKey } from "./key-check.js";
 import { ownWhenFree } from "./own-when-free.js";
 
 /** The SuperNode and the DataNodes check the rest of theirs, which may lie on disks that hang. */
@@ -20,6 +30,7 @@ const ownPaths = ["lock", "cluster-id", "sockets", "s3", "s3/tls", "supernode/co
 
 export class DataDirectory {
   readonly secretFile: string;
+  readonly diskKey: DiskKey;
   /** Set if the disks have copies of this directory. */
   readonly disks: DiskSet | undefined;
   /** What there was to warn of before the log could be opened. */
@@ -31,15 +42,16 @@ export class DataDirectory {
   #hasBegunFounding = false;
   #lacksSecret = false;
 
-  private constructor(config: ServerConfig) {
+  private constructor(config: ServerConfig, diskKey: DiskKey) {
     this.#config = config;
+    this.diskKey = diskKey;
     this.secretFile = config.secretFile ?? this.path("secret");
-    this.disks = config.keepsCopiesOnDisks ? new DiskSet(config, systemClock()) : undefined;
+    this.disks = config.keepsCopiesOnDisks ? new DiskSet(config, systemClock(), diskKey) : undefined;
   }
 
   /** Locks the directory until this process ends, after waiting for another server to stop. @throws QuorumError */
   static async open(config: ServerConfig): Promise<DataDirectory> {
-    const directory = new DataDirectory(config);
+    const directory = new DataDirectory(config, await DiskKey.read(config.encryption));
     try {
       await directory.#open();
       return directory;
@@ -63,8 +75,13 @@ export class DataDirectory {
     return this.#lacksSecret;
   }
 
+  /** The secret that the server keeps in this directory. */
+  get storedSecret(): PrivateFile {
+    return this.diskKey.protect(doubledFile(this.path("secret"), this.#repairs));
+  }
+
   async storeSecret(text: string): Promise<void> {
-    await doubledFile(this.secretFile).write(`${text}\n`);
+    await this.storedSecret.write(`${text}\n`);
     this.#lacksSecret = false;
   }
 
@@ -138,6 +155,7 @@ export class DataDirectory {
     requireOwnData(dataDirectory, ownPaths);
     releaseBallastIfFull(dataDirectory);
     await ownWhenFree(this.#config);
+    await checkKey(this.#config, this.diskKey);
     // The DataNodes create it anew. Kubernetes may have opened it to a group, which would keep them from using it.
     await rm(this.path("sockets"), { recursive: true, force: true });
     // `records` is the store of a DataNode, and `control` that of a SuperNode.
@@ -159,11 +177,19 @@ export class DataDirectory {
       !this.hasSuperNodeStore &&
       !markerPaths.some((names) => this.has(...names)) &&
       !disks.some((disk) => existsSync(join(disk, "records")));
-    const secret = doubledFile(this.secretFile, this.#repairs);
-    if (secretFile !== undefined || (await secret.read()) !== undefined) return;
+    if (this.diskKey.current) await this.#clearUnusedSecrets();
+    if (secretFile !== undefined || (await this.storedSecret.read()) !== undefined) return;
     if (!this.#isEmpty) throw invalidArgument("this machine belongs to a cluster; name its secret with --secret-file");
     if (this.#config.sharedRoot) this.#lacksSecret = true;
     else await this.storeSecret(ClusterSecret.generate(systemRandom()));
+  }
+
+  /** No role would encrypt what the machine has kept from before it grew, or from a SuperNode that was removed. */
+  async #clearUnusedSecrets(): Promise<void> {
+    if (this.#config.secretFile !== undefined) await this.storedSecret.read().catch(noop);
+    await rm(this.path("supernode-removed"), { recursive: true, force: true });
+    // Not awaited, since a disk may hang. What fails is tried again at the next start.
+    if (!this.disks) void removeCopies(this.#config).catch(noop);
   }
 }
 

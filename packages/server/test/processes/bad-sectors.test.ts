@@ -280,7 +280,12 @@ interface Rescue {
 async function rescue(machine: Machine, { live, intact, withBackup }: Rescue): Promise<void> {
   const { admin } = machine;
   const restoreSnapshot = () => partly("snapshot", "restore", "pictured", "before", "--yes");
-  await runAsUser(home, ["login", `127.0.0.1:${port}`, `--secret-file=${inVolume("secret")}`]);
+  await runAsUser(home, [
+    "login",
+    `127.0.0.1:${port}`,
+    `--secret-file=${inVolume("secret")}`,
+    `--encrypt-with=${join(home, "key")}`,
+  ]);
   if (withBackup) await expectBackupOf(machine, live);
   const inSnapshot = pictured.map((one) => ({ ...one, name: one.name.replace("/", "--before/") }));
   const unreadable = await lackingIn(admin, inSnapshot);

@@ -7,8 +7,8 @@ import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { type QuorumFs } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { ClusterSecret } from "@quorumfs/security";
 import {
+  adminKeyIn,
   binary,
   buildOnce,
   buildTimeoutMs,
@@ -55,7 +55,7 @@ async function launch(): Promise<void> {
 async function start(): Promise<void> {
   await launch();
   const loggedIn = async () => {
-    client = await connectAs(`127.0.0.1:${port}`, ClusterSecret.read(join(data, "_quorumfs", "secret")).key);
+    client = await connectAs(`127.0.0.1:${port}`, await adminKeyIn(join(data, "_quorumfs", "secret"), keyFile));
   };
   await until("the server lets a client in", () => loggedIn().then(() => true));
   await until("the cluster is ready", async () => (await client.status()).ready);

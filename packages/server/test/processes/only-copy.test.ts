@@ -21,8 +21,7 @@ import { type FileLoss, type QuorumFs } from "@quorumfs/client";
 import { type KeyPair, noop } from "@quorumfs/core";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { ClusterSecret } from "@quorumfs/security";
-import { binary, buildOnce, buildTimeoutMs, connectAs, Program, waitUpTo } from "@quorumfs/test-support";
+import { adminKeyIn, binary, buildOnce, buildTimeoutMs, connectAs, Program, waitUpTo } from "@quorumfs/test-support";
 import { runAsUser } from "@quorumfs/test-support/cli";
 import { testWith } from "@quorumfs/test-support/needs";
 import { isSoak } from "@quorumfs/test-support/suite";
@@ -69,7 +68,7 @@ async function start(args: readonly string[]): Promise<QuorumFs> {
   await until("the server is ready", async () => /^ready /m.test(program.stdout)).catch((cause: unknown) => {
     throw new Error(program.stderr, { cause });
   });
-  return connectAs(`127.0.0.1:${port}`, ClusterSecret.read(machine("data", "secret")).key);
+  return connectAs(`127.0.0.1:${port}`, await adminKeyIn(machine("data", "secret"), join(root, "key")));
 }
 
 async function stop(): Promise<void> {

@@ -25,7 +25,7 @@ interface KeyFile {
 }
 
 const about =
-  "The keys of this DataNode's data, encrypted with the key that --encrypt-with names. Without this file, or without that key, the data is lost.";
+  "The keys of this node's data, encrypted with the key that --encrypt-with names. Without this file, or without that key, the data is lost.";
 
 /** @param options.newNonce returns fresh random bytes on each call */
 export function wrapKeys(

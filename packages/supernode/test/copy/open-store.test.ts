@@ -1,14 +1,25 @@
 import { createHash } from "node:crypto";
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
 import { type Disk, type QuorumError, silentLog } from "@quorumfs/core";
-import { systemRandom } from "@quorumfs/platform";
-import { hasLostCommits, openLmdbDisk, SealedTable } from "@quorumfs/storage";
+import { DiskKey, systemRandom } from "@quorumfs/platform";
+import { hasLostCommits, openEncryption, openLmdbDisk, SealedTable } from "@quorumfs/storage";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { ControlStore } from "../../src/cluster/control-store.js";
+import { openKeys } from "../../src/copy/adapters/open-keys.js";
 import { openStore } from "../../src/copy/adapters/open-store.js";
 import { groupOfOne } from "../../src/group/group.js";
 import { founderState, voterWrite } from "../../src/group/voter-record.js";
@@ -19,20 +30,27 @@ let root: string;
 let directory: string;
 let clock: VirtualClock;
 let damage: QuorumError[];
+let diskKey: DiskKey;
 
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), "quorumfs-copy-"));
   directory = join(root, "supernode");
   clock = new VirtualClock();
   damage = [];
+  diskKey = DiskKey.none;
 });
 afterEach(() => rmSync(root, { recursive: true }));
 
 const at = (name: string) => join(directory, name);
-const open = () => openStore({ dataDirectory: directory, clock, log: silentLog, onDamage: (one) => damage.push(one) });
 const start = (disk: Disk) => ControlStore.open({ disk, random: systemRandom(), replicas: 1 });
 const garbage = (seed: number) => createHash("shake256", { outputLength: sectorBytes }).update(`${seed}`).digest();
 const policiesOn = (disk: Disk) => new SealedTable(disk.table("access-documents"));
+
+async function open() {
+  const options = { dataDirectory: directory, diskKey, clock, log: silentLog };
+  const keyRing = await openKeys({ dataDirectory: directory, tls: { directory: at("authority") } }, options);
+  return openStore({ ...options, keyRing, onDamage: (one) => damage.push(one) });
+}
 
 function setPolicy(disk: Disk, name: string, text: string | undefined): Promise<void> {
   return disk.commit([policiesOn(disk).write(Buffer.from(name), text === undefined ? undefined : Buffer.from(text))]);
@@ -226,4 +244,40 @@ test("the copy of another cluster's store is kept aside", async () => {
   restore();
   expect(await run()).toEqual({ ours: "Deny" });
   expect(readdirSync(at("control-copy"))).toContainEqual(expect.stringMatching(/^rows-of-/));
+});
+
+const [firstKey, secondKey] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)];
+
+function filesWith(text: string): string[] {
+  return readdirSync(directory, { recursive: true, encoding: "utf8" }).filter(
+    (name) => statSync(at(name)).isFile() && readFileSync(at(name)).includes(text),
+  );
+}
+
+test.each([0, 1, 5, Infinity])("encrypting goes on after a start that was killed after %d steps", async (steps) => {
+  await run((disk) => setPolicy(disk, "a", "hunter2"));
+  expect(filesWith("hunter2")).toContain("control/data.mdb");
+  diskKey = new DiskKey(firstKey, undefined);
+  const keyRing = openEncryption(diskKey, { dataDirectory: directory, mainStore: "control", log: silentLog });
+  const store = openLmdbDisk({ directory: at("control"), keys: keyRing?.keys });
+  for (let step = 0; step < steps && (await store.rewriteSome());) step += 1;
+  const putBack = snapshot("control");
+  await store.close();
+  keyRing?.close();
+  putBack();
+  expect(await run()).toEqual({ a: "hunter2" });
+  expect(filesWith("hunter2")).toEqual([]);
+  expect(filesWith("access-documents")).toEqual([]);
+});
+
+test("an encrypted copy alone refuses a missing or wrong key, and rebuilds the store under a new one", async () => {
+  diskKey = new DiskKey(firstKey, undefined);
+  await run((disk) => setPolicy(disk, "a", "hunter2"));
+  for (const name of ["control", "data-keys.json", "data-keys.copy.json"]) rmSync(at(name), { recursive: true });
+  const before = readdirSync(directory);
+  for (diskKey of [DiskKey.none, new DiskKey(secondKey, undefined)])
+    await expect(run()).rejects.toMatchObject({ code: "permission_denied" });
+  expect(readdirSync(directory)).toEqual(before);
+  for (diskKey of [new DiskKey(secondKey, firstKey), new DiskKey(secondKey, undefined)])
+    expect(await run()).toEqual({ a: "hunter2" });
 });

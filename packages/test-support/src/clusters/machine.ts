@@ -1,5 +1,7 @@
+import { readFileSync } from "node:fs";
 import { connect, logIn, type Login, type QuorumFs } from "@quorumfs/client";
 import { temporaryDirectory } from "@quorumfs/local-cluster";
+import { DiskKey } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { binary } from "../processes/built.js";
 import { Program } from "../processes/program.js";
@@ -17,7 +19,8 @@ export async function startMachine({ environment = {}, directory = undefined }) 
     endpoints: [endpoint],
     s3Url: `http://127.0.0.1:${port + 181}`,
     server: new Program(binary("server"), args, environment),
-    login: (key = ClusterSecret.read(`${scratch.path}/data/secret`).key) => logIn(endpoint, key),
+    login: async (key = undefined) =>
+      logIn(endpoint, key ?? (await adminKeyIn(`${scratch.path}/data/secret`, environment["QUORUMFS_ENCRYPT_WITH"]))),
     async client(login?: Login, options: { timeoutMs?: number } = {}): Promise<QuorumFs> {
       const client = await connect({ endpoints: [endpoint], login: login ?? (await machine.login()), ...options });
       clients.push(client);
@@ -37,6 +40,11 @@ export async function startMachine({ environment = {}, directory = undefined }) 
   };
   await machine.server.said(/^ready /m);
   return machine;
+}
+
+/** The key of the secret that a server has stored. @param keyFile its `--encrypt-with`, read only if it is needed */
+export async function adminKeyIn(secretFile: string, keyFile?: string) {
+  return ClusterSecret.read(secretFile, await DiskKey.forText(readFileSync(secretFile, "utf8"), {}, keyFile)).key;
 }
 
 /** Logs in to a cluster with TLS. The caller closes the client. */

@@ -3,6 +3,7 @@ import { existsSync, readFileSync, realpathSync, rmSync, statSync } from "node:f
 import { readdir, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { type Clock, pause, QuorumError } from "@quorumfs/core";
+import { type DiskKey } from "@quorumfs/platform";
 import { type DiskFacts, joinFile } from "../disks.js";
 import { hasStore, mainStore } from "./machine-directory.js";
 
@@ -61,9 +62,9 @@ export async function waitForDiskFailure(probe: () => Promise<string | undefined
 }
 
 /** The token in the disk's join file; undefined if there is none. */
-export function joinTokenOn(path: string): string | undefined {
+export function joinTokenOn(path: string, diskKey: DiskKey): string | undefined {
   const file = join(path, joinFile);
-  return (existsSync(file) && readFileSync(file, "utf8").trim()) || undefined;
+  return (existsSync(file) && diskKey.decrypt(readFileSync(file, "utf8"), file).trim()) || undefined;
 }
 
 /** The join file must not stay: it permits only one new store, and its token is a secret. */

@@ -1,6 +1,6 @@
 /** `quorumfs salvage`: the files of stopped or broken DataNodes as plain files, without a cluster. */
 import { existsSync, readdirSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { type CancelSignal, QuorumError } from "@quorumfs/core";
 import { localError, readKey } from "@quorumfs/platform";
 import { Bucket } from "@quorumfs/proto";
@@ -65,7 +65,9 @@ export async function salvage(options: SalvageOptions): Promise<SalvageSummary> 
   const { withVersions, signal } = options;
   const remains = findRemains(options.directories, options.metadataDirectories);
   const findings = [...remains.findings];
-  const keys = await keysOf(remains.homes, options.keySources, findings);
+  const operatorKeys: Uint8Array[] = [];
+  for (const source of options.keySources) operatorKeys.push(await readKey(source));
+  const keys = keysOf(remains.homes, operatorKeys, findings);
   const stampsBefore = remains.stores.map(stampOf);
   const unproven: FoundStore[] = [];
   const opened: DamagedStore[] = [];
@@ -96,7 +98,7 @@ export async function salvage(options: SalvageOptions): Promise<SalvageSummary> 
         return [];
       }
     });
-    const records = new FoundRecords([...stores, ...unproven], bucketNamesIn(remains.controlStores));
+    const records = new FoundRecords([...stores, ...unproven], bucketNamesIn(remains.controlStores, operatorKeys));
     const chunks = new FoundChunks(remains.homes.flatMap((home) => shelvesIn(home, keys.get(home), findings)));
 
     const summary = { files: 0, bytes: 0, losses: 0 };
@@ -148,13 +150,11 @@ function doubtfulPartsOf(store: Omit<FoundStore, "tables">, tables: DamagedStore
 }
 
 /** The data keys of each node that encrypts. */
-async function keysOf(
+function keysOf(
   homes: readonly string[],
-  keySources: readonly string[],
+  operatorKeys: readonly Uint8Array[],
   findings: Finding[],
-): Promise<ReadonlyMap<string, DataKeys>> {
-  const operatorKeys: Uint8Array[] = [];
-  for (const source of keySources) operatorKeys.push(await readKey(source));
+): ReadonlyMap<string, DataKeys> {
   const keys = new Map<string, DataKeys>();
   for (const home of homes.filter(hasDataKeys)) {
     const results = operatorKeys.map((key) => readDataKeys(home, key));
@@ -191,11 +191,15 @@ function shelvesIn(home: string, keys: DataKeys | undefined, findings: Finding[]
 }
 
 /** The names of the buckets as the SuperNodes have them, in case no DataNode does any more. */
-function bucketNamesIn(controlStores: readonly string[]): ReadonlyMap<number, string> {
+function bucketNamesIn(
+  controlStores: readonly string[],
+  operatorKeys: readonly Uint8Array[],
+): ReadonlyMap<number, string> {
   const names = new Map<number, string>();
   for (const directory of controlStores) {
     try {
-      using store = readDamagedStore({ directory });
+      const keys = operatorKeys.map((key) => readDataKeys(dirname(directory), key));
+      using store = readDamagedStore({ directory, keys: keys.find((result) => typeof result === "object") });
       for (const { key, value } of store.table("buckets").rows()) {
         const row = unsealed(key, value);
         const bucket = row && Bucket.decode(row);

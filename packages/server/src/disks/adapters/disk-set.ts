@@ -11,7 +11,7 @@ import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { type Clock, invalidArgument, type Log, noop, pause, QuorumError, Semaphore } from "@quorumfs/core";
 import { joinFile, parseRoster } from "@quorumfs/datanode/config";
-import { doubledFile, privateFile } from "@quorumfs/platform";
+import { DiskKey, doubledFile, privateFile } from "@quorumfs/platform";
 import { ownWhenFree } from "../../adapters/own-when-free.js";
 import type { ServerConfig } from "../../config.js";
 import { systemFiles } from "../../minio/adapters/system-files.js";
@@ -34,8 +34,12 @@ const copiedFiles = {
   webhooks: /(?<!\.new|\.damaged)$/,
 };
 
+/** Those of them that are encrypted if the server has a key. They are copied as they are stored. */
+const secretFiles = ["secret", join(authorityDirectory, "private-key.pem")];
+
 export class DiskSet {
   readonly #config: ServerConfig;
+  readonly #diskKey: DiskKey;
   readonly #clock: Clock;
   readonly #rounds = new Semaphore({ unitsMax: 1 });
   readonly #busy = new Set<string>();
@@ -43,8 +47,9 @@ export class DiskSet {
   readonly #failing = new Set<string>();
   #copy: ServerCopy | undefined;
 
-  constructor(config: ServerConfig, clock: Clock) {
+  constructor(config: ServerConfig, clock: Clock, diskKey = DiskKey.none) {
     this.#config = config;
+    this.#diskKey = diskKey;
     this.#clock = clock;
   }
 
@@ -133,10 +138,11 @@ export class DiskSet {
         const joins = this.#mayFill(disk, disks) && !(await hasFreshJoinFile(disk.path, this.#clock));
         const text = joins ? await token().catch(noop) : undefined;
         // Before it joins, so that the SuperNode copies its store there with that change.
-        if ((disk.isUsed || text) && !isDeepStrictEqual(disk.copy, copy)) await writeCopy(disk.path, copy);
+        if ((disk.isUsed || text) && !isDeepStrictEqual(disk.copy, copy))
+          await writeCopy(disk.path, copy, this.#diskKey);
         this.#failing.delete(disk.path);
         if (!text) return;
-        await privateFile(join(disk.path, joinFile)).write(text);
+        await privateFile(join(disk.path, joinFile)).write(this.#diskKey.encrypt(text));
         log.info("server.disk-filling", { disk: disk.path });
       } catch (thrown) {
         this.#warn(disk.path, thrown, log);
@@ -160,15 +166,14 @@ export class DiskSet {
    * buckets again. A commit goes to at least two disks, so all but one must lack it, and one alone proves nothing.
    */
   async #wentBack(disks: readonly DiskState[]): Promise<boolean> {
-    const own = await privateFile(join(this.#config.dataDirectory, "supernode", "control-copy", "rows"))
-      .read()
-      .catch(noop);
+    const read = async (path: string) => this.#diskKey.decrypt((await privateFile(path).read()) ?? "", path);
+    const own = await read(join(this.#config.dataDirectory, "supernode", "control-copy", "rows")).catch(noop);
     if (!own) return false;
-    const texts = await this.#onEach(disks, ({ path }) => privateFile(rowsOn(path)).read());
+    const texts = await this.#onEach(disks, ({ path }) => read(rowsOn(path)));
     if (texts.includes(own)) return false;
     // Loaded late, since the usual start has no need of the SuperNode's code.
     const { compareCopies } = await import("@quorumfs/supernode/process");
-    const ages = texts.flatMap((text) => compareCopies(text ?? "", own) ?? []);
+    const ages = texts.flatMap((text) => compareCopies(text, own) ?? []);
     return ages.length >= Math.max(2, this.count - 1) && ages.every((age) => age < 0);
   }
 
@@ -224,11 +229,19 @@ export class DiskSet {
       if (name !== "lock" && name !== "logs") await rm(join(dataDirectory, name), { recursive: true, force: true });
   }
 
-  /** A file that has vanished from the data directory stays in the copy. @returns undefined before the first login */
+  /**
+   * A file that has vanished from the data directory stays in the copy, unless it lacks encryption.
+   *
+   * @returns undefined before the first login
+   */
   async #currentCopy(): Promise<ServerCopy | undefined> {
     const { dataDirectory } = this.#config;
     const before = this.#copy;
     const files = { ...before?.files };
+    for (const name of secretFiles.filter((one) => !this.#diskKey.isCurrent(files[one] ?? ""))) {
+      delete files[name];
+      delete files[`${name}.copy`];
+    }
     for (const [directory, pattern] of Object.entries(copiedFiles)) {
       for (const name of await readdir(join(dataDirectory, directory)).catch(() => [])) {
         const text = pattern.test(name)
@@ -248,7 +261,7 @@ export class DiskSet {
     if (before?.isAlone === isAlone && isDeepStrictEqual(before.files, files)) return before;
     const copy = { clusterId, generation: (before?.generation ?? 0) + 1, isAlone, files };
     this.#copy = copy;
-    await writeCopy(dataDirectory, copy);
+    await writeCopy(dataDirectory, copy, this.#diskKey);
     return copy;
   }
 
@@ -290,6 +303,18 @@ export class DiskSet {
   }
 }
 
+/** Deletes the copies of a machine that no longer keeps any. That in the data directory goes last, as a reminder. */
+export async function removeCopies({ dataDirectory, disks }: ServerConfig): Promise<void> {
+  if (!existsSync(join(dataDirectory, copyDirectoryName, "files"))) return;
+  const removeFrom = async (path: string): Promise<void> => {
+    const directory = join(path, copyDirectoryName);
+    for (const name of await readdir(directory).catch(() => []))
+      if (/^(files|rows)\b/.test(name)) await rm(join(directory, name), { force: true });
+  };
+  await Promise.all(disks.map(removeFrom));
+  await removeFrom(dataDirectory);
+}
+
 async function inspect(path: string): Promise<DiskState> {
   const found = await stat(path).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "ENOENT") throw error;
@@ -313,8 +338,9 @@ async function readCopy(path: string): Promise<ServerCopy | undefined> {
   );
 }
 
-async function writeCopy(path: string, copy: ServerCopy): Promise<void> {
+async function writeCopy(path: string, copy: ServerCopy, diskKey: DiskKey): Promise<void> {
   await mkdir(join(path, copyDirectoryName), { recursive: true, mode: 0o700 });
+  await diskKey.clearRemainsOf(join(path, copyDirectoryName, "files"));
   await privateFile(join(path, copyDirectoryName, "files")).write(formatServerCopy(copy));
 }
 

@@ -20,7 +20,7 @@ import {
   timingSafeEqual,
 } from "node:crypto";
 import { isLoopback, isRecord, type Log, pause } from "@quorumfs/core";
-import { doubledFile, systemClock, systemRandom } from "@quorumfs/platform";
+import { systemClock, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { healthRoute, type HttpHandler, Query, sendJson, serveHttp } from "@quorumfs/service/http";
 import type { DataDirectory } from "../../adapters/data-directory.js";
@@ -44,7 +44,7 @@ const refusals = new Map([
 
 export interface SecretExchangeOptions {
   readonly config: Pick<ServerConfig, "self" | "peers" | "listen">;
-  readonly directory: Pick<DataDirectory, "secretFile" | "storeSecret">;
+  readonly directory: Pick<DataDirectory, "storedSecret" | "storeSecret">;
   readonly log: Log;
 }
 
@@ -103,7 +103,7 @@ export class SecretExchange {
       }
       const isAdmitted = await admits(this.#root).catch(() => undefined);
       if (!isAdmitted) return sendJson(response, { refused: isAdmitted === false ? "outdated" : "unavailable" });
-      const secret = (await doubledFile(directory.secretFile).read())?.trim() ?? "";
+      const secret = (await directory.storedSecret.read())?.trim() ?? "";
       const { key, privateKey } = oneTimeKey();
       const cipher = createCipheriv("aes-256-gcm", this.#answerKey(privateKey, theirKey), nonce);
       const sealed = Buffer.concat([cipher.update(secret), cipher.final(), cipher.getAuthTag()]).toString("base64url");

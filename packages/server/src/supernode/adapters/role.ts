@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { Connection, NamedKeys } from "@quorumfs/console";
 import { type KmsSettings, noop, type QuorumError } from "@quorumfs/core";
 import {
+  DiskKey,
   doubledFile,
   exposureWarning,
   installedVersion,
@@ -31,6 +32,7 @@ import {
   keepAdminLogin,
   lostError,
   nextSteps,
+  openKeys,
   openStore,
   openTls,
   readVoter,
@@ -72,7 +74,8 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
   ],
   configOf,
   start: async (config, _mayServe, { isShared, clock, cleanup, print }) => {
-    const secret = config.secretFile === undefined ? undefined : ClusterSecret.read(config.secretFile);
+    const diskKey = await DiskKey.read(config.encryption);
+    const secret = config.secretFile === undefined ? undefined : ClusterSecret.read(config.secretFile, diskKey);
     requireOwnData(config.dataDirectory, ["LOCK", "control", "control-copy", "authority"]);
     releaseBallastIfFull(config.dataDirectory);
     const releaseDirectory = ownDirectory(config.dataDirectory, { stores: [join(config.dataDirectory, "control")] });
@@ -92,10 +95,18 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
     let fail: (error: QuorumError) => void = noop;
     const system = { clock, random: systemRandom(), log };
     const { dataDirectory, copyDirectories: directories } = config;
+    const keyRing = await openKeys(config, { diskKey, log });
     const knownId =
       directories.length > 0 ? await doubledFile(join(config.tls.directory, "cluster-id"), { log }).read() : undefined;
     const disks = { directories, clusterId: knownId?.trim() };
-    const { disk, repair } = await openStore({ ...system, dataDirectory, disks, onDamage: (error) => fail(error) });
+    const { disk, repair } = await openStore({
+      ...system,
+      dataDirectory,
+      disks,
+      diskKey,
+      keyRing,
+      onDamage: (error) => fail(error),
+    });
     cleanup.defer(() => disk.close());
     let leave: () => void = noop;
     const ended = new Promise<void>((onLeft, reject) => {
@@ -115,6 +126,7 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
       advertise: config.superNode.advertise,
       isNewCluster,
       hasPeers,
+      diskKey,
     });
     cleanup.defer(() => security?.tls.close());
     // A new cluster stores its identity before its authority.
@@ -150,7 +162,7 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
         tlsMode: security.tlsMode,
         open: (clusterId, clusterClock) => security.tls.open(clusterId, clusterClock),
         openKnown: (clusterClock) => security.tls.openKnown(clusterClock),
-        keepLogin: (login) => keepAdminLogin(login, config.dataDirectory),
+        keepLogin: (login) => keepAdminLogin(login, config.dataDirectory, diskKey),
         operatorKey: secret?.key,
       },
       runLifecycle: async (own, bucket, pass) =>

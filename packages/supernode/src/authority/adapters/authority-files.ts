@@ -1,7 +1,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { type Log, QuorumError } from "@quorumfs/core";
-import { doubledFile } from "@quorumfs/platform";
+import { DiskKey, doubledFile, type PrivateFile } from "@quorumfs/platform";
 import type { AuthorityFiles } from "../supernode-tls.js";
 
 /**
@@ -9,9 +9,9 @@ import type { AuthorityFiles } from "../supernode-tls.js";
  * `private-key.pem`. To use one that a company's authority has signed, put both there before the first start.
  * `cluster-id` says which cluster it is for.
  */
-export function authorityFiles(directory: string, log?: Log): AuthorityFiles {
+export function authorityFiles(directory: string, log?: Log, diskKey = DiskKey.none): AuthorityFiles {
   const certificate = doubledFile(join(directory, "certificate.pem"), { log });
-  const privateKey = doubledFile(join(directory, "private-key.pem"), { log });
+  const privateKey = privateKeyFile(directory, { diskKey, log });
   const clusterId = doubledFile(join(directory, "cluster-id"), { log });
   return {
     directory,
@@ -32,6 +32,13 @@ export function authorityFiles(directory: string, log?: Log): AuthorityFiles {
       await clusterId.write(`${id}\n`);
     },
   };
+}
+
+export function privateKeyFile(
+  directory: string,
+  { diskKey, log }: { readonly diskKey: DiskKey; readonly log: Log | undefined },
+): PrivateFile {
+  return diskKey.protect(doubledFile(join(directory, "private-key.pem"), { log }));
 }
 
 function isGeneratedByUs(chain = ""): boolean {

@@ -9,7 +9,7 @@ import {
   QuorumError,
   type Random,
 } from "@quorumfs/core";
-import { doubledFile, privateFile } from "@quorumfs/platform";
+import { type DiskKey, doubledFile, privateFile, type PrivateFile } from "@quorumfs/platform";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { certificateHosts, fetchSharedAuthority, formatLogin, type Login, validityOf } from "@quorumfs/security";
 import { isLoopback } from "@quorumfs/service/http";
@@ -17,6 +17,8 @@ import type { SuperNode } from "../../supernode.js";
 import { type AuthorityFiles, SuperNodeTls } from "../supernode-tls.js";
 import { type TlsSetting, tlsSettingFor, type TlsSettings } from "../tls-setting.js";
 import { authorityFiles } from "./authority-files.js";
+
+const adminLoginName = "admin-login.json";
 
 export interface OpenTls {
   readonly tlsMode: TlsSetting;
@@ -44,6 +46,7 @@ export async function openTls(options: {
    * one.
    */
   readonly hasPeers?: boolean;
+  readonly diskKey: DiskKey;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -51,7 +54,7 @@ export async function openTls(options: {
   const { settings, host, advertise = "", isNewCluster, clock, random, log } = options;
   const { flag, insecure, directory, names } = settings;
   const modeFile = doubledFile(join(directory, "tls-mode"), { log });
-  const files = authorityFiles(directory, log);
+  const files = authorityFiles(directory, log, options.diskKey);
   // The mode file is written last, so it shows that an earlier start has already fetched the authority.
   if (settings.join !== undefined && (await modeFile.read()) === undefined) {
     const shared = await fetchSharedAuthority({
@@ -91,8 +94,8 @@ async function refuseEndedAuthority(files: AuthorityFiles, wallMs: number): Prom
 }
 
 /** Writes the first administrator's login to a file that only its owner can read. */
-export function keepAdminLogin(login: Login, dataDirectory: string): Promise<void> {
-  return adminLoginFile(dataDirectory).write(
+export function keepAdminLogin(login: Login, dataDirectory: string, diskKey: DiskKey): Promise<void> {
+  return adminLoginFile(dataDirectory, diskKey).write(
     formatLogin({ ...login, endpoints: login.endpoints.map(reachableAddress) }),
   );
 }
@@ -102,11 +105,11 @@ export function nextSteps({ address, security }: SuperNode, dataDirectory: strin
   // `operatorKey` is set only if this start had to create the administrator's key. After other starts, join tokens
   // come from `quorumfs token`.
   if (!security?.operatorKey) return [];
-  return [`join ${security.joinToken}@${reachableAddress(address)}`, `login ${adminLoginFile(dataDirectory).path}`];
+  return [`join ${security.joinToken}@${reachableAddress(address)}`, `login ${join(dataDirectory, adminLoginName)}`];
 }
 
-function adminLoginFile(dataDirectory: string) {
-  return privateFile(join(dataDirectory, "admin-login.json"));
+export function adminLoginFile(dataDirectory: string, diskKey: DiskKey): PrivateFile {
+  return diskKey.protect(privateFile(join(dataDirectory, adminLoginName)));
 }
 
 /** Turns the listening address into one that other machines can use. */

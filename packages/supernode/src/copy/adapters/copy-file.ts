@@ -1,7 +1,8 @@
 import { constants } from "node:fs";
-import { appendFile, rename, rm } from "node:fs/promises";
-import { dirname } from "node:path";
-import { isNodeError, localError, privateFile } from "@quorumfs/platform";
+import { appendFile, readdir, rename, rm } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
+import { noop } from "@quorumfs/core";
+import { DiskKey, isNodeError, localError, privateFile } from "@quorumfs/platform";
 import type { ControlRow } from "@quorumfs/proto";
 import { syncDirectory } from "@quorumfs/storage";
 import { copyLine, parseCopy } from "../copy-text.js";
@@ -12,11 +13,13 @@ const growthBytesMin = 256 * 1024;
 /** The file that holds the copy. Each change is durable when it resolves. Calls must not overlap. */
 export class CopyFile {
   readonly path: string;
+  readonly #diskKey: DiskKey;
   #bytes = 0;
   #bytesMax = 0;
 
-  constructor(path: string) {
+  constructor(path: string, diskKey = DiskKey.none) {
     this.path = path;
+    this.#diskKey = diskKey;
   }
 
   get isLong(): boolean {
@@ -26,7 +29,7 @@ export class CopyFile {
   async read(): Promise<readonly ControlRow[] | "missing" | "damaged"> {
     try {
       const text = await privateFile(this.path).read();
-      return text === undefined ? "missing" : (parseCopy(text) ?? "damaged");
+      return text === undefined ? "missing" : (parseCopy(this.#diskKey.decrypt(text, this.path)) ?? "damaged");
     } catch (error) {
       if (isUnreadable(error)) return "damaged";
       throw error;
@@ -34,7 +37,7 @@ export class CopyFile {
   }
 
   async write(rows: readonly ControlRow[]): Promise<void> {
-    const line = copyLine(rows);
+    const line = this.#diskKey.encrypt(copyLine(rows));
     await privateFile(this.path).write(line);
     this.#bytes = line.length;
     this.#bytesMax = line.length + Math.max(line.length, growthBytesMin);
@@ -42,7 +45,7 @@ export class CopyFile {
 
   /** Only after {@link write}. Fails if the file is gone, since a commit alone would pass for all rows. */
   async append(rows: readonly ControlRow[]): Promise<void> {
-    const line = copyLine(rows);
+    const line = this.#diskKey.encrypt(copyLine(rows));
     await appendFile(this.path, line, { flag: constants.O_WRONLY | constants.O_APPEND, flush: true });
     this.#bytes += line.length;
   }
@@ -50,6 +53,20 @@ export class CopyFile {
   async moveTo(path: string): Promise<void> {
     await rename(this.path, path);
     syncDirectory(dirname(path));
+  }
+
+  /** Encrypts the copies that were moved to `NAME-REASON`, and deletes drafts. Another machine's stay as they are. */
+  async encryptRemains(): Promise<void> {
+    if (!this.#diskKey.current) return;
+    await this.#diskKey.clearRemainsOf(this.path);
+    const directory = dirname(this.path);
+    for (const name of await readdir(directory)) {
+      if (!name.startsWith(`${basename(this.path)}-`)) continue;
+      await this.#diskKey
+        .protect(privateFile(join(directory, name)))
+        .read()
+        .catch(noop);
+    }
   }
 
   /** @throws QuorumError, which counts as a failure of the disk */

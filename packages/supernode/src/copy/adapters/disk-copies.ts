@@ -7,6 +7,7 @@
 import { access } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { type Clock, type Log, noop, pause, QuorumError } from "@quorumfs/core";
+import type { DiskKey } from "@quorumfs/platform";
 import type { ControlRow } from "@quorumfs/proto";
 import { asTables, compareAges, type Contents, contentsOf, merged } from "../contents.js";
 import { CopyFile } from "./copy-file.js";
@@ -26,6 +27,7 @@ interface Copy {
 
 export interface DiskCopiesOptions {
   readonly directories: readonly string[];
+  readonly diskKey?: DiskKey | undefined;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -41,7 +43,7 @@ export class DiskCopies {
   constructor(options: DiskCopiesOptions) {
     this.#options = options;
     this.#copies = options.directories.map((directory) => ({
-      file: new CopyFile(join(directory, "rows")),
+      file: new CopyFile(join(directory, "rows"), options.diskKey),
       changes: undefined,
       isBusy: false,
       isFailing: false,
@@ -52,6 +54,7 @@ export class DiskCopies {
   async newest(clusterId: string | undefined): Promise<Contents | undefined> {
     const found: Contents[] = [];
     await this.#onEach(this.#copies.length, async ({ file }) => {
+      await file.encryptRemains().catch(noop);
       const contents = await contentsIn(file);
       if (contents?.identity && contents.identity.clusterId === clusterId) found.push(contents);
     });

@@ -6,13 +6,22 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { type Clock, type Disk, type Log, QuorumError } from "@quorumfs/core";
-import { hasLostCommits, lostCommitsWrite, openLmdbDisk, setStoreAside } from "@quorumfs/storage";
+import type { DiskKey } from "@quorumfs/platform";
+import {
+  hasLostCommits,
+  type KeyRing,
+  lostCommitsWrite,
+  openLmdbDisk,
+  type Rewritable,
+  setAsideStoresIn,
+  setStoreAside,
+} from "@quorumfs/storage";
 import { asTables, compareAges, type Contents, contentsOf, isWhole } from "../contents.js";
 import { CopiedDisk } from "./copied-disk.js";
 import { CopyFile, isUnreadable } from "./copy-file.js";
 import { DiskCopies } from "./disk-copies.js";
 
-const storeName = "control";
+export const storeName = "control";
 const copyName = "control-copy";
 
 export interface StoreOptions {
@@ -20,6 +29,10 @@ export interface StoreOptions {
   readonly dataDirectory: string;
   /** Directories on other disks for further copies. Those found there count only if they are of `clusterId`. */
   readonly disks?: { readonly directories: readonly string[]; readonly clusterId: string | undefined };
+  /** Encrypts the copies. */
+  readonly diskKey?: DiskKey | undefined;
+  /** Encrypts the store. */
+  readonly keyRing?: KeyRing | undefined;
   /** Called if damage is found later. The process must stop, and its next start rebuilds the store. */
   readonly onDamage: (error: QuorumError) => void;
   readonly clock: Clock;
@@ -34,9 +47,9 @@ export interface OpenStore {
 
 /** @throws QuorumError `corrupt` if the store is damaged and has no copy; `unavailable` if it is in use */
 export async function openStore(options: StoreOptions): Promise<OpenStore> {
-  const { dataDirectory, log } = options;
+  const { dataDirectory, keyRing, log } = options;
   mkdirSync(join(dataDirectory, copyName), { recursive: true });
-  const file = new CopyFile(join(dataDirectory, copyName, "rows"));
+  const file = new CopyFile(copyPathIn(dataDirectory), options.diskKey);
   let store: Disk | undefined;
   try {
     const rows = await file.read();
@@ -67,6 +80,12 @@ export async function openStore(options: StoreOptions): Promise<OpenStore> {
     // The copy has every commit that was acknowledged, also those of a journal that is gone.
     if (!copy || compareAges(copy, contents) < 0) await disk.start(contents, []);
     else await disk.start(copy, hasLostCommits(store) ? [lostCommitsWrite(store, false)] : []);
+    await file.encryptRemains();
+    if (keyRing && (!keyRing.isComplete || keyRing.plainStores().length > 0)) {
+      // They are damaged, have been rebuilt, and would give away the secrets without the key or with the old one.
+      await setAsideStoresIn(dataDirectory).remove();
+      keyRing.complete();
+    }
     if (repair !== undefined) log.error("supernode.repaired", { reason: repair });
     return { disk, repair };
   } catch (error) {
@@ -75,14 +94,20 @@ export async function openStore(options: StoreOptions): Promise<OpenStore> {
   }
 }
 
+export function copyPathIn(dataDirectory: string): string {
+  return join(dataDirectory, copyName, "rows");
+}
+
 /** @returns what is wrong with the store, if it is damaged */
 async function openWhole(options: StoreOptions): Promise<{ store: Disk; contents: Contents } | string> {
-  const { dataDirectory, log } = options;
-  let store: Disk | undefined;
+  const { dataDirectory, keyRing, log } = options;
+  let store: (Disk & Rewritable) | undefined;
   let isOpen = false;
   try {
     const onDamage = (error: QuorumError) => isOpen && options.onDamage(error);
-    store = openLmdbDisk({ directory: join(dataDirectory, storeName), log, onDamage });
+    store = openLmdbDisk({ directory: join(dataDirectory, storeName), keys: keyRing?.keys, log, onDamage });
+    // The store is small, so what is plain, or under an old key, is encrypted before the SuperNode serves.
+    for (let step = await store.rewriteSome(); step;) step = await store.rewriteSome();
     const contents = contentsOf(store);
     // This row is not copied, and may be the damaged one.
     hasLostCommits(store);

@@ -4,14 +4,16 @@ import { describeHosts } from "./hosts.js";
 
 export function describeServerFlags(installation): void {
   describeHosts("flags of the server", { installation, numbers: [11, 12] }, (host, step) => {
-    const login = (dataDir) => `quorumfs login 127.0.0.1 --secret-file ${dataDir}/secret >&2`;
+    const login = (dataDir, flags = "") => `quorumfs login 127.0.0.1 --secret-file ${dataDir}/secret ${flags} >&2`;
 
     step("docs/ENCRYPTION.md", "openssl rand -hex", "turn on encryption", async (block) => {
       await host(11).run("mkdir /etc/quorumfs");
       const server = await host(11).serve(block);
-      await host(11).run(`${login("/data")}; echo "Bring milk." | quorumfs put - files/a`);
+      await host(11).run(
+        `${login("/data", "--encrypt-with /etc/quorumfs/node-1.key")}; echo "Bring milk." | quorumfs put - files/a`,
+      );
       await server.stop();
-      await host(11).run("test -s /data/datanode/data-keys.json; ! grep -r 'Bring milk' /data");
+      await host(11).run("test -s /data/datanode/data-keys.json; ! grep -rE 'Bring milk|qfs-secret|PRIVATE KEY' /data");
     });
 
     step("docs/ENCRYPTION.md", "vault kv get", "take the key from a command", async (block) => {

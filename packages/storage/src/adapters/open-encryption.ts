@@ -1,37 +1,31 @@
 import { join } from "node:path";
 import { type Log, QuorumError } from "@quorumfs/core";
-import { readKey } from "@quorumfs/platform";
-import { hasDataKeys, isEncrypted, KeyRing, requireRoomToEncrypt } from "@quorumfs/storage";
-
-export interface EncryptionSettings {
-  /** Where the operator's key comes from: a file or a command. If empty, the node does not encrypt. */
-  readonly encryptWith: string;
-  /** Where the previous key comes from; empty if there is none. */
-  readonly oldKey: string;
-}
+import type { DiskKey } from "@quorumfs/platform";
+import { hasDataKeys, KeyRing } from "./key-ring.js";
+import { isEncrypted, requireRoomToEncrypt } from "./open-tables.js";
 
 /**
  * The keys of a node's data.
  *
- * @param options.store name of the directory of records
+ * @param options.mainStore name of the directory of records
  * @param options.storesDirectory where that directory is; default: in the data directory
  * @returns undefined if the node does not encrypt
- * @throws QuorumError `permission_denied`: the data is encrypted, and the key is missing or wrong; `invalid_argument`,
+ * @throws QuorumError `permission_denied`: the data is encrypted, and the key is missing or wrong;
  *   `unavailable`, `corrupt`; `resource_exhausted`: there is no room to begin, and nothing was changed
  */
-export async function openEncryption(
-  { encryptWith, oldKey }: EncryptionSettings,
+export function openEncryption(
+  { current: key, old: oldKey }: DiskKey,
   options: {
     readonly dataDirectory: string;
     readonly storesDirectory?: string;
     readonly mainStore: string;
     readonly log: Log;
   },
-): Promise<KeyRing | undefined> {
+): KeyRing | undefined {
   const { dataDirectory, storesDirectory = dataDirectory, mainStore, log } = options;
   const isStoreEncrypted = isEncrypted(join(storesDirectory, mainStore));
   const isPlain = !isStoreEncrypted && !hasDataKeys(dataDirectory);
-  if (encryptWith === "") {
+  if (!key) {
     if (isPlain) return undefined;
     const message = `the data in ${dataDirectory} is encrypted; start the node with --encrypt-with and its key`;
     throw new QuorumError({ code: "permission_denied", message });
@@ -42,8 +36,8 @@ export async function openEncryption(
     dataDirectory,
     storesDirectory,
     isEncrypted: isStoreEncrypted,
-    key: await readKey(encryptWith),
-    oldKey: oldKey === "" ? undefined : await readKey(oldKey),
+    key,
+    oldKey,
     log,
   });
 }
