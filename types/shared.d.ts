@@ -2121,7 +2121,7 @@ interface PutOptions extends MutationOptions, ProgressOptions {
    */
   readonly onCommit?: () => void;
 }
-type CheckPutOptions = OperationOptions & Pick<PutOptions, "attributes" | "keepTagsOf">;
+type CheckPutOptions = OperationOptions & Pick<PutOptions, "attributes" | "keepTagsOf" | "encryption">;
 /** Options for an upload in parts. */
 interface UploadOptions extends OperationOptions {
   /** 32 hexadecimal digits, chosen at random by the client that begins the upload; valid for one file only. */

@@ -228,7 +228,7 @@ export interface PutOptions extends MutationOptions, ProgressOptions {
   readonly onCommit?: () => void;
 }
 
-export type CheckPutOptions = OperationOptions & Pick<PutOptions, "attributes" | "keepTagsOf">;
+export type CheckPutOptions = OperationOptions & Pick<PutOptions, "attributes" | "keepTagsOf" | "encryption">;
 
 /** Options for an upload in parts. */
 export interface UploadOptions extends OperationOptions {

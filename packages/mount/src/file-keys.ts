@@ -5,33 +5,25 @@
  * later. When such a file is stored, nothing tells it from any other, and at the rename it is too late.
  */
 import type { FileInfo, QuorumFs } from "@quorumfs/client";
-import { type BucketEncryption, type Clock, encryptionOfFile, formatEncryption } from "@quorumfs/core";
+import { type BucketEncryption, encryptionOfFile, formatEncryption } from "@quorumfs/core";
 
 interface FileKeysOptions {
   readonly cluster: Pick<QuorumFs, "buckets">;
   readonly bucket: string;
-  readonly clock: Clock;
 }
 
-// An editor makes the new file right after it has moved the old one away. This only has to cover a stalled machine.
-const vacatedMs = 60_000;
-// Bounds the memory during an `rm -r`.
-const vacatedMax = 10_000;
+export function keyOf(file: FileInfo | undefined): BucketEncryption | undefined {
+  const encryption = file && encryptionOfFile(file);
+  return encryption && formatEncryption(encryption);
+}
 
 export class FileKeys {
   readonly #options: FileKeysOptions;
-  /** The paths that an encrypted file has just left, oldest first. */
-  readonly #vacated = new Map<string, { readonly encryption: BucketEncryption; readonly untilMs: number }>();
   #hasHadKeys: boolean;
 
   constructor(options: FileKeysOptions) {
     this.#options = options;
     this.#hasHadKeys = options.cluster.buckets.canEncrypt();
-  }
-
-  /** Whether content must be encrypted, and this client gets no key for it. */
-  get areMissing(): boolean {
-    return !this.#options.cluster.buckets.canEncrypt() && (this.#isRequired || this.#encryptsAll());
   }
 
   /**
@@ -42,28 +34,13 @@ export class FileKeys {
    * @returns undefined if the SDK's own choice is right
    */
   forContent(base: FileInfo | undefined, inherited?: BucketEncryption): BucketEncryption | undefined {
-    if (this.#isRequired || (base && encryptionOfFile(base))) return undefined;
+    if (this.#isRequired || keyOf(base)) return undefined;
     return inherited ?? (this.#encryptsAll() ? "aws:kms" : undefined);
   }
 
-  /** Call when a rename or a delete has taken a file from its path. */
-  noteVacated(path: string, file: FileInfo | undefined): void {
-    const encryption = file && encryptionOfFile(file);
-    this.#vacated.delete(path);
-    if (!encryption) return;
-    const untilMs = this.#options.clock.nowMs() + vacatedMs;
-    this.#vacated.set(path, { encryption: formatEncryption(encryption), untilMs });
-    for (const oldest of this.#vacated.keys()) {
-      if (this.#vacated.size <= vacatedMax) break;
-      this.#vacated.delete(oldest);
-    }
-  }
-
-  /** The key of the file that has just left this path, for the one that takes its place. */
-  ofVacated(path: string): BucketEncryption | undefined {
-    const vacated = this.#vacated.get(path);
-    const counts = vacated && this.#options.clock.nowMs() < vacated.untilMs && !this.#isRequired;
-    return counts ? vacated.encryption : undefined;
+  /** Like {@link forContent}, but a rename encrypts only a file that takes the place of an encrypted one. */
+  forRename(inherited: BucketEncryption | undefined): BucketEncryption | undefined {
+    return this.#isRequired ? undefined : inherited;
   }
 
   get #isRequired(): boolean {

@@ -5,16 +5,16 @@
  * file below it. A file hides a directory of the same name.
  */
 import type { FileHandle, FileInfo } from "@quorumfs/client";
-import { type BucketEncryption, comparePaths, formatEncryption, type Log } from "@quorumfs/core";
+import { comparePaths, formatEncryption, type Log } from "@quorumfs/core";
 import { watchChanges } from "./change-watch.js";
 import { contentTypeOf } from "./content-type.js";
 import { DirectoryTimes } from "./directory-times.js";
 import type { Scratch } from "./draft.js";
 import { ignore, SystemError } from "./errno.js";
-import { FileKeys } from "./file-keys.js";
+import { FileKeys, keyOf } from "./file-keys.js";
 import { type Found, InodeTable } from "./inode-table.js";
 import { directoryPrefix, type Inode, type InodeContext, isWithin } from "./inode.js";
-import { type DirectoryEntry, isEmptyDirectory, Listing, nameBytesMax } from "./listing.js";
+import { type DirectoryEntry, isEmptyDirectory, Listing } from "./listing.js";
 import {
   decodeValue,
   edited,
@@ -25,11 +25,13 @@ import {
   type Kind,
   kindOfFile,
   type Metadata,
+  nameBytesMax,
   nanoseconds,
   type Owner,
   setGid,
 } from "./metadata.js";
 import { type Caller, type OpenFile, OpenFiles, type OpenFilesOptions, type OpenMode } from "./open-files.js";
+import { type Heritage, Predecessors, tagsFrom } from "./predecessors.js";
 import { type Call, Remote, type RemoteOptions } from "./remote.js";
 import { Renames } from "./renames.js";
 import { Room } from "./room.js";
@@ -47,9 +49,8 @@ export interface NameInDirectory {
   readonly name: string;
 }
 
-interface FirstContent {
+interface FirstContent extends Heritage {
   readonly text: string;
-  readonly encryption?: BucketEncryption | undefined;
 }
 
 type StatFile = () => Promise<FileInfo | undefined>;
@@ -78,8 +79,10 @@ export class FileSystem {
     this.#context = {
       remote: this.#remote,
       keys: new FileKeys(options),
+      predecessors: new Predecessors(clock),
       scratch,
       clock,
+      random: options.random,
       log,
       owner,
       mountedAtMs: clock.wallMs(),
@@ -176,14 +179,16 @@ export class FileSystem {
     caller: Caller,
   ): Promise<OpenFile> {
     const path = await this.#pathOf(place, caller);
-    const edits = this.#editsForNew(place, "file", openMode.mode, caller);
+    const heritage = this.#heritageOf(path, caller);
+    const edits = { ...this.#editsForNew(place, "file", openMode.mode, caller), ...tagsFrom(heritage.tagsOf) };
     const { isExclusive } = openMode;
-    const encryption = this.#encryptionForNew(path, caller);
     if (!openMode.appends && (!isExclusive || copyingPrograms.has(this.#options.processes.nameOf(caller.pid)))) {
-      const refusal = isExclusive ? undefined : await this.#remote.refusalOfPut(path, edited({}, edits), caller);
+      const planned = { ...heritage, attributes: edited({}, edits) };
+      const refusal = isExclusive ? undefined : await this.#remote.refusalOfPut(path, planned, caller);
       if (refusal) throw new SystemError(refusal);
       const inode = this.inodes.add(path, "file");
-      inode.create(edits, { pid: caller.pid, isExclusive, encryption });
+      inode.create(edits, { pid: caller.pid, isExclusive, ...heritage });
+      inode.noteChecked();
       this.inodes.noteOwnEntry(path);
       this.inodes.refresh(inode, this.inodes.epoch);
       return this.files.attach(inode, openMode, caller);
@@ -193,7 +198,7 @@ export class FileSystem {
       path,
       "file",
       openMode.appends ? { ...edits, mtime: undefined } : edits,
-      { text: "", encryption },
+      { text: "", ...heritage },
       caller,
     );
     const created = await (isExclusive ? creating : creating.catch(ignore("precondition_failed")));
@@ -206,10 +211,11 @@ export class FileSystem {
   }
 
   /** A new file takes the key of the one whose place it takes, or else of the one that its program copies. */
-  #encryptionForNew(path: string, { pid }: Caller): BucketEncryption | undefined {
-    const { keys } = this.#context;
+  #heritageOf(path: string, { pid }: Caller): Heritage {
+    const { keys, predecessors } = this.#context;
+    const { encryption, tagsOf } = predecessors.at(path);
     const ofSource = this.files.encryptionReadBy(pid);
-    return keys.forContent(undefined, keys.ofVacated(path) ?? (ofSource && formatEncryption(ofSource)));
+    return { encryption: keys.forContent(undefined, encryption ?? (ofSource && formatEncryption(ofSource))), tagsOf };
   }
 
   /** Makes a directory, an empty file or a link. */
@@ -221,22 +227,23 @@ export class FileSystem {
     const path = await this.#pathOf(place, caller);
     if (kind === "directory" && !this.#remote.fitsPathLimit(directoryPrefix(path)))
       throw new SystemError("ENAMETOOLONG");
-    const content = { text: target, encryption: kind === "file" ? this.#encryptionForNew(path, caller) : undefined };
-    return this.#storeNew(path, kind, this.#editsForNew(place, kind, mode, caller), content, caller);
+    const heritage = kind === "file" ? this.#heritageOf(path, caller) : {};
+    const edits = { ...this.#editsForNew(place, kind, mode, caller), ...tagsFrom(heritage.tagsOf) };
+    return this.#storeNew(path, kind, edits, { text: target, ...heritage }, caller);
   }
 
   async #storeNew(
     path: string,
     kind: Kind,
     edits: Edits,
-    { text, encryption }: FirstContent,
+    { text, ...heritage }: FirstContent,
     caller: Caller,
   ): Promise<Inode> {
     const { epoch } = this.inodes;
-    const version = { content: () => Buffer.from(text), attributes: edited({}, edits), encryption };
+    const version = { content: () => Buffer.from(text), attributes: edited({}, edits), ...heritage };
     const file = await this.#remote.put(kind === "directory" ? directoryPrefix(path) : path, version, caller);
     const inode = this.inodes.add(path, kind);
-    inode.created(file, { pid: caller.pid, isExclusive: true });
+    inode.created(file, { pid: caller.pid, isExclusive: true, ...heritage });
     this.inodes.noteOwnEntry(path);
     this.inodes.refresh(inode, epoch);
     return inode;
@@ -270,7 +277,7 @@ export class FileSystem {
     await this.files.replace(path, call, async (inode) => {
       const isStored = !inode || inode.file !== undefined;
       if (isStored) await this.#remote.delete(path, {}, call);
-      this.#context.keys.noteVacated(path, inode?.file);
+      this.#context.predecessors.note(path, { encryption: keyOf(inode?.file) });
     });
     this.inodes.noteOwnEntry(path);
   }

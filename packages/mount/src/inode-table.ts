@@ -210,6 +210,7 @@ export class InodeTable {
   /** @param path where the kernel has the inode */
   expire(inode: Inode, path = inode.path): void {
     inode.freshUntilMs = 0;
+    inode.checkDueMs = 0;
     this.#kernel.expireAttributes(inode.id);
     this.#expireName({ id: inode.id, path }, { evict: false });
   }

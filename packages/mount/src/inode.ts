@@ -9,24 +9,23 @@ import type { FileHandle, FileInfo } from "@quorumfs/client";
 import {
   assert,
   attributesAfter,
-  type BucketEncryption,
   chunkBytesMax,
   type Clock,
-  encryptionOfFile,
-  formatEncryption,
   inlineBytesMax,
   keepingEnvelope,
   type Log,
   noop,
   plaintextSizeOf,
+  type Random,
   s3EnvelopeAttribute,
   s3SealedAttribute,
   Semaphore,
 } from "@quorumfs/core";
+import { conflictPathOf } from "./conflict-path.js";
 import type { DirectoryTimes } from "./directory-times.js";
 import { Draft, type ReadBase, type Scratch } from "./draft.js";
 import { type Errno, errnoOf, ignore, SystemError } from "./errno.js";
-import type { FileKeys } from "./file-keys.js";
+import { type FileKeys, keyOf } from "./file-keys.js";
 import {
   type Attributes,
   edited,
@@ -42,15 +41,18 @@ import {
   setGid,
   setUid,
 } from "./metadata.js";
-import type { Call, Content, Remote } from "./remote.js";
+import { type Heritage, type Predecessors, tagsFrom } from "./predecessors.js";
+import type { Call, Content, PlannedVersion, Remote } from "./remote.js";
 import { StreamingPut } from "./streaming-put.js";
 import type { Demand } from "./room.js";
 
 export interface InodeContext {
   readonly remote: Remote;
   readonly keys: FileKeys;
+  readonly predecessors: Predecessors;
   readonly scratch: Scratch;
   readonly clock: Clock;
+  readonly random: Random;
   readonly log: Log;
   /** The owner shown for files that have none stored. */
   readonly owner: Owner;
@@ -69,12 +71,10 @@ export interface Stat extends Metadata {
   readonly links: 0 | 1;
 }
 
-/** How a file was created through this mount. */
-interface Creation {
+/** How a file was created through this mount. Its first version gets the heritage, and passes that on. */
+interface Creation extends Heritage {
   readonly pid: number;
   readonly isExclusive: boolean;
-  /** For its first version. Later ones take it over from that. */
-  readonly encryption?: BucketEncryption | undefined;
 }
 
 /**
@@ -98,6 +98,12 @@ type Reader = Pick<FileHandle, "read" | "close">;
 const streamingPutsMax = 16;
 // Programs set a file's time, mode and name right after they have closed it. For this long, that is part of the save.
 const saveMs = 60_000;
+// While a file is being written, the cluster is asked this often whether it would still take the changes.
+const checkEveryMs = 1000;
+// A write needs no cluster, so it waits only this long for that answer, and without one, asks less often.
+const checkTimeoutMs = 2000;
+const checkAfterSilenceMs = 20_000;
+const conflictReason = "another machine has changed the file";
 
 export class Inode {
   readonly id: number;
@@ -121,6 +127,8 @@ export class Inode {
   writers = 0;
   /** `file` counts as current until this time. */
   freshUntilMs = 0;
+  /** From this time on, a write has to call {@link checkStorable}. */
+  checkDueMs = 0;
   /**
    * The ETag of the content that the kernel may have cached. An open keeps the cached pages only if this equals the
    * ETag of `file`, so setting it to undefined makes the next open of a stored file drop them.
@@ -153,6 +161,8 @@ export class Inode {
   /** The draft that the cluster has said it would accept. */
   #checkedDraft: Draft | undefined;
   #failure: Failure | undefined;
+  /** The last version of a new file that has no tags, and that only this mount has changed. */
+  #untaggedVersion: number | undefined;
 
   constructor(context: InodeContext, { id, kind, path }: Pick<Inode, "id" | "kind" | "path">) {
     this.#context = context;
@@ -287,6 +297,16 @@ export class Inode {
     );
   }
 
+  /** Whether `file` is known to have no tags, not even hidden ones. */
+  isUntagged(file: FileInfo): boolean {
+    return file.version === this.#untaggedVersion;
+  }
+
+  #noteOwnChange(base: FileInfo | undefined, file: FileInfo): void {
+    const wasUntagged = base ? this.isUntagged(base) : this.#creation !== undefined && !this.#creation.tagsOf;
+    this.#untaggedVersion = wasUntagged && Object.keys(tagsFrom(file)).length === 0 ? file.version : undefined;
+  }
+
   #isJustSaved({ versionId }: FileInfo): boolean {
     const saved = this.#saved;
     return saved !== undefined && saved.versionId === versionId && this.#context.clock.nowMs() < saved.atMs + saveMs;
@@ -320,6 +340,7 @@ export class Inode {
     this.#appended = undefined;
     this.#creation = undefined;
     this.#claim = undefined;
+    this.#untaggedVersion = undefined;
     if (!this.isPinned) this.#failure = undefined;
     this.#noteSaved(copy);
     const isSame = this.#context.remote.hasContentOf(copy, this.file);
@@ -415,6 +436,7 @@ export class Inode {
     this.file = file;
     this.#creation = creation;
     if (this.kind === "file") this.#claim = file;
+    this.#noteOwnChange(undefined, file);
     this.#noteSaved(file);
   }
 
@@ -440,7 +462,7 @@ export class Inode {
     // An append leaves the attributes unchanged, so remove `mtime`: the file then shows the time of its latest version.
     const edits = { mtime: undefined, ...this.withoutPrivileges() };
     if (Object.keys(edits).some((name) => name in (latest?.attributes ?? {})))
-      latest = await remote.edit(this.path, edits, latest, call);
+      latest = await this.#editStored(edits, latest, call);
     // Versions have gaps, so only a conditional append can tell that it continues the content that is open here. It
     // also notices that the file is gone, which an unconditional one would create without its mode.
     let grown: FileInfo | undefined;
@@ -448,6 +470,7 @@ export class Inode {
       const base = latest;
       grown = await this.#appendTo(base, bytes, call).catch(ignore("precondition_failed"));
       if (grown) {
+        this.#noteOwnChange(base, grown);
         await this.#dropClaim({ base, stored: grown }, call);
         if (this.#isOpenContent(base)) return this.#follow(grown, call);
       } else {
@@ -472,8 +495,7 @@ export class Inode {
     const { remote, keys } = this.#context;
     const content = () => bytes;
     if (base) return remote.extend(this.path, { base, content }, call);
-    const before = this.file && encryptionOfFile(this.file);
-    const encryption = keys.forContent(undefined, before && formatEncryption(before));
+    const encryption = keys.forContent(undefined, keyOf(this.file));
     return remote.put(this.path, { content, attributes: this.#lastingAttributes(), encryption }, call);
   }
 
@@ -515,10 +537,18 @@ export class Inode {
       return;
     }
     if (this.kind === "directory") return this.#editMarker({ ...this.unsavedTime(), ...edits }, call);
-    const amended = this.file && this.#isJustSaved(this.file) ? await remote.amend(this.file, edits, call) : undefined;
-    const file = amended ?? (await remote.edit(this.path, edits, this.file, call));
+    const base = this.file;
+    const amended = base && this.#isJustSaved(base) ? await remote.amend(base, edits, call) : undefined;
+    if (amended) this.#noteOwnChange(base, amended);
+    const file = amended ?? (await this.#editStored(edits, base, call));
     if (!file) throw new SystemError("ESTALE");
     this.adopt(kindOfFile(file.attributes), file);
+  }
+
+  async #editStored(edits: Edits, base: FileInfo | undefined, call: Call): Promise<FileInfo | undefined> {
+    const file = await this.#context.remote.edit(this.path, edits, base, call);
+    if (base && file) this.#noteOwnChange(base, file);
+    return file;
   }
 
   async #editMarker(edits: Edits, call: Call): Promise<void> {
@@ -543,20 +573,71 @@ export class Inode {
     return this.kind === "file" && privileges ? editsOf("file", { mode: mode & ~privileges }) : {};
   }
 
+  /** What a save would ask the cluster to store. */
+  get planned(): PlannedVersion {
+    const { encryption, tagsOf } = this.#creation ?? {};
+    return {
+      attributes: this.attributes,
+      encryption: this.#context.keys.forContent(this.file, encryption),
+      tagsOf: this.file ? undefined : tagsOf,
+    };
+  }
+
+  /** @returns why the cluster would refuse a save now, and the file that it has */
+  #askCluster(call: Call): Promise<[Errno | undefined, FileInfo | undefined]> {
+    const { remote } = this.#context;
+    return Promise.all([remote.refusalOfPut(this.path, this.planned, call), remote.stat(this.path, call)]);
+  }
+
   /** Whether the cluster would accept the unsaved changes. It is asked once for each version. */
   async isStorable(call: Call): Promise<boolean> {
     const draft = this.#draft;
-    if (draft !== this.#checkedDraft && !(await this.#context.remote.wouldAccept(this.path, this.file, call)))
-      return false;
+    if (draft === this.#checkedDraft) return true;
+    const answer = await this.#askCluster(call).catch(noop);
+    if (!answer || answer[0] || this.#conflictsWith(answer[1])) return false;
     this.#checkedDraft = draft;
     return true;
+  }
+
+  /** Records that the cluster has just been asked whether it would accept a save. */
+  noteChecked(): void {
+    this.checkDueMs = this.#context.clock.nowMs() + checkEveryMs;
+  }
+
+  get isCheckDue(): boolean {
+    return this.isDirty && !this.isRemoved && this.#context.clock.nowMs() >= this.checkDueMs;
+  }
+
+  /** @throws SystemError what {@link store} would fail with now. On a conflict, the changes are kept as it keeps them. */
+  async checkStorable(call: Call): Promise<void> {
+    const { clock } = this.#context;
+    const draft = this.#draft;
+    if (!draft || !this.isCheckDue) return;
+    this.noteChecked();
+    const timeout = new AbortController();
+    const cancelTimer = clock.after(checkTimeoutMs, () => timeout.abort());
+    const answer = await this.#askCluster({ signal: timeout.signal, onProgress: noop }).catch(noop);
+    cancelTimer();
+    if (!answer) return void (this.checkDueMs = clock.nowMs() + checkAfterSilenceMs);
+    const [refusal, current] = answer;
+    if (this.#conflictsWith(current)) await this.#giveWay(draft, current, call);
+    if (refusal) throw new SystemError(refusal);
+  }
+
+  /**
+   * A change of attributes is not a conflict. Nor is an empty file that another machine has created first, unless this
+   * one was created with O_EXCL.
+   */
+  #conflictsWith(current: FileInfo | undefined): boolean {
+    if (this.file) return current?.etag !== this.file.etag;
+    return this.#creation?.isExclusive ? current !== undefined : sizeOf(current) > 0;
   }
 
   /**
    * Stores the unsaved changes as one version, unless another machine has changed the content.
    *
-   * @throws SystemError `ESTALE` on such a conflict; the changes are then kept in a local file. If there is nothing to
-   *   store, {@link saveError}.
+   * @throws SystemError `ESTALE` on such a conflict; the changes are then kept under another name. If there is nothing
+   *   to store, {@link saveError}.
    */
   async store(call: Call): Promise<void> {
     if (this.hasConflict) throw new SystemError("ESTALE");
@@ -579,16 +660,39 @@ export class Inode {
       const stored = await this.#put(draft, small, call).catch(ignore("precondition_failed"));
       if (stored) return this.#afterStore(stored, small, call);
       const current = await remote.stat(this.path, call);
-      // A change of attributes is not a conflict. Nor is an empty file that another machine has created first, unless
-      // this one was created with O_EXCL.
-      const isFree = this.#creation?.isExclusive ? !current : sizeOf(current) === 0;
-      const isUnchanged = this.file ? current?.etag === this.file.etag : isFree;
-      if (!isUnchanged) break;
+      if (this.#conflictsWith(current)) return this.#giveWay(draft, current, call);
       this.file = current;
     }
+  }
+
+  /** Leaves the file to the other machine, and keeps the changes beside it, or else locally. */
+  async #giveWay(draft: Draft, current: FileInfo | undefined, call: Call): Promise<never> {
+    const { remote, log } = this.#context;
     this.hasConflict = true;
-    await this.keepLocally("another machine has changed the file", call);
+    this.#stopStreaming();
+    const kept = await this.#putBeside(draft, current, call).catch(noop);
+    if (kept) {
+      log.error("mount.changes-kept", { file: remote.nameOf(this.path), reason: conflictReason, keptAs: kept.name });
+      this.discard();
+      this.cachedEtag = undefined;
+    } else {
+      await this.keepLocally(conflictReason, call);
+    }
     throw new SystemError("ESTALE");
+  }
+
+  /** The copy is protected as the file was, or as the other machine has protected it since. */
+  async #putBeside(draft: Draft, current: FileInfo | undefined, call: Call): Promise<FileInfo | undefined> {
+    const { remote, keys, random } = this.#context;
+    const path = conflictPathOf(this.path, random);
+    if (!path || draft.size === 0) return undefined;
+    const version = {
+      content: () => draft.pieces(0, this.#readBase(call)),
+      attributes: merged(this.#attributesOfWhole(), tagsFrom(current)),
+      encryption: keys.forContent(undefined, keyOf(this.file) ?? keyOf(current) ?? this.#creation?.encryption),
+      tagsOf: current,
+    };
+    return remote.put(path, version, call);
   }
 
   /** One attempt to store the draft. `small` is its whole content, if that is small enough to be stored inline. */
@@ -612,19 +716,21 @@ export class Inode {
   }
 
   #replace(content: Content, call: Call): Promise<FileInfo> {
-    const attributes = (): Attributes => {
-      const { file, attributes: old } = this;
-      const hasOnlyGrown = sizeOf(file) > 0 && this.#draft?.isUnchangedUpTo(sizeOf(file));
-      // The whole content is stored again, so it gets a new envelope even then.
-      const kept = attributesAfter(hasOnlyGrown ? "append" : "replace", old);
-      return Object.fromEntries(keepingEnvelope(Object.entries(kept), { stored: new Map() }));
-    };
-    const encryption = this.#context.keys.forContent(this.file, this.#creation?.encryption);
-    return this.#context.remote.put(this.path, { base: this.file, content, attributes, encryption }, call);
+    const version = { ...this.planned, base: this.file, content, attributes: () => this.#attributesOfWhole() };
+    return this.#context.remote.put(this.path, version, call);
+  }
+
+  /** The attributes for a put of the whole draft. */
+  #attributesOfWhole(): Attributes {
+    const hasOnlyGrown = sizeOf(this.file) > 0 && this.#draft?.isUnchangedUpTo(sizeOf(this.file));
+    // The whole content is stored again, so it gets a new envelope even then.
+    const kept = attributesAfter(hasOnlyGrown ? "append" : "replace", this.attributes);
+    return Object.fromEntries(keepingEnvelope(Object.entries(kept), { stored: new Map() }));
   }
 
   async #afterStore(file: FileInfo, small: Uint8Array | undefined, call: Call): Promise<void> {
     const base = this.file;
+    this.#noteOwnChange(base, file);
     this.#noteSaved(file);
     this.#failure = undefined;
     this.discard();

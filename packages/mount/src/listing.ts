@@ -3,7 +3,7 @@ import type { FileInfo } from "@quorumfs/client";
 import { comparePaths } from "@quorumfs/core";
 import type { InodeTable } from "./inode-table.js";
 import { directoryPrefix, type Inode, type InodeContext, splitPath } from "./inode.js";
-import { type Kind, kindOfFile } from "./metadata.js";
+import { type Kind, kindOfFile, nameBytesMax } from "./metadata.js";
 import type { Call, Listed } from "./remote.js";
 
 export interface DirectoryEntry {
@@ -13,7 +13,6 @@ export interface DirectoryEntry {
   readonly seen?: { readonly path: string; readonly file: FileInfo; readonly epoch: number };
 }
 
-export const nameBytesMax = 255;
 const pageEntries = 1000;
 
 export class Listing {

@@ -12,6 +12,7 @@ export type Edits = Readonly<Record<string, string | undefined>>;
 
 export type Kind = keyof typeof fileTypeBits;
 
+export const nameBytesMax = 255;
 export const setUid = 0o4000;
 export const setGid = 0o2000;
 

@@ -104,10 +104,16 @@ export class OpenFiles {
   }
 
   /** Refuses now what the cluster would refuse at the close, whose result a shell ignores. */
-  async #checkWritable(inode: Inode, { reads, truncates }: OpenMode, call: Call): Promise<void> {
-    const errno = await this.#context.remote.refusalOfPut(inode.path, inode.attributes, call);
+  async #checkWritable(inode: Inode, { reads, appends, truncates }: OpenMode, call: Call): Promise<void> {
+    // Unsaved changes have spared this open its vote, so it cannot rule out a conflict.
+    if (!inode.isDirty) inode.noteChecked();
+    // An append leaves a plain file plain.
+    const planned = appends && !truncates ? { attributes: inode.attributes } : inode.planned;
+    const errno = await this.#context.remote.refusalOfPut(inode.path, planned, call);
+    if (!errno) return;
+    inode.checkDueMs = 0;
     // A database is opened for writing even to be read, which must work on a full disk.
-    if (!errno || (errno !== "EACCES" && reads && !truncates)) return;
+    if (errno !== "EACCES" && reads && !truncates) return;
     inode.noteRefusal(errno);
     throw new SystemError(errno);
   }
@@ -181,11 +187,27 @@ export class OpenFiles {
     return [...this.#encrypted].findLast(([{ opener }]) => opener === pid)?.[1];
   }
 
-  /** @param offset undefined to append */
-  async write(file: OpenFile, offset: number | undefined, bytes: Uint8Array, call: Call): Promise<void> {
+  /**
+   * Also fails if the save would, since a shell ignores the result of `close`.
+   *
+   * @param offset undefined to append
+   * @param isWriteBack whether the kernel is writing the pages of a mapping
+   */
+  async write(
+    file: OpenFile,
+    offset: number | undefined,
+    bytes: Uint8Array,
+    call: Call,
+    { isWriteBack = false } = {},
+  ): Promise<void> {
     const { inode } = file;
     try {
       await this.#write(file, offset, bytes, call);
+      // No program would see a write-back fail, and the pages after it would be missing from the kept changes.
+      if (inode.isCheckDue && !isWriteBack)
+        await this.#uninterrupted(inode, call, (ownCall) =>
+          this.#noticingConflict(inode, inode.checkStorable(ownCall)),
+        );
     } catch (thrown) {
       const errno = inode.writeError ?? refusalOf(thrown);
       if (errno && offset === undefined) inode.noteRefusal(errno);
@@ -202,9 +224,6 @@ export class OpenFiles {
   ): Promise<void> {
     const start = offset ?? inode.size;
     checkSize(start + bytes.length);
-    // An exclusive creation, as under `set -C`, has only shown that an empty file is accepted.
-    if (offset === 0 && inode.size === 0 && !inode.isRemoved && this.#context.keys.areMissing)
-      throw new SystemError("EACCES");
     await this.#freeScratchSpace(inode, call);
     // An append is stored at once, so earlier changes, such as a truncation, must be stored before it.
     if (offset === undefined && inode.isDirty) {
@@ -279,13 +298,18 @@ export class OpenFiles {
 
   /** Stores the unsaved changes. If the call is interrupted, the store goes on. */
   sync(inode: Inode, call: Call): Promise<void> {
-    const storeCall = this.#backgroundCall(call.onProgress);
+    return this.#uninterrupted(inode, call, (ownCall) => this.#store(inode, ownCall));
+  }
+
+  /** Runs `act` under the inode's lock. An interrupt ends only the wait for it. */
+  #uninterrupted(inode: Inode, call: Call, act: (ownCall: Call) => Promise<void>): Promise<void> {
+    const ownCall = this.#backgroundCall(call.onProgress);
     return new Promise((resolve, reject) => {
       const interrupt = (): void => reject(new SystemError("EINTR"));
       call.signal.addEventListener("abort", interrupt);
       if (call.signal.aborted) interrupt();
       inode
-        .exclusive(storeCall, () => this.#store(inode, storeCall))
+        .exclusive(ownCall, () => act(ownCall))
         .finally(() => call.signal.removeEventListener("abort", interrupt))
         .then(resolve, reject);
     });
@@ -294,19 +318,20 @@ export class OpenFiles {
   async #store(inode: Inode, call: Call): Promise<void> {
     const { epoch } = this.#inodes;
     const { isDirty } = inode;
-    try {
-      await inode.store(call);
-      if (!isDirty) return;
-      this.#inodes.refresh(inode, epoch);
-      // The new version has a new ctime.
-      this.#options.kernel.expireAttributes(inode.id);
-    } catch (thrown) {
-      if (inode.hasConflict) {
-        this.#inodes.detach(inode);
-        this.#inodes.expire(inode);
-      }
-      throw thrown;
-    }
+    await this.#noticingConflict(inode, inode.store(call));
+    if (!isDirty) return;
+    this.#inodes.refresh(inode, epoch);
+    // The new version has a new ctime.
+    this.#options.kernel.expireAttributes(inode.id);
+  }
+
+  /** After a conflict, the path belongs to the other machine's version. */
+  #noticingConflict(inode: Inode, saving: Promise<void>): Promise<void> {
+    return saving.finally(() => {
+      if (!inode.hasConflict) return;
+      this.#inodes.detach(inode);
+      this.#inodes.expire(inode);
+    });
   }
 
   /** Called when the last descriptor and mapping of an open file are gone. Errors cannot reach the program any more. */

@@ -6,7 +6,6 @@ import type { FileHandle, FileInfo, QuorumFs, TransferProgress } from "@quorumfs
 import {
   attributesAfter,
   backOffMs,
-  type BucketEncryption,
   type Clock,
   hasEnvelope,
   pathBytesMax,
@@ -17,6 +16,7 @@ import {
 } from "@quorumfs/core";
 import { type Errno, ignore, refusalOf, SystemError } from "./errno.js";
 import { type Attributes, edited, type Edits, editsOf, kindOfFile, nanoseconds } from "./metadata.js";
+import { type Heritage, tagsFrom } from "./predecessors.js";
 
 /** One system call. */
 export interface Call {
@@ -49,11 +49,15 @@ export interface Listed {
 /** Produces the content to store. It is called again for each attempt. */
 export type Content = () => Uint8Array | AsyncIterable<Uint8Array>;
 
-interface NewVersion {
+interface NewVersion extends Heritage {
   readonly base?: FileInfo | undefined;
   readonly content: Content;
   readonly attributes: Attributes | (() => Attributes);
-  readonly encryption?: BucketEncryption | undefined;
+}
+
+/** A put that is only asked about. */
+export interface PlannedVersion extends Heritage {
+  readonly attributes: Attributes;
 }
 
 const backOff = { firstMs: 50, longestMs: 1000 } as const;
@@ -183,21 +187,31 @@ export class Remote {
   }
 
   /** Replaces `base`, or creates the file if there is none. @throws QuorumError `precondition_failed` */
-  async put(path: string, { base, content, attributes, encryption }: NewVersion, call: Call): Promise<FileInfo> {
-    const condition = base ? { ifVersion: base.version, keepTagsOf: base.name } : { ifAbsent: true };
+  async put(
+    path: string,
+    { base, content, attributes, encryption, tagsOf }: NewVersion,
+    call: Call,
+  ): Promise<FileInfo> {
+    const condition = base ? { ifVersion: base.version } : { ifAbsent: true };
     const options = { ...condition, attributes, encryption, keepOnFailure: false };
-    const putting = this.#mutate(call, (attemptOptions) => {
-      const bytes = content();
-      const progress = bytes instanceof Uint8Array ? {} : { onProgress: call.onProgress };
-      return this.#cluster.put(this.nameOf(path), bytes, { ...options, ...progress, ...attemptOptions });
-    });
-    return (await putting).file;
+    const put = (keepTagsOf: string | undefined) =>
+      this.#mutate(call, (attemptOptions) => {
+        const bytes = content();
+        const progress = bytes instanceof Uint8Array ? {} : { onProgress: call.onProgress };
+        return this.#cluster.put(this.nameOf(path), bytes, { ...options, keepTagsOf, ...progress, ...attemptOptions });
+      });
+    return (await (base ? put(base.name) : withTagsOf(tagsOf, put))).file;
   }
 
-  /** Why the key's rights, the quota or the disks would refuse new content for a file with these attributes now. */
-  async refusalOfPut(path: string, attributes: Attributes, call: Call): Promise<Errno | undefined> {
+  /** Why the key's rights, the named keys, the quota or the disks would refuse such a version now. */
+  async refusalOfPut(path: string, planned: PlannedVersion, call: Call): Promise<Errno | undefined> {
     const name = this.nameOf(path);
-    const options = { attributes: attributesAfter("replace", attributes), keepTagsOf: name };
+    const { attributes, encryption, tagsOf } = planned;
+    const options = {
+      attributes: attributesAfter("replace", attributes),
+      keepTagsOf: tagsOf?.name ?? name,
+      encryption,
+    };
     try {
       await this.#retry(call, (attemptOptions) => this.#cluster.checkPut(name, { ...options, ...attemptOptions }));
       return undefined;
@@ -205,15 +219,6 @@ export class Remote {
       if (call.signal.aborted) throw new SystemError("EINTR");
       return refusalOf(thrown);
     }
-  }
-
-  /** Whether a put could replace `base` now. */
-  async wouldAccept(path: string, base: FileInfo | undefined, call: Call): Promise<boolean> {
-    const checks = Promise.all([this.refusalOfPut(path, base?.attributes ?? {}, call), this.stat(path, call)]);
-    return checks.then(
-      ([refusal, current]) => !refusal && current?.version === base?.version,
-      () => false,
-    );
   }
 
   /** Appends to `base`. @throws QuorumError `precondition_failed` */
@@ -291,18 +296,15 @@ export class Remote {
   async copy(
     source: FileInfo,
     to: string,
-    { ifAbsent, edits = {}, encryption }: Pick<NewVersion, "encryption"> & { ifAbsent: boolean; edits?: Edits },
+    { ifAbsent, edits = {}, encryption, tagsOf }: Heritage & { ifAbsent: boolean; edits?: Edits },
     call: Call,
   ): Promise<FileInfo> {
-    const options = {
-      ifAbsent,
-      attributes: edited(withMtime(source), edits),
-      keepTagsOf: source.name,
-      encryption,
-      onProgress: call.onProgress,
-    };
-    const copying = this.#mutate(call, (attemptOptions) =>
-      this.#cluster.copy(source.name, this.nameOf(to), { ...options, ...attemptOptions }),
+    const attributes = edited(withMtime(source), { ...edits, ...tagsFrom(tagsOf) });
+    const options = { ifAbsent, attributes, encryption, onProgress: call.onProgress };
+    const copying = withTagsOf(tagsOf, (keepTagsOf = source.name) =>
+      this.#mutate(call, (attemptOptions) =>
+        this.#cluster.copy(source.name, this.nameOf(to), { ...options, keepTagsOf, ...attemptOptions }),
+      ),
     );
     return this.#madeFrom(source, (await copying).file);
   }
@@ -368,6 +370,14 @@ interface AttemptOptions {
 interface Repeat {
   readonly requestId?: string;
   readonly mayHaveRun?: boolean;
+}
+
+/** If the file that has the tags is gone by now, the write goes on with those that the key has seen. */
+async function withTagsOf<Result>(
+  source: FileInfo | undefined,
+  write: (keepTagsOf: string | undefined) => Promise<Result>,
+): Promise<Result> {
+  return (source && (await write(source.name).catch(ignore("not_found")))) ?? write(undefined);
 }
 
 /** Whether the version was written while versioning was on. */

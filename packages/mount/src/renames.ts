@@ -3,13 +3,15 @@
  * stops, every file has at least one of its names. A version that another machine writes in between keeps the old one.
  */
 import type { FileInfo } from "@quorumfs/client";
-import { encryptionOfFile, hasEnvelope, Semaphore } from "@quorumfs/core";
+import { hasEnvelope, Semaphore } from "@quorumfs/core";
 import { contentTypeAfterRename } from "./content-type.js";
 import { type Errno, errnoOf, ignore, SystemError } from "./errno.js";
+import { keyOf } from "./file-keys.js";
 import type { InodeTable } from "./inode-table.js";
 import { directoryPrefix, type Inode, type InodeContext, isWithin, splitPath } from "./inode.js";
 import { isEmptyDirectory } from "./listing.js";
 import type { Caller, OpenFiles } from "./open-files.js";
+import type { Heritage } from "./predecessors.js";
 import type { Call } from "./remote.js";
 
 interface Target {
@@ -59,7 +61,7 @@ export class Renames {
   }
 
   async renameFile(inode: Inode, { path: to, ifAbsent }: Target, caller: Caller): Promise<void> {
-    const { remote, keys } = this.#context;
+    const { remote, predecessors } = this.#context;
     const from = inode.path;
     if (inode.isDirty) await this.#files.sync(inode, caller);
     await inode.exclusive(caller, async () => {
@@ -69,11 +71,11 @@ export class Renames {
       if (!file || inode.path !== from) throw new SystemError("ENOENT");
       const isNewName = inode.kind === "file" && splitPath(from).name !== splitPath(to).name;
       const edits = isNewName ? contentTypeAfterRename(file.attributes, { from, to }) : {};
-      // A link stays plain, and only its owner can open a file with a customer's key.
-      const takesKey = inode.kind === "file" && (!hasEnvelope(file) || encryptionOfFile(file) !== undefined);
-      const options = { ifAbsent, edits, encryption: takesKey ? keys.ofVacated(to) : undefined };
+      const options = { ifAbsent, edits, ...(await this.#heritageOf(inode, { file, to }, caller)) };
       const copy = await this.#files.replace(to, caller, () => remote.copy(file, to, options, caller));
-      keys.noteVacated(from, file);
+      // An editor keeps its backup beside the file.
+      const mayBeBackup = splitPath(from).directory === splitPath(to).directory && !inode.isUntagged(file);
+      predecessors.note(from, { encryption: keyOf(file), tagsOf: mayBeBackup ? copy : undefined });
       const { epoch } = this.#inodes;
       // The content of a temporary file lives on under its real name, and should not count twice.
       const isTemporary = isNewName && inode.isTemporary(file, { pid: caller.pid, to });
@@ -85,6 +87,21 @@ export class Renames {
       this.#files.locks.onMove({ from, to });
       inode.renamed(copy);
     });
+  }
+
+  /** The SDK itself passes on the key of a file that is replaced. */
+  async #heritageOf(inode: Inode, { file, to }: { file: FileInfo; to: string }, call: Call): Promise<Heritage> {
+    const { remote, keys, predecessors } = this.#context;
+    if (inode.kind !== "file") return {};
+    const { encryption, tagsOf } = predecessors.at(to);
+    // Only its owner can open a file with a customer's key.
+    const takesKey = !hasEnvelope(file) || keyOf(file) !== undefined;
+    const heritage = takesKey ? { encryption: keys.forRename(encryption) } : {};
+    // Any other file keeps its own tags, which the key may be unable to see.
+    if (!inode.isUntagged(file)) return heritage;
+    // The kernel has looked the target up.
+    const replaced = this.#inodes.at(to) && (await remote.stat(to, call));
+    return { ...heritage, tagsOf: replaced ?? tagsOf };
   }
 
   /** @throws SystemError `ENOTEMPTY`, `EEXIST` and `ENAMETOOLONG` before anything has moved; any other error later */

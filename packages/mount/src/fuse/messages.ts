@@ -4,9 +4,9 @@ import { fileTypeBits } from "@quorumfs/core";
 import { SystemError } from "../errno.js";
 import type { Space } from "../room.js";
 import type { Stat } from "../inode.js";
-import { type DirectoryEntry, nameBytesMax } from "../listing.js";
+import type { DirectoryEntry } from "../listing.js";
 import type { Lock } from "../local-locks.js";
-import type { Metadata } from "../metadata.js";
+import { type Metadata, nameBytesMax } from "../metadata.js";
 import type { OpenMode } from "../open-files.js";
 
 export const opcodes = {

@@ -152,8 +152,8 @@ export function operationsOf(
       const bytes = request.bytes(40, request.u32(16));
       // `fcntl` can change O_APPEND after the open.
       const { appends, syncs } = openModeOf(request.u32(32));
-      const isAppend = appends && !(request.u32(20) & writeFromCache);
-      await files.write(file, isAppend ? undefined : request.u64(8), bytes, caller);
+      const isWriteBack = (request.u32(20) & writeFromCache) !== 0;
+      await files.write(file, appends && !isWriteBack ? undefined : request.u64(8), bytes, caller, { isWriteBack });
       // After a direct write, the kernel sends no fsync for O_SYNC.
       if (syncs) await files.sync(file.inode, caller);
       return struct(bytes.length, 0);

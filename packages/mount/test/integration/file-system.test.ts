@@ -44,6 +44,12 @@ function share(options = {}) {
   return { a: mount({ prefix, ...options }), b: mount({ prefix, ...options }), prefix, folder: `files/${prefix}` };
 }
 
+/** Its timers are real, but it shows the time that the test sets. */
+function skewedClock(time) {
+  const real = systemClock();
+  return { nowMs: () => time.nowMs, wallMs: () => real.wallMs(), after: (...args) => real.after(...args) };
+}
+
 /** A client that records which of its methods are called. */
 function recording() {
   const calls = [];
@@ -144,11 +150,11 @@ describe("two mounts of one folder", () => {
       expect([puts(), (await b.readFile("f")).equals(expected)]).toEqual([2, true]);
     });
 
-    test("is kept locally if another machine closes first", async () => {
+    test("is kept under another name if another machine closes first", async () => {
       const { a, b, file } = await begin();
       await b.writeFile("f", "first");
       expect([await outcome(a.close(file)), await b.text("f")]).toEqual(["ESTALE", "first"]);
-      expect((await local.readFile(a.errors[0].keptAt)).equals(content)).toBe(true);
+      expect(content.equals((await client.get(a.errors[0].keptAs)).content)).toBe(true);
     });
   });
 
@@ -221,7 +227,7 @@ describe("two mounts of one folder", () => {
       await b.writeFile("f", "two", flags);
       for (const text of "+!") await a.write(log, undefined, text);
       expect([String(await a.read(editor)), await a.text("f")]).toEqual(["one", expected]);
-      await a.write(editor, 0, "ONE");
+      expect(await outcome(a.write(editor, 0, "ONE"))).toBe("ESTALE");
       expect([await outcome(a.close(editor)), await b.text("f")]).toEqual(["ESTALE", expected]);
     });
 
@@ -246,7 +252,7 @@ describe("two mounts of one folder", () => {
   test.each([
     ["an existing file", "r+", "B-text"],
     ["a new file", "w", "B"],
-  ])("the second of two concurrent edits of %s fails, and its bytes are saved locally", async (_what, flags, kept) => {
+  ])("the second of two concurrent edits of %s fails, and is kept beside it", async (_what, flags, kept) => {
     const { a, b } = share();
     if (flags === "r+") await a.writeFile("f", "--text");
     const [first, second] = [await a.open("f", flags), await b.open("f", flags)];
@@ -255,15 +261,51 @@ describe("two mounts of one folder", () => {
     expect(await outcome(b.close(second))).toBe("ESTALE");
     expect(await b.text("f")).toBe(kept.replace("B", "A"));
     expect(b.errors).toMatchObject([{ event: "mount.changes-kept" }]);
-    expect(await local.readFile(b.errors[0].keptAt, "utf8")).toBe(kept);
+    const [, beside] = await a.readdir("");
+    expect([beside, await a.text(beside)]).toEqual([expect.stringMatching(/^f\.conflict-\w{8}$/), kept]);
+  });
+
+  test.each([
+    ["replaced", (name) => client.put(name, "other")],
+    ["deleted", (name) => client.delete(name)],
+  ])("a job's writes fail once its file is %s, and its output is kept with the file's metadata", async (_what, act) => {
+    // On a clock that stands still, only the feed can tell.
+    const { a, folder } = share({ clock: skewedClock({ nowMs: 0 }) });
+    const attributes = { mode: "100600", "s3:tags": "class=secret" };
+    await client.put(`${folder}f.csv`, "old", { attributes });
+    await cluster.waitUntil("it watches the feed", async () => a.fs.inodes.validMs(await a.inode("f.csv")) > 1000);
+    const file = await a.open("f.csv", "w");
+    await a.write(file, 0, "one ");
+    a.expired.length = 0;
+    await act(`${folder}f.csv`);
+    await cluster.waitUntil("the feed has reported it", () => a.expired.includes("f.csv"));
+    const calls = [() => a.write(file, 4, "two"), () => a.write(file, 4, "three"), () => a.close(file)];
+    for (const call of calls) expect(await outcome(call())).toBe("ESTALE");
+    expect(a.errors).toMatchObject([{ keptAs: expect.stringMatching(/\/f\.csv\.conflict-\w{8}\.csv$/) }]);
+    const kept = await client.get(a.errors[0].keptAs);
+    expect([String(Buffer.from(kept.content)), kept.file.attributes]).toMatchObject(["one two", attributes]);
+  });
+
+  test("a conflicting edit is kept locally if the key may write no other name", async () => {
+    const denied = new QuorumError({ code: "permission_denied", message: "only f" });
+    const put = (name, ...rest) => (name.endsWith("/f") ? client.put(name, ...rest) : Promise.reject(denied));
+    const { a, b } = share({ cluster: intercepting("put", put) });
+    const file = await a.open("f", "w");
+    await a.write(file, 0, "second");
+    await b.writeFile("f", "first");
+    expect([await outcome(a.close(file)), await b.readdir("")]).toEqual(["ESTALE", ["f"]]);
+    expect(await local.readFile(a.errors[0].keptAt, "utf8")).toBe("second");
   });
 
   test("a chmod does not conflict with another machine's edit, and both take effect", async () => {
-    const { a, b, folder } = share();
+    const time = { nowMs: 0 };
+    const { a, b, folder } = share({ clock: skewedClock(time) });
     await a.writeFile("f", "old");
     const file = await a.open("f", "r+");
-    await a.write(file, 0, "new");
+    await a.write(file, 0, "n");
     await b.fs.setMetadata(await b.inode("f"), { mode: 0o600 }, caller);
+    time.nowMs += 1000;
+    await a.write(file, 1, "ew");
     await a.close(file);
     expect(await b.text("f")).toBe("new");
     expect((await client.stat(`${folder}f`)).file.attributes.mode).toBe("100600");
@@ -299,14 +341,14 @@ const intercepting = (name, method) =>
 
 describe("when the cluster refuses writes", () => {
   /** A folder with the file `latest`. Puts fail while `disk.isFull`, but copies do not, as those of empty files may not. */
-  async function begin() {
+  async function begin(options) {
     const disk = { isFull: false };
     const full = new QuorumError({ code: "resource_exhausted", message: "full", details: { storageFull: true } });
     const get = (target, name) =>
       disk.isFull && ["put", "checkPut"].includes(name)
         ? () => Promise.reject(full)
         : (target[name].bind?.(target) ?? target[name]);
-    const { a, b } = share({ cluster: new Proxy(client, { get }) });
+    const { a, b } = share({ cluster: new Proxy(client, { get }), ...options });
     await a.writeFile("latest", "good");
     return { a, b, disk };
   }
@@ -372,6 +414,20 @@ describe("when the cluster refuses writes", () => {
     disk.isFull = false;
     expect([await outcome(a.write(file, 0, "x")), await outcome(a.close(file))]).toEqual(["ENOSPC", "ENOSPC"]);
     expect([await b.text("latest"), a.errors]).toMatchObject(["good", [{ event: "mount.changes-kept" }]]);
+  });
+
+  test.each([
+    ["a second after the open", "latest", "w", 1000],
+    ["at once if only an empty file was accepted", "new", "wx", 0],
+  ])("a small write fails %s", async (_when, path, flags, laterMs) => {
+    const time = { nowMs: 0 };
+    const { a, b, disk } = await begin({ clock: skewedClock(time) });
+    const file = await a.open(path, flags);
+    disk.isFull = true;
+    time.nowMs += laterMs;
+    expect(await outcome(a.write(file, 0, "x"))).toBe("ENOSPC");
+    disk.isFull = false;
+    expect([await outcome(a.close(file)), await b.text("latest")]).toEqual(["ENOSPC", "good"]);
   });
 
   /** A client whose DataNodes report this much room, less what `put` has sent. */
@@ -571,17 +627,11 @@ describe("in a versioned bucket", () => {
   });
 
   test("a minute after a save, changes make versions of their own", async () => {
-    const real = systemClock();
-    let aheadMs = 0;
-    const clock = {
-      nowMs: () => real.nowMs() + aheadMs,
-      wallMs: () => real.wallMs(),
-      after: (...args) => real.after(...args),
-    };
-    const { a, prefix } = share({ bucket: "saves", clock });
+    const time = { nowMs: 0 };
+    const { a, prefix } = share({ bucket: "saves", clock: skewedClock(time) });
     await a.close(await a.open("empty", "wx"));
     await a.writeFile("f", "1");
-    aheadMs = 60_000;
+    time.nowMs = 60_000;
     await a.writeFile("empty", "1");
     await a.fs.setMetadata(await a.inode("f"), { mode: 0o600 }, caller);
     expect(await history(prefix)).toEqual(["empty 1", "empty 0", "f 1", "f 1"]);
@@ -621,6 +671,28 @@ describe("metadata", () => {
     await a.close(file);
     const { mtime: _, ...attributes } = (await client.stat(`${folder}f`)).file.attributes;
     expect(attributes).toEqual({ ...ofFile, ...kept });
+  });
+
+  test.each([
+    ["a new file that is renamed over it", "write t, rename t f", "a=f"],
+    ["one that was created exclusively", "claim t, rename t f", "a=f"],
+    ["a new file after it was moved aside", "rename f f~, write f, unlink f~", "a=f"],
+    ["a new file that is renamed after that", "write t, rename f f~, rename t f", "a=f"],
+    ["no file with tags of its own", "rename g f", "a=g"],
+    ["no file after it was moved elsewhere", "mkdir d, rename f d/f, write f", undefined],
+    ["no later file with the temporary name", "write t, rename t g, write t, unlink f, rename t f", undefined],
+  ])("a file's tags pass on to %s", async (_what, steps, tags) => {
+    const { a, folder } = share();
+    for (const name of "fg") await client.put(folder + name, "old", { attributes: { "s3:tags": `a=${name}` } });
+    for (const name of "fg") await a.inode(name);
+    const write = async (path, flags) => {
+      await a.writeFile(path, "new", flags);
+      await a.fs.setMetadata(await a.inode(path), { mode: 0o600 }, caller);
+    };
+    const own = { write: (path) => write(path, "w"), claim: (path) => write(path, "wx") };
+    for (const [step, ...paths] of steps.split(", ").map((one) => one.split(" ")))
+      await (own[step] ?? a[step]).apply(a, paths);
+    expect((await client.stat(`${folder}f`)).file.attributes["s3:tags"]).toBe(tags);
   });
 
   test("a log that another machine has rotated returns with its mode and owner", async () => {

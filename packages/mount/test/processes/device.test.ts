@@ -87,12 +87,19 @@ describeIf(canMountIn(namespaces), "/dev/fuse and the right to mount")("real mou
     expect(output).toBe(`0 0 ${rounds} ${rounds}`);
   });
 
-  test("closing the second of two conflicting edits fails, and the log says where its bytes were saved", async () => {
+  test("closing the second of two conflicting edits fails, and its bytes are kept beside the file", async () => {
     const output = await shell(`
       echo old > a/both
       perl -e 'open A, "+<a/both"; open B, "+<b/both"; syswrite A, "AAA"; syswrite B, "BBB"; close A; close B or print "$!\\n"'
-      cat b/both "$(sed -n 's/.*keptAt="\\(.*\\)"/\\1/p' quorumfs/mount/mount.log)"`);
+      cat b/both a/both.conflict-*`);
     expect(output).toBe("Stale file handle\nAAA\nBBB");
+  });
+
+  test("a job fails once another machine has replaced the file of its output", async () => {
+    const output = await shell(`
+      sh -ec 'echo begun; echo other > b/report; while sleep 0.1; do echo; done' > a/report 2> /dev/null || echo failed
+      cat a/report b/report.conflict-*`);
+    expect(output).toBe("failed\nother\nbegun");
   });
 
   test("without a quorum, one call can be interrupted and another waits until the quorum returns", async () => {

@@ -4,7 +4,7 @@
  */
 import { spawnSync } from "node:child_process";
 import { randomBytes, randomUUID } from "node:crypto";
-import { mkdir, stat, statfs, writeFile } from "node:fs/promises";
+import { mkdir, open, stat, statfs, writeFile } from "node:fs/promises";
 import { afterAll, beforeAll, expect } from "@jest/globals";
 import { sample, sha256, startCluster, waitUntil } from "@quorumfs/test-support";
 import { canMountIn } from "@quorumfs/test-support/fuse";
@@ -72,7 +72,7 @@ afterAll(async () => {
 /** The model: what a step makes of a file. A write replaces the whole file, but in a mount only its content. */
 function after(file, { way, operation, content }) {
   if (operation === "append") return { ...file, content: file.content + content };
-  if (operation === "replace") return { content, key: "main" };
+  if (operation === "replace") return { content, key: "main", tag: way === "mount" ? file.tag : undefined };
   if (operation !== "write") return file;
   // A mount encrypts what it writes, and all but S3 keep a file's key.
   if (way === "mount") return { ...file, content, encoding: undefined, key: "main" };
@@ -211,9 +211,12 @@ testWithMount("without a bucket's default, new content keeps the key of its file
     "deletes the old file": "delete saved, write saved",
     "overwrites a plain backup": "write plain.bak, write saved",
   };
+  // The mount's key cannot see tags.
+  const secret = { encryption: "aws:kms:second", attributes: { "s3:tags": "class=secret" } };
+  const tagsOf = async (name) => (await admin.stat(name)).file.attributes["s3:tags"];
   await cli.write("plain.bak", "plain");
   for (const [editor, steps] of Object.entries(editors)) {
-    await cli.write("saved --encryption aws:kms:second", "old");
+    await admin.put("chosen/saved", "old", secret);
     const content = newContent(pick(sizes.slice(1)));
     for (const [operation, path, to] of steps.split(", ").map((step) => step.split(" ")))
       await mount[operation](path, to ?? content);
@@ -224,7 +227,16 @@ testWithMount("without a bucket's default, new content keeps the key of its file
       hashed(content),
       false,
     ]);
+    if (editor !== "deletes the old file")
+      expect([editor, await tagsOf("chosen/saved")]).toEqual([editor, "class=secret"]);
   }
+
+  const [overtaken, content] = [await open(`${bucket.mountPoint}/saved`, "w"), newContent(3000)];
+  await overtaken.write(content);
+  await admin.put("chosen/saved", "other", secret);
+  await expect(overtaken.close()).rejects.toThrow();
+  const kept = `chosen/${(await mount.list()).find((name) => name.startsWith("saved.conflict-"))}`;
+  expect([await keyOf(kept), await tagsOf(kept), isOnDisk(content)]).toEqual(["second", "class=secret", false]);
   await cli.write("saved --encryption default", "plain");
   expect(await keyOf("chosen/saved")).toBeUndefined();
 });

@@ -1,0 +1,52 @@
+/**
+ * Editors save by putting a new file in the place of the old one. Its key, tags and ACL decide who can read it, and no
+ * editor knows of them, so the mount passes them on.
+ */
+import type { FileInfo } from "@quorumfs/client";
+import { type BucketEncryption, type Clock, s3AclAttribute, s3TagsAttribute } from "@quorumfs/core";
+import type { Edits } from "./metadata.js";
+
+/** What a new file takes over. */
+export interface Heritage {
+  readonly encryption?: BucketEncryption | undefined;
+  /** The file whose tags and ACL it gets. The DataNodes look there for those that the key may not see. */
+  readonly tagsOf?: FileInfo | undefined;
+}
+
+// An editor makes the new file right after it has moved the old one away. This only has to cover a stalled machine.
+const lastingMs = 60_000;
+// Bounds the memory during an `rm -r`.
+const pathsMax = 10_000;
+
+/** The paths that a file has just left through this mount. */
+export class Predecessors {
+  readonly #clock: Clock;
+  /** Oldest first. */
+  readonly #byPath = new Map<string, { readonly heritage: Heritage; readonly untilMs: number }>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Call when a rename or a delete has taken a file from its path. */
+  note(path: string, heritage: Heritage): void {
+    this.#byPath.delete(path);
+    if (!heritage.encryption && !heritage.tagsOf) return;
+    this.#byPath.set(path, { heritage, untilMs: this.#clock.nowMs() + lastingMs });
+    for (const oldest of this.#byPath.keys()) {
+      if (this.#byPath.size <= pathsMax) break;
+      this.#byPath.delete(oldest);
+    }
+  }
+
+  at(path: string): Heritage {
+    const left = this.#byPath.get(path);
+    return left && this.#clock.nowMs() < left.untilMs ? left.heritage : {};
+  }
+}
+
+/** The edits that give a file those of the tags and the ACL of `source` that the key can see. */
+export function tagsFrom(source: FileInfo | undefined): Edits {
+  const entries = Object.entries(source?.attributes ?? {});
+  return Object.fromEntries(entries.filter(([name]) => name === s3TagsAttribute || name === s3AclAttribute));
+}
