@@ -56,6 +56,13 @@ describe("deploy", () => {
     expect(config).toMatchObject({ listen: "0.0.0.0", self: { host: "quorumfs", port: healthPort - 90 } });
   });
 
+  test("compose: the default password is published only on loopback, and Grafana takes none", () => {
+    const text = readText("deploy/docker/compose.yaml");
+    expect(text.match(/^ +- \S*\d+:\d+$/gm)).toEqual(Array(4).fill(expect.stringContaining("- 127.0.0.1:")));
+    expect(text).toContain('GF_AUTH_DISABLE_LOGIN_FORM: "true"');
+    expect(text).toContain('GF_AUTH_BASIC_ENABLED: "false"');
+  });
+
   test("compose: no command requires a variable that may be unset", () => {
     expect(readText("deploy/docker/compose.yaml")).not.toMatch(/\$\{\w+(:?\?[^}]*)?\}/);
   });
