@@ -3,9 +3,9 @@ export interface Terminal {
   readonly columns: number;
   /** Whether standard output is a terminal with colours; false with `NO_COLOR`. */
   readonly hasColours: boolean;
-  /** Resolves when the data has been written. @throws OutputClosed */
+  /** For content; results go through the printer. Resolves when the data has been written. @throws OutputClosed */
   write(data: string | Uint8Array): Promise<void>;
-  /** Call before printing a secret: if standard output is an empty file that all users can read, makes it private. */
+  /** For the printer, before a secret: makes the output file private. @throws QuorumError if it cannot */
   protectOutput?(): void;
   /** One line on standard error. */
   writeError(line: string): void;

@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import { systemClock, installedVersion } from "@quorumfs/platform";
 import { type FlagValues, gatewayKmsFlags, kmsSettingsOf, Secret } from "@quorumfs/service/flags";
 import { logLevels } from "@quorumfs/service/log";
-import { closeTimeoutMsFor, runBinary, type Running } from "@quorumfs/service/process";
+import { closeTimeoutMsFor, type Host, runBinary, type Running } from "@quorumfs/service/process";
 import { environmentName } from "@quorumfs/service/settings";
 import { temporaryDirectory } from "./adapters/temporary-directory.js";
 import { checkLocalSettings, defaultDataDir, type LocalConfig } from "./processes/local-config.js";
@@ -117,7 +117,11 @@ function kmsVariablesOf(values: FlagValues<typeof gatewayKmsFlags>): Variables |
   return Object.fromEntries(given.map(([flag, value]) => [environmentName(flag), new Secret(String(value))]));
 }
 
-async function start(config: LocalConfig & { readonly kms: Variables | undefined }): Promise<Running> {
+async function start(
+  config: LocalConfig & { readonly kms: Variables | undefined },
+  _mayServe: unknown,
+  { print }: Host,
+): Promise<Running> {
   const parent = config.dataDir === undefined ? undefined : resolve(config.dataDir);
   const temporary = config.ephemeral ? await temporaryDirectory("quorumfs-local-", parent) : undefined;
   const dataDir = temporary?.path ?? parent ?? resolve(defaultDataDir);
@@ -146,7 +150,7 @@ async function start(config: LocalConfig & { readonly kms: Variables | undefined
     });
     progress.done();
     const clone = process.env["npm_package_name"] === "quorumfs" ? process.env["npm_config_local_prefix"] : undefined;
-    process.stdout.write(overview({ cluster, config, dataDir, clone }));
+    print(overview({ cluster, config, dataDir, clone }));
     return {
       ready: `after ${((performance.now() - startedMs) / 1000).toFixed(1)} s: ${cluster.endpoints.join(",")}`,
       // The gateway, the DataNodes, the other SuperNodes and the first one.

@@ -48,9 +48,10 @@ export {
 export { outerAddress } from "./adapters/outer-address.js";
 export { requireOwnData } from "./adapters/own-data.js";
 export { LocalSockets } from "./adapters/local-sockets.js";
+export { holdsSecret, protectOutput } from "./adapters/secret-output.js";
 export { privateFile, type PrivateFile } from "./adapters/private-file.js";
 export { punchHole } from "./adapters/punch-hole.js";
-export { exposureWarning } from "./adapters/exposure.js";
+export { closeSecretFile } from "./adapters/secret-file.js";
 export { shareConnections } from "./adapters/share-connections.js";
 export { readSmallFile, readSmallFileSync, readSmallStream, smallFileBytesMax } from "./adapters/small-file.js";
 export { processClock, systemClock } from "./adapters/system-clock.js";

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { homedir, hostname, networkInterfaces } from "node:os";
 import { resolve } from "node:path";
 import { addressOf, isLoopback, type Log } from "@quorumfs/core";
-import { exposureWarning, installedVersion, outerAddress, systemClock, systemRandom } from "@quorumfs/platform";
+import { closeSecretFile, installedVersion, outerAddress, systemClock, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { askGateway, healthRoute, serveHttp } from "@quorumfs/service/http";
 import { createLog } from "@quorumfs/service/log";
@@ -88,7 +88,7 @@ async function start(config: ServerConfig): Promise<Running> {
   const exchange = config.sharedRoot && new SecretExchange(config.sharedRoot, { config, directory, log });
   if (directory.lacksSecret) await exchange?.obtain();
   const secret = ClusterSecret.read(directory.secretFile, directory.diskKey);
-  const exposure = exposureWarning(directory.secretFile);
+  const exposure = closeSecretFile(directory.secretFile);
   if (exposure) log.warn("secret.exposed", { reason: exposure });
   void keepBallast(config.dataDirectory, log);
   const onReady = (disks: string | undefined) => {

@@ -1,7 +1,7 @@
-import { constants, fchmodSync, fstatSync, type Stats, writeSync } from "node:fs";
+import { fstatSync, type Stats, writeSync } from "node:fs";
 import { createInterface } from "node:readline/promises";
 import { Writable } from "node:stream";
-import { isNodeError, localError } from "@quorumfs/platform";
+import { isNodeError, localError, protectOutput } from "@quorumfs/platform";
 import { OutputClosed, type Terminal } from "../terminal.js";
 import { printable } from "../output/wording.js";
 import { openScreen } from "./open-screen.js";
@@ -102,14 +102,4 @@ function toOutputError(error: unknown): Error {
   return isNodeError(error) && error.code === "EPIPE"
     ? new OutputClosed()
     : localError("cannot write to standard output", error);
-}
-
-function protectOutput(): void {
-  const stats = statOf(process.stdout.fd);
-  if (!stats?.isFile() || stats.size > 0 || (stats.mode & constants.S_IROTH) === 0) return;
-  try {
-    fchmodSync(process.stdout.fd, 0o600);
-  } catch {
-    process.stderr.write("quorumfs: every user of this machine can read the file that the secret is written to\n");
-  }
 }

@@ -1,6 +1,6 @@
 import { connect, logIn, type Login } from "@quorumfs/client";
 import { invalidArgument, parseEndpoint, pause, QuorumError, type SigningKey } from "@quorumfs/core";
-import { exposureWarning } from "@quorumfs/platform";
+import { closeSecretFile } from "@quorumfs/platform";
 import { ClusterSecret, firstAnswer } from "@quorumfs/security";
 import { clusterCacheOptions, forgetLogin, freshLoginIn, saveLogin, useCluster } from "../adapters/logins.js";
 import { readSecret, readSecretFile } from "../adapters/read-text.js";
@@ -160,7 +160,7 @@ async function logInWithSecret(
   const { clock, config, printer, stopping } = context;
   const text = await readSecretFile(file, context, { keySource });
   const { key } = new ClusterSecret(text, file === "-" ? "standard input" : file);
-  const warning = file === "-" ? undefined : exposureWarning(file);
+  const warning = file === "-" ? undefined : closeSecretFile(file);
   if (warning) printer.note(`quorumfs: ${warning}`);
   const untilMs = clock.nowMs() + config.timeoutMs;
   for (let attempt = 1; ; attempt += 1) {

@@ -34,7 +34,6 @@ export const secret = command({
       const cluster = await context.cluster();
       await cluster.keys.create(values.key, { ...operationOptions(context), allow: ["all,operate:*"], pair });
     }
-    context.terminal.protectOutput?.();
     await context.printer.one({ secret: text }, text);
   },
 });
@@ -87,8 +86,7 @@ const client = command({
     const cluster = await context.cluster();
     const validMs = parseDuration(values.valid);
     const login = await cluster.security.createCertificate(name, { ...operationOptions(context), validMs });
-    context.terminal.protectOutput?.();
-    await context.terminal.write(formatLogin(login));
+    await context.printer.text(login, formatLogin(login));
   },
 });
 

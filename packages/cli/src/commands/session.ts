@@ -57,7 +57,6 @@ const credentials = command({
       SessionToken: key.sessionToken,
       Expiration: session && timeText(session.expiresAtMs),
     };
-    context.terminal.protectOutput?.();
     await context.printer.one(value, JSON.stringify(value, undefined, 2));
   },
 });

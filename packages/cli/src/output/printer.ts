@@ -1,4 +1,5 @@
 import type { OperationTrace, QuorumError } from "@quorumfs/core";
+import { holdsSecret } from "@quorumfs/platform";
 import type { OutputFormat } from "../settings.js";
 import { OutputClosed, type Terminal } from "../terminal.js";
 import { traceText } from "./trace-text.js";
@@ -35,7 +36,10 @@ export interface PrinterOptions {
   readonly isVerbose?: boolean;
 }
 
-/** Results on standard output, problems on standard error, in the format that was asked for. */
+/**
+ * Results on standard output, problems on standard error, in the format that was asked for. Every result comes as an
+ * object too, even if only its text is printed. If that has a secret, the output file is first made private.
+ */
 export class Printer {
   readonly #terminal: Terminal;
   readonly format: OutputFormat;
@@ -55,6 +59,25 @@ export class Printer {
   }
 
   rows<Row extends object>(options: RowsOptions<Row>): Rows<Row> {
+    this.#protect(options.first?.value);
+    const rows = this.#formattedRows(options);
+    return {
+      add: (row) => {
+        this.#protect(row);
+        return rows.add(row);
+      },
+      end: (extra) => {
+        this.#protect(extra?.value);
+        return rows.end(extra);
+      },
+    };
+  }
+
+  #protect(result: object | undefined): void {
+    if (result && holdsSecret(result)) this.#terminal.protectOutput?.();
+  }
+
+  #formattedRows<Row>(options: RowsOptions<Row>): Rows<Row> {
     switch (this.format) {
       case "table":
         return this.#tableRows(options);
@@ -104,7 +127,7 @@ export class Printer {
 
   /** Prints results that are all at hand, as one text for people. */
   async list(items: readonly object[], text: () => string): Promise<void> {
-    if (this.format === "table") return this.one({}, text());
+    if (this.format === "table") return this.one(items, text());
     const rows = this.rows({ line: () => "" });
     for (const item of items) await rows.add(item);
     await rows.end();
@@ -112,6 +135,7 @@ export class Printer {
 
   /** Prints a single result. */
   async one(value: object, text: string): Promise<void> {
+    this.#protect(value);
     switch (this.format) {
       case "table":
         return this.#finish(`${text}\n`);
@@ -126,7 +150,14 @@ export class Printer {
    * Prints one of an endless series of results. JSON is printed as one line each, since an array would never be closed.
    */
   line(value: object, text: string): Promise<void> {
+    this.#protect(value);
     return this.#finish(`${this.format === "table" ? text : JSON.stringify(value)}\n`);
+  }
+
+  /** Prints a result that has the same text in every format. */
+  async text(value: object, text: string): Promise<void> {
+    this.#protect(value);
+    await this.#finish(text);
   }
 
   /** Prints a message for people on standard error. Omitted with JSON output. */

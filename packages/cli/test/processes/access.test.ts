@@ -1,10 +1,12 @@
 /** The commands for policies, groups, roles and sessions, against real processes with TLS and a real provider. */
+import { execFile } from "node:child_process";
 import { X509Certificate } from "node:crypto";
-import { readFile, stat, writeFile } from "node:fs/promises";
+import { chmod, readFile, stat, writeFile } from "node:fs/promises";
 import { relative } from "node:path";
+import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { connect, formatLogin, parseLogin } from "@quorumfs/client";
-import { binary, type Cluster, Program, startCluster, waitUntil } from "@quorumfs/test-support";
+import { binary, type Cluster, ownEnvironment, Program, startCluster, waitUntil } from "@quorumfs/test-support";
 import { client, startProvider } from "@quorumfs/test-support/identity-provider";
 import { CliBench, runAsUser } from "@quorumfs/test-support/cli";
 
@@ -136,6 +138,24 @@ test("a user logs in with a key, is limited to its permissions, and logs out", a
   expect((await dev("key list")).err).toContain("access key dev is not allowed to operate the cluster");
   expect(await dev("logout")).toMatchObject({ code: 0 });
   expect(await dev("ls files")).toMatchObject({ code: 8 });
+});
+
+/** Runs a command as a process whose output is appended to a file that all can read. */
+async function printedToFile(line: string) {
+  const path = bench.path("printed");
+  await writeFile(path, "an earlier line\n");
+  await chmod(path, 0o644);
+  const env = { ...ownEnvironment(), QUORUMFS_LOGIN: bench.path("admin.json"), QUORUMFS_ENDPOINT: cluster.endpoint };
+  await promisify(execFile)("sh", ["-c", `"$0" "$1" ${line} >> "$2"`, process.execPath, binary("client"), path], {
+    env,
+  });
+  return { mode: (await stat(path)).mode & 0o777, text: await readFile(path, "utf8") };
+}
+
+test("a file that a secret is printed to becomes private, and no other does", async () => {
+  const secret = { mode: 0o600, text: expect.stringContaining("secret key") };
+  expect(await printedToFile("key create printed --allow read:docs")).toMatchObject(secret);
+  expect(await printedToFile("key list -o json")).toMatchObject({ mode: 0o644 });
 });
 
 test("an administrator issues a certificate that works until its key is revoked", async () => {

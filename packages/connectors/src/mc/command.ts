@@ -1,5 +1,6 @@
 /** What a command of `mc` declares, and what it gets. */
 import { invalidArgument } from "@quorumfs/core";
+import { holdsSecret, protectOutput } from "@quorumfs/platform";
 import type { Alias, Aliases } from "./adapters/aliases.js";
 import { print, statLocal } from "./adapters/local.js";
 import { Remote } from "./remote.js";
@@ -127,6 +128,7 @@ export class Invocation {
 
   /** @param fields what `--json` prints instead */
   say(line: string, fields: object = {}): Promise<void> {
+    if (holdsSecret(fields)) protectOutput();
     return print(`${this.has("json") ? JSON.stringify({ status: "success", ...fields }) : line}\n`);
   }
 }

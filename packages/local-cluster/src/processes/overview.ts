@@ -1,4 +1,5 @@
 import { isAbsolute, join, relative } from "node:path";
+import { Secret } from "@quorumfs/service/settings";
 import Table from "cli-table3";
 import { partyName } from "../faults/party.js";
 import type { LocalConfig } from "./local-config.js";
@@ -17,7 +18,7 @@ interface OverviewOptions {
 }
 
 /** The summary printed after startup: addresses, logs and next steps. */
-export function overview({ cluster, config, dataDir, clone }: OverviewOptions): string {
+export function overview({ cluster, config, dataDir, clone }: OverviewOptions): string | Secret {
   const table = new Table({
     head: ["process", "listens on", "pid", "log"],
     style: plainStyle,
@@ -31,7 +32,7 @@ export function overview({ cluster, config, dataDir, clone }: OverviewOptions): 
   const examplePid = cluster.dataNodes.at(-1)?.pid;
   // In a clone, npx takes seconds: it reads every installed package before it runs a command of the root package.
   const npx = clone ? "" : "npx ";
-  return [
+  const text = [
     table.toString(),
     ...consoleUrls.map((url) => `console  ${url}`),
     `data  ${dataDir} (${dataLifetime})`,
@@ -51,6 +52,7 @@ export function overview({ cluster, config, dataDir, clone }: OverviewOptions): 
     "",
     "",
   ].join("\n");
+  return cluster.s3Key ? new Secret(text) : text;
 }
 
 /** The S3 endpoint and credentials, with example commands for two clients. */

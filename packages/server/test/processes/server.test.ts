@@ -122,9 +122,10 @@ testThreads("the gateway computes the MD5 and the SHA-256 of large objects on ot
   });
 });
 
-test("a new secret file is private, and the server warns of one that is not", async () => {
+test("a new secret file is private, and the server closes one that is not", async () => {
   expect(secretMode).toBe(0o600);
-  await server.said("every user of this machine can read the secret");
+  await server.said(/^ready /m);
+  expect((await stat(secretFile)).mode & 0o777).toBe(0o600);
 });
 
 test("a separate service stops on a directory that is in use, before it changes anything", async () => {

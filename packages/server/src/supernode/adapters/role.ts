@@ -5,7 +5,7 @@ import { type KmsSettings, noop, type QuorumError } from "@quorumfs/core";
 import {
   DiskKey,
   doubledFile,
-  exposureWarning,
+  closeSecretFile,
   installedVersion,
   ownDirectory,
   requireOwnData,
@@ -90,7 +90,7 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
     cleanup.defer(() => log.close());
     // A parent keeps one ballast for all its processes.
     if (!hasParent() && !isShared) void keepBallast(config.dataDirectory, log);
-    const exposure = config.secretFile && exposureWarning(config.secretFile);
+    const exposure = config.secretFile && closeSecretFile(config.secretFile);
     if (exposure) log.warn("secret.exposed", { reason: exposure });
     let fail: (error: QuorumError) => void = noop;
     const system = { clock, random: systemRandom(), log };

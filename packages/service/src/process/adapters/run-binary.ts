@@ -1,8 +1,9 @@
 import { type Clock, exitCodeOf, invalidArgument, type Log, QuorumError } from "@quorumfs/core";
-import { closeNewFiles, processClock } from "@quorumfs/platform";
+import { closeNewFiles, processClock, protectOutput } from "@quorumfs/platform";
 import type { InferredOptionTypes } from "yargs";
 import { withSourceLines } from "../../log/adapters/source-lines.js";
 import type { Parsed, ParseOptions } from "../../settings/adapters/parse-settings.js";
+import { Secret } from "../../settings/secret.js";
 import { type Settings, withDefaults } from "../../settings/settings.js";
 import { Cleanup } from "../cleanup.js";
 import { type Guest, guestOf } from "../guest.js";
@@ -36,8 +37,8 @@ export interface Host extends Pick<Launch, "slot" | "admit"> {
   readonly clock: Clock;
   /** A process that outlives a failed start runs this, to free the service's ports and stores. */
   readonly cleanup: Cleanup;
-  /** Prints a line for the person or program that has started the service. */
-  readonly print: (line: string) => void;
+  /** Prints a line for the person or program that has started the service. A secret first makes their file private. */
+  readonly print: (line: string | Secret) => void;
 }
 
 interface Invocation {
@@ -165,6 +166,13 @@ export async function closeInTime(running: Running): Promise<void> {
   }
 }
 
-function print(text: string): void {
+function print(line: string | Secret): void {
+  try {
+    if (line instanceof Secret) protectOutput();
+  } catch (thrown) {
+    // The service is of use without that line.
+    return void process.stderr.write(`${QuorumError.from(thrown).message}\n`);
+  }
+  const text = line instanceof Secret ? line.reveal() : line;
   process.stdout.write(text.endsWith("\n") ? text : `${text}\n`);
 }

@@ -13,6 +13,7 @@ import { type DiskKey, doubledFile, privateFile, type PrivateFile } from "@quoru
 import { grpcNetwork } from "@quorumfs/rpc";
 import { certificateHosts, fetchSharedAuthority, formatLogin, type Login, validityOf } from "@quorumfs/security";
 import { isLoopback } from "@quorumfs/service/http";
+import { Secret } from "@quorumfs/service/settings";
 import type { SuperNode } from "../../supernode.js";
 import { type AuthorityFiles, SuperNodeTls } from "../supernode-tls.js";
 import { type TlsSetting, tlsSettingFor, type TlsSettings } from "../tls-setting.js";
@@ -101,11 +102,14 @@ export function keepAdminLogin(login: Login, dataDirectory: string, diskKey: Dis
 }
 
 /** The next commands for an operator who has just turned TLS on. */
-export function nextSteps({ address, security }: SuperNode, dataDirectory: string): readonly string[] {
+export function nextSteps({ address, security }: SuperNode, dataDirectory: string): readonly (string | Secret)[] {
   // `operatorKey` is set only if this start had to create the administrator's key. After other starts, join tokens
   // come from `quorumfs token`.
   if (!security?.operatorKey) return [];
-  return [`join ${security.joinToken}@${reachableAddress(address)}`, `login ${join(dataDirectory, adminLoginName)}`];
+  return [
+    new Secret(`join ${security.joinToken}@${reachableAddress(address)}`),
+    `login ${join(dataDirectory, adminLoginName)}`,
+  ];
 }
 
 export function adminLoginFile(dataDirectory: string, diskKey: DiskKey): PrivateFile {
