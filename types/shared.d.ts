@@ -774,6 +774,8 @@ interface RequestFacts {
 interface Origin {
   /** An IP address; undefined if the caller has none. */
   readonly address: string | undefined;
+  /** It is on this machine, and uses no network. */
+  readonly isLocal?: boolean;
   /** The clients that it says it forwards for, without being a trusted proxy. `""` is one that it does not name. */
   readonly claimedAddresses?: readonly string[] | undefined;
   readonly isEncrypted: boolean;
@@ -993,7 +995,7 @@ interface Channel {
 }
 /** A call as the server sees it. */
 interface CallContext {
-  /** Address of the caller, for logs only. */
+  /** The caller's `ADDRESS:PORT`, or {@link localPeer}. */
   readonly peer: string;
   /** The identity that the caller claims in its `ConnectOptions`; it is not verified. */
   readonly identity: ReadonlyMap<string, string>;
@@ -1105,6 +1107,8 @@ interface AccessCredential extends KeyPair {
   readonly keyCreatedAtMs?: number | undefined;
   /** Whether the machines log in with this pair. Only DataNodes are told. */
   readonly isOfClusterSecret?: boolean;
+  /** Whether only callers on loopback may use it. */
+  readonly loopbackOnly?: boolean;
   /** When the pair expires. If undefined, it is valid until it is deleted or replaced. */
   readonly expiresAtMs: number | undefined;
   /** Pairs and certificates of this key that were created up to this time are revoked. 0 means that none are. */
@@ -2472,6 +2476,8 @@ interface AccessKeyPairInfo {
   readonly createdAt: WallDate;
   /** After this time the pair is rejected; undefined if it never expires. */
   readonly expiresAt: WallDate | undefined;
+  /** Whether only callers on a server's loopback address may use it. Absent if that was never set. */
+  readonly loopbackOnly?: boolean;
 }
 /** A key with its newest pair. Only an export reveals the secret again. */
 interface NewAccessKey extends AccessKeyInfo {
@@ -2496,6 +2502,7 @@ interface ExportedAccessKey extends Omit<KeyGrants, "trust"> {
     readonly secretKey: string;
     readonly createdAtMs: number /** 0 if the pair never expires. */;
     readonly expiresAtMs: number;
+    readonly loopbackOnly?: boolean | undefined;
   }[];
 }
 /** The servers that may still go by earlier keys, groups and policies. */
@@ -2557,7 +2564,8 @@ interface CreateAccessKeyOptions extends OperationOptions {
   /** An existing pair to import, for clients that already use it with another store. Default: a new one. */
   readonly pair?: {
     readonly accessKey: string;
-    readonly secretKey: string;
+    readonly secretKey: string /** Only callers on a server's loopback address may use it. For MinIO's default password; ignored before 0.8.0. */;
+    readonly loopbackOnly?: boolean | undefined;
   };
   /** After this time the key is rejected, and calls in progress end within a second. Default: never. */
   readonly expiresAt?: WallDate | "never" | undefined;

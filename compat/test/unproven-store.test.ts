@@ -96,6 +96,12 @@ test("a machine that encrypts its disk has its keys, and decrypts its files", as
   expect(await askS3(backup, [`GET /${letter.name}`], ann)).toMatchObject({ status: 200, body: letter.text });
 });
 
+test("its default root user, which worked from anywhere, now works only from loopback", async () => {
+  expect(await askS3(backup, ["GET /secrets"])).toMatchObject({ status: 200 });
+  const forwarded = await askS3(backup, ["GET /secrets", { "X-Forwarded-For": "192.0.2.1" }]);
+  expect(forwarded).toMatchObject({ status: 403, body: expect.stringContaining("MINIO_ROOT_USER") });
+});
+
 test("an encrypted write can be repeated, but not with other content", async () => {
   const { name, text, requestId } = letter;
   const { version } = (await backup.client.stat(name)).file;

@@ -71,10 +71,10 @@ export class Viewer {
   /**
    * Asks the cluster whose login this is.
    *
-   * @returns undefined if the cluster refuses it
+   * @returns the error if the cluster refuses it
    * @throws QuorumError `unavailable` if the cluster does not answer
    */
-  async identify(): Promise<Sharer | undefined> {
+  async identify(): Promise<Sharer | QuorumError> {
     const release = this.connection.acquire();
     try {
       // Every login may request the status, whatever its rights.
@@ -83,7 +83,7 @@ export class Viewer {
       return { user: `user/${parent}`, isOperator: () => isOperator };
     } catch (thrown) {
       const error = QuorumError.from(thrown);
-      if (error.code === "permission_denied") return undefined;
+      if (error.code === "permission_denied") return error;
       throw error;
     } finally {
       release();

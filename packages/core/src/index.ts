@@ -39,6 +39,7 @@ export * from "./access/certificate-name.js";
 export { isRecord } from "./access/document-checks.js";
 export * from "./access/identities.js";
 export * from "./access/lockout.js";
+export { isLoopbackAddress, loopbackOnlyText } from "./access/loopback-only.js";
 export * from "./access/principal.js";
 export {
   type Action,

@@ -80,6 +80,8 @@ export {
   Callers,
   type CallersOptions,
   forwardedForHeader,
+  originsOf,
+  requireReach,
   gatewayKeyName,
   type KeyLookup,
 } from "./permissions/callers.js";

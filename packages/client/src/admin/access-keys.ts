@@ -55,7 +55,12 @@ export interface CreateAccessKeyOptions extends OperationOptions {
   /** Makes it a role. */
   readonly trust?: RoleTrustOptions | undefined;
   /** An existing pair to import, for clients that already use it with another store. Default: a new one. */
-  readonly pair?: { readonly accessKey: string; readonly secretKey: string };
+  readonly pair?: {
+    readonly accessKey: string;
+    readonly secretKey: string;
+    /** Only callers on a server's loopback address may use it. For MinIO's default password; ignored before 0.8.0. */
+    readonly loopbackOnly?: boolean | undefined;
+  };
   /** After this time the key is rejected, and calls in progress end within a second. Default: never. */
   readonly expiresAt?: WallDate | "never" | undefined;
 }
@@ -255,6 +260,7 @@ async function create(control: ControlPlane, name: string, options: CreateAccess
     rules: [...allow],
     accessKey,
     secretKey,
+    loopbackOnly: options.pair?.loopbackOnly,
     expiresAtMs: expiryMs(options.expiresAt),
     ...identity,
   };
@@ -276,6 +282,7 @@ async function set(control: ControlPlane, name: string, options: SetAccessKeyOpt
     rules: [...(allow ?? [])],
     accessKey,
     secretKey,
+    loopbackOnly: options.pair?.loopbackOnly,
     expiresAtMs: expiryMs(expiresAt),
     dryRun,
     ...identity,

@@ -58,6 +58,8 @@ export interface AccessKeyPairInfo {
   readonly createdAt: WallDate;
   /** After this time the pair is rejected; undefined if it never expires. */
   readonly expiresAt: WallDate | undefined;
+  /** Whether only callers on a server's loopback address may use it. Absent if that was never set. */
+  readonly loopbackOnly?: boolean;
 }
 
 /** A key with its newest pair. Only an export reveals the secret again. */
@@ -85,6 +87,7 @@ export interface ExportedAccessKey extends Omit<KeyGrants, "trust"> {
     readonly createdAtMs: number;
     /** 0 if the pair never expires. */
     readonly expiresAtMs: number;
+    readonly loopbackOnly?: boolean | undefined;
   }[];
 }
 
@@ -162,6 +165,7 @@ export function toAccessKeyInfo(key: AccessKey): AccessKeyInfo {
       accessKey: pair.accessKey,
       createdAt: wallDate(pair.createdAtMs),
       expiresAt: pair.expiresAtMs === 0 ? undefined : wallDate(pair.expiresAtMs),
+      ...(pair.loopbackOnly !== undefined && { loopbackOnly: pair.loopbackOnly }),
     })),
     ...(expiresAtMs !== undefined && { expiresAt: wallDate(expiresAtMs) }),
     ...(lastUsedAtMs !== undefined && { lastUsedAt: wallDate(lastUsedAtMs) }),

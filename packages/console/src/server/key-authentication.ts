@@ -20,7 +20,7 @@ import {
   Semaphore,
   type Sharer,
 } from "@quorumfs/core";
-import { claimedAddressesIn, type Fields, isEncrypted, Refusal } from "@quorumfs/service/http";
+import { claimedClientsOf, type Fields, isEncrypted, Refusal } from "@quorumfs/service/http";
 import type { Viewer } from "../viewer.js";
 import type { Authentication, Session } from "./authentication.js";
 import { newCookie, readCookie } from "./cookie.js";
@@ -85,10 +85,7 @@ export class KeyAuthentication implements Authentication {
     const pair = checkKeyPair({ accessKey: textOf("accessKey"), secretKey: textOf("secretKey") });
     return this.#checks.run(async () => {
       const cookie = await this.#ifAccepted(pair, request, (key) => this.#openSession(key, this.#shared?.issue(pair)));
-      if (cookie === undefined) {
-        const message = "the access key or its secret is wrong, or the key was disabled, revoked or has expired";
-        throw new Refusal(403, "permission_denied", message);
-      }
+      if (cookie instanceof QuorumError) throw new Refusal(403, "permission_denied", cookie.message);
       this.#options.log.info("console.login", { accessKey: pair.accessKey });
       return newCookie(request, cookie, sessionMs / 1000);
     }, signal);
@@ -155,17 +152,17 @@ export class KeyAuthentication implements Authentication {
     if (unused) this.#shared?.markUsed(unused);
   }
 
-  /** @returns undefined if the cluster refuses the key @throws Refusal 429 */
+  /** @returns the error if the cluster refuses the key @throws Refusal 429 */
   async #ifAccepted<Result>(
     pair: KeyPair,
     request: IncomingMessage,
     open: (key: ActiveLogin) => Result,
-  ): Promise<Result | undefined> {
+  ): Promise<Result | QuorumError> {
     const key = this.#keys.get(idOf(pair)) ?? this.#addKey(pair);
     key.pendingLogins += 1;
     try {
       const sharer = await key.viewerAt(addressOf(request) ?? "").identify();
-      if (!sharer) return undefined;
+      if (sharer instanceof QuorumError) return sharer;
       if (key.sessions.size === 0) this.#makeRoom(sharer);
       key.sharer = sharer;
       return open(key);
@@ -302,7 +299,8 @@ class CookieSession {
       isPerson: this.#login.person !== undefined,
       recheck: async () => {
         // If the cluster does not answer, keep the session.
-        if (!this.#hasEnded && !(await viewer.identify().catch(() => true))) this.#login.endAllSessions();
+        if (!this.#hasEnded && (await viewer.identify().catch(() => undefined)) instanceof QuorumError)
+          this.#login.endAllSessions();
         return !this.#hasEnded;
       },
       onEnd: (listener) => {
@@ -329,7 +327,7 @@ class CookieSession {
 export function addressOf(request: IncomingMessage): string | undefined {
   const { remoteAddress } = request.socket;
   if (remoteAddress === undefined) return undefined;
-  const claims = claimedAddressesIn(request.headers);
+  const claims = claimedClientsOf(request);
   const address = claims.length > 0 ? remoteAddress + claimsPrefix + claims.join(",") : remoteAddress;
   return isEncrypted(request) ? address : address + plaintextSuffix;
 }

@@ -2,7 +2,7 @@ import { IncomingMessage } from "node:http";
 import { Socket } from "node:net";
 import { beforeEach, describe, expect, test } from "@jest/globals";
 import type { RenewedLogin } from "@quorumfs/client";
-import { noop, silentLog } from "@quorumfs/core";
+import { noop, QuorumError, silentLog } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { Fields } from "@quorumfs/service/http";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
@@ -28,7 +28,8 @@ class FakeViewer extends Viewer {
   /** An access key `ann.1` is a service account of `ann`. */
   override async identify() {
     const { accessKey = "", secretKey = "" } = this.connection.login?.key ?? {};
-    return good.has(secretKey) ? { user: accessKey.split(".")[0], isOperator: () => accessKey === "root" } : undefined;
+    if (!good.has(secretKey)) return new QuorumError({ code: "permission_denied", message: "the secret is wrong" });
+    return { user: accessKey.split(".")[0], isOperator: () => accessKey === "root" };
   }
 
   override async close(): Promise<void> {

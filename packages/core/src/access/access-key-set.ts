@@ -13,6 +13,8 @@ export interface AccessCredential extends KeyPair {
   readonly keyCreatedAtMs?: number | undefined;
   /** Whether the machines log in with this pair. Only DataNodes are told. */
   readonly isOfClusterSecret?: boolean;
+  /** Whether only callers on loopback may use it. */
+  readonly loopbackOnly?: boolean;
   /** When the pair expires. If undefined, it is valid until it is deleted or replaced. */
   readonly expiresAtMs: number | undefined;
   /** Pairs and certificates of this key that were created up to this time are revoked. 0 means that none are. */

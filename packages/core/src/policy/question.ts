@@ -96,6 +96,8 @@ export interface RequestFacts {
 export interface Origin {
   /** An IP address; undefined if the caller has none. */
   readonly address: string | undefined;
+  /** It is on this machine, and uses no network. */
+  readonly isLocal?: boolean;
   /** The clients that it says it forwards for, without being a trusted proxy. `""` is one that it does not name. */
   readonly claimedAddresses?: readonly string[] | undefined;
   readonly isEncrypted: boolean;

@@ -91,9 +91,12 @@ export interface Channel {
   close(): void;
 }
 
+/** The `peer` of a caller on the same machine that uses no network. */
+export const localPeer = "local";
+
 /** A call as the server sees it. */
 export interface CallContext {
-  /** Address of the caller, for logs only. */
+  /** The caller's `ADDRESS:PORT`, or {@link localPeer}. */
   readonly peer: string;
   /** The identity that the caller claims in its `ConnectOptions`; it is not verified. */
   readonly identity: ReadonlyMap<string, string>;

@@ -47,7 +47,7 @@ export interface Facts {
   readonly minioSurprises?: readonly MinioSurprise[];
   /** The named policies, and those of service accounts. */
   readonly policies?: readonly { readonly title: string; readonly text: string }[];
-  /** Whether MinIO's default user and password work. */
+  /** Whether MinIO's default user and password work from other machines. */
   readonly hasDefaultPassword?: boolean;
   /** Errors of the last hour, newest first. */
   readonly errors: readonly ClusterEvent[];
@@ -196,7 +196,9 @@ async function accessFactsOf(
       ...keys.flatMap(({ name, limit }) => (limit ? [{ title: `the limit of ${name}`, text: limit }] : [])),
     ];
     const pair = { accessKey: "minioadmin", secretKey: "minioadmin" };
-    const user = keys.find(({ enabled, pairs }) => enabled && pairs.some((one) => one.accessKey === pair.accessKey));
+    const user = keys.find(
+      ({ enabled, pairs }) => enabled && pairs.some((one) => one.accessKey === pair.accessKey && !one.loopbackOnly),
+    );
     // Secrets cannot be read, but a dry run tells whether this one would be a change.
     const trial = user && (await cluster.keys.set(user.name, { ...call, pair, dryRun: true }));
     return { policies, hasDefaultPassword: trial?.changed.length === 0 };

@@ -1,7 +1,15 @@
 import { createServer, type Server as NetServer, type Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { Server, ServerCredentials } from "@grpc/grpc-js";
-import { addressOf, type Listener, type ListenOptions, type Log, noop, type TlsSource } from "@quorumfs/core";
+import {
+  addressOf,
+  type Listener,
+  type ListenOptions,
+  localPeer,
+  type Log,
+  noop,
+  type TlsSource,
+} from "@quorumfs/core";
 import { type LocalSockets, onFirstByte, shareConnections, TlsPort } from "@quorumfs/platform";
 import { bindError } from "./bind-error.js";
 import { BulkServer } from "./bulk/bulk-server.js";
@@ -150,7 +158,7 @@ class Acceptor {
   async listenLocally(local: LocalSockets): Promise<void> {
     this.#localServer = await local.listen((socket) => {
       if (this.#isClosing) socket.destroy();
-      else this.#bulk.accept(socket, "local");
+      else this.#bulk.accept(socket, localPeer);
     });
     if (!this.#localServer) return;
     this.#localServer.on("connection", (socket) => this.#track(socket));

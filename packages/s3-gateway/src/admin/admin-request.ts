@@ -1,7 +1,7 @@
 /** Recognizes and authenticates calls to MinIO's admin API. The rest of it is loaded with the first call. */
 import { assert, auditNameOf, sharerOf } from "@quorumfs/core";
 import { authenticate } from "../auth/authenticate.js";
-import { withSession } from "../auth/identity.js";
+import { requireReach, withSession } from "../auth/identity.js";
 import { RequestOrigin } from "../auth/origin.js";
 import type { Attempt } from "../auth/refusal-log.js";
 import { isSignedV4 } from "../auth/signature-v4.js";
@@ -34,6 +34,7 @@ export function adminResponder(incoming: Incoming, options: ResponderOptions): R
     const { name, accessKey = "", sessionToken } = authentication.identity;
     const signer = withSession(credentials, sessionToken).find(accessKey, nowMs);
     assert(signer !== undefined, "a key that has just been verified can be found");
+    requireReach(signer, exchange.request);
     reports.keyUsed(name);
     key = auditNameOf(authentication.identity);
     const origin = new RequestOrigin(exchange.request, proxies);

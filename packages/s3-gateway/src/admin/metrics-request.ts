@@ -1,7 +1,7 @@
 /** Requests for MinIO's pages of metrics, and the token that `mc admin prometheus generate` makes for them. */
 import { createHmac } from "node:crypto";
 import { decide, isRecord, noPolicy } from "@quorumfs/core";
-import { type Credentials, type Identity, identityOf } from "../auth/identity.js";
+import { type Credentials, type Identity, identityOf, requireReach } from "../auth/identity.js";
 import { RequestOrigin } from "../auth/origin.js";
 import { isSameText } from "../auth/same-text.js";
 import type { Address } from "../http/address.js";
@@ -38,7 +38,9 @@ export function metricsResponder(
     async answer() {
       if (config.minioMetrics !== "public") {
         const origin = new RequestOrigin(exchange.request, proxies);
-        reports.keyUsed(admitScraper(head, { credentials, origin, wallMs: context.clock.wallMs() }).name);
+        const scraper = admitScraper(head, { credentials, origin, wallMs: context.clock.wallMs() });
+        requireReach(scraper, exchange.request);
+        reports.keyUsed(scraper.name);
       }
       const headers = { "Content-Type": "text/plain; version=0.0.4; charset=utf-8" };
       return { status: 200, headers, body: await page() };

@@ -1,12 +1,15 @@
 /** Who has signed a request: a key, a session, or nobody. */
+import type { IncomingMessage } from "node:http";
 import {
   type AccessCredential,
   type AccessRule,
   anonymousName,
   type Directory,
   type Identity as Rights,
+  loopbackOnlyText,
 } from "@quorumfs/core";
 import { type SessionCredential, Sessions } from "@quorumfs/security";
+import { isDirectFromLoopback } from "@quorumfs/service/http";
 import { S3Error } from "../s3-error.js";
 
 /** The current access keys; implemented by `AccessKeys` in core. */
@@ -27,6 +30,7 @@ export interface Identity extends Rights {
   /** The access key id that signed the request; undefined for an anonymous caller. */
   readonly accessKey: string | undefined;
   readonly sessionToken?: string | undefined;
+  readonly loopbackOnly?: boolean | undefined;
 }
 
 const sessionsOf = new WeakMap<Credentials, Sessions>();
@@ -45,14 +49,32 @@ export function withSession(credentials: Credentials, sessionToken: string | und
   return { find, anonymousRules, directory };
 }
 
+/** @throws S3Error `AccessDenied` if the signer's pair works only on loopback, and the request comes from elsewhere */
+export function requireReach({ loopbackOnly }: Pick<Identity, "loopbackOnly">, request: IncomingMessage): void {
+  if (loopbackOnly && !isDirectFromLoopback(request))
+    throw new S3Error("AccessDenied", `Access denied: ${loopbackOnlyText}.`);
+}
+
 export function identityOf(credential: AccessCredential | SessionCredential, { directory }: Credentials): Identity {
-  const { name, accessKey } = credential;
+  const { name, accessKey, loopbackOnly } = credential;
   const isSession = "sessionIdentity" in credential;
   const rights = isSession ? credential.sessionIdentity : directory?.identityOf(credential);
   const { rules = credential.rules, policies, limits, principals, userName, session } = rights ?? {};
   const sessionToken = isSession ? credential.sessionToken : undefined;
   // Listed one by one, since a spread with further fields is slow in Node.js 20.
-  return { kind: "key", name, accessKey, sessionToken, rules, policies, limits, principals, userName, session };
+  return {
+    kind: "key",
+    name,
+    accessKey,
+    sessionToken,
+    loopbackOnly,
+    rules,
+    policies,
+    limits,
+    principals,
+    userName,
+    session,
+  };
 }
 
 export function anonymousIdentity({ anonymousRules }: Credentials): Identity {

@@ -5,7 +5,7 @@ import { actingFor } from "../auth/acting-for.js";
 import { attemptOf, operationNeeding } from "../auth/attempt.js";
 import { authenticate, checkOperationIsSigned } from "../auth/authenticate.js";
 import { RequestAccess } from "../auth/authorize.js";
-import type { Identity } from "../auth/identity.js";
+import { type Identity, requireReach } from "../auth/identity.js";
 import { RequestOrigin } from "../auth/origin.js";
 import { checkPostPolicy } from "../auth/post-policy.js";
 import { ProxyWarnings } from "../auth/proxy-warnings.js";
@@ -100,6 +100,7 @@ class S3Responder implements Responder {
     const noteCaller = (identity: Identity): void => {
       if (identity.kind === "anonymous") return;
       attempt.key = auditNameOf(identity);
+      requireReach(identity, request);
       reports.keyUsed(identity.name);
     };
     noteCaller(authentication.identity);

@@ -3,6 +3,7 @@
  *
  * https://docs.aws.amazon.com/STS/latest/APIReference/API_Operations.html
  */
+import type { IncomingMessage } from "node:http";
 import {
   type AccessCredential,
   type Clock,
@@ -26,7 +27,7 @@ import {
 } from "@quorumfs/security";
 import { isoTimeOf } from "../auth/adapters/time-text.js";
 import { tokenHeader } from "../auth/authenticate.js";
-import { type Credentials, identityOf, withSession } from "../auth/identity.js";
+import { type Credentials, identityOf, requireReach, withSession } from "../auth/identity.js";
 import { isSignedV4, verifyHeaderV4 } from "../auth/signature-v4.js";
 import { openBody } from "../body/request-body.js";
 import { messageAsSentence } from "../buckets/settings-operations.js";
@@ -47,6 +48,7 @@ const account = "quorumfs";
 const namespace = "https://sts.amazonaws.com/doc/2011-06-15/";
 
 interface StsRequest {
+  readonly message: IncomingMessage;
   readonly head: RequestHead;
   readonly body: Uint8Array;
   readonly requestId: string;
@@ -103,7 +105,13 @@ export function stsResponder({ exchange, head, requestId }: Incoming, options: R
       const body = openBody(exchange.request, head, unsigned, { clock: context.clock, bytesMax: bodyBytesMax });
       exchange.askForBody();
       const onOperation = (name: string) => void (operation = name);
-      const request = { head, body: await body.readAll(bodyBytesMax), requestId, onOperation };
+      const request = {
+        message: exchange.request,
+        head,
+        body: await body.readAll(bodyBytesMax),
+        requestId,
+        onOperation,
+      };
       return answerSts(request, { ...context, ...options, domains: config.domains });
     },
   };
@@ -213,12 +221,16 @@ async function getCallerIdentity(
   return text("Arn", arn) + text("UserId", userIdOf(identity)) + text("Account", account);
 }
 
-function signerOf({ head, body }: StsRequest, { credentials, domains, clock, reports }: StsContext): AccessCredential {
+function signerOf(
+  { message, head, body }: StsRequest,
+  { credentials, domains, clock, reports }: StsContext,
+): AccessCredential {
   const authorization = head.headers["authorization"] ?? "";
   if (!isSignedV4(authorization))
     throw new S3Error("AccessDenied", "The request must be signed with Signature Version 4.");
   const options = { credentials: withSession(credentials, head.headers[tokenHeader]), nowMs: clock.wallMs(), domains };
   const { credential } = verifyHeaderV4(head, authorization, options, body);
+  requireReach(credential, message);
   reports.keyUsed(credential.name);
   return credential;
 }

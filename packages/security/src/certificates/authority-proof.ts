@@ -54,6 +54,8 @@ export function answerProof(
   { accessKey, atSeconds, proof }: ProveAuthorityRequest,
   server: {
     readonly find: (accessKey: string) => AccessCredential | undefined;
+    /** Called once the proof has held, and may still refuse. */
+    readonly admit?: (credential: AccessCredential) => void;
     readonly fingerprint: Uint8Array;
     readonly clusterId: string;
     readonly wallMs: number;
@@ -66,6 +68,7 @@ export function answerProof(
   if (!dayKey || !isEqualProof(proof, proofOf(dayKey, "client", fingerprint, atSeconds))) {
     throw denied("the access key or its secret is wrong, or the key was disabled, revoked or has expired");
   }
+  server.admit?.(credential);
   return { proof: proofOf(dayKey, "server", fingerprint, atSeconds), clusterId };
 }
 

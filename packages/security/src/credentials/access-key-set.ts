@@ -75,7 +75,7 @@ function credentialsOf(
   const { name, enabled, pairs, revokedAtMs, createdAtMs: keyCreatedAtMs } = key;
   const rules = parseKnownRules(key.rules);
   const identity = key.identity && keyIdentityOf(key.identity);
-  return pairs.map(({ accessKey, createdAtMs, expiresAtMs }) => {
+  return pairs.map(({ accessKey, createdAtMs, expiresAtMs, loopbackOnly }) => {
     const days = dayKeys.get(accessKey);
     return {
       accessKey,
@@ -88,6 +88,7 @@ function credentialsOf(
       revokedAtMs,
       expiresAtMs: expiresAtMs === 0 ? undefined : expiresAtMs,
       ...(accessKey === machinesAccessKey && { isOfClusterSecret: true }),
+      ...(loopbackOnly && { loopbackOnly }),
       ...(days && { dayKeys: keysByDay(days) }),
       ...(identity && { identity }),
     };

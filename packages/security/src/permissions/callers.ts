@@ -8,6 +8,9 @@ import {
   type Directory,
   type Identity,
   ipAddressIn,
+  isLoopbackAddress,
+  localPeer,
+  loopbackOnlyText,
   type KeyPair,
   noPolicy,
   type Origin,
@@ -67,6 +70,13 @@ export function gatewayKeyName(certificateId: string): string {
   return `gateway-${certificateId}`;
 }
 
+/** @throws QuorumError `permission_denied` if the pair works only on loopback, and the call comes from elsewhere */
+export function requireReach({ loopbackOnly }: AccessCredential, origins: readonly Origin[]): void {
+  const isNear = ({ isLocal, address, claimedAddresses = [] }: Origin): boolean =>
+    (isLocal === true || isLoopbackAddress(address)) && claimedAddresses.length === 0;
+  if (loopbackOnly && !origins.every(isNear)) throw denied(loopbackOnlyText);
+}
+
 /** A caller that may do everything, because the cluster does not require TLS and so cannot demand credentials. */
 const trusted: Principal = { kind: "trusted" };
 
@@ -115,6 +125,7 @@ export class Callers {
   }
 
   #principalOf(credential: AccessCredential | SessionCredential, origins: readonly Origin[]): Principal {
+    requireReach(credential, origins);
     const { name, rules } = credential;
     const identity: Partial<Identity> | undefined =
       "sessionIdentity" in credential
@@ -232,14 +243,15 @@ export class Callers {
   }
 }
 
-function originsOf({ peer, identity }: CallContext): Origin[] {
+export function originsOf({ peer, identity }: CallContext): Origin[] {
   const originAt = (text: string): Origin => ({
     address: ipAddressIn(text),
     claimedAddresses: text.replace(plaintextSuffix, "").split(claimsPrefix)[1]?.split(",", claimsMax),
     isEncrypted: !text.endsWith(plaintextSuffix),
   });
   const forwardedFor = identity.get(forwardedForHeader);
-  return [peer.slice(0, peer.lastIndexOf(":")), ...(forwardedFor === undefined ? [] : [forwardedFor])].map(originAt);
+  const own = peer === localPeer ? { ...originAt(""), isLocal: true } : originAt(peer.slice(0, peer.lastIndexOf(":")));
+  return forwardedFor === undefined ? [own] : [own, originAt(forwardedFor)];
 }
 
 function denied(message: string): QuorumError {

@@ -8,7 +8,7 @@ export interface RootUser {
   readonly accessKey: string;
   readonly secretKey: Secret;
   readonly isEnabled: boolean;
-  /** Whether it has MinIO's default name and password. */
+  /** Whether nobody has set it. It then has MinIO's default name and password, and works only on loopback. */
   readonly isDefault: boolean;
   /** One machine of several that lacks the variables must not give the whole cluster the default password. */
   readonly keepsExisting?: boolean;
@@ -40,17 +40,22 @@ export function rootUserOf(variables: Variables, { hasPeers }: { readonly hasPee
     accessKey: pair.accessKey,
     secretKey: new Secret(pair.secretKey),
     isEnabled: variables.takeSwitch("API_ROOT_ACCESS"),
-    isDefault: pair.accessKey === byDefault && pair.secretKey === byDefault,
+    isDefault: user === undefined,
     keepsExisting: hasPeers && user === undefined,
   };
 }
 
 /** Makes the key match the settings. If the cluster refuses the pair, the key is disabled, so that no old one works. */
 export async function setRootUser({ keys }: QuorumFs, root: RootUser, log: Log): Promise<void> {
-  const pair = { accessKey: root.accessKey, secretKey: root.secretKey.reveal() };
+  const [accessKey, secretKey] = [root.accessKey, root.secretKey.reveal()];
+  const isWellKnown = accessKey === byDefault && secretKey === byDefault;
+  const pair = { accessKey, secretKey, ...(isWellKnown && { loopbackOnly: root.isDefault }) };
   const all = await keys.list();
   const existing = all.find(({ name }) => name === keyName);
   if (existing && root.keepsExisting && root.isEnabled) {
+    // Release 0.7.0 has not noted whether somebody chose the default pair. Assume that nobody did.
+    const isUnmarked = existing.pairs.some((one) => one.accessKey === accessKey && one.loopbackOnly === undefined);
+    if (isUnmarked && (await hasPair(keys, pair))) await keys.set(keyName, { pair });
     return log.info("server.key-not-set", { key: keyName, reason: "this machine has no MINIO_ROOT_USER" });
   }
   const refuse = async (reason: string) => {
@@ -87,14 +92,17 @@ export async function setRootUser({ keys }: QuorumFs, root: RootUser, log: Log):
 export async function isCurrentRoot({ keys }: QuorumFs, { accessKey, secretKey }: RootUser): Promise<boolean> {
   const key = (await keys.list()).find(({ name }) => name === keyName);
   if (!key?.enabled || !key.pairs.some((pair) => pair.accessKey === accessKey)) return false;
-  const { changed } = await keys.set(keyName, { pair: { accessKey, secretKey: secretKey.reveal() }, dryRun: true });
-  return changed.length === 0;
+  return hasPair(keys, { accessKey, secretKey: secretKey.reveal() });
+}
+
+/** Secrets cannot be read, but a dry run tells whether this one would be a change. */
+async function hasPair(keys: QuorumFs["keys"], pair: KeyPair): Promise<boolean> {
+  return (await keys.set(keyName, { pair, dryRun: true })).changed.length === 0;
 }
 
 /** As in MinIO, a new password keeps the root user's service accounts. But anybody could use the default one. */
 async function isOtherRoot(keys: QuorumFs["keys"], { pairs }: AccessKeyInfo, pair: KeyPair): Promise<boolean> {
   if (pairs.every(({ accessKey }) => accessKey !== pair.accessKey)) return true;
   if (pair.accessKey !== byDefault || pair.secretKey === byDefault) return false;
-  const { changed } = await keys.set(keyName, { pair: { ...pair, secretKey: byDefault }, dryRun: true });
-  return changed.length === 0;
+  return hasPair(keys, { accessKey: byDefault, secretKey: byDefault });
 }

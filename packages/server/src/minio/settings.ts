@@ -153,7 +153,7 @@ export function translateMinio(
 }
 
 const defaultUserNotice =
-  "the root user and its password are minioadmin, which everybody knows; set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD";
+  "the default user minioadmin works only from loopback; for other addresses, set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD";
 
 const ownMetricsNotice =
   "MINIO_PROMETHEUS_AUTH_TYPE protects only the S3 port; /metrics on the console's port needs no token";

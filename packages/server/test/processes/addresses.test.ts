@@ -1,5 +1,6 @@
 /** What a new user is told, on a machine of the test's own: 10.0.0.11, with the default ports and without DNS. */
 import { execFile, spawnSync } from "node:child_process";
+import { createHmac } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -20,8 +21,12 @@ async function besideServer({ args, until = "^ready ", script = "", variables = 
   const whole = `
     ip link set lo up; ip address add 10.0.0.11/32 dev lo; hostname nameless
     quorumfs() { node "${clone}packages/cli/bin/quorumfs.js" "$@" 2>&1; }
-    "${binary("server")}" ${args} > log 2>&1 &
-    until grep -qs '${until}' log || ! kill -0 $! || [ $SECONDS -gt 180 ]; do sleep 0.2; done
+    start() {
+      : > log; env "$@" "${binary("server")}" ${args} > log 2>&1 &
+      until grep -qs '${until}' log || ! kill -0 $! || [ $SECONDS -gt 300 ]; do sleep 0.2; done
+    }
+    restart() { kill $!; wait; start "$@"; }
+    start
     ${script}
     kill -9 $!; wait; cat log`;
   const options = { cwd: home, env: { ...fastStart, PATH: process.env["PATH"], HOME: home, ...variables } };
@@ -31,6 +36,50 @@ async function besideServer({ args, until = "^ready ", script = "", variables = 
     rmSync(home, { recursive: true, force: true });
   }
 }
+
+const signed = (text: string) => createHmac("sha1", "minioadmin").update(text).digest("base64");
+const policy = btoa(
+  JSON.stringify({ expiration: "2100-01-01T00:00:00Z", conditions: [{ bucket: "box" }, { key: "a" }] }),
+);
+const link = `box/a?AWSAccessKeyId=minioadmin&Expires=4000000000&Signature=${encodeURIComponent(signed("GET\n\n\n4000000000\n/box/a"))}`;
+const claims = [{ alg: "HS512" }, { iss: "prometheus", sub: "minioadmin" }]
+  .map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"))
+  .join(".");
+const metricsToken = `${claims}.${createHmac("sha512", "minioadmin").update(claims).digest("base64url")}`;
+
+const ways = ["s3", "form", "link", "sts", "session", "admin", "metrics", "scrape", "console", "login", "native"];
+
+/** `tryAll TITLE HOST [FLAGS OF CURL]` prints for each way in whether minioadmin gets in, or is told the variables. */
+const tryAll = `
+  sigv4() { curl -sS --aws-sigv4 aws:amz:us-east-1:s3 -H x-amz-content-sha256:UNSIGNED-PAYLOAD "$@"; }
+  sts() { curl -sS --aws-sigv4 aws:amz:us-east-1:sts -u minioadmin:minioadmin -d Action=AssumeRole "$@"; }
+  field() { sed -n "s|.*<$1>\\(.*\\)</$1>.*|\\1|p" session; }
+  try() {
+    way=$1; shift
+    if "$@" > answer 2>&1; then echo "$title $way: in"
+    elif grep -q 'MINIO_ROOT_USER and MINIO_ROOT_PASSWORD' answer; then echo "$title $way: told"
+    else echo "$title $way: $(cat answer)"; fi
+  }
+  tryAll() {
+    title=$1 host=$2; shift 2; set -- --fail-with-body "$@"
+    export QUORUMFS_ACCESS_KEY=minioadmin QUORUMFS_SECRET_KEY=minioadmin
+    sts http://127.0.0.1:9000 > session
+    try s3 sigv4 "$@" -u minioadmin:minioadmin -X PUT -d text http://$host:9000/box/a
+    try form curl -sS "$@" -F key=a -F AWSAccessKeyId=minioadmin -F policy=${policy} -F signature=${signed(policy)} -F file=@session http://$host:9000/box
+    try link curl -sS "$@" "http://$host:9000/${link}"
+    try sts sts "$@" http://$host:9000
+    try session sigv4 "$@" -u $(field AccessKeyId):$(field SecretAccessKey) -H x-amz-security-token:$(field SessionToken) http://$host:9000/box/a
+    try admin sigv4 "$@" -u minioadmin:minioadmin http://$host:9000/minio/admin/v3/list-canned-policies
+    try metrics curl -sS "$@" -H 'Authorization: Bearer ${metricsToken}' http://$host:9000/minio/v2/metrics/node
+    try scrape curl -sSk "$@" -u minioadmin:minioadmin https://$host:7101/metrics
+    try console curl -sS "$@" -H x-quorumfs-console:1 --json '{"accessKey":"minioadmin","secretKey":"minioadmin"}' http://$host:7080/api/login
+    if [ $# = 1 ]; then
+      try login quorumfs login $host
+      # With a login that was made on the machine itself.
+      try native env QUORUMFS_LOGIN=$(ls .config/quorumfs/logins/* | head -1) node "${clone}packages/cli/bin/quorumfs.js" key list -e $host:7000
+    fi
+    unset QUORUMFS_ACCESS_KEY QUORUMFS_SECRET_KEY
+  }`;
 
 // The servers take their default ports, which is safe only in a namespace of their own.
 describeIf(canIsolate, "the right to make a network namespace")("a new machine", () => {
@@ -42,12 +91,35 @@ describeIf(canIsolate, "the right to make a network namespace")("a new machine",
       QUORUMFS_IMAGE_VOLUMES=$PWD/data quorumfs whoami -o json
       quorumfs login 10.0.0.11 --secret-file data/_quorumfs/secret --timeout 5s`;
     const output = await besideServer({ args: "server data", script, variables: inImage });
-    expect(output).toMatch(/^warning +password /m);
+    expect(output).not.toMatch(/^warning +password /m);
     expect(output).toMatch(/^note these addresses hold inside the container.*QUORUMFS_PUBLIC_URL/m);
     expect(output).toMatch(/"name": ?"admin"/);
     expect(output).toContain("add --url http://HOST:PORT");
     expect(output).toContain("Its --public-url sets the address for others");
     expect(output).toContain("opens this port to others only with --host");
+  });
+
+  test("the default password works only from loopback, and everywhere while the variables set it", async () => {
+    const script = `${tryAll}
+      tryAll own 127.0.0.1; tryAll stranger 10.0.0.11; tryAll proxied 127.0.0.1 -H X-Forwarded-For:127.0.0.1
+      tryAll renamed 127.0.0.1 -H Host:files.example
+      restart MINIO_ROOT_USER=minioadmin MINIO_ROOT_PASSWORD=minioadmin; tryAll set 10.0.0.11
+      restart; tryAll unset 10.0.0.11`;
+    const variables = { MINIO_DEFAULT_BUCKETS: "box" };
+    const output = await besideServer({ args: "server data --host 127.0.0.1 --listen 0.0.0.0", script, variables });
+    const outcomes = { own: "in", stranger: "told", proxied: "told", renamed: "told", set: "in", unset: "told" };
+    expect(output.match(/^(own|stranger|proxied|renamed|set|unset) .*/gm)).toEqual(
+      Object.entries(outcomes).flatMap(([title, outcome]) =>
+        ways
+          .slice(0, ["proxied", "renamed"].includes(title) ? -2 : undefined)
+          .map((way) => `${title} ${way}: ${outcome}`),
+      ),
+    );
+  });
+
+  test("machines with the default password form no cluster, and say what to set", async () => {
+    const output = await besideServer({ args: "server 'http://10.0.0.{11...13}/proc/self/cwd/data'" });
+    expect(output).toContain("set the same MINIO_ROOT_USER and MINIO_ROOT_PASSWORD on all");
   });
 
   test("commands find a server that does not listen on 127.0.0.1, and its public URL is printed", async () => {

@@ -438,6 +438,22 @@ test(
   startMs,
 );
 
+test("a machine without the variables keeps the default pair on loopback, unless another has set it", async () => {
+  await using cluster = await clientOf(ClusterSecret.read(`${directory}/data/_quorumfs/secret`).key);
+  const loopbackOnlyWith = async (variables: Record<string, string>) => {
+    await setRootUser(cluster, rootUserOf(new Variables(variables, systemFiles), { hasPeers: true }), silentLog);
+    return (await cluster.keys.list()).find(({ name }) => name === "root").pairs[0].loopbackOnly;
+  };
+  // As release 0.7.0 has stored it.
+  await cluster.keys.set("root", { pair: { accessKey: "minioadmin", secretKey: "minioadmin" } });
+  expect(await loopbackOnlyWith({})).toBe(true);
+  expect((await cluster.keys.export()).find(({ name }) => name === "root").pairs).toMatchObject([
+    { loopbackOnly: true },
+  ]);
+  expect(await loopbackOnlyWith({ MINIO_ROOT_USER: "minioadmin", MINIO_ROOT_PASSWORD: "minioadmin" })).toBe(false);
+  expect(await loopbackOnlyWith({})).toBe(false);
+});
+
 test("the root user is disabled if the settings say so, or if the cluster refuses its name or password", async () => {
   await using cluster = await clientOf(ClusterSecret.read(`${directory}/data/_quorumfs/secret`).key);
   const isEnabledWith = async (accessKey: string, isEnabled = true) => {

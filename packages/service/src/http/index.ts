@@ -9,7 +9,7 @@ export {
 } from "./adapters/serve-http.js";
 export { type SortedConnections, sortConnections } from "./adapters/sort-connections.js";
 export { Fields, piecesOf, readJson } from "./body.js";
-export { isDirectFromLoopback, isLoopback } from "./own-host.js";
+export { claimedClientsOf, isDirectFromLoopback, isLoopback } from "./own-host.js";
 export { isEncrypted, allowsPlaintextDefault, type PlaintextRequest } from "./plaintext.js";
 export { parsePortOrOff } from "./port-setting.js";
 export { claimedAddressesIn, isProxied } from "./proxy-headers.js";

@@ -4,8 +4,8 @@
  * that the browser sends.
  */
 import type { IncomingMessage } from "node:http";
-import { isLoopback } from "@quorumfs/core";
-import { isProxied } from "./proxy-headers.js";
+import { isLoopback, isLoopbackAddress } from "@quorumfs/core";
+import { claimedAddressesIn, isProxied } from "./proxy-headers.js";
 
 export { isLoopback };
 
@@ -37,8 +37,16 @@ export function foreignRequestReason(
 
 /** A proxy on this machine connects from loopback too, but adds headers, or passes on the name that its client used. */
 export function isDirectFromLoopback({ socket, headers }: IncomingMessage): boolean {
-  const peer = socket.remoteAddress?.replace(/^::ffff:/, "");
-  return peer !== undefined && isLoopback(peer) && isLoopback(hostNameOf(headers.host ?? "")) && !isProxied(headers);
+  const name = hostNameOf(headers.host ?? "");
+  const isOwnName = isLoopback(name) || name === "0.0.0.0" || name.endsWith(".localhost");
+  return isLoopbackAddress(socket.remoteAddress) && isOwnName && !isProxied(headers);
+}
+
+/** Like {@link claimedAddressesIn}, but also counts a proxy on this machine that shows only in the Host header. */
+export function claimedClientsOf(request: IncomingMessage): readonly string[] {
+  const claims = claimedAddressesIn(request.headers);
+  const isUnnamed = isLoopbackAddress(request.socket.remoteAddress) && !isDirectFromLoopback(request);
+  return claims.length === 0 && isUnnamed ? [""] : claims;
 }
 
 /** Normalizes a host as URLs do: lower case, without the default port of `http`. */

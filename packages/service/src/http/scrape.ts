@@ -7,7 +7,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type KeyPair, QuorumError } from "@quorumfs/core";
 import { withoutBucketNames } from "../metrics/bucket-names.js";
-import { isDirectFromLoopback } from "./own-host.js";
+import { claimedClientsOf, isDirectFromLoopback } from "./own-host.js";
 import { isEncrypted } from "./plaintext.js";
 import { sendError } from "./replies.js";
 
@@ -16,6 +16,8 @@ export interface Scraper {
   readonly key: KeyPair | undefined;
   /** Its IP address. */
   readonly peer: string;
+  /** If it is a proxy: the clients that it forwards for. */
+  readonly claimedAddresses?: readonly string[];
   readonly isEncrypted: boolean;
 }
 
@@ -38,7 +40,8 @@ export function answerScrape(
 ): void {
   const { headers, socket } = request;
   const key = headers.authorization === undefined ? undefined : keyIn(headers.authorization);
-  const verdict = check?.({ key, peer: socket.remoteAddress ?? "", isEncrypted: isEncrypted(request) }) ?? "unchecked";
+  const origin = { peer: socket.remoteAddress ?? "", claimedAddresses: claimedClientsOf(request) };
+  const verdict = check?.({ key, ...origin, isEncrypted: isEncrypted(request) }) ?? "unchecked";
   if (verdict === "wrong key" || verdict === "lacks right") return refuse(response, verdict);
   const shown = verdict === "admitted" || isDirectFromLoopback(request) ? page : withoutBucketNames(page);
   // Whoever sends a key expects the whole page, and would not notice a smaller one.

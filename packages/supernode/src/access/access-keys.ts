@@ -153,7 +153,7 @@ export class AccessKeys {
       requireSupported(identity);
       if (pair) this.#requireUnusedAccessKey(pair.accessKey);
       const createdAtMs = this.#timeForPair({ revokedAtMs: 0, identity });
-      const pairs = pair ? [{ accessKey: pair.accessKey, createdAtMs, expiresAtMs }] : [];
+      const pairs = pair ? [{ accessKey: pair.accessKey, createdAtMs, expiresAtMs, ...reachOf(request) }] : [];
       const key: AccessKey = {
         name,
         rules,
@@ -277,12 +277,16 @@ export class AccessKeys {
       const pairChanged = pair !== undefined && stored.secrets.get(pair.accessKey) !== pair.secretKey;
       if (expiryChanged) this.#checkExpiry(name, expiresAtMs);
       const { key: keyWithPair, secrets } = pairChanged ? this.#withOnlyPair(stored, pair) : stored;
-      const key = withExpiry({ ...keyWithPair, rules, identity, ...labelsOf(request) }, expiresAtMs);
+      const pairs = keyWithPair.pairs.map((one) =>
+        one.accessKey === pair?.accessKey ? { ...one, ...reachOf(request) } : one,
+      );
+      const key = withExpiry({ ...keyWithPair, pairs, rules, identity, ...labelsOf(request) }, expiresAtMs);
       const changedParts = [
         rulesChanged && "rules",
         identityChanged && "policies",
         expiryChanged && "expiry",
         pairChanged && "secret",
+        !pairChanged && !isDeepStrictEqual(pairs, stored.key.pairs) && "allowed addresses",
         !isDeepStrictEqual(labelsOf(key), labelsOf(stored.key)) && "description",
       ].filter(Boolean);
       this.#checkOperatorsRemain(name, { key, secrets });
@@ -513,6 +517,10 @@ function labelsOf({ label, description }: Labels): Labels {
     throw invalidArgument("the name of a service account can have 32 characters, and its description 256");
   }
   return { ...(label !== undefined && { label }), ...(description !== undefined && { description }) };
+}
+
+function reachOf({ loopbackOnly }: Pick<SetAccessKeyRequest, "loopbackOnly">): { readonly loopbackOnly?: boolean } {
+  return loopbackOnly === undefined ? {} : { loopbackOnly };
 }
 
 /** Whoever had a role's secret could make sessions in anybody's name. */

@@ -29,7 +29,7 @@ import {
   type ShareAuthorityResponse,
   TrustServiceService,
 } from "@quorumfs/proto";
-import { answerProof, checkHosts } from "@quorumfs/security";
+import { answerProof, checkHosts, originsOf, requireReach } from "@quorumfs/security";
 import type { AccessKeys } from "../access/access-keys.js";
 import type { GatewayKeys } from "../access/gateway-keys.js";
 import type { KnownKeys } from "../access/guard.js";
@@ -68,7 +68,7 @@ export function trustRoutes(options: TrustServiceOptions): readonly Route[] {
     unaryRoute(issueCertificate, (request, call) => service.issueCertificate(request, call)),
     unaryRoute(createJoinToken, (request, call) => service.createJoinToken(request, call)),
     unaryRoute(issueClientCertificate, (request, call) => service.issueClientCertificate(request, call)),
-    unaryRoute(proveAuthority, (request) => service.proveAuthority(request)),
+    unaryRoute(proveAuthority, (request, call) => service.proveAuthority(request, call)),
     unaryRoute(shareAuthority, (request, call) => service.shareAuthority(request, call)),
   ];
 }
@@ -162,11 +162,12 @@ class TrustService {
     return { ...issued, expiresAtMs: clock.wallMs() + days * dayMs };
   }
 
-  async proveAuthority(request: ProveAuthorityRequest): Promise<ProveAuthorityResponse> {
+  async proveAuthority(request: ProveAuthorityRequest, call: CallContext): Promise<ProveAuthorityResponse> {
     const { clusterId, keys, clock } = this.#options;
     const { fingerprint } = this.#authority();
     return answerProof(request, {
       find: (accessKey) => keys.find(accessKey) ?? keys.findSession(accessKey, request.sessionToken),
+      admit: (credential) => requireReach(credential, originsOf(call)),
       fingerprint,
       clusterId,
       wallMs: clock.wallMs(),

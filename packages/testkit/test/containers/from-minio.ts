@@ -8,12 +8,13 @@ import type { Engine } from "./engine.js";
 
 const servers = [1, 2, 3, 4];
 
-/** Laid out as MinIO's own example: two volumes for each server, and no setting but the drives. */
+/** Laid out as MinIO's own example: two volumes for each server, and no setting but the drives and the root user. */
 function fourServers(): string {
   const serviceOf = (number: number) => ({
     image: "quorumfs",
     hostname: `minio${number}`,
     command: "server --console-address :9001 http://minio{1...4}/data{1...2}",
+    environment: { MINIO_ROOT_USER: "minioadmin", MINIO_ROOT_PASSWORD: "minioadmin" },
     ports: [`${9000 + number}:9000`],
     volumes: [1, 2].map((drive) => `data${number}-${drive}:/data${drive}`),
     healthcheck: { test: ["CMD", "mc", "ready", "local"], interval: "5s", timeout: "5s", retries: 5 },
@@ -63,7 +64,7 @@ export function testFromMinio(engine: Engine): void {
       head -c 16M /dev/urandom > large
       for number in 1 2 3; do
         docker run --detach --name small$number --hostname small$number --network small --publish 900$number:9000 \\
-          --memory 384m --memory-swap 384m quorumfs server 'http://small{1...3}/data'
+          --memory 384m --memory-swap 384m --env=MINIO_ROOT_{USER,PASSWORD}=minioadmin quorumfs server 'http://small{1...3}/data'
       done`);
     for (const number of [1, 2, 3]) await engine.healthy(`small${number}`);
     // The first scheme is refused unless every SuperNode names its release within three seconds.

@@ -168,7 +168,9 @@ function form(
       await logIn();
     } catch (error) {
       const refused = error instanceof RequestError && (error.status === 401 || error.status === 403);
-      errorText(refused ? texts.refusal : describeError(error));
+      // The server's words then say if MinIO's default password is right, but works only on its own machine.
+      const isDefault = fields.every(({ input }) => input.value === "minioadmin");
+      errorText(refused && !isDefault ? texts.refusal : describeError(error));
       fields.at(-1)?.input.select();
     }
   };

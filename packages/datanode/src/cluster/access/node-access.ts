@@ -129,9 +129,9 @@ export class NodeAccess {
     return this.#guard.protect([...routes, ...this.#revocations.routes, this.#rights.route]);
   }
 
-  readonly checkScraper: ScraperCheck = ({ key, peer, isEncrypted }) => {
+  readonly checkScraper: ScraperCheck = ({ key, peer, ...origin }) => {
     if (!key || !this.#keys?.isKnown) return "unchecked";
-    const principal = this.#callers.identifyBySecret(key, { address: ipAddressIn(peer), isEncrypted });
+    const principal = this.#callers.identifyBySecret(key, { address: ipAddressIn(peer), ...origin });
     if (!principal) return "wrong key";
     return may(principal, { action: "admin:Prometheus" }) ? "admitted" : "lacks right";
   };

@@ -8,6 +8,7 @@ import {
   type ConnectOptions,
   type Duplex,
   type Log,
+  localPeer,
   type Method,
   noop,
   type ProvedCaller,
@@ -116,7 +117,7 @@ export class InProcessServer {
     this.#calls.add(call);
     process.nextTick(() => {
       try {
-        if (!call.signal.aborted) route.handle(call.served, { peer: "local", proved, identity, signal: call.signal });
+        if (!call.signal.aborted) route.handle(call.served, { peer: localPeer, proved, identity, signal: call.signal });
       } catch (thrown) {
         call.served.fail(thrown);
       }

@@ -19,10 +19,17 @@ import {
   scryptSync,
   timingSafeEqual,
 } from "node:crypto";
-import { isLoopback, isRecord, type Log, pause } from "@quorumfs/core";
+import { invalidArgument, isLoopback, isRecord, type Log, pause } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
-import { healthRoute, type HttpHandler, Query, sendJson, serveHttp } from "@quorumfs/service/http";
+import {
+  healthRoute,
+  type HttpHandler,
+  isDirectFromLoopback,
+  Query,
+  sendJson,
+  serveHttp,
+} from "@quorumfs/service/http";
 import type { DataDirectory } from "../../adapters/data-directory.js";
 import { fetchText } from "../../adapters/handshake.js";
 import { addressAt, type Peer, portOffsets, type ServerConfig } from "../../config.js";
@@ -38,6 +45,7 @@ const tagBytes = 16;
 
 const refusals = new Map([
   ["password", "has another MINIO_ROOT_USER or MINIO_ROOT_PASSWORD"],
+  ["default", "was started without MINIO_ROOT_USER and MINIO_ROOT_PASSWORD; set them on all machines"],
   ["outdated", "finds this root user disabled, or its password replaced"],
   ["unavailable", "cannot check the root user without a majority of the SuperNodes"],
 ]);
@@ -58,10 +66,19 @@ export class SecretExchange {
     this.#options = options;
   }
 
-  /** Resolves once the secret is stored. Until then, it tells the peers that this machine has none. */
+  /**
+   * Resolves once the secret is stored. Until then, it tells the peers that this machine has none.
+   *
+   * @throws QuorumError `invalid_argument` if only the default password would tell other machines from strangers
+   */
   async obtain(): Promise<void> {
     const { config, directory, log } = this.#options;
     const { self, peers, listen } = config;
+    if (this.#root.isDefault && !peers.every(({ host }) => isLoopback(host))) {
+      throw invalidArgument(
+        "the default password admits no other machine; set the same MINIO_ROOT_USER and MINIO_ROOT_PASSWORD on all",
+      );
+    }
     const clock = systemClock();
     let [waitingFor, loggedAtMs] = ["the cluster secret", -Infinity];
     await using _http = await serveHttp({
@@ -101,6 +118,7 @@ export class SecretExchange {
       if (proof.length !== expected.length || !timingSafeEqual(proof, expected)) {
         return sendJson(response, { refused: "password" });
       }
+      if (this.#root.isDefault && !isDirectFromLoopback(request)) return sendJson(response, { refused: "default" });
       const isAdmitted = await admits(this.#root).catch(() => undefined);
       if (!isAdmitted) return sendJson(response, { refused: isAdmitted === false ? "outdated" : "unavailable" });
       const secret = (await directory.storedSecret.read())?.trim() ?? "";
@@ -108,9 +126,8 @@ export class SecretExchange {
       const cipher = createCipheriv("aes-256-gcm", this.#answerKey(privateKey, theirKey), nonce);
       const sealed = Buffer.concat([cipher.update(secret), cipher.final(), cipher.getAuthTag()]).toString("base64url");
       if (secret !== "") {
-        const level = this.#root.isDefault ? "warn" : "info";
-        const reason = `it knows the ${this.#root.isDefault ? "default " : ""}password of the root user`;
-        log[level]("server.secret-shared", { with: request.socket.remoteAddress ?? "", reason });
+        const reason = "it knows the password of the root user";
+        log.info("server.secret-shared", { with: request.socket.remoteAddress ?? "", reason });
       }
       sendJson(response, { key, sealed });
     };

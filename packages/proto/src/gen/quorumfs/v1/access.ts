@@ -66,6 +66,11 @@ export interface AccessKeyPair {
   createdAtMs: number;
   /** The pair is rejected from this time on; 0 means that it does not expire. */
   expiresAtMs: number;
+  /**
+   * Only callers on loopback may use it, because nobody has chosen its secret. Absent if that was never said.
+   * Ignored before 0.8.0.
+   */
+  loopbackOnly?: boolean | undefined;
 }
 
 /** A key as the SuperNode stores it and gateways get it. */
@@ -102,7 +107,11 @@ export interface CreateAccessKeyRequest {
     | number
     | undefined;
   /** SuperNodes with a FindLeaderResponse.store_format below 6 ignore this. */
-  identity?: KeyIdentityChange | undefined;
+  identity?:
+    | KeyIdentityChange
+    | undefined;
+  /** For the given pair; see AccessKeyPair. */
+  loopbackOnly?: boolean | undefined;
 }
 
 export interface CreateAccessKeyResponse {
@@ -133,7 +142,11 @@ export interface SetAccessKeyRequest {
   secretKey: string;
   /** Only reports what would change. */
   dryRun: boolean;
-  identity?: KeyIdentityChange | undefined;
+  identity?:
+    | KeyIdentityChange
+    | undefined;
+  /** For the given pair; see AccessKeyPair. If absent, a pair that the key already has keeps its value. */
+  loopbackOnly?: boolean | undefined;
 }
 
 export interface SetAccessKeyResponse {
@@ -856,7 +869,7 @@ export const GatewayRecord: MessageFns<GatewayRecord> = {
 };
 
 function createBaseAccessKeyPair(): AccessKeyPair {
-  return { accessKey: "", createdAtMs: 0, expiresAtMs: 0 };
+  return { accessKey: "", createdAtMs: 0, expiresAtMs: 0, loopbackOnly: undefined };
 }
 
 export const AccessKeyPair: MessageFns<AccessKeyPair> = {
@@ -869,6 +882,9 @@ export const AccessKeyPair: MessageFns<AccessKeyPair> = {
     }
     if (message.expiresAtMs !== 0) {
       writer.uint32(24).uint64(message.expiresAtMs);
+    }
+    if (message.loopbackOnly !== undefined) {
+      writer.uint32(32).bool(message.loopbackOnly);
     }
     return writer;
   },
@@ -910,6 +926,14 @@ export const AccessKeyPair: MessageFns<AccessKeyPair> = {
             message.expiresAtMs = reader.safeUint64();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.loopbackOnly = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -930,6 +954,7 @@ export const AccessKeyPair: MessageFns<AccessKeyPair> = {
     message.accessKey = object.accessKey ?? "";
     message.createdAtMs = object.createdAtMs ?? 0;
     message.expiresAtMs = object.expiresAtMs ?? 0;
+    message.loopbackOnly = object.loopbackOnly ?? undefined;
     return message;
   },
 };
@@ -1159,7 +1184,15 @@ export const DayKeys: MessageFns<DayKeys> = {
 };
 
 function createBaseCreateAccessKeyRequest(): CreateAccessKeyRequest {
-  return { name: "", rules: [], accessKey: "", secretKey: "", expiresAtMs: undefined, identity: undefined };
+  return {
+    name: "",
+    rules: [],
+    accessKey: "",
+    secretKey: "",
+    expiresAtMs: undefined,
+    identity: undefined,
+    loopbackOnly: undefined,
+  };
 }
 
 export const CreateAccessKeyRequest: MessageFns<CreateAccessKeyRequest> = {
@@ -1181,6 +1214,9 @@ export const CreateAccessKeyRequest: MessageFns<CreateAccessKeyRequest> = {
     }
     if (message.identity !== undefined) {
       KeyIdentityChange.encode(message.identity, writer.uint32(50).fork()).join();
+    }
+    if (message.loopbackOnly !== undefined) {
+      writer.uint32(56).bool(message.loopbackOnly);
     }
     return writer;
   },
@@ -1246,6 +1282,14 @@ export const CreateAccessKeyRequest: MessageFns<CreateAccessKeyRequest> = {
             message.identity = KeyIdentityChange.decode(reader, reader.uint32());
             continue;
           }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.loopbackOnly = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1271,6 +1315,7 @@ export const CreateAccessKeyRequest: MessageFns<CreateAccessKeyRequest> = {
     message.identity = (object.identity !== undefined && object.identity !== null)
       ? KeyIdentityChange.fromPartial(object.identity)
       : undefined;
+    message.loopbackOnly = object.loopbackOnly ?? undefined;
     return message;
   },
 };
@@ -1449,6 +1494,7 @@ function createBaseSetAccessKeyRequest(): SetAccessKeyRequest {
     secretKey: "",
     dryRun: false,
     identity: undefined,
+    loopbackOnly: undefined,
   };
 }
 
@@ -1474,6 +1520,9 @@ export const SetAccessKeyRequest: MessageFns<SetAccessKeyRequest> = {
     }
     if (message.identity !== undefined) {
       KeyIdentityChange.encode(message.identity, writer.uint32(58).fork()).join();
+    }
+    if (message.loopbackOnly !== undefined) {
+      writer.uint32(64).bool(message.loopbackOnly);
     }
     return writer;
   },
@@ -1547,6 +1596,14 @@ export const SetAccessKeyRequest: MessageFns<SetAccessKeyRequest> = {
             message.identity = KeyIdentityChange.decode(reader, reader.uint32());
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.loopbackOnly = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1573,6 +1630,7 @@ export const SetAccessKeyRequest: MessageFns<SetAccessKeyRequest> = {
     message.identity = (object.identity !== undefined && object.identity !== null)
       ? KeyIdentityChange.fromPartial(object.identity)
       : undefined;
+    message.loopbackOnly = object.loopbackOnly ?? undefined;
     return message;
   },
 };
