@@ -307,7 +307,7 @@ interface DataNodeConfig {
   readonly nodeId: number;
   /** Asks the cluster again to accept a store that it has permanently refused. */
   readonly forgiveStore: boolean;
-  /** How long the node waits after a start for a witness that its store is not an old copy. May be infinite. */
+  /** How long the node waits after a start for all witnesses of its store, before one may do. May be infinite. */
   readonly witnessWaitMs: number;
   /** This node's failure zone. Replicas are spread over as many zones as possible. */
   readonly zone: string;
@@ -856,6 +856,8 @@ interface DataNodeOptions {
   readonly encryption?: Pick<ReencryptionOptions, "records" | "chunks" | "keyRing" | "meter"> | undefined;
   /** The caller closes it; closing the node does not. */
   readonly disk: Disk;
+  /** An id without spaces that changes when the files of `disk` are copied. Without it, copies look like originals. */
+  readonly storeOrigin?: string;
   /** Chunk files, on any volume. The caller closes them, like `disk`. */
   readonly content: ContentFiles;
   /** If set, capacity and free space are those of `content`, and `disk` is reported apart. Default: false. */

@@ -40,7 +40,7 @@ export interface DataNodeConfig {
   readonly nodeId: number;
   /** Asks the cluster again to accept a store that it has permanently refused. */
   readonly forgiveStore: boolean;
-  /** How long the node waits after a start for a witness that its store is not an old copy. May be infinite. */
+  /** How long the node waits after a start for all witnesses of its store, before one may do. May be infinite. */
   readonly witnessWaitMs: number;
   /** This node's failure zone. Replicas are spread over as many zones as possible. */
   readonly zone: string;
@@ -258,7 +258,8 @@ export const flags = {
   "witness-wait": {
     type: "string",
     default: "60s",
-    describe: "How long to wait after a start for another node to confirm that the store is no old copy; 0, or forever",
+    describe:
+      "How long a start waits for all nodes that can tell an old copy of the store, before one that saw its end will do; forever; 0 skips the check",
   },
   zone: {
     type: "string",

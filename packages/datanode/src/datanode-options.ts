@@ -36,6 +36,8 @@ export interface DataNodeOptions {
   readonly encryption?: Pick<ReencryptionOptions, "records" | "chunks" | "keyRing" | "meter"> | undefined;
   /** The caller closes it; closing the node does not. */
   readonly disk: Disk;
+  /** An id without spaces that changes when the files of `disk` are copied. Without it, copies look like originals. */
+  readonly storeOrigin?: string;
   /** Chunk files, on any volume. The caller closes them, like `disk`. */
   readonly content: ContentFiles;
   /** If set, capacity and free space are those of `content`, and `disk` is reported apart. Default: false. */

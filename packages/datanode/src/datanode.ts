@@ -74,7 +74,7 @@ const closeGraceMs = 2000;
  * Starts a DataNode: increments its incarnation, listens and joins.
  *
  * With a layout on disk, it returns as soon as the SuperNode accepts it, or after a second without an answer, and then
- * joins in the background. It refuses calls until a witness has checked its store, or `witnessWaitMs` have passed.
+ * joins in the background. It refuses calls until witnesses have checked its store, or an operator trusts it.
  * On its very first start it waits indefinitely for the SuperNode. It also waits, without serving, if the cluster
  * permanently refuses its store but cannot yet do without it.
  *
@@ -224,6 +224,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     events,
     witnessWaitMs: config.witnessWaitMs,
     forgiveStore: config.forgiveStore,
+    storeOrigin: options.storeOrigin ?? "",
     insecure: options.insecure ?? false,
     disk,
     lanes,
@@ -326,7 +327,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     ]);
     const openRoutes = [
       ...cluster.routes,
-      ...checkupRoutes(options.checkup, clock.machine, time),
+      ...checkupRoutes(options.checkup, clock.machine, time, () => cluster.awaited),
       linksRoute(options.checkup?.probePort, () => ({ view: local.store.view, superNodes: cluster.superNodes })),
     ];
     listener = await network.listen({

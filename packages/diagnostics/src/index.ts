@@ -27,4 +27,5 @@ export {
 } from "./store-description.js";
 export { quarantineText } from "./doctor/check-quarantine.js";
 export { siteBucketsOf, siteBucketText, siteGaps } from "./doctor/check-sites.js";
+export { waitingNodes, waitingText } from "./waiting-nodes.js";
 export { websiteAddressText } from "./website-address.js";

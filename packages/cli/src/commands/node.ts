@@ -1,9 +1,10 @@
 import { byMachine, QuorumError } from "@quorumfs/core";
 import type { NodeChange, NodeInfo } from "@quorumfs/client";
 import { command, group } from "../command.js";
+import { confirm } from "../confirm.js";
 import { type Context, operationOptions } from "../context.js";
 import { applyChange, applyFlags, planFlag, showPlan } from "../layout/apply-change.js";
-import { replacementChanges, roleChanges } from "../layout/node-names.js";
+import { idsOf, replacementChanges, roleChanges } from "../layout/node-names.js";
 import { nodeTable } from "../output/node-table.js";
 
 const list = command({
@@ -119,6 +120,36 @@ const replace = command({
     }),
 });
 
+const trust = command({
+  names: ["trust"],
+  operands: "<id..>",
+  shape: "ID...",
+  describe: "Let DataNodes serve that wait for others to confirm that their stores are not old copies",
+  details:
+    "The name of a machine, in place of an id, stands for all its DataNodes.\n\n" +
+    "Use it if the nodes that they wait for cannot start, and if these were not restored from a copy. A restored node\n" +
+    "has forgotten writes, and reads may then return old versions.",
+  options: { yes: { type: "boolean", default: false, describe: "Do not ask for confirmation" } },
+  examples: [["$0 node trust 1", "Node 1 waits for a machine that stays off"]],
+  async run({ operands, values: { yes } }, context) {
+    const cluster = await context.cluster();
+    const call = operationOptions(context);
+    const nodes = await cluster.nodes(call);
+    const ids = operands.flatMap((name) => idsOf(name, nodes));
+    const answers = await cluster.checkup.processes({ ...call, nodes: ids });
+    const waiting = answers.flatMap(({ node, process }) => (process?.awaited ? node : []));
+    if (waiting.length === 0) {
+      const message = `no DataNode named ${operands.join(" or ")} runs and waits for others; see quorumfs status`;
+      throw new QuorumError({ code: "precondition_failed", message });
+    }
+    const names = `node ${waiting.join(", ")}`;
+    const question = `If ${names} was restored from a copy, reads may return old versions. Let it serve?`;
+    if (!yes) await confirm(context, question, { effect: "may serve old versions" });
+    for (const id of waiting) await cluster.recovery.trustStore(id, call);
+    await context.printer.one({ trusted: waiting }, `${names} no longer waits`);
+  },
+});
+
 async function change(
   context: Context,
   request: {
@@ -185,6 +216,6 @@ function checkNodes(changes: readonly NodeChange[], nodes: readonly NodeInfo[]):
 
 export const node = group({
   name: "node",
-  describe: "List DataNodes, and drain, remove or replace them",
-  commands: [list, drain, activate, remove, replace],
+  describe: "List DataNodes, and drain, remove, replace or trust them",
+  commands: [list, drain, activate, remove, replace, trust],
 });

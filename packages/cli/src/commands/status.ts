@@ -1,5 +1,5 @@
 import type { ClusterStatus } from "@quorumfs/client";
-import { formatBytes, isInternalBucket, QuorumError } from "@quorumfs/core";
+import { formatBytes, isInternalBucket, QuorumError, witnessAdvice } from "@quorumfs/core";
 import {
   costText,
   describeCoding,
@@ -11,6 +11,8 @@ import {
   schemeText,
   siteBucketsOf,
   siteBucketText,
+  waitingNodes,
+  waitingText,
 } from "@quorumfs/diagnostics";
 import { command } from "../command.js";
 import { operationOptions } from "../context.js";
@@ -48,7 +50,9 @@ export const status = command({
       state === "down" ? `the S3 gateway at ${address} is down` : [],
     );
     const sites = await siteBucketsOf(cluster, state, operationOptions(context));
-    const problems = [...faults, ...downGateways, ...sites.map(siteBucketText)]
+    const waiting = [...(await waitingNodes(cluster, state.nodes, operationOptions(context)))];
+    const waits = waiting.map(([id, awaited]) => `DataNode ${id} ${waitingText(awaited)}; ${witnessAdvice(id)}`);
+    const problems = [...faults, ...waits, ...downGateways, ...sites.map(siteBucketText)]
       .map((line) => `${printable(line)}\n`)
       .join("");
     const { condition, clusterId, version, startedAt, replicas, layout, change, nodes, buckets } = state;
@@ -71,7 +75,12 @@ export const status = command({
     );
     const protection = protectionTable(state);
     await context.printer.one(
-      { ...state, gateways, ...(sites.length > 0 && { sites }) },
+      {
+        ...state,
+        gateways,
+        ...(sites.length > 0 && { sites }),
+        ...(waiting.length > 0 && { waiting: waiting.map(([node, awaited]) => ({ node, awaited })) }),
+      },
       `${condition}\n${problems}${disks ? `${disks}\n` : ""}${facts}\n${superNode}${changeLine}\n\n${nodeTable(nodes)}${[...lossLines, ...quarantineLines].join("")}\n\n${bucketTable(buckets.filter(({ name }) => !isInternalBucket(name)))}${protection ? `\n\n${protection}` : ""}`,
     );
     if (faults.length > 0) throw new Reported(new QuorumError({ code: "internal", message: faults.join("; ") }), 1);

@@ -3,7 +3,7 @@ import { invalidArgument } from "@quorumfs/core";
 import type { NodeChange, NodeInfo } from "@quorumfs/client";
 
 /** @throws QuorumError `invalid_argument` */
-function idsOf(name: string | number, nodes: readonly NodeInfo[]): readonly number[] {
+export function idsOf(name: string | number, nodes: readonly NodeInfo[]): readonly number[] {
   const onMachine = nodes.filter(({ machine }) => machine === name);
   if (onMachine.length > 0) return onMachine.map(({ id }) => id);
   const id = Number(name);

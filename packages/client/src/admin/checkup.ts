@@ -50,7 +50,7 @@ export function checkupOf({ control, view, clock, nodes, probePort }: CheckupOpt
       const answers = await askNodes(nodes, options, (channel, call) =>
         timedProcessInfo(
           () => channel.unary(MaintenanceServiceService.describeProcess, {}, call),
-          ({ process, time }) => ({ ...required(process, "process"), time }),
+          ({ process, time, awaited }) => ({ ...required(process, "process"), time, awaited }),
         ),
       );
       return answers.map(({ node, answer, error }): NodeProcess =>

@@ -13,6 +13,7 @@ import {
   AdminServiceService,
   type Bucket,
   type Cluster,
+  MaintenanceServiceService,
   NodeRole,
   NodeState,
   RecoveryServiceService,
@@ -141,6 +142,13 @@ export class ClusterRecovery implements Recovery {
       {},
       { title: "finishing the recovery", ...toCallOptions(options) },
     );
+  }
+
+  async trustStore(node: number, options: OperationOptions = {}): Promise<boolean> {
+    const peer = this.#nodes().get(node);
+    if (!peer) throw invalidArgument(`there is no DataNode ${node}`);
+    const { awaited } = await peer.channel.unary(MaintenanceServiceService.trustStore, {}, toCallOptions(options));
+    return awaited !== undefined;
   }
 
   async settleEncryptedWrites(options: OperationOptions = {}): Promise<void> {

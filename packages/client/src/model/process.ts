@@ -26,6 +26,8 @@ export interface ProcessInfo {
   readonly files: { readonly open: number; readonly max: number } | undefined;
   /** Only DataNodes report it, from 0.3.0. */
   readonly time?: TimeInfo;
+  /** Set while a DataNode waits for peers to confirm that its store is no old copy: a phrase that names them. */
+  readonly awaited?: string;
 }
 
 /** What one DataNode answered. */
@@ -77,7 +79,7 @@ export function toTimeInfo({ state, timeMs, machineAheadMs }: ClusterTime): Time
 }
 
 export function toProcessInfo(
-  facts: ProcessFacts & { readonly time?: ClusterTime | undefined },
+  facts: ProcessFacts & { readonly time?: ClusterTime | undefined; readonly awaited?: string | undefined },
   measurement: { readonly roundTripMs: number; readonly wallMs: number },
 ): ProcessInfo {
   const { wallMs, runtimeVersion, filesOpen, filesMax: max } = facts;
@@ -87,5 +89,6 @@ export function toProcessInfo(
     runtimeVersion: runtimeVersion === "" ? undefined : runtimeVersion,
     files: max === 0 ? undefined : { open: filesOpen, max },
     ...(facts.time && { time: toTimeInfo(facts.time) }),
+    ...(facts.awaited !== undefined && { awaited: facts.awaited }),
   };
 }

@@ -60,6 +60,14 @@ export interface Recovery {
     },
   ): Promise<void>;
   /**
+   * Lets a DataNode vote that waits for peers to confirm that its store is no old copy (see `ProcessInfo.awaited`). If
+   * the store is an old copy, reads may then return old versions. Needs the `operate` right.
+   *
+   * @returns false if the node did not wait; nothing has changed then
+   * @throws QuorumError `invalid_argument`: there is no such node; `unavailable`: it does not run
+   */
+  trustStore(node: number, options?: OperationOptions): Promise<boolean>;
+  /**
    * For `quorumfs kms rewrap`: has every DataNode obey the present record of named keys, and decide the writes that a
    * failure has left undecided. A listing then finds all objects under the versions that the record has fenced.
    *

@@ -27,6 +27,7 @@ import type { ClusterSources, PeerSources } from "./metrics.js";
 import { PeerViews } from "./peer-views.js";
 import { Peers } from "./peers.js";
 import { SuperNode } from "./super-node.js";
+import { Contacts } from "./witness/contacts.js";
 import { ForkWatch, type ForkWatchOptions } from "./witness/fork-watch.js";
 import { StoreCheck } from "./witness/store-check.js";
 
@@ -44,6 +45,7 @@ export interface ClusterOptions extends Pick<ForkWatchOptions, "conflicts" | "ev
   readonly insecure: boolean;
   readonly witnessWaitMs: number;
   readonly forgiveStore: boolean;
+  readonly storeOrigin: string;
   readonly disk: Disk;
   readonly lanes: LaneMeter;
   readonly onRefusedCall: NodeAccessOptions["onRefused"];
@@ -66,6 +68,7 @@ export interface JoinOptions extends Omit<
   | "runId"
   | "starts"
   | "check"
+  | "contacts"
   | "fault"
   | "isForgiven"
   | "mayForgive"
@@ -93,6 +96,7 @@ export class Cluster {
   readonly #superNode: SuperNode;
   readonly #peerViews: PeerViews;
   readonly #check: StoreCheck;
+  readonly #contacts: Contacts;
   readonly #access: NodeAccess;
   #membership: Membership | undefined;
 
@@ -120,9 +124,11 @@ export class Cluster {
       onGivenUp,
       onLaneChange,
     }));
+    this.#contacts = new Contacts({ origin: options.storeOrigin, disk, clock });
     this.#check = new StoreCheck({
       local,
       peers,
+      contacts: this.#contacts,
       forks: new ForkWatch(options),
       waitMs: options.witnessWaitMs,
       isForgiven: options.forgiveStore || identity.isForgiven,
@@ -154,6 +160,7 @@ export class Cluster {
       ...memoryRoutes({ storeId: identity.storeId, self, store, access: this.#access }),
       this.buckets.route,
       this.#check.witnesses.route,
+      this.#check.trustRoute,
     ];
     this.metrics = { lanes, peers, self, store };
   }
@@ -161,6 +168,11 @@ export class Cluster {
   /** host:port of all known SuperNodes. */
   get superNodes(): readonly string[] {
     return this.#superNode.addresses;
+  }
+
+  /** The peers whose word on its store this node waits for, as a phrase; undefined if it does not wait. */
+  get awaited(): string | undefined {
+    return this.#check.awaited;
   }
 
   /** Asks the SuperNode for the newest view. @throws QuorumError `unavailable` if it does not answer */
@@ -206,6 +218,7 @@ export class Cluster {
       peersGoneBack: check.witnesses.goneBack,
       witnessWaitMs,
       check,
+      contacts: this.#contacts,
       peers: this.peers,
       access: this.#access,
       clock,

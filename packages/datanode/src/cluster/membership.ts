@@ -30,6 +30,7 @@ import {
 import type { LocalNode } from "./local-node.js";
 import { Refusals, type RefusalsOptions } from "./refusals.js";
 import { superNodeRetry, type SuperNode } from "./super-node.js";
+import type { Contacts } from "./witness/contacts.js";
 import type { StoreCheck } from "./witness/store-check.js";
 
 // Short, because a live SuperNode answers within milliseconds and a dead one must not delay serving for long.
@@ -54,6 +55,7 @@ export interface MembershipOptions
   readonly runId: Identity["runId"];
   readonly starts: Identity["starts"];
   readonly check: Pick<StoreCheck, "firstVerdict" | "vouch" | "confess">;
+  readonly contacts: Pick<Contacts, "confirm" | "doubt">;
   /** Why the cluster permanently refused this store in an earlier run. */
   readonly fault: Identity["fault"];
   /** The id to request at the first Join; undefined accepts any. */
@@ -104,7 +106,11 @@ export class Membership {
       if (view.layoutNumber !== before.layoutNumber) this.sendHeartbeatNow();
     });
     this.#backOff = new BackOff(superNodeRetry, options.random);
-    this.#heartbeats = new Heartbeats({ ...options, onAnswered: () => this.#backOff.reset() });
+    const onAnswered = (): void => {
+      this.#backOff.reset();
+      options.contacts.confirm("supernode");
+    };
+    this.#heartbeats = new Heartbeats({ ...options, onAnswered });
     this.#watch = new ClusterWatch(options);
     this.#refusals = new Refusals({ ...options, backOff: this.#backOff, reportRollback: () => this.#reportRollback() });
     this.#wantedNodeId = options.wantedNodeId ?? 0;
@@ -303,6 +309,7 @@ export class Membership {
         const isCopy = error.details.storeFault === "in_use";
         if ((isFinalRefusal(error) || isCopy) && (await this.#refusals.stopIfLegitimate(error, signal))) return;
       }
+      this.#options.contacts.doubt("supernode");
       this.#isJoined = false;
       await pause(this.#options.clock, this.#backOff.nextMs(), signal);
     }

@@ -20,11 +20,13 @@ export function checkupRoutes(
   checkup: Checkup | undefined,
   clock: Clock,
   time: Pick<Timekeeper, "status">,
+  awaited: () => string | undefined,
 ): readonly Route[] {
   return [
     unaryRoute(MaintenanceServiceService.describeProcess, async () => ({
       process: { wallMs: Math.floor(clock.wallMs()), ...(checkup?.processFacts() ?? emptyProcessFacts) },
       time: time.status,
+      awaited: awaited(),
     })),
     unaryRoute(MaintenanceServiceService.probeDisk, async ({ files }) => {
       if (files > probeFilesMax) {

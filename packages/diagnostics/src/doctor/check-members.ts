@@ -1,8 +1,9 @@
 /** Checks of the cluster's members: SuperNodes, DataNodes, gateways, reachability, versions and runtimes. */
 import type { NodeInfo } from "@quorumfs/client";
-import { countText, durationText, formatBytes } from "@quorumfs/core";
+import { countText, durationText, formatBytes, witnessAdvice } from "@quorumfs/core";
 import { deadMachines } from "../dead-machines.js";
 import { ownDisksOf } from "../disk-tolerance.js";
+import { waitingText } from "../waiting-nodes.js";
 import { minorityAdvice } from "./check-links.js";
 import { activeNodes, type Facts, nodeName } from "./facts.js";
 import { error, type CheckResult, faultsOrOk, ok, warning } from "./finding.js";
@@ -29,8 +30,10 @@ export function checkSuperNode(facts: Facts): readonly CheckResult[] {
   return [ok(okMessage), ...downWarnings, error(`the cluster is not ready: ${condition}`, unreadyAdvice(facts, reach))];
 }
 
-function unreadyAdvice({ status }: Facts, reach: Reach): string {
+function unreadyAdvice({ status, processes }: Facts, reach: Reach): string {
   if (status.outdated) return "start all DataNodes, then run quorumfs supernode reseed";
+  if (processes.some(({ process }) => process?.awaited))
+    return 'some DataNodes wait for others; the check "nodes" says for which';
   if (status.nodes.some(({ state, address }) => state === "down" && reach.isCutOff(address))) return cutOffAdvice;
   if (reach.isMinority) return minorityAdvice;
   return "start the missing DataNodes; quorumfs status lists those that have joined. If they are gone for good, see quorumfs recover";
@@ -52,6 +55,8 @@ export function checkNodes(facts: Facts): readonly CheckResult[] {
   // An outdated SuperNode admits no node, so healthy ones look down, and must not be given up.
   if (status.outdated) return [warning("the state of the DataNodes is unknown", "check again after the reseed")];
   const faults = status.nodes.flatMap((node): readonly CheckResult[] => {
+    const awaited = facts.processes.find((answer) => answer.node === node.id)?.process?.awaited;
+    if (awaited) return [error(`${nodeName(node)} ${waitingText(awaited)}`, witnessAdvice(node.id), node.id)];
     const secondsInState = Math.max(0, nowMs - node.stateSince.getTime()) / 1000;
     const since = `for ${durationText(secondsInState)}`;
     switch (node.state) {

@@ -233,6 +233,7 @@ export const routePermissions = {
   "/quorumfs.v1.IdentityService/SetAccessDocument": operate,
 
   "/quorumfs.v1.MaintenanceService/AcceptClock": operate,
+  "/quorumfs.v1.MaintenanceService/TrustStore": operate,
   "/quorumfs.v1.MaintenanceService/CheckHealth": "known",
   "/quorumfs.v1.MaintenanceService/DescribeProcess": observe,
   "/quorumfs.v1.MaintenanceService/GetMemory": nodes,

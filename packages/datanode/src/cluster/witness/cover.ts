@@ -1,5 +1,5 @@
 /** Which peers can know of votes that this node has forgotten. Pure. */
-import { assignmentsOf, isDisplaced, type NodeId } from "@quorumfs/core";
+import { assignmentsOf, isDisplaced, isSingleMachine, type NodeId } from "@quorumfs/core";
 import type { ClusterView } from "../cluster-view.js";
 
 /** The other nodes that vote on a partition of `self`. */
@@ -20,6 +20,11 @@ export function missingWitnesses(
     return silent.length + 1 >= write ? silent.filter((node) => canAnswer(view, node, self)) : [];
   });
   return [...new Set(missing)].sort((a, b) => a - b);
+}
+
+/** Whether all DataNodes are on one machine, so that no witness could outlast a restore. */
+export function isOnOneMachine(view: ClusterView): boolean {
+  return view.nodes.size === 1 || isSingleMachine({ nodes: [...view.nodes.values()] });
 }
 
 /** The replica sets that include `self`. */

@@ -1,8 +1,18 @@
 /** Keeps this node from voting until witnesses have checked its store, and stops it if the store went back. */
-import { type CancelTimer, type NodeId, noop, pause, type QuorumError } from "@quorumfs/core";
+import {
+  type CancelTimer,
+  type NodeId,
+  noop,
+  pause,
+  type QuorumError,
+  type Route,
+  unaryRoute,
+  witnessAdvice,
+} from "@quorumfs/core";
+import { MaintenanceServiceService } from "@quorumfs/proto";
 import { rememberUnchecked } from "../identity.js";
 import { rolledBackError } from "../join-errors.js";
-import { missingWitnesses } from "./cover.js";
+import { isOnOneMachine, missingWitnesses } from "./cover.js";
 import { Witnesses, type WitnessesOptions } from "./witnesses.js";
 
 /** Long enough for machines that were switched on together to boot. */
@@ -16,7 +26,10 @@ const neededAnswerWaitMs = 1000;
 const stopWaitMs = 1000;
 
 export interface StoreCheckOptions extends Omit<WitnessesOptions, "standing" | "onEvidence" | "onAnswer"> {
-  /** After this time, the node votes without a witness. If it is infinite, nobody can stand in for a peer. */
+  /**
+   * After this time, one witness of the store's last moments is enough, and a single machine needs none. If it is
+   * infinite, nobody can stand in for a peer. If it is 0, the store is not checked.
+   */
   readonly waitMs: number;
   /** Called once if the store turns out to be old after {@link StoreCheck.whenCleared}. */
   readonly onWentBack: (error: QuorumError) => void;
@@ -24,6 +37,11 @@ export interface StoreCheckOptions extends Omit<WitnessesOptions, "standing" | "
 
 export class StoreCheck {
   readonly witnesses: Witnesses;
+  readonly trustRoute: Route = unaryRoute(MaintenanceServiceService.trustStore, async () => {
+    const { awaited } = this;
+    if (awaited !== undefined) this.#goOnWithout("an operator trusts the store");
+    return { awaited };
+  });
   readonly #options: StoreCheckOptions;
   readonly #stop = new AbortController();
   readonly #unsubscribe: () => void;
@@ -33,6 +51,7 @@ export class StoreCheck {
   /** Whether this store has voted without such answers, in this run or an earlier one, and still lacks them. */
   #isUnchecked: boolean;
   #wentBack: boolean;
+  #hasWaited = false;
   #refusal: QuorumError | undefined;
   #firstAnswers: Promise<unknown> = Promise.resolve();
   #allAnswers: Promise<void> = Promise.resolve();
@@ -90,22 +109,21 @@ export class StoreCheck {
 
   /** Records that a SuperNode that has watched this node's last run accepts the store. */
   vouch(): void {
-    if (!this.#acceptsStandIns) return;
+    if (!this.#acceptsStandIns || this.#options.contacts.wasKept("supernode") === false) return;
     this.#isExempt = true;
     this.#review();
   }
 
   /** Calls `onCleared` when the node may vote, which may be at once. */
   whenCleared(onCleared: () => void): void {
-    const { waitMs, onWentBack, clock, log } = this.#options;
+    const { waitMs, onWentBack, clock } = this.#options;
     if (this.#refusal) return onWentBack(this.#refusal);
     this.#phase = "waiting";
     this.#onCleared = onCleared;
     this.#review();
     if (this.isVoting || waitMs === Infinity) return;
     this.#cancelWait = clock.after(waitMs, () => {
-      log.warn("witness.none", { waitedMs: waitMs, for: this.#awaited });
-      this.#isExempt = true;
+      this.#hasWaited = true;
       this.#review();
     });
   }
@@ -119,6 +137,7 @@ export class StoreCheck {
   /** Ends a wait, so that a node that is stopping does not begin to vote. */
   stop(): void {
     this.#cancelWait?.();
+    this.#options.contacts.stop();
     if (!this.isVoting) this.#phase = "ended";
   }
 
@@ -138,12 +157,12 @@ export class StoreCheck {
   #review(): void {
     if (this.#phase === "waiting") {
       const missing = this.#missing();
-      if (missing.length > 0) return this.#reportWaitingFor(missing);
+      if (missing.length > 0) return this.#waitFor(missing);
       this.#cancelWait?.();
       // Commits are ordered, so this is durable before any vote.
       this.#setUnchecked(this.#options.local.identity.member !== undefined && !this.#havePeersChecked());
       this.#phase = "voting";
-      this.witnesses.announce();
+      this.witnesses.beginVoting();
       this.#onCleared();
     } else if (this.isVoting && this.#isUnchecked && this.#havePeersChecked()) {
       this.#setUnchecked(false);
@@ -171,13 +190,23 @@ export class StoreCheck {
     rememberUnchecked(this.#options.disk, isUnchecked).catch(noop);
   }
 
-  #reportWaitingFor(nodes: readonly NodeId[]): void {
-    const { local, waitMs, log } = this.#options;
-    const awaited = nodes.map((id) => `DataNode ${id} at ${local.store.view.nodes.get(id)?.address}`).join(", ");
+  #waitFor(nodes: readonly NodeId[]): void {
+    const { local, log } = this.#options;
+    const { view } = local.store;
+    if (this.#hasWaited && isOnOneMachine(view)) return this.#goOnWithout("all DataNodes are on this machine");
+    if (this.#hasWaited && this.witnesses.hasLastWitness)
+      return this.#goOnWithout("a peer saw the store's last moments");
+    const awaited = nodes.map((id) => `DataNode ${id} at ${view.nodes.get(id)?.address}`).join(", ");
     if (awaited === this.#awaited) return;
     this.#awaited = awaited;
-    const reason = "only they can tell whether this store is an old copy; --witness-wait sets how long to wait";
-    log.warn("witness.waiting", { for: awaited, waitMs: waitMs === Infinity ? "forever" : waitMs, reason });
+    const reason = `only they can tell whether this store is an old copy; ${witnessAdvice(local.self.id)}`;
+    log.warn("witness.waiting", { for: awaited, reason });
+  }
+
+  #goOnWithout(reason: string): void {
+    this.#options.log.warn("witness.none", { for: this.#awaited, reason });
+    this.#isExempt = true;
+    this.#review();
   }
 
   #onEvidence(evidence: string): void {

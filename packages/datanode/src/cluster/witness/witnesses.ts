@@ -21,13 +21,16 @@ import {
 import { ReplicaServiceService, type StorePosition, type WitnessStatement } from "@quorumfs/proto";
 import type { LocalState } from "../local-state.js";
 import type { Peers } from "../peers.js";
-import { fellowVoters } from "./cover.js";
+import type { Contacts } from "./contacts.js";
+import { fellowVoters, isOnOneMachine } from "./cover.js";
 import type { ForkWatch } from "./fork-watch.js";
 import { Sightings } from "./sightings.js";
 
 /** The pause between two rounds of statements. It grows beyond ten peers, so that a node makes 20 calls a second. */
 const roundMinMs = 500;
 const roundMsPerPeer = 50;
+/** Without votes, a store still advances once in this many pauses. Otherwise an old copy would equal it. */
+const roundsPerAdvance = 20;
 
 /** As long as a lane waits for a silent peer. */
 const callTimeoutMs = 3000;
@@ -36,6 +39,7 @@ export interface WitnessesOptions {
   readonly local: Pick<LocalState, "identity" | "self" | "store">;
   readonly peers: Pick<Peers, "find">;
   readonly forks: Pick<ForkWatch, "hear" | "doubt" | "uncheckedPeers">;
+  readonly contacts: Contacts;
   /** This store is accepted even if it is old. */
   readonly isForgiven: boolean;
   /** What this node says about itself. */
@@ -62,8 +66,8 @@ export class Witnesses {
   #fellows: ReadonlySet<NodeId> = new Set();
   /** What peers have told this run that they have seen of this store. */
   readonly #answered = new Map<NodeId, StorePosition | undefined>();
-  /** The peers that this node could not reach at the end of its last run, as others report. */
-  readonly #excused = new Set<number>();
+  /** The peers that this node could not reach at the end of its last run, as each of the others reports. */
+  readonly #excusedBy = new Map<NodeId, readonly number[]>();
   /** The peers whose last call failed. */
   readonly #unreachable = new Set<NodeId>();
   /** Whom each peer could not reach when it last voted. Not stored, because it is outdated after a time away. */
@@ -74,6 +78,7 @@ export class Witnesses {
   /** This node's own; undefined until it has started. */
   #address: string | undefined;
   #cancelPause: CancelTimer | undefined;
+  #cancelAdvance: CancelTimer | undefined;
 
   constructor(options: WitnessesOptions) {
     this.#options = options;
@@ -94,8 +99,28 @@ export class Witnesses {
     return this.#answered.has(node);
   }
 
+  /** Whether a running peer knows that this node could not reach that one at the end of its last run. */
   isExcused(node: NodeId): boolean {
-    return this.#excused.has(node);
+    const { contacts } = this.#options;
+    return [...this.#excusedBy].some(([peer, excused]) => excused.includes(node) && contacts.wasKept(peer) !== false);
+  }
+
+  /** Whether a peer has answered that followed this store until its last moments. */
+  get hasLastWitness(): boolean {
+    const { contacts, local } = this.#options;
+    const machineOf = (node: NodeId) => local.store.view.nodes.get(node)?.machine ?? node;
+    return [...this.#answered].some(([peer, seen]) => {
+      // The stores of one machine are restored together.
+      const isIndependent = machineOf(peer) !== machineOf(local.self.id) && !this.goneBack.has(peer);
+      return seen !== undefined && isIndependent && contacts.wasKept(peer) === true;
+    });
+  }
+
+  /** Call when this node begins to vote. */
+  beginVoting(): void {
+    this.#options.contacts.start();
+    this.announce();
+    this.#advanceLater();
   }
 
   /** Sends all peers a statement soon. Cheap enough to call for every commit. */
@@ -122,12 +147,27 @@ export class Witnesses {
     this.#stop.abort();
     this.#unsubscribe();
     this.#cancelPause?.();
+    this.#cancelAdvance?.();
+  }
+
+  get #roundMs(): number {
+    return Math.max(roundMinMs, roundMsPerPeer * this.#fellows.size);
+  }
+
+  #advanceLater(): void {
+    const { clock, contacts, local } = this.#options;
+    this.#cancelAdvance = clock.after(roundsPerAdvance * this.#roundMs, () => {
+      this.#advanceLater();
+      if (!isOnOneMachine(local.store.view)) void contacts.store().then(() => this.announce());
+    });
   }
 
   #followView(): void {
     const { self, store } = this.#options.local;
     if (!self.member) return;
+    const before = this.#fellows;
     this.#fellows = fellowVoters(store.view, self.id);
+    for (const node of before) if (!this.#fellows.has(node)) this.#options.contacts.doubt(node);
     for (const node of this.#fellows) if (!this.#answered.has(node)) this.#due.add(node);
     for (const node of this.#unreachable) if (!this.#fellows.has(node)) this.#unreachable.delete(node);
     this.#runRound();
@@ -138,7 +178,7 @@ export class Witnesses {
     if (this.#hasNews) for (const node of this.#fellows) this.#due.add(node);
     this.#hasNews = false;
     if (this.#due.size === 0) return;
-    this.#cancelPause = this.#options.clock.after(Math.max(roundMinMs, roundMsPerPeer * this.#fellows.size), () => {
+    this.#cancelPause = this.#options.clock.after(this.#roundMs, () => {
       this.#cancelPause = undefined;
       this.#runRound();
     });
@@ -212,13 +252,16 @@ export class Witnesses {
     if (evidence && !isForgiven) onEvidence(`DataNode ${node} knows that node ${local.self.id} ${evidence}`);
     if (statement?.wentBack) this.goneBack.add(node);
     if (statement?.position) this.#unreachableOf.set(node, statement.unreachable);
-    for (const excused of statement?.seenUnreachable ?? []) this.#excused.add(excused);
+    if (statement?.seenUnreachable.length) this.#excusedBy.set(node, statement.seenUnreachable);
     this.#answered.set(node, statement?.seen);
     this.#setReachable(node, true);
     onAnswer();
   }
 
   #setReachable(node: NodeId, isReachable: boolean): void {
+    const { contacts } = this.#options;
+    if (isReachable && this.#fellows.has(node)) contacts.confirm(node);
+    else contacts.doubt(node);
     if (isReachable !== this.#unreachable.has(node)) return;
     if (isReachable) this.#unreachable.delete(node);
     else this.#unreachable.add(node);

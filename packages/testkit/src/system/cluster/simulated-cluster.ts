@@ -47,6 +47,8 @@ export class SimulatedCluster {
   readonly dataNodes: SimulatedServer<DataNode>[] = [];
   /** Gives a DataNode spare records from its next start on. */
   readonly spares = new Map<Machine, Pick<Parameters<typeof startDataNode>[0], "spareDirectory">>();
+  /** Another origin makes a DataNode take its files for a copy. */
+  readonly origins = new Map<Machine, string>();
   readonly #options: ClusterOptions;
   readonly #random: Prng;
   #clients = 0;
@@ -95,6 +97,7 @@ export class SimulatedCluster {
           }),
           network: network.of(process),
           disk: new SimulatedDisk({ volume, process }),
+          storeOrigin: this.origins.get(machine) ?? "",
           ...this.spares.get(machine),
           content: new SimulatedContentFiles({ volume, process }),
           clock: this.#clockOf(process),

@@ -1,5 +1,5 @@
 /** Mutation tests for PROTOCOL.md, "A DataNode that went back": removing any one rule must fail a scenario. */
-import type { Mutant } from "./mutant.js";
+import { fromRows, type Mutant } from "./mutant.js";
 
 const witness = "datanode/src/cluster/witness";
 const history = "core/src/register/store-history.ts";
@@ -10,6 +10,7 @@ const lateWitnessStory = "a witness that returns too late keeps the versions tha
 const refusals = "datanode/src/cluster/refusals.ts";
 const forgivenStory =
   "a forgiven store is accepted by a SuperNode that has seen more of it, and checked again at its next start";
+const cutOffStory = "a SuperNode and a peer that were cut off when the copy was made do not stand in";
 const oldStoreCounts = /the old store/;
 
 export const mutants: readonly Mutant[] = [
@@ -21,6 +22,57 @@ export const mutants: readonly Mutant[] = [
     replace: "silent.length >= write",
     failure: oldStoreCounts,
   },
+  ...fromRows(oldStoreCounts, [
+    [
+      "the wait ends only with a witness of the store's last moments",
+      "keeps waiting if its witness was off",
+      `${witness}/witnesses.ts`,
+      "contacts.wasKept(peer) === true",
+      "true",
+    ],
+    [
+      "copied files have no contacts",
+      "copied files keep waiting",
+      `${witness}/contacts.ts`,
+      "origin === this.#options.origin",
+      "true",
+    ],
+    [
+      "a witness is on another machine",
+      "no witnesses of each other",
+      `${witness}/witnesses.ts`,
+      "machineOf(peer) !== machineOf(local.self.id)",
+      "true",
+    ],
+    [
+      "an idle store advances",
+      "a copy of an idle node is exposed",
+      `${witness}/witnesses.ts`,
+      "!isOnOneMachine(local.store.view)",
+      "false",
+    ],
+    [
+      "a witness that went back does not count",
+      "a witness that went back itself",
+      `${witness}/witnesses.ts`,
+      "!this.goneBack.has(peer)",
+      "true",
+    ],
+    [
+      "a peer stands in only if it was in contact",
+      cutOffStory,
+      `${witness}/witnesses.ts`,
+      "contacts.wasKept(peer) !== false",
+      "true",
+    ],
+    [
+      "a SuperNode stands in only if it was in contact",
+      cutOffStory,
+      `${witness}/store-check.ts`,
+      'this.#options.contacts.wasKept("supernode") === false',
+      "false",
+    ],
+  ]),
   {
     rule: "a SuperNode vouches only for a node that it has heard from",
     story: restoredTogetherStory,

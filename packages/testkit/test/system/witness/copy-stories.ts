@@ -114,6 +114,11 @@ export const stories = {
       superNode.volume.restore(it.cluster.superNode.volume.snapshot());
       await superNode.start();
       await copy.start();
+      // A second start does not wait, so the copy has checked itself against the original's latest position.
+      copy.kill("killed");
+      await it.world.sleep(2000);
+      await copy.start();
+      await it.world.sleep(2000);
       await it.fs.put("files/b", "makes the peers exchange statements");
       await it.world.sleep(5000);
       await it.fs.put("files/b", "and again");

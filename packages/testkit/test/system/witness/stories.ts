@@ -9,6 +9,8 @@ const patient = { ...three, dataNode: { witnessWaitMs: Infinity } };
 const hasty = { ...three, dataNode: { witnessWaitMs: 0, retireAfterMs: 5000 } };
 const single = { nodes: 1, replicas: 1 };
 const log = "files/log";
+/** After this time, the nodes of a new cluster have each other as contacts. */
+const meetMs = 2000;
 
 /** Nodes 1 and 2 acknowledge an append while node 3 is down. Then everything stops, and node 1 goes back. */
 async function forgetAnAppend(it, { withSuperNode = false, meanwhile = async () => {} } = {}): Promise<void> {
@@ -46,6 +48,35 @@ async function expectAppendSurvives(it): Promise<void> {
 
 async function expectServed(it): Promise<void> {
   assert.equal(await it.read(log), "first,", "the restart is slow");
+}
+
+/** Nodes 1 and 2 acknowledge an append that the copy of node 1 lacks. Node 2 then stays off. */
+async function restoreWithoutWitness(
+  it,
+  snapshot,
+  { keepsSuperNode = false, meanwhile = () => {} } = {},
+): Promise<void> {
+  await it.fs.append(log, "second,");
+  await it.world.sleep(1000);
+  if (!keepsSuperNode) it.cluster.superNode.kill("power");
+  await it.kill(1, 2);
+  it.node(1).volume.restore(snapshot);
+  meanwhile();
+  await it.restart(...[1, 3].filter((id) => !it.node(id).running));
+  await it.world.sleep(90_000);
+}
+
+/** Cuts the power of all machines, and starts these again. */
+async function powerCut(it, ...survivors: number[]): Promise<void> {
+  for (const server of [it.cluster.superNode, ...it.cluster.dataNodes]) server.kill("power");
+  await it.restart(...survivors);
+  await it.world.sleep(62_000);
+}
+
+/** Cuts these servers off from nodes 1 and 2. @returns a function that heals the links */
+function cutOff(it, ...servers): () => void {
+  const heals = servers.flatMap((server) => [1, 2].map((id) => it.separate(server, it.node(id))));
+  return () => heals.forEach((heal) => heal());
 }
 
 /** The kept versions: the content for each file name. */
@@ -286,18 +317,17 @@ export const stories = {
       const healPeer = it.separate(it.node(1), it.node(2));
       await it.fs.put("files/other", "other");
       await it.world.sleep(10_000);
-      const heals = [it.cluster.superNode, it.node(3)].flatMap((other) =>
-        [1, 2].map((id) => it.separate(other, it.node(id))),
-      );
+      const heal = cutOff(it, it.cluster.superNode, it.node(3));
+      // The store has not yet noticed that it has lost these contacts.
+      const snapshot = it.node(1).volume.snapshot();
       healPeer();
       // Statements that are still under way would arrive when the links heal.
       await it.world.sleep(60_000);
-      const snapshot = it.node(1).volume.snapshot();
       await it.fs.append(log, "second,");
       await it.world.sleep(1000);
       await it.kill(1, 2);
       it.node(1).volume.restore(snapshot);
-      for (const heal of heals) heal();
+      heal();
       await it.restart(1);
       await it.world.sleep(10_000);
       assert.doesNotMatch(await it.read(log), /first/, "the old store has voted");
@@ -403,13 +433,136 @@ export const stories = {
       await expectServed(it);
     }),
 
-  "a node serves without a witness after a minute, and stops when one returns": () =>
+  "a restored node keeps waiting if its witness was off when the copy was made": () =>
     play(three, async (it) => {
+      await it.world.sleep(meetMs);
       await forgetAnAppend(it, { withSuperNode: true });
       await it.restart(1, 3);
-      await it.world.sleep(50_000);
-      await expectNoOldContent(it);
-      await it.world.sleep(10_000);
+      await it.world.sleep(90_000);
+      await expectAppendSurvives(it);
+    }),
+
+  "copied files keep waiting, although their witness went off when they were copied": () =>
+    play(three, async (it) => {
+      await it.fs.put(log, "first,");
+      await it.world.sleep(meetMs);
+      it.node(3).kill("power");
+      const meanwhile = () => it.cluster.origins.set(it.node(1).machine, "copy");
+      await restoreWithoutWitness(it, it.node(1).volume.snapshot(), { meanwhile });
+      await expectAppendSurvives(it);
+    }),
+
+  "the DataNodes of one machine are no witnesses of each other": () => {
+    const dataNode: { machine?: string } = {};
+    return play({ ...three, dataNode }, async (it) => {
+      dataNode.machine = "shared";
+      await it.kill(1, 2);
+      await it.restart(1, 2);
+      await it.world.sleep(meetMs);
+      await powerCut(it, 1, 2);
+      assert(await it.fs.recovery.trustStore(1), "the old store has voted");
+    });
+  },
+
+  "a copy of an idle node is exposed by a witness that has gone off since": () =>
+    play(three, async (it) => {
+      await it.fs.put(log, "first,");
+      await it.world.sleep(25_000);
+      const snapshot = it.node(1).volume.snapshot();
+      await it.world.sleep(11_000);
+      it.node(3).kill("power");
+      await restoreWithoutWitness(it, snapshot);
+      await expectAppendSurvives(it);
+    }),
+
+  "a copy of a stopped node keeps waiting if its witness was stopped first": () =>
+    play(three, async (it) => {
+      await it.fs.put(log, "first,");
+      await it.node(3).stop();
+      await it.world.sleep(3000);
+      await it.node(1).stop();
+      const snapshot = it.node(1).volume.snapshot();
+      await it.restart(1);
+      await restoreWithoutWitness(it, snapshot);
+      await expectAppendSurvives(it);
+    }),
+
+  "a SuperNode and a peer that were cut off when the copy was made do not stand in": () =>
+    play(three, async (it) => {
+      await it.fs.put(log, "first,");
+      // The last thing that node 3 hears from node 1 is that node 2 is down.
+      const healPeer = it.separate(it.node(1), it.node(2));
+      await it.world.sleep(15_000);
+      const heal = cutOff(it, it.cluster.superNode, it.node(3));
+      healPeer();
+      await it.world.sleep(30_000);
+      await restoreWithoutWitness(it, it.node(1).volume.snapshot(), { keepsSuperNode: true, meanwhile: heal });
+      assert.doesNotMatch(await it.read(log), /first/, "the old store has voted");
+      await expectAppendSurvives(it);
+    }),
+
+  "a witness that went back itself does not count": () =>
+    play({ nodes: 5, replicas: 5 }, async (it) => {
+      await it.fs.put(log, "first,");
+      await it.kill(5);
+      const older = it.node(2).volume.snapshot();
+      await it.world.sleep(15_000);
+      const newer = it.node(1).volume.snapshot();
+      await it.kill(2);
+      await it.fs.append(log, "second,");
+      it.cluster.superNode.kill("power");
+      await it.kill(1, 3, 4);
+      it.node(1).volume.restore(newer);
+      it.node(2).volume.restore(older);
+      await it.restart(1, 2, 5);
+      await it.world.sleep(90_000);
+      assert(await it.fs.recovery.trustStore(1), "the old store has voted");
+    }),
+
+  "two of three machines come back alone after each power cut": () =>
+    play(three, async (it) => {
+      await it.fs.put(log, "first,");
+      await it.world.sleep(30_000);
+      for (let cuts = 0; cuts < 2; cuts += 1) {
+        // A start that ends while it waits changes nothing.
+        for (const server of [it.cluster.superNode, ...it.cluster.dataNodes]) server.kill("power");
+        await it.restart(1);
+        await it.world.sleep(5000);
+        await powerCut(it, 1, 2);
+        await expectServed(it);
+      }
+    }),
+
+  "three of five machines come back alone, although they have stopped a moment apart": () =>
+    play({ nodes: 5, replicas: 5 }, async (it) => {
+      await it.fs.put(log, "first,");
+      await it.world.sleep(2000);
+      for (const id of [1, 2, 3, 4, 5]) {
+        await it.node(id).stop();
+        await it.world.sleep(200);
+      }
+      await powerCut(it, 1, 2, 5);
+      await expectServed(it);
+    }),
+
+  "a single machine comes back without a dead disk, although another was out before": () =>
+    onOneMachine(async (it) => {
+      await it.fs.put(log, "first,");
+      await it.kill(2);
+      await powerCut(it, 1, 2);
+      await expectServed(it);
+    }),
+
+  "a node serves without a witness once an operator trusts it, and stops when one returns": () =>
+    play(three, async (it) => {
+      await it.world.sleep(meetMs);
+      await forgetAnAppend(it, { withSuperNode: true });
+      await it.restart(1, 3);
+      await it.world.sleep(70_000);
+      const [{ process }] = await it.fs.checkup.processes({ nodes: [1] });
+      assert.equal(process.awaited, "DataNode 2 at node2:7001");
+      assert.deepEqual([await it.fs.recovery.trustStore(1), await it.fs.recovery.trustStore(1)], [true, false]);
+      await it.world.sleep(2000);
       await expectServed(it);
       await expectReplacement(it);
     }),
@@ -593,8 +746,8 @@ export const stories = {
       assert((await it.fs.status()).outdated, "the old store was reseeded");
     }),
 
-  "an idle cluster stores no statements": () =>
-    play(three, async (it) => {
+  "an idle single machine stores no statements": () =>
+    onOneMachine(async (it) => {
       await it.fs.put(log, "first,");
       await it.world.sleep(20_000);
       const { commits } = it.node(1).volume;

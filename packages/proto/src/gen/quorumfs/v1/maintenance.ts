@@ -298,7 +298,19 @@ export interface DescribeProcessResponse {
     | ProcessFacts
     | undefined;
   /** Absent before 0.3.0. */
-  time?: ClusterTime | undefined;
+  time?:
+    | ClusterTime
+    | undefined;
+  /** The peers whose word on its store this DataNode waits for, as a phrase. */
+  awaited?: string | undefined;
+}
+
+export interface TrustStoreRequest {
+}
+
+export interface TrustStoreResponse {
+  /** As in DescribeProcessResponse, before the call. Absent if the node did not wait. */
+  awaited?: string | undefined;
 }
 
 /** What a DataNode takes for the cluster's time. */
@@ -2647,7 +2659,7 @@ export const DescribeProcessRequest: MessageFns<DescribeProcessRequest> = {
 };
 
 function createBaseDescribeProcessResponse(): DescribeProcessResponse {
-  return { process: undefined, time: undefined };
+  return { process: undefined, time: undefined, awaited: undefined };
 }
 
 export const DescribeProcessResponse: MessageFns<DescribeProcessResponse> = {
@@ -2657,6 +2669,9 @@ export const DescribeProcessResponse: MessageFns<DescribeProcessResponse> = {
     }
     if (message.time !== undefined) {
       ClusterTime.encode(message.time, writer.uint32(562).fork()).join();
+    }
+    if (message.awaited !== undefined) {
+      writer.uint32(802).string(message.awaited);
     }
     return writer;
   },
@@ -2690,6 +2705,14 @@ export const DescribeProcessResponse: MessageFns<DescribeProcessResponse> = {
             message.time = ClusterTime.decode(reader, reader.uint32());
             continue;
           }
+          case 100: {
+            if (tag !== 802) {
+              break;
+            }
+
+            message.awaited = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2713,6 +2736,105 @@ export const DescribeProcessResponse: MessageFns<DescribeProcessResponse> = {
     message.time = (object.time !== undefined && object.time !== null)
       ? ClusterTime.fromPartial(object.time)
       : undefined;
+    message.awaited = object.awaited ?? undefined;
+    return message;
+  },
+};
+
+function createBaseTrustStoreRequest(): TrustStoreRequest {
+  return {};
+}
+
+export const TrustStoreRequest: MessageFns<TrustStoreRequest> = {
+  encode(_: TrustStoreRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TrustStoreRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTrustStoreRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<TrustStoreRequest>): TrustStoreRequest {
+    return TrustStoreRequest.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<TrustStoreRequest>): TrustStoreRequest {
+    const message = createBaseTrustStoreRequest();
+    return message;
+  },
+};
+
+function createBaseTrustStoreResponse(): TrustStoreResponse {
+  return { awaited: undefined };
+}
+
+export const TrustStoreResponse: MessageFns<TrustStoreResponse> = {
+  encode(message: TrustStoreResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.awaited !== undefined) {
+      writer.uint32(10).string(message.awaited);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TrustStoreResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTrustStoreResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.awaited = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<TrustStoreResponse>): TrustStoreResponse {
+    return TrustStoreResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<TrustStoreResponse>): TrustStoreResponse {
+    const message = createBaseTrustStoreResponse();
+    message.awaited = object.awaited ?? undefined;
     return message;
   },
 };
@@ -3310,6 +3432,16 @@ export const MaintenanceServiceService = {
     responseSerialize: (value: AcceptClockResponse): Buffer => asBuffer(AcceptClockResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AcceptClockResponse => AcceptClockResponse.decode(value),
   },
+  /** Lets a DataNode vote that waits for witnesses of its store. It has no effect on any other, or on a later start. */
+  trustStore: {
+    path: "/quorumfs.v1.MaintenanceService/TrustStore" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: TrustStoreRequest): Buffer => asBuffer(TrustStoreRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): TrustStoreRequest => TrustStoreRequest.decode(value),
+    responseSerialize: (value: TrustStoreResponse): Buffer => asBuffer(TrustStoreResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): TrustStoreResponse => TrustStoreResponse.decode(value),
+  },
   /**
    * Measures the minimum cost of a commit: writes and fsyncs a few small files next to the store, one at a time, then
    * removes them. Only one probe runs at a time. After a few seconds it returns partial results.
@@ -3389,6 +3521,8 @@ export interface MaintenanceServiceServer extends UntypedServiceImplementation {
   describeProcess: handleUnaryCall<DescribeProcessRequest, DescribeProcessResponse>;
   /** Confirms that the clock of a cluster's only machine is right although it has leapt, so that expiry resumes. */
   acceptClock: handleUnaryCall<AcceptClockRequest, AcceptClockResponse>;
+  /** Lets a DataNode vote that waits for witnesses of its store. It has no effect on any other, or on a later start. */
+  trustStore: handleUnaryCall<TrustStoreRequest, TrustStoreResponse>;
   /**
    * Measures the minimum cost of a commit: writes and fsyncs a few small files next to the store, one at a time, then
    * removes them. Only one probe runs at a time. After a few seconds it returns partial results.
@@ -3537,6 +3671,22 @@ export interface MaintenanceServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AcceptClockResponse) => void,
+  ): ClientUnaryCall;
+  /** Lets a DataNode vote that waits for witnesses of its store. It has no effect on any other, or on a later start. */
+  trustStore(
+    request: TrustStoreRequest,
+    callback: (error: ServiceError | null, response: TrustStoreResponse) => void,
+  ): ClientUnaryCall;
+  trustStore(
+    request: TrustStoreRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: TrustStoreResponse) => void,
+  ): ClientUnaryCall;
+  trustStore(
+    request: TrustStoreRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: TrustStoreResponse) => void,
   ): ClientUnaryCall;
   /**
    * Measures the minimum cost of a commit: writes and fsyncs a few small files next to the store, one at a time, then
