@@ -35,4 +35,5 @@ export {
 } from "./salvage/salvaged-table.js";
 export { isSealedRow, SealedTable, unsealed } from "./sealed-table.js";
 export { watchedDisk } from "./watched-disk.js";
-export { isLargeStore, isMarkedDamaged, markIfRestored } from "./adapters/lmdb-page-file.js";
+export { isLargeStore, isMarkedDamaged } from "./adapters/lmdb-page-file.js";
+export { adoptStore, markIfRestored } from "./adapters/store-origin.js";

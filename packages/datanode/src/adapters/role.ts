@@ -24,6 +24,7 @@ import {
 } from "@quorumfs/service/process";
 import { openTracing } from "@quorumfs/service/tracing";
 import {
+  adoptStore,
   isLargeStore,
   isMarkedDamaged,
   type KeyRing,
@@ -110,8 +111,9 @@ async function startNode(config: BinaryConfig, { number, count, disk }: Slot, ho
   const storesDirectory = await locateStore({ dataDirectory, metadataDirectory, mayBeNew: disk !== undefined, log });
   requireOwnData(storesDirectory, [mainStore]);
   const directory = join(storesDirectory, mainStore);
-  markIfRestored(directory);
-  if (isShared && [directory, join(dataDirectory, spareStore)].some(isMarkedDamaged)) throw ownProcessNeededError();
+  const stores = [directory, join(dataDirectory, spareStore)];
+  for (const store of stores) markIfRestored(store);
+  if (isShared && stores.some(isMarkedDamaged)) throw ownProcessNeededError();
   releaseBallastIfFull(storesDirectory);
   const releaseDirectory = ownDirectory(dataDirectory, { stores: [directory] });
   if (isShared) cleanup.defer(releaseDirectory);
@@ -158,6 +160,7 @@ async function startNode(config: BinaryConfig, { number, count, disk }: Slot, ho
     },
     log,
   });
+  for (const store of stores) cleanup.defer(() => void adoptStore(store));
   cleanup.defer(() => node.close());
   page.status = "serving";
   cleanup.defer(() => (page.status = "closing"));
@@ -278,6 +281,7 @@ async function startRun(
       encrypts: keyRing !== undefined,
       encryption: keyRing && { records: disk, chunks: content, keyRing, meter: storeMeter },
       disk,
+      storeOrigin: adoptStore(join(storesDirectory, mainStore)),
       content,
       volumes,
       setAsideStores: setAsideStoresIn(config.dataDirectory, storesDirectory),

@@ -21,7 +21,6 @@ import {
   rmSync,
   statSync,
   truncateSync,
-  utimesSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -527,13 +526,10 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
           copy = await tornCopyOf(tablesPath(), machine.admin);
         }
         writeFileSync(tablesPath(), copy);
-        // So large a store is checked only if it has kept its time, as with `tar`, or has the marks from RECOVERY.md.
+        // So large a store is checked only if it is recognized as a copy.
         truncateSync(tablesPath(), 33 * 2 ** 20);
-        if (!isEncrypted) utimesSync(tablesPath(), 1e9, 1e9);
-        else {
-          for (const name of filesOfVolume().filter((one) => one.endsWith("data.mdb")))
-            writeFileSync(inVolume(`${name}.damaged`), "");
-        }
+        for (const name of filesOfVolume().filter((one) => one.endsWith("/origin")))
+          writeFileSync(inVolume(name), readFileSync(inVolume(name)));
         const { lost, saved } = await outcomeOf("a torn copy");
         if (isSoak)
           process.stdout.write(`${title}, torn: ${lost.length} not served at first, ${saved.length} rescued\n`);

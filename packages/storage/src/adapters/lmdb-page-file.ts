@@ -71,7 +71,8 @@ export function isCheckedAtStart(path: string): boolean {
   return size <= checkedAtStartBytesMax || existsSync(markerPathOf(path));
 }
 
-const tablePathsIn = (directory: string) => [".", "encrypted", "plain"].map((part) => `${directory}/${part}/data.mdb`);
+export const tablePathsIn = (directory: string): string[] =>
+  [".", "encrypted", "plain"].map((part) => `${directory}/${part}/data.mdb`);
 
 /** Whether a rebuild of the store in this directory may take more than seconds. */
 export function isLargeStore(directory: string): boolean {
@@ -81,18 +82,6 @@ export function isLargeStore(directory: string): boolean {
 /** Whether the store in this directory will be checked when it is opened, however large it is. */
 export function isMarkedDamaged(directory: string): boolean {
   return tablePathsIn(directory).some((path) => existsSync(markerPathOf(path)));
-}
-
-/**
- * Has a restored store checked before its first write. A copy of a running one may open although it is torn, and writes
- * would then destroy rows that a rebuild can save. `tar` and `rsync -a` leave a file that is older than its creation.
- */
-export function markIfRestored(directory: string): void {
-  for (const path of tablePathsIn(directory).filter((one) => !isCheckedAtStart(one))) {
-    const { mtimeMs, birthtimeMs, ctimeMs } = statSync(path);
-    // Where the time of creation is unknown, Node.js gives 0, or that of the last change of status.
-    if (mtimeMs < birthtimeMs && birthtimeMs !== ctimeMs) markDamaged(path, new Error("it is a copy, and may be torn"));
-  }
 }
 
 /** Makes the next start mend the place, or else check the whole store. @returns the error to report now */

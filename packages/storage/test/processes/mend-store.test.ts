@@ -13,7 +13,8 @@ import { isSoak } from "@quorumfs/test-support/suite";
 import { testKeys } from "@quorumfs/test-support/test-keys";
 import { readDamagedStore } from "../../src/adapters/damaged-store.js";
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
-import { checkedAtStartBytesMax, isMarkedDamaged, markIfRestored } from "../../src/adapters/lmdb-page-file.js";
+import { checkedAtStartBytesMax, isMarkedDamaged } from "../../src/adapters/lmdb-page-file.js";
+import { adoptStore, markIfRestored } from "../../src/adapters/store-origin.js";
 import { mendStore } from "../../src/adapters/mend-store.js";
 import { ShrinkingTables } from "../../src/adapters/shrinking-tables.js";
 import { mendNotesIn } from "../../src/mend/mend-notes.js";
@@ -164,9 +165,15 @@ describe.each([
 
   test("is checked whole before its first write if it was restored with its times", async () => {
     zero(offsets["records"][500].leaf);
+    adoptStore(directory);
     markIfRestored(directory);
     expect(isMarkedDamaged(directory)).toBe(false);
-    await waitUntil("the file's status has changed after its creation", () => {
+    await waitUntil("a later file has replaced it, and its status has changed after its creation", () => {
+      if (fs.statSync(join(directory, file)).birthtimeMs <= fs.statSync(join(directory, "origin")).birthtimeMs) {
+        fs.copyFileSync(join(directory, file), join(directory, "restored"));
+        fs.renameSync(join(directory, "restored"), join(directory, file));
+        return false;
+      }
       utimesSync(join(directory, file), 1e9, 1e9);
       const { birthtimeMs, ctimeMs } = fs.statSync(join(directory, file));
       return ctimeMs > birthtimeMs;

@@ -8,9 +8,11 @@ import { join } from "node:path";
 import { type Clock, type Disk, type Log, QuorumError } from "@quorumfs/core";
 import type { DiskKey } from "@quorumfs/platform";
 import {
+  adoptStore,
   hasLostCommits,
   type KeyRing,
   lostCommitsWrite,
+  markIfRestored,
   openLmdbDisk,
   type Rewritable,
   setAsideStoresIn,
@@ -105,7 +107,10 @@ async function openWhole(options: StoreOptions): Promise<{ store: Disk; contents
   let isOpen = false;
   try {
     const onDamage = (error: QuorumError) => isOpen && options.onDamage(error);
-    store = openLmdbDisk({ directory: join(dataDirectory, storeName), keys: keyRing?.keys, log, onDamage });
+    const directory = join(dataDirectory, storeName);
+    markIfRestored(directory);
+    store = openLmdbDisk({ directory, keys: keyRing?.keys, log, onDamage });
+    adoptStore(directory);
     // The store is small, so what is plain, or under an old key, is encrypted before the SuperNode serves.
     for (let step = await store.rewriteSome(); step;) step = await store.rewriteSome();
     const contents = contentsOf(store);

@@ -3,11 +3,8 @@
  * SuperNode on 13.
  */
 import { expect } from "@jest/globals";
-import { notRun } from "./blocks.js";
 
 const page = "docs/RECOVERY.md";
-
-notRun(page, "touch {}.damaged", "the soak suite's bad-sectors.test.ts makes these marks in a torn copy");
 
 export function recoverySteps({ host, step, superNodes, dataNodes }): void {
   const admin = async (script): Promise<string> => (await host(11).run(script)).trim();

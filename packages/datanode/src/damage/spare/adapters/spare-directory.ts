@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { type Log, noop, QuorumError } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import {
+  adoptStore,
   isBeingRebuilt,
   isEncrypted,
   type KeyRing,
@@ -41,8 +42,20 @@ export function spareDirectoryAt({ dataDirectory, spareStore, keys, log, onRead 
   rmSync(removed, { recursive: true, force: true });
   return {
     exists: () => existsSync(directory),
-    open: (onDamage) =>
-      openLmdbDisk({ directory, keys, log, settleMs, opensTables, rowChecks: voteRowChecks, onDamage, onRead }),
+    open(onDamage) {
+      const disk = openLmdbDisk({
+        directory,
+        keys,
+        log,
+        settleMs,
+        opensTables,
+        rowChecks: voteRowChecks,
+        onDamage,
+        onRead,
+      });
+      adoptStore(directory);
+      return disk;
+    },
     remove() {
       if (existsSync(directory)) renameSync(directory, removed);
       syncDirectory(dataDirectory);
