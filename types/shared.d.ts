@@ -116,6 +116,8 @@ interface ErrorDetails {
   readonly storageFull?: true;
   /** With `permission_denied`: the object needs a version of a named key that a rewrap has called unneeded. */
   readonly keyUnneeded?: true;
+  /** The content was refused, since its bucket or the file that it replaces needs this, as in `aws:kms:main`. */
+  readonly neededEncryption?: string;
   /** With `not_found`: the version that was asked for is a delete marker, and has this id. */
   readonly deleteMarker?: string;
   /** With `permission_denied`: a retention or a legal hold protects the version. */
@@ -2088,7 +2090,10 @@ interface PutOptions extends MutationOptions, ProgressOptions {
    * default says, or else like the file that it replaces, or else by auto-encryption.
    */
   readonly encryption?: BucketEncryption | undefined;
-  /** False takes no encryption over from the file that the put replaces, which saves a read. Default: true. */
+  /**
+   * False takes no encryption over from the file that the put replaces, so that plain text can replace an encrypted
+   * file. Default: true.
+   */
   readonly keepEncryption?: boolean | undefined;
   /** For imports and restores. Write the versions of a file oldest first. */
   readonly origin?: VersionOrigin | undefined;
@@ -2142,7 +2147,8 @@ interface UploadPartOptions extends UploadOptions {
   readonly ciphertext?: boolean | undefined;
   /**
    * Encrypts the part. Choose 32 random bytes for each upload, keep them secret, and pass them with every part and to
-   * `complete`, which wraps them with the bucket's named key. A bucket with a default encryption needs this.
+   * `complete`, which wraps them with the bucket's named key. A bucket's default encryption needs this, as do
+   * auto-encryption and an encrypted file that is replaced.
    */
   readonly dataKey?: Uint8Array | undefined;
   /** False saves CPU time: a part that is known to be above 128 KiB then gets a random etag. Default: true. */
@@ -5148,7 +5154,8 @@ interface Buckets {
   canEncrypt(): boolean;
   /**
    * Undefined unless new files in the bucket should get data keys, according to this client's cached view. `obstacle`
-   * says why this client cannot encrypt them. Its writes then fail if `isRequired`, and otherwise store plaintext.
+   * says why this client cannot encrypt them. Its writes then fail. `isRequired` is true then, and for a bucket
+   * whose own default needs the key.
    */
   encryptionOf(name: string):
     | {
@@ -5293,9 +5300,11 @@ interface ConnectOptions {
   readonly readsFirst?: boolean;
   /**
    * Whether to encrypt and decrypt SSE-S3 and SSE-KMS files, which needs TLS and SuperNodes with named keys. Otherwise
-   * such files and buckets fail with `permission_denied`, and auto-encryption does not apply. Default: true.
+   * such files and buckets fail with `permission_denied`, as do writes under auto-encryption. Default: true.
    */
   readonly useNamedKeys?: boolean;
+  /** False is like `keepEncryption: false` in every write, as S3 has it. Default: true. */
+  readonly keepEncryption?: boolean;
 }
 /**
  * Connects to a cluster through its SuperNode, which is needed now and for administration, but not for reads and

@@ -130,6 +130,7 @@ export interface ClientOptions {
   readonly mayUseRelay: boolean;
   readonly hasTls: boolean;
   readonly useNamedKeys: boolean;
+  readonly keepEncryption?: boolean | undefined;
   readonly writeShards?: boolean | undefined;
   readonly hashOnThreads?: boolean | undefined;
   readonly readsFirst?: boolean | undefined;
@@ -212,6 +213,7 @@ export class Client implements QuorumFs {
       deps: this.#deps,
       seen: new SeenVersions(),
       view,
+      keepEncryption: options.keepEncryption,
       firstLooks: options.readsFirst ? new FirstLooks() : undefined,
     });
     this.#versions = new Versions(this.#calls, random);

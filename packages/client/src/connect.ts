@@ -95,9 +95,11 @@ export interface ConnectOptions {
   readonly readsFirst?: boolean;
   /**
    * Whether to encrypt and decrypt SSE-S3 and SSE-KMS files, which needs TLS and SuperNodes with named keys. Otherwise
-   * such files and buckets fail with `permission_denied`, and auto-encryption does not apply. Default: true.
+   * such files and buckets fail with `permission_denied`, as do writes under auto-encryption. Default: true.
    */
   readonly useNamedKeys?: boolean;
+  /** False is like `keepEncryption: false` in every write, as S3 has it. Default: true. */
+  readonly keepEncryption?: boolean;
 }
 
 // Long enough for a cluster that was started a moment ago, short enough for a person who mistyped the address.
@@ -156,6 +158,7 @@ export async function connect(options: ConnectOptions): Promise<QuorumFs> {
     readsFirst: options.readsFirst,
     hasTls: Boolean(login),
     useNamedKeys: options.useNamedKeys ?? true,
+    keepEncryption: options.keepEncryption,
     // Awaited, since a program that exits during a renewal would lose the only valid ticket.
     onClosed: () => closeLogin().finally(releaseProcess),
   });

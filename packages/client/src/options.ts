@@ -190,7 +190,10 @@ export interface PutOptions extends MutationOptions, ProgressOptions {
    * default says, or else like the file that it replaces, or else by auto-encryption.
    */
   readonly encryption?: BucketEncryption | undefined;
-  /** False takes no encryption over from the file that the put replaces, which saves a read. Default: true. */
+  /**
+   * False takes no encryption over from the file that the put replaces, so that plain text can replace an encrypted
+   * file. Default: true.
+   */
   readonly keepEncryption?: boolean | undefined;
   /** For imports and restores. Write the versions of a file oldest first. */
   readonly origin?: VersionOrigin | undefined;
@@ -247,7 +250,8 @@ export interface UploadPartOptions extends UploadOptions {
   readonly ciphertext?: boolean | undefined;
   /**
    * Encrypts the part. Choose 32 random bytes for each upload, keep them secret, and pass them with every part and to
-   * `complete`, which wraps them with the bucket's named key. A bucket with a default encryption needs this.
+   * `complete`, which wraps them with the bucket's named key. A bucket's default encryption needs this, as do
+   * auto-encryption and an encrypted file that is replaced.
    */
   readonly dataKey?: Uint8Array | undefined;
   /** False saves CPU time: a part that is known to be above 128 KiB then gets a random etag. Default: true. */

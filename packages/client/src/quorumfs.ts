@@ -619,7 +619,8 @@ export interface Buckets {
   canEncrypt(): boolean;
   /**
    * Undefined unless new files in the bucket should get data keys, according to this client's cached view. `obstacle`
-   * says why this client cannot encrypt them. Its writes then fail if `isRequired`, and otherwise store plaintext.
+   * says why this client cannot encrypt them. Its writes then fail. `isRequired` is true then, and for a bucket
+   * whose own default needs the key.
    */
   encryptionOf(name: string): { readonly isRequired: boolean; readonly obstacle: string | undefined } | undefined;
   /**

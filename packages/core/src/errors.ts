@@ -62,6 +62,8 @@ export interface ErrorDetails {
   readonly storageFull?: true;
   /** With `permission_denied`: the object needs a version of a named key that a rewrap has called unneeded. */
   readonly keyUnneeded?: true;
+  /** The content was refused, since its bucket or the file that it replaces needs this, as in `aws:kms:main`. */
+  readonly neededEncryption?: string;
   /** With `not_found`: the version that was asked for is a delete marker, and has this id. */
   readonly deleteMarker?: string;
   /** With `permission_denied`: a retention or a legal hold protects the version. */

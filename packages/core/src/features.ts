@@ -39,6 +39,10 @@ export const featureLevels = {
   // 0.6.0
   /** Accepts a put whose upload has another id than its mutation. */
   ownUploads: 9,
+
+  // 0.8.0
+  /** Decides in the vote whether a put may replace a file that is under a named key. */
+  keptEncryption: 10,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

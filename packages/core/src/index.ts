@@ -24,7 +24,15 @@ export * from "./access/bucket-policy.js";
 export * from "./access/bucket-settings.js";
 export * from "./access/key-record.js";
 export * from "./access/named-keys.js";
-export { encryptionFor, encryptionOfFile, formatEncryption, parseEncryption } from "./access/write-encryption.js";
+export {
+  encryptionFor,
+  encryptionIn,
+  encryptionOfFile,
+  formatEncryption,
+  type KeyGuard,
+  keyGuardError,
+  parseEncryption,
+} from "./access/write-encryption.js";
 export {
   isForEverybody,
   listOf,

@@ -129,11 +129,6 @@ async function start(
   const { passed: environment, ignored } = memberEnvironment({ ...process.env, ...Object.fromEntries(kms) });
   for (const name of ignored)
     process.stderr.write(`warning: ${name} does not apply to a local cluster, and is ignored\n`);
-  if (config.kms?.[environmentName("kms-auto-encryption")]?.reveal() === "true") {
-    process.stderr.write(
-      "warning: without TLS, auto-encryption covers only S3 and the console; the SDK, the command line and mounts store plain text\n",
-    );
-  }
   const startedMs = performance.now();
   const progress = new Progress({
     clock: systemClock(),

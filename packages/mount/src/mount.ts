@@ -42,7 +42,7 @@ export async function startMount(options: MountOptions): Promise<Mount> {
   await checkBucket({ ...options, prefix });
   const encryption = options.cluster.buckets.encryptionOf(options.bucket);
   if (encryption?.obstacle) {
-    const effect = `encrypted files cannot be read, and new ones are ${encryption.isRequired ? "refused" : "not encrypted"}`;
+    const effect = "encrypted files cannot be read, and new ones are refused";
     log.warn("mount.no-keys", { reason: encryption.obstacle, effect });
   }
   const scratch = scratchDirectory(stateDirectory);

@@ -47,9 +47,7 @@ export function withWarnings(inner: Log, print: (text: string) => void): Log {
     ...inner,
     warn(event, fields) {
       const reason = String(fields?.reason);
-      if (event === "kms.not-usable")
-        warn(`storing plain text in bucket ${String(fields?.bucket)}, where it should be encrypted: ${reason}`);
-      else if (event === "bucket.not-confirmed") warn(reason);
+      if (event === "bucket.not-confirmed") warn(reason);
       else inner.warn(event, fields);
     },
     child: () => log,

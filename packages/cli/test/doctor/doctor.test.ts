@@ -808,15 +808,13 @@ describe("quorumfs doctor", () => {
 });
 
 it.each([
-  [{ isOn: false }, "", "required", []],
-  [{ isOn: true }, "true", "required", ["ok"]],
-  [{ isOn: true }, "true", "off", ["warning"]],
-  [{ isOn: true }, "", "required", ["error"]],
-  [{ isOn: false }, "true", "required", ["error"]],
-  [{ isOn: true, leaderLacks: "flag" }, "true", "required", ["error"]],
-])("auto-encryption %j, with a gateway's flag %j and TLS %s, is %j", (autoEncryption, flag, tls, levels) => {
+  [{ isOn: false }, "", []],
+  [{ isOn: true }, "true", ["ok"]],
+  [{ isOn: true }, "", ["error"]],
+  [{ isOn: false }, "true", ["error"]],
+  [{ isOn: true, leaderLacks: "flag" }, "true", ["error"]],
+])("auto-encryption %j, with a gateway's flag %j, is %j", (autoEncryption, flag, levels) => {
   const gateways = [{ address: "a:9000", state: "up", settings: { "kms-auto-encryption": flag } }];
-  const usual = factsOf();
-  const findings = examine({ ...usual, autoEncryption, gateways, status: { ...usual.status, tls } });
+  const findings = examine({ ...factsOf(), autoEncryption, gateways });
   expect(findings.filter(({ check }) => check === "kms").map(({ level }) => level)).toEqual(levels);
 });

@@ -22,7 +22,7 @@ const [main, newMain, other] = [lineOf("main"), lineOf("main"), lineOf("other")]
 const kms = { ServerSideEncryption: "aws:kms" } as const;
 const credentials = new AccessKeys();
 const closers: (() => unknown)[] = [];
-let cluster, fs, pair;
+let cluster, fs, gatewayFs, pair;
 let bench: CliBench;
 let s3: S3;
 
@@ -54,7 +54,7 @@ async function gatewayWith(lines: string[], more = {}): Promise<S3> {
   const clock = systemClock();
   const pace = { after: (delayMs, action) => clock.after(delayMs / 6, action), use: () => undefined };
   const ports = { clock: { ...clock, alignsTimers: false, pace }, random: systemRandom(), log: silentLog };
-  const gateway = await startS3Gateway({ config, fs, credentials, ...ports });
+  const gateway = await startS3Gateway({ config, fs: gatewayFs, credentials, ...ports });
   const own = { credentials: { accessKeyId: pair.accessKey, secretAccessKey: pair.secretKey }, maxAttempts: 1 };
   const client = new S3({ endpoint: `http://${gateway.address}`, region: "us-east-1", forcePathStyle: true, ...own });
   closers.push(
@@ -75,6 +75,7 @@ const defaultOf = (SSEAlgorithm, KMSMasterKeyID?) => ({
 beforeAll(async () => {
   cluster = await startCluster({ nodes: 1, superNode: { partitions: 16 } });
   fs = await cluster.client();
+  gatewayFs = await cluster.client({ useNamedKeys: false, keepEncryption: false });
   bench = new CliBench(fs);
   pair = await fs.keys.create("app", { allow: ["all:*"] });
   for await (const keys of fs.keys.watch()) {
@@ -292,9 +293,9 @@ test.each(["current", "older", "deleted"])(
 test("a write whose vote comes after the old key was called unneeded gets 503, and replaces nothing", async () => {
   const flag = await addVersion();
   await s3.putObject({ Bucket: "files", Key: "late", Body: "late", ...kms });
-  const put = fs.put.bind(fs);
+  const put = gatewayFs.put.bind(gatewayFs);
   let rewrap: ReturnType<typeof run> | undefined;
-  const delayed = jest.spyOn(fs, "put").mockImplementation(async (name, content: ByteSource, options) => {
+  const delayed = jest.spyOn(gatewayFs, "put").mockImplementation(async (name, content: ByteSource, options) => {
     if (name !== "files/late") return put(name, content, options);
     const writeTo = async (sink) => {
       await content.writeTo(sink);

@@ -97,16 +97,16 @@ afterAll(async () => {
   await cluster?.close();
 });
 
-test("without TLS, the command and doctor say that plain text replaces an encrypted file", async () => {
+test("without TLS, the command replaces an encrypted file with plain text only if it is told to", async () => {
   await a.put("replaced");
   writeFileSync(at("plain"), "plain");
-  const put = () => quorumfs(`put ${at("plain")} files/replaced`);
-  expect(await put()).toMatchObject({ code: 0, err: expect.stringContaining("storing plain text in bucket files") });
-  expect((await put()).err).not.toContain("plain text");
+  const put = `put ${at("plain")} files/replaced`;
+  expect(await quorumfs(put)).toMatchObject({ code: 8, err: expect.stringContaining("--encryption default") });
+  expect(await quorumfs(`${put} --encryption default`)).toMatchObject({ code: 0 });
+  await a.put("replaced");
+  await a.send("PutObject", { Key: "replaced", Body: "plain" });
+  expect((await cluster.admin.get("files/replaced")).file.size).toBe(5);
   await cluster.admin.delete("files/replaced");
-  await waitUntil("doctor says so", async () =>
-    /replace\s+encrypted\s+files/.test((await quorumfs("doctor --no-disk")).out),
-  );
 });
 
 test("a wrong key stops only encrypted writes, also in a store without a record, and everybody says so", async () => {

@@ -170,8 +170,8 @@ function encryptionOf({
     canEncrypt: () => view() !== undefined && dataKeys.obstacle === undefined,
     encryptionOf(name) {
       if (!dataKeys.wantedIn(name)) return undefined;
-      const { obstacle, mayFallBack } = dataKeys;
-      return { isRequired: dataKeys.isRequiredIn(name) || (obstacle !== undefined && !mayFallBack), obstacle };
+      const { obstacle } = dataKeys;
+      return { isRequired: dataKeys.hasDefaultKey(name) || obstacle !== undefined, obstacle };
     },
     autoEncryption() {
       if (!view() || !dataKeys.encryptsByDefault) return { isOn: false, leaderLacks: undefined };

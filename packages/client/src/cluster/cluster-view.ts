@@ -66,6 +66,8 @@ export class ClusterView {
   readonly acceptsOrigins: boolean;
   readonly acceptsEnvelopes: boolean;
   readonly acceptsOwnUploads: boolean;
+  /** Whether the vote on a put looks at the key of the file that it replaces. */
+  readonly guardsKeys: boolean;
   readonly areDisksEncrypted: boolean;
   readonly hasEnvelopes: boolean;
   readonly namedKeys: Cluster["namedKeys"];
@@ -90,6 +92,7 @@ export class ClusterView {
     this.acceptsOrigins = this.#fileRules >= featureLevels.origins;
     this.acceptsEnvelopes = this.#fileRules >= featureLevels.envelopes;
     this.acceptsOwnUploads = this.#fileRules >= featureLevels.ownUploads;
+    this.guardsKeys = this.#fileRules >= featureLevels.keptEncryption;
     this.areDisksEncrypted = members.length > 0 && members.every(({ encrypts }) => encrypts);
     this.hasEnvelopes = cluster.hasEnvelopes === true;
     this.namedKeys = cluster.namedKeys;

@@ -13,6 +13,7 @@ import {
 import {
   type ChangeVersionRequest,
   Consistency,
+  KeepEncryption,
   type ListResponse,
   type ListVersionsRequest,
   type ListVersionsResponse,
@@ -60,6 +61,10 @@ export interface PutCall {
   readonly attributes: Map<string, string>;
   readonly lock?: VersionLock | undefined;
   readonly keepModifiedAt?: boolean | undefined;
+  /** See `PutOptions`. */
+  readonly keepEncryption?: boolean | undefined;
+  /** See `KEEP_ENCRYPTION_SAME_KEY`. */
+  readonly ifSameKey?: boolean | undefined;
   /** See `PutRequest.receipts`. */
   readonly receipts?: Uint8Array | undefined;
   /** See `PutRequest.has_unused_chunks`. */
@@ -97,6 +102,8 @@ export interface FileCallsOptions {
   readonly deps: OperationDeps;
   readonly seen: SeenVersions;
   readonly snapshotNames: SnapshotNames;
+  /** See `ConnectOptions`. */
+  readonly keepEncryption?: boolean | undefined;
   /** Without it, no file is read before it is written. */
   readonly firstLooks?: FirstLooks | undefined;
   /** @throws QuorumError `unavailable` while the cluster is forming, `cancelled` after close */
@@ -147,6 +154,7 @@ export class FileCalls {
           receipts,
           hasUnusedChunks: call.hasUnusedChunks,
           ciphertext,
+          keepEncryption: this.#keepEncryptionOf(call),
         },
       },
       replicas,
@@ -166,6 +174,11 @@ export class FileCalls {
         return { file: info, acknowledged, replicas, durability };
       },
     });
+  }
+
+  #keepEncryptionOf({ ifSameKey, keepEncryption = this.#options.keepEncryption }: PutCall): KeepEncryption {
+    if (keepEncryption === false) return KeepEncryption.KEEP_ENCRYPTION_NO;
+    return ifSameKey ? KeepEncryption.KEEP_ENCRYPTION_SAME_KEY : KeepEncryption.KEEP_ENCRYPTION_ANY_KEY;
   }
 
   /** Checks inline content against its SHA-256, and a manifest against its checksum and the file's size. */

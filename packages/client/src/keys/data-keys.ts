@@ -3,11 +3,11 @@ import {
   type Clock,
   encryptionFor,
   envelopeOf,
+  formatEncryption,
   hasEnvelope,
   invalidArgument,
   isInternalBucket,
   keyRecordFile,
-  type Log,
   type Method,
   type NamedEncryption,
   parseFileName,
@@ -58,9 +58,9 @@ interface DataKeysOptions {
   readonly view: () => ClusterView;
   readonly hasTls: boolean;
   readonly useNamedKeys: boolean;
+  readonly keepEncryption?: boolean | undefined;
   readonly clock: Clock;
   readonly random: Random;
-  readonly log: Log;
 }
 
 /** DataNodes check the rights for each read anyway. This bounds how long a withdrawn named key goes on working. */
@@ -76,32 +76,27 @@ export class DataKeys {
   /** By the file's name and envelope, oldest first. */
   readonly #cached = new Map<string, FileKey & { readonly untilMs: number }>();
   readonly #calls = new Semaphore({ unitsMax: callsMax });
-  #hasWarned = false;
   #encryptsByDefault = false;
-  #hasEncrypted = false;
 
   constructor(options: DataKeysOptions) {
     this.#options = options;
   }
 
-  /** Why this client gets no data keys; undefined if it does. */
+  /** Why this client gets no data keys, and what to do; undefined if it does. */
   get obstacle(): string | undefined {
     const { view, hasTls, useNamedKeys } = this.#options;
-    if (!useNamedKeys) return "this client was connected with useNamedKeys: false";
-    if (!view().namedKeys) return "the leading SuperNode has no named keys, or runs a release before 0.6.0";
-    if (view().namedKeys?.leaderLacksKeys) return "the leading SuperNode has no named keys; see quorumfs doctor";
-    if (!hasTls) return "data keys travel only over TLS, which this connection lacks";
+    if (!useNamedKeys) return "this client was connected with useNamedKeys: false; leave that out";
+    if (!hasTls) return "data keys travel only over TLS, which this connection lacks; turn TLS on, or use an S3 client";
+    const { namedKeys } = view();
+    if (!namedKeys || namedKeys.leaderLacksKeys)
+      return "the leading SuperNode has no named keys; start it with the gateways' --kms- flags";
     // With earlier ones, a repeated put could take effect twice.
     return view().acceptsOwnUploads ? undefined : "some DataNodes run a release before 0.6.0";
   }
 
-  /**
-   * Whether this client has never been able to encrypt, whatever keys the leader has. It then stores plaintext where
-   * DataNodes accept that, as earlier releases do. Any other client fails.
-   */
-  get mayFallBack(): boolean {
-    const { view, hasTls, useNamedKeys } = this.#options;
-    return !this.#hasEncrypted && !(useNamedKeys && hasTls && view().acceptsOwnUploads);
+  /** See `ConnectOptions`. */
+  get keepEncryption(): boolean {
+    return this.#options.keepEncryption ?? true;
   }
 
   /** A leader of 0.6.0 without named keys says nothing about auto-encryption, which does not turn it off. */
@@ -109,8 +104,8 @@ export class DataKeys {
     return (this.#encryptsByDefault = this.#options.view().namedKeys?.encryptsByDefault ?? this.#encryptsByDefault);
   }
 
-  /** Whether DataNodes refuse plaintext in the bucket. */
-  isRequiredIn(bucket: string): boolean {
+  /** Whether the bucket's default needs a named key. It then goes before the key of a file. */
+  hasDefaultKey(bucket: string): boolean {
     const view = this.#options.view();
     return (
       encryptionFor({ encryption: view.encryptionOf(bucket), areDisksEncrypted: view.areDisksEncrypted }) !== undefined
@@ -131,31 +126,20 @@ export class DataKeys {
   /** False if a write can skip all questions of encryption, as in a cluster without named keys. */
   concerns(name: string): boolean {
     const { view, hasTls, useNamedKeys } = this.#options;
-    if (!useNamedKeys) return false;
-    // Snapshots also set `hasEnvelopes`. Without TLS, only a warning is at stake, so that alone is not worth a stat.
+    // Such a client, as a gateway is, decides on encryption by itself.
+    if (!useNamedKeys && !this.keepEncryption) return false;
+    // Snapshots also set `hasEnvelopes`. The record of named keys is a better sign, but not every key sees its bucket.
     const mayHaveUsedKeys = hasTls ? view().hasEnvelopes : view().bucketId(keyRecordFile.bucket) !== undefined;
     const mayHaveKeys = this.encryptsByDefault || view().namedKeys !== undefined || mayHaveUsedKeys;
     return mayHaveKeys && !isInternalBucket(parseFileName(name).bucket);
   }
 
-  /**
-   * Whether a write has to call {@link create}. For a bucket that is newer than the view, only the SuperNode knows.
-   * Warns if the write should be encrypted, and will not be.
-   */
+  /** Whether a write has to call {@link create}. For a bucket that is newer than the view, only the SuperNode knows. */
   mayEncrypt(name: string, ofFile?: NamedEncryption): boolean {
     if (!this.concerns(name)) return false;
     const { bucket } = parseFileName(name);
-    const { obstacle } = this;
-    if (!this.wantedIn(bucket, ofFile)) return !obstacle && this.#options.view().bucketId(bucket) === undefined;
-    if (!obstacle || !this.mayFallBack) return true;
-    if (!this.isRequiredIn(bucket)) this.#warn(bucket, obstacle);
-    return false;
-  }
-
-  /** For a write that leaves encryption to its caller: warns if that has got around auto-encryption. */
-  noteStored(file: FileInfo, reason: string): void {
-    if (file.size > 0 && !hasEnvelope(file) && this.concerns(file.name) && this.wantedIn(file.bucket))
-      this.#warn(file.bucket, reason);
+    if (this.wantedIn(bucket, ofFile)) return true;
+    return !this.obstacle && this.#options.view().bucketId(bucket) === undefined;
   }
 
   /** A key for new content. @returns undefined if the bucket's files need none */
@@ -265,14 +249,18 @@ export class DataKeys {
   }
 
   /** @throws QuorumError `permission_denied` */
-  requireUsable(): void {
+  requireUsable(name: string, encryption?: string): void {
     const { obstacle } = this;
-    if (obstacle) throw new QuorumError({ code: "permission_denied", message: `cannot encrypt: ${obstacle}` });
-  }
-
-  #warn(bucket: string, reason: string): void {
-    if (!this.#hasWarned) this.#options.log.warn("kms.not-usable", { bucket, reason });
-    this.#hasWarned = true;
+    if (!obstacle) return;
+    const { bucket } = parseFileName(name);
+    const wanted = this.wantedIn(bucket);
+    const reason = wanted ? `bucket ${bucket} takes only encrypted content` : `${name} needs a named key`;
+    const neededEncryption = encryption ?? (wanted && formatEncryption(wanted));
+    throw new QuorumError({
+      code: "permission_denied",
+      message: `${reason}, but ${obstacle}`,
+      details: neededEncryption ? { neededEncryption } : {},
+    });
   }
 
   async #wrap(
@@ -283,16 +271,19 @@ export class DataKeys {
     const wrappedAtMs = this.#options.clock.nowMs();
     const request = { ...parseFileName(name), ...wanted, encryption: call.encryption };
     const { envelope } = await this.#ask(AccessServiceService.wrapDataKey, request, call);
-    this.#hasEncrypted = true;
     return envelope ? { ...this.#remember(name, { dataKey: wanted.dataKey, envelope }), wrappedAtMs } : undefined;
   }
 
   /** Waits out an election or an outage of Vault for as long as the operation would wait for DataNodes. */
-  async #ask<Request, Response>(method: Method<Request, Response>, request: Request, call: KeyCall): Promise<Response> {
+  async #ask<Request extends Record<"bucket" | "path", string>, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    call: KeyCall,
+  ): Promise<Response> {
     const { control, clock, random } = this.#options;
     const { signal } = call;
     const deadlineMs = clock.nowMs() + call.timeoutMs;
-    this.requireUsable();
+    this.requireUsable(`${request.bucket}/${request.path}`, call.encryption);
     for (let round = 1; ; round += 1) {
       try {
         return await this.#calls.run(

@@ -116,7 +116,10 @@ export class Transfers {
     put: (lifetime: Lifetime) => Promise<PutResult>,
   ): Promise<PutResult> {
     return this.#context.lifetimes.run(`put ${name}`, options.signal, put).catch((thrown: unknown) => {
-      const error = withRequestId(QuorumError.from(thrown), toHex(options.mutation.requestId));
+      const cause = QuorumError.from(thrown);
+      const couldEncrypt = cause.details.neededEncryption && !options.ciphertext && !this.#context.dataKeys.obstacle;
+      const failure = couldEncrypt ? overtakenError(name, cause) : cause;
+      const error = withRequestId(failure, toHex(options.mutation.requestId));
       throw errorOfRepeatedPut(name, error, options);
     });
   }
@@ -164,4 +167,10 @@ export class Transfers {
     this.#context.staging.close();
     this.#context.buffers.close();
   }
+}
+
+/** The content may be a stream, so only the caller can send it again. */
+function overtakenError(name: string, cause: QuorumError): QuorumError {
+  const message = `encryption was turned on for ${name} during this write, so nothing was stored; write it again`;
+  return new QuorumError({ code: "unavailable", message, cause });
 }

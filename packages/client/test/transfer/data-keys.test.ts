@@ -1,5 +1,5 @@
 import { expect, jest, test } from "@jest/globals";
-import { QuorumError, silentLog } from "@quorumfs/core";
+import { QuorumError } from "@quorumfs/core";
 import { writeMarkOf } from "@quorumfs/platform";
 import { DataKeys } from "../../src/keys/data-keys.js";
 
@@ -8,7 +8,6 @@ const call = { timeoutMs: 0 };
 /** A client of a cluster with auto-encryption. */
 function setUp({ view = {}, hasTls = true, stat = jest.fn() } = {}) {
   const ask = jest.fn(async () => ({ envelope: "wrapped" }));
-  const warn = jest.fn();
   const nowMs = jest.fn(() => 0);
   const usual = { namedKeys: { encryptsByDefault: true }, acceptsOwnUploads: true };
   const keys = new DataKeys({
@@ -19,38 +18,17 @@ function setUp({ view = {}, hasTls = true, stat = jest.fn() } = {}) {
     useNamedKeys: true,
     clock: { nowMs },
     random: { bytes: (count) => new Uint8Array(count), fraction: () => 0.5 },
-    log: { ...silentLog, warn },
   });
-  return { keys, ask, nowMs, warn };
+  return { keys, ask, nowMs };
 }
 
 test.each([
   ["without TLS", { hasTls: false }],
-  ["with an earlier SuperNode", { view: { namedKeys: undefined } }],
-  ["with an earlier DataNode", { view: { acceptsOwnUploads: false } }],
-])("%s, no key is sent, and auto-encryption refuses no write", async (_, options) => {
+  ["under a leader without keys", { view: { namedKeys: { encryptsByDefault: true, leaderLacksKeys: true } } }],
+])("%s, no key is sent, and auto-encryption refuses the write", async (_, options) => {
   const { keys, ask } = setUp(options);
-  expect(await keys.create("files/a", call)).toBeUndefined();
-  await expect(keys.wrap("files/a", new Uint8Array(32), call)).rejects.toMatchObject({ code: "permission_denied" });
-  expect(ask).not.toHaveBeenCalled();
-});
-
-test("a client that stores plaintext despite auto-encryption says so, once", async () => {
-  const { keys, warn } = setUp({ hasTls: false });
-  for (const name of ["files/a", "files/b"]) await keys.create(name, call);
-  expect(warn.mock.calls).toEqual([["kms.not-usable", { bucket: "files", reason: expect.stringContaining("TLS") }]]);
-});
-
-test.each([
-  ["a leader without keys", { namedKeys: { encryptsByDefault: true, leaderLacksKeys: true } }],
-  ["such a leader of 0.6.0", { namedKeys: undefined }],
-  ["an earlier DataNode", { acceptsOwnUploads: false }],
-])("a client that has encrypted does not fall back because of %s", async (_, change) => {
-  const view = {};
-  const { keys } = setUp({ view });
-  await keys.create("files/a", call);
-  Object.assign(view, change);
   await expect(keys.create("files/a", call)).rejects.toMatchObject({ code: "permission_denied" });
+  expect(ask).not.toHaveBeenCalled();
 });
 
 const dataKey = new Uint8Array(32);

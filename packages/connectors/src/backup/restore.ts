@@ -44,6 +44,7 @@ import { type BucketSettings, type Entry, historiesOf, type Page, type Snapshot,
 import { type ListedFile, listHistories } from "./listing.js";
 import { corruptError, rethrowUnlessCorrupt, Repository } from "./repository.js";
 import { restoreAccess } from "./restore-access.js";
+import { asBeforeEncryption } from "./restore-encrypted.js";
 import { closureFor } from "./restore-exposure.js";
 import { type OriginOf, type OriginsFor, restoredOrigins } from "./restore-origins.js";
 import { denialsOf, interimPolicy, isInterimPolicy, policyOfCopy } from "./restore-policy.js";
@@ -94,7 +95,7 @@ export interface RestoreResult {
   conflicts: number;
   /** Files that are damaged or missing in the backup. A gap counts as one. */
   damaged: number;
-  /** Files that are not encrypted, while their bucket takes only encrypted content, or whose key is unneeded. */
+  /** Plain files that this client would have to encrypt and cannot, and files whose key is unneeded. */
   refused: number;
   /** The named keys that the files need, and that the gateways lack or are not known to hold. Absent if none. */
   missingKeys?: readonly KeyVersion[];
@@ -162,7 +163,7 @@ export async function restoreSnapshot(
   for (const { name, settings, documents = {}, pages, gaps = [] } of buckets) {
     const bucket = part?.to ?? name;
     const before = await unlessMissing(cluster.buckets.info(bucket, run.call));
-    const refusesPlaintext = needsNamedKey(cluster, before?.encryption);
+    const obstacle = cluster.buckets.encryptionOf(bucket)?.obstacle;
     const restorer = new BucketRestorer({
       run,
       cluster,
@@ -170,7 +171,7 @@ export async function restoreSnapshot(
       options,
       result,
       bucket,
-      refusesPlaintext,
+      obstacle,
       namedKeys,
     });
     const mayChangeSettings = !before || isRebuild;
@@ -234,6 +235,8 @@ interface FileWrites {
   /** The version that the next write replaces; undefined means that the file is absent. */
   version: number | "lost" | undefined;
   readonly originOf: OriginOf | undefined;
+  /** Each write follows the version that it followed in the backup, and so takes no key over from it. */
+  readonly isHistory?: boolean;
 }
 
 interface TargetState {
@@ -260,7 +263,8 @@ interface RestorerDeps {
   readonly result: RestoreResult;
   /** The target bucket in the cluster. */
   readonly bucket: string;
-  readonly refusesPlaintext: boolean;
+  /** Set if the bucket takes only encrypted content: why this client cannot encrypt. */
+  readonly obstacle: string | undefined;
   readonly namedKeys: RestoredKeys;
 }
 
@@ -471,7 +475,8 @@ class BucketRestorer {
         const files: FileWrites[] = [];
         const selectedEntries = entries.filter(({ path }) => path === prefix || path.startsWith(directory));
         for await (const { path, versions: saved } of historiesOf(selectedEntries)) {
-          const history = { saved, existing: (await listing?.find(path))?.versions ?? [] };
+          const listed = { saved, existing: (await listing?.find(path))?.versions ?? [] };
+          const history = { saved, existing: await asBeforeEncryption({ cluster, call: run.call }, listed) };
           await this.#restoreWrappings(history);
           this.#hasNamedFile ||= path === prefix && path !== directory;
           const isLost = history.existing.length === 0 && gaps.mayHide(path) && (await this.#isLost(path));
@@ -557,7 +562,7 @@ class BucketRestorer {
     const saved = history.saved.filter((entry, index) => {
       const isOlder = target.versioning === "enabled" && index < history.saved.length - 1;
       if (!isOlder || !this.#isRefused(entry) || existing.some((file) => isSame(entry, file))) return true;
-      this.#reportFailure(entry, plaintextError(bucket));
+      this.#reportFailure(entry, plaintextError(this.#deps));
       countSkipped(run, entry.size);
       return false;
     });
@@ -579,7 +584,8 @@ class BucketRestorer {
       return isWritten;
     });
     const restored = { saved: getsHistory ? saved : entries, existing, isVersioned: getsHistory };
-    return { entries, version: current?.version, originOf: entries.length > 0 ? originsFor?.(restored) : undefined };
+    const originOf = entries.length > 0 ? originsFor?.(restored) : undefined;
+    return { entries, version: current?.version, originOf, isHistory: getsHistory };
   }
 
   /** Writes the first version of all files in parallel, then the second, and so on. */
@@ -609,7 +615,7 @@ class BucketRestorer {
       this.#reportFailure(entry, corruptError(`it was unreadable during the backup: ${entry.error}`));
     else if (existing && !options.overwrite)
       this.#reportFailure(entry, conflict("the cluster has another version; --overwrite replaces it"));
-    else if (this.#isRefused(entry)) this.#reportFailure(entry, plaintextError(this.#deps.bucket));
+    else if (this.#isRefused(entry)) this.#reportFailure(entry, plaintextError(this.#deps));
     else if (sealedRefusal) this.#reportFailure(entry, sealedRefusal);
     else if (options.dryRun) {
       this.#deps.namedKeys.expect(entry);
@@ -625,7 +631,7 @@ class BucketRestorer {
   }
 
   #isRefused(entry: Entry): boolean {
-    return this.#deps.refusesPlaintext && entry.size > 0 && !hasEnvelope(entry);
+    return this.#deps.obstacle !== undefined && entry.size > 0 && !hasEnvelope(entry);
   }
 
   async #write(
@@ -646,16 +652,18 @@ class BucketRestorer {
         else await cluster.delete(name, { ...callOptions, evenIfAbsent: true });
         file.version = undefined;
       } else {
-        const details = { ...(lock && { lock }), size: entry.size, attributes: attributesOf(entry), ciphertext: true };
+        const details = { ...(lock && { lock }), size: entry.size, attributes: attributesOf(entry) };
+        const encryption = { ciphertext: hasEnvelope(entry), keepEncryption: !file.isHistory };
         await this.#deps.namedKeys.note(entry);
-        file.version = (await cluster.put(name, content, { ...callOptions, ...details })).file.version;
+        file.version = (await cluster.put(name, content, { ...callOptions, ...details, ...encryption })).file.version;
       }
       this.#countRestored(entry, "restored");
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       const { code, cause } = error;
-      if (code === "precondition_failed" || error.details.keyUnneeded) {
-        this.#reportFailure(entry, error.details.keyUnneeded ? error : conflict("it was written during the restore"));
+      const isRefused = error.details.keyUnneeded ?? error.details.neededEncryption;
+      if (code === "precondition_failed" || isRefused) {
+        this.#reportFailure(entry, isRefused ? error : conflict("it was written during the restore"));
         // Give up the file's later versions too.
         file.entries = [];
       } else
@@ -744,8 +752,8 @@ function needsNamedKey(cluster: QuorumFs, encryption: SettingsDocuments["encrypt
   return encryption !== undefined && (encryption !== "AES256" || !cluster.buckets.areEncrypted());
 }
 
-function plaintextError(bucket: string): QuorumError {
-  const message = `it is not encrypted, and ${bucket} takes only encrypted content; restore it --to a new bucket, and copy it through S3`;
+function plaintextError({ bucket, obstacle }: RestorerDeps): QuorumError {
+  const message = `it is not encrypted, and ${bucket} takes only encrypted content, but ${obstacle}`;
   return new QuorumError({ code: "permission_denied", message });
 }
 

@@ -76,6 +76,7 @@ export class ClusterVersions<Options extends VersionsOptions = VersionsOptions> 
       keepOnFailure: false,
       // A caller that adds a version has decided on its encryption.
       ciphertext: true,
+      keepEncryption: false,
       ...((retention ?? legalHold) && { lock: { legalHold, ...(retention && { retention: retentionOf(retention) }) } }),
       // DataNodes read the class from the id under which the content is uploaded.
       ...(storageClass !== "STANDARD" && {

@@ -22,7 +22,7 @@ import type { Consent } from "./continuity.js";
 import { type CopyCounts, copyKey } from "./copy-key.js";
 import { requireKeyOfGateways } from "./encryption.js";
 import { Losses } from "./losses.js";
-import { hiddenKeysMessage, plaintextMessage } from "./messages.js";
+import { autoEncryptionMessage, hiddenKeysMessage, plaintextMessage } from "./messages.js";
 import { type Remark, SettingsImport, type SettingsPlan } from "./settings.js";
 import { type BucketFacts, SourceBucket } from "./source-bucket.js";
 import { listBuckets, type ListedBucket } from "./source-listing.js";
@@ -215,6 +215,9 @@ export class Import {
   }
 
   #refusePlaintext([bucket]: readonly string[]): void {
+    const { kms, cluster } = this.#options;
+    if (!kms && cluster.buckets.autoEncryption().isOn)
+      throw new QuorumError({ code: "precondition_failed", message: autoEncryptionMessage });
     if (bucket === undefined || this.#options.allowsPlaintext) return;
     throw new QuorumError({ code: "precondition_failed", message: `bucket ${bucket}: ${plaintextMessage}` });
   }

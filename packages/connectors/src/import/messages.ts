@@ -13,6 +13,9 @@ export const passedMessage =
 export const plaintextMessage =
   "it is encrypted in the source, and would be plaintext here; give the import the gateways' keys " +
   "(--kms-key-file, QUORUMFS_KMS_SECRET_KEY or --kms-vault), or add --allow-plaintext";
+export const autoEncryptionMessage =
+  "the cluster has auto-encryption; give the import the gateways' keys " +
+  "(--kms-key-file, QUORUMFS_KMS_SECRET_KEY or --kms-vault)";
 export const plaintextCopyMessage =
   "it is encrypted in the source, but was imported as plaintext; remove it with quorumfs rm --all-versions, " +
   "and import --again with the gateways' keys, or add --allow-plaintext";

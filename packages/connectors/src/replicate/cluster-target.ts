@@ -1,8 +1,18 @@
 import { isDeepStrictEqual } from "node:util";
-import { chunkBytesMax, isContentHash, QuorumError, type Random } from "@quorumfs/core";
+import {
+  chunkBytesMax,
+  hasEnvelope,
+  isContentHash,
+  keepingEnvelope,
+  QuorumError,
+  type Random,
+  s3FactsAttribute,
+} from "@quorumfs/core";
 import { sseRefusal } from "../sse-refusal.js";
 import type { ClusterBucket } from "./cluster-bucket.js";
 import type { Target, TargetFile } from "./target.js";
+
+const sourceAttribute = "quorumfs-source";
 
 /** Every write is conditional, so a request that was delayed in the network cannot undo a later one. */
 export async function clusterTarget(bucket: ClusterBucket, random: Random): Promise<Target> {
@@ -13,8 +23,9 @@ export async function clusterTarget(bucket: ClusterBucket, random: Random): Prom
     list: (after) => bucket.list(after),
     stat: (path) => bucket.stat(path),
     isListed: async (path) => (await bucket.stat(path)) !== undefined,
-    isCopyOf: (copy, source) => isDeepStrictEqual({ ...copy.attributes }, attributesOfCopy(source, copy.etag)),
-    read: async (path) => (await bucket.read(path)).body,
+    isCopyOf,
+    read: async (path, source) =>
+      (await client.read(bucket.nameOf(path), { ...call, ciphertext: hasEnvelope(source) })).body,
     // Nothing to report, because isCopyOf already compares all attributes.
     alteredAttributes: async () => [],
     async put(task, { file, body, needsEncryption }, replacing) {
@@ -24,18 +35,23 @@ export async function clusterTarget(bucket: ClusterBucket, random: Random): Prom
       const resume = task.upload !== undefined;
       if (file.size > chunkBytesMax)
         task.upload ??= { id: Buffer.from(random.bytes(16)).toString("hex"), version: file.version };
+      // An empty file hides nothing.
+      const encrypts =
+        file.size > 0 && !hasEnvelope(file) && client.buckets.encryptionOf(bucket.place.bucket) !== undefined;
       await client.put(bucket.nameOf(task.path), body, {
         ...call,
         ...(replacing ? { ifVersion: replacing.version } : { ifAbsent: true }),
         // `resume` would imply `mayHaveRun`, but the id is kept only until the commit begins (see below).
         ...(task.upload && { requestId: task.upload.id, resume, mayHaveRun: false }),
         size: file.size,
-        ciphertext: true,
+        ciphertext: !encrypts,
+        // The source has decided whether new content keeps the key of the old.
+        keepEncryption: false,
         attributes({ etag }) {
           // The commit that follows uses up the request id, so the upload cannot be resumed after this point.
           task.upload = undefined;
           const attributes = attributesOfCopy(file, etag);
-          if (attributes) return attributes;
+          if (attributes) return encrypts ? attributesToEncrypt(file) : attributes;
           throw new QuorumError({ code: "corrupt", message: "the content does not match its SHA-256" });
         },
       });
@@ -49,6 +65,19 @@ export async function clusterTarget(bucket: ClusterBucket, random: Random): Prom
   };
 }
 
+function isCopyOf(copy: TargetFile, source: TargetFile): boolean {
+  if (hasEnvelope(source) || !hasEnvelope(copy))
+    return isDeepStrictEqual({ ...copy.attributes }, attributesOfCopy(source, copy.etag));
+  const own = keepingEnvelope(Object.entries(copy.attributes), { stored: new Map() });
+  return isDeepStrictEqual(Object.fromEntries(own), attributesToEncrypt(source));
+}
+
+/** For the encrypted copy of a plain file. It names the source's version, since a hash would tell about the content. */
+function attributesToEncrypt({ attributes, version, modifiedAt }: TargetFile): Record<string, string> {
+  const { [s3FactsAttribute]: _checksums, ...others } = attributes;
+  return { ...others, [sourceAttribute]: `version ${version} of ${modifiedAt?.toISOString()}` };
+}
+
 /**
  * The attributes that a copy with this etag must have. The etag of a multipart upload is not its SHA-256, so its copy
  * gets a different etag, and an extra attribute links the two.
@@ -57,5 +86,5 @@ export async function clusterTarget(bucket: ClusterBucket, random: Random): Prom
  */
 function attributesOfCopy(source: TargetFile, etag: string): Record<string, string> | undefined {
   if (etag === source.etag) return { ...source.attributes };
-  return isContentHash(source.etag) ? undefined : { ...source.attributes, "quorumfs-source": `${source.etag} ${etag}` };
+  return isContentHash(source.etag) ? undefined : { ...source.attributes, [sourceAttribute]: `${source.etag} ${etag}` };
 }

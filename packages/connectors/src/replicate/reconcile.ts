@@ -146,7 +146,7 @@ async function defectOf(
 async function hasSameContent({ source, target }: Sides, path: string, file: TargetFile): Promise<boolean> {
   const expected = isContentHash(file.etag) ? file.etag : await hashStream((await source.read(path)).body);
   try {
-    return (await hashStream(await target.read(path))) === expected;
+    return (await hashStream(await target.read(path, file))) === expected;
   } catch (thrown) {
     if (QuorumError.from(thrown).code === "corrupt") return false;
     throw thrown;

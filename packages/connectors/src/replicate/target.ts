@@ -59,7 +59,8 @@ export interface Target {
    */
   isListed(path: string): Promise<boolean>;
   isCopyOf(copy: TargetFile, source: TargetFile): boolean;
-  read(path: string): Promise<AsyncIterable<Uint8Array>>;
+  /** The content in the form that `source` has it in. */
+  read(path: string, source: TargetFile): Promise<AsyncIterable<Uint8Array>>;
   /**
    * The attributes whose values in the copy differ from what {@link put} would send. {@link isCopyOf} may miss these.
    */

@@ -13,6 +13,7 @@ import {
   type CopiedSnapshots,
   countText,
   dayMs,
+  invalidArgument,
   type Log,
   mayCopy,
   noop,
@@ -181,6 +182,7 @@ export class BucketCopy {
     const first = await this.#sourceInfo(there);
     const plain = new ClusterBucket(there, this.#target.place, this.#call);
     if (stored) requireSameSource(stored.checkpoint, await plain.identify());
+    else this.#requireEncryptingSource(there, first);
     const cursor = await plain.cursor(stored?.checkpoint.seen);
     // The stamps vouch for the source's DataNodes, and the list for its SuperNode.
     const confirmSince = async (seen?: string) => {
@@ -192,6 +194,14 @@ export class BucketCopy {
     const bucket = new CheckedSource(there, this.#target.place, this.#call);
     bucket.check = async (seen) => copySettings(await this.#sourceInfo(there, first), seen);
     return { there, first, bucket, cursor, confirmSince, copySettings };
+  }
+
+  /** Files arrive as they are stored. A copy that has begun goes on, since it may be all that a disaster leaves. */
+  #requireEncryptingSource(there: QuorumFs, { name, encryption }: BucketInfo): void {
+    if (!this.#options.here.buckets.autoEncryption().isOn || encryption || there.buckets.autoEncryption().isOn) return;
+    throw invalidArgument(
+      `the copy's site has auto-encryption, but would get plain text; at the source, run quorumfs bucket set ${name} --encryption aws:kms`,
+    );
   }
 
   #sidesOf({ there, first, bucket }: Source, siteTurn: number): Sides {

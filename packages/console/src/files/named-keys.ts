@@ -64,7 +64,7 @@ export class NamedKeys {
     // A folder has no content to hide.
     if (!open || (name.endsWith("/") && options.size === 0)) return client.put(name, bytes, options);
     const wanted = this.#wantedFor(client, name, await storedEncryption(client, name, options));
-    if (!wanted) return client.put(name, bytes, { ...options, keepEncryption: false });
+    if (!wanted) return client.put(name, bytes, options);
     return this.withAcceptedKeys(async (keys) => {
       const plaintext = { bytes, size: options.size };
       const content = await encryptContent(plaintext, wanted, { keys, random }).catch(rethrowAsUnavailable);

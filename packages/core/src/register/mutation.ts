@@ -17,6 +17,7 @@
  * report neither "failed" nor "condition not met". The same goes for other attempts of this mutation, which may still
  * be running at another coordinator: each records its outcome in the value's ring, where the others find it.
  */
+import { guardedEncryption, type KeyGuard } from "../access/write-encryption.js";
 import { assert } from "../assert.js";
 import type { NodeId } from "../ids.js";
 import { type Electorate, hasQuorum, type QuorumKind, quorumShortfall } from "../quorum/electorate.js";
@@ -64,6 +65,8 @@ export interface MutationRequest {
   readonly self: { readonly node: NodeId; readonly incarnation: number };
   readonly intent: Intent;
   readonly condition: Condition;
+  /** Fails like a condition, but leaves no mark, so that the same request can come again under the file's key. */
+  readonly keyGuard?: KeyGuard | undefined;
   /**
    * The 16-byte request id, which is the same in every attempt. Empty for an update that does no harm if it is applied
    * twice.
@@ -120,7 +123,10 @@ export type MutationOutcome =
        */
       readonly kept: Kept | undefined;
     }
-  /** Final: the condition did not hold, and no attempt of this mutation has taken or will take effect. */
+  /**
+   * Final: the condition did not hold, and no attempt of this mutation has taken or will take effect. If the `keyGuard`
+   * has failed instead, no attempt has taken effect so far.
+   */
   | {
       readonly kind: "condition_failed";
       /** The file's current value. Unless `before` is set, the condition failed against this value. */
@@ -468,11 +474,16 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
       return this.#finish({ kind: "unproven", version: this.#ballot.counter - 1 });
     }
     if (known && !this.#mayTakeEffect) return this.#finish({ kind: "condition_failed", current, before: false });
-    const value = this.#withRefusalMark(current);
+    const value = current && verdict === "guarded" ? current : this.#withRefusalMark(current);
     return this.#proposeCurrent(finding, { kind: "current", value, then: "condition_failed", before: false });
   }
 
-  #judge(current: Value | undefined, erased: number): ReturnType<Update["judge"]> {
+  #judge(current: Value | undefined, erased: number): ReturnType<Update["judge"]> | "guarded" {
+    const verdict = this.#judgeIntent(current, erased);
+    return verdict === "apply" && guardedEncryption(this.#request.keyGuard, current) ? "guarded" : verdict;
+  }
+
+  #judgeIntent(current: Value | undefined, erased: number): ReturnType<Update["judge"]> {
     const { intent } = this.#request;
     if (intent.kind === "update") return intent.judge(current, erased);
     // This coordinator does not know yet that the bucket is versioned; a plain write would discard the file's history.

@@ -145,6 +145,8 @@ export class ClusterView {
   readonly fileRules: number;
   /** Whether all DataNodes encrypt what they store. */
   readonly areStoresEncrypted: boolean;
+  /** Auto-encryption. */
+  readonly encryptsByDefault: boolean;
   /** Includes twins (the hidden buckets of older versions), which cannot be found by name. */
   readonly buckets: ReadonlyMap<BucketId, BucketView>;
   readonly tlsMode: "off" | "optional" | "required";
@@ -179,6 +181,7 @@ export class ClusterView {
     this.fileRules = Math.min(...members.map(({ fileRules }) => fileRules));
     this.#nodeIds = new Set(this.nodes.keys());
     this.areStoresEncrypted = members.every(({ encrypts }) => encrypts);
+    this.encryptsByDefault = cluster.namedKeys?.encryptsByDefault ?? false;
     this.jobBytesPerSecond = cluster.jobBytesPerSecond ?? 0;
     this.tlsMode = tlsModes[cluster.tls];
     this.#insecure = cluster.insecure;

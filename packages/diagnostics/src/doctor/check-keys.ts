@@ -1,12 +1,9 @@
 import { missingKeys } from "@quorumfs/client/keys";
-import { isInternalBucket } from "@quorumfs/core";
 import type { Facts } from "./facts.js";
-import { type CheckResult, error, faultsOrOk, warning } from "./finding.js";
-
-const plaintextAdvice = "require TLS, or give each bucket a default encryption, which refuses plain text";
+import { type CheckResult, error, faultsOrOk } from "./finding.js";
 
 /** Says nothing while no object has had a named key. */
-export function checkNamedKeys({ gatewayKeys = [], status }: Facts): readonly CheckResult[] {
+export function checkNamedKeys({ gatewayKeys = [] }: Facts): readonly CheckResult[] {
   if (!gatewayKeys.some(({ isUp, keys }) => isUp && keys?.versions.some(({ isNeeded }) => isNeeded))) return [];
   const faults = missingKeys(gatewayKeys).map(({ key, version, text }) =>
     error(
@@ -14,15 +11,11 @@ export function checkNamedKeys({ gatewayKeys = [], status }: Facts): readonly Ch
       `put it back; quorumfs kms status shows what needs it. If it is gone for good, run quorumfs kms forget ${key} ${version}`,
     ),
   );
-  const results = faultsOrOk(faults, "no S3 gateway lacks a named key that objects need");
-  if (status.tls === "required" || status.buckets.every(({ name, encryption }) => encryption ?? isInternalBucket(name)))
-    return results;
-  const text = "without TLS, the SDK and the command line replace encrypted files with plain text";
-  return [...results, warning(text, plaintextAdvice)];
+  return faultsOrOk(faults, "no S3 gateway lacks a named key that objects need");
 }
 
 /** Says nothing unless the cluster or a gateway has auto-encryption. */
-export function checkAutoEncryption({ autoEncryption, gateways = [], status }: Facts): readonly CheckResult[] {
+export function checkAutoEncryption({ autoEncryption, gateways = [] }: Facts): readonly CheckResult[] {
   const { isOn = false, leaderLacks } = autoEncryption ?? {};
   const dissenters = gateways
     .filter(({ settings }) => settings?.["kms-auto-encryption"] === (isOn ? "" : "true"))
@@ -41,8 +34,5 @@ export function checkAutoEncryption({ autoEncryption, gateways = [], status }: F
   const faults = contradictions.map((text) =>
     error(`the cluster has auto-encryption, but ${text}`, `${remedy}, or run quorumfs kms end-auto-encryption`),
   );
-  if (status.tls !== "required") {
-    faults.push(warning(`despite auto-encryption, ${plaintext} without TLS`, plaintextAdvice));
-  }
-  return faultsOrOk(faults, "auto-encryption is on; clients before 0.6.0 still store plain text");
+  return faultsOrOk(faults, "auto-encryption is on");
 }

@@ -156,7 +156,10 @@ export class LocalCluster implements AsyncDisposable {
   /** Starts the S3 gateway, as `startCluster({ s3: true })` does. Faults that name "client" apply to it. */
   async openS3(): Promise<ClusterS3> {
     const { startLocalGateway } = await import("./gateway.js");
-    this.#gateway ??= await startLocalGateway(await this.client(), { ...this.#parts.deps, dataDir: this.dataDir });
+    this.#gateway ??= await startLocalGateway(await this.client({ keepEncryption: false }), {
+      ...this.#parts.deps,
+      dataDir: this.dataDir,
+    });
     return this.#gateway.s3;
   }
 

@@ -42,6 +42,7 @@ export function connectToCluster(
     hashOnThreads: true,
     readsFirst: true,
     useNamedKeys: false,
+    keepEncryption: false,
     chunkCache,
     // The temporary directory may be in memory.
     spillDirectory: dataDirectory,

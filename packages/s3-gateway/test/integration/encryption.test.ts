@@ -50,7 +50,7 @@ beforeAll(async () => {
   const note = (...entry) => void logged.push(inspect(entry, { depth: 8 }));
   const log = { ...silentLog, debug: note, info: note, warn: note, error: note, child: () => log };
   cluster = await startCluster({ nodes: 1, log, superNode: { partitions: 4 } });
-  fs = await cluster.client();
+  fs = await cluster.client({ keepEncryption: false });
   await fs.buckets.create("history", { versioning: "enabled" });
   adminKey = await fs.keys.create("admin", { allow: ["all:*"] });
   const randomKey = randomBytes(32).toString("hex");

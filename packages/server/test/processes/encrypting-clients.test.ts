@@ -7,11 +7,12 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { formatLogin } from "@quorumfs/client";
 import { envelopeOf, silentLog } from "@quorumfs/core";
-import { commandScript } from "@quorumfs/platform";
+import { commandScript, systemClock } from "@quorumfs/platform";
 import { AccessServiceService } from "@quorumfs/proto";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { knownAuthority, proveAccess } from "@quorumfs/security";
 import { buildTimeoutMs, startCluster, waitUntil } from "@quorumfs/test-support";
+import { CliBench } from "@quorumfs/test-support/cli";
 import { canMountIn, mountNamespaces } from "@quorumfs/test-support/fuse";
 import { testIf } from "@quorumfs/test-support/needs";
 import { arn, deny } from "@quorumfs/test-support/policies";
@@ -26,7 +27,7 @@ const environment = {
   QUORUMFS_SECRET_KEY: key.secretKey,
   QUORUMFS_BUCKETS: "kms,aes,auto",
   QUORUMFS_CONSOLE_PORT: "off",
-  QUORUMFS_KMS_AUTO_ENCRYPTION: "true",
+  QUORUMFS_KMS_AUTO_ENCRYPTION: "false",
   QUORUMFS_KMS_SECRET_KEY: keyLine("main") + keyLine("second"),
 };
 const mib = 2 ** 20;
@@ -34,7 +35,7 @@ const large = randomBytes(5 * mib + 7);
 const medium = large.subarray(0, 600_000);
 const denied = { code: "permission_denied" };
 const testWithMount = testIf(canMountIn(mountNamespaces), "root and /dev/fuse");
-/** `other` has none of the keys that `fs` has cached, and `keyless` acts like an earlier release. */
+/** `other` has none of the keys that `fs` has cached, and `keyless` gets none. */
 let cluster, login, fs, other, keyless, s3;
 
 const sha = (...pieces) => hash("sha256", Buffer.concat(pieces.map((piece) => Buffer.from(piece))));
@@ -46,7 +47,7 @@ async function expectStored(name: string, ...pieces) {
   const [Bucket, Key] = name.split(/\/(.*)/);
   const { Body, ServerSideEncryption, SSEKMSKeyId } = await send(s3, "GetObject", { Bucket, Key });
   expect(sha(await Body.transformToByteArray())).toBe(sha(...pieces));
-  expect(SSEKMSKeyId ?? ServerSideEncryption).toBe({ kms: "second", aes: "AES256", auto: "main" }[Bucket]);
+  expect(SSEKMSKeyId ?? ServerSideEncryption).toBe({ kms: "second", aes: "AES256" }[Bucket] ?? "main");
   expect(sha((await other.get(name)).content)).toBe(sha(...pieces));
 }
 
@@ -83,6 +84,12 @@ beforeAll(async () => {
     await keyless.put(`kms/old/${name}`, medium);
   await keyless.buckets.setSettings("kms", { encryption: "aws:kms:second" });
   await keyless.buckets.setSettings("aes", { encryption: "AES256", versioning: "enabled" });
+  for (const bucket of ["strict", "older"]) await keyless.buckets.create(bucket, { versioning: "enabled" });
+  await keyless.buckets.create(".internal");
+  await keyless.put("strict/a", "plain");
+  for (const content of ["first", medium]) await keyless.put("older/a", content, { attributes: { owner: "ann" } });
+  environment.QUORUMFS_KMS_AUTO_ENCRYPTION = "true";
+  await cluster.restart();
   fs = await cluster.client(login, { timeoutMs: 60_000 });
   other = await cluster.client(login, { timeoutMs: 60_000 });
   s3 = s3At(cluster.s3Url, key);
@@ -202,10 +209,10 @@ test.each(["kms", "aes"])("a repeat with other content is refused in %s, also fo
 
 test("a repeat with other content is refused also for a plain file that has no chunks to compare", async () => {
   const [requestId, uploadId] = [newId(), newId()];
-  const put = (content) => keyless.put("auto/small", content, { requestId, resume: true });
+  const put = (content) => keyless.put(".internal/small", content, { requestId, resume: true });
   async function complete(content) {
-    const parts = [await keyless.uploads.part("auto/small-part", { uploadId, number: 1, content })];
-    return keyless.uploads.complete("auto/small-part", { uploadId, parts });
+    const parts = [await keyless.uploads.part(".internal/small-part", { uploadId, number: 1, content })];
+    return keyless.uploads.complete(".internal/small-part", { uploadId, parts });
   }
   for (const store of [put, complete]) {
     for (const content of ["first", "first"]) await store(content);
@@ -215,9 +222,7 @@ test("a repeat with other content is refused also for a plain file that has no c
 });
 
 test("a policy that demands a key admits the restore and new attributes of just the versions with one", async () => {
-  await fs.buckets.create("strict");
-  await fs.buckets.setSettings("strict", { versioning: "enabled" });
-  const [plain, encrypted] = [await keyless.put("strict/a", "plain"), await fs.put("strict/a", "secret")];
+  const [plain, encrypted] = [await fs.stat("strict/a"), await fs.put("strict/a", "secret")];
   const Condition = { StringNotEquals: { "s3:x-amz-server-side-encryption": "aws:kms" } };
   const Statement = [deny("s3:PutObject", arn("strict/*"), { Principal: "*", Condition })];
   await fs.buckets.setSettings("strict", { policy: JSON.stringify({ Version: "2012-10-17", Statement }) });
@@ -306,11 +311,44 @@ test("a writer can choose a named key, unless a policy forbids it", async () => 
   await expect(client.put("kms/strict", "x", { encryption: "aws:kms:main" })).rejects.toMatchObject(denied);
 });
 
-test("a client without named keys is refused only where it has to be", async () => {
+test("a client without named keys stores no plain text, whatever it believes", async () => {
   await fs.put("kms/closed", "hidden");
   await expect(keyless.get("kms/closed")).rejects.toMatchObject(denied);
   await expect(keyless.put("kms/closed", "plain")).rejects.toMatchObject(denied);
-  expect((await keyless.put("auto/plain", "plain")).file.attributes).toEqual({});
+  await expect(keyless.put("auto/plain", medium)).rejects.toThrow("useNamedKeys: false; leave that out");
+  const careless = await cluster.client(login, { timeoutMs: 60_000, useNamedKeys: false, keepEncryption: false });
+  for (const content of ["plain", medium])
+    await expect(careless.put("auto/plain", content)).rejects.toThrow("takes only encrypted content");
+  const part = { uploadId: newId(), number: 1, content: medium };
+  await expect(fs.uploads.part("auto/plain", part)).rejects.toThrow("as dataKey");
+  expect((await fs.uploads.list("auto")).uploads.filter(({ path }) => path === "plain")).toEqual([]);
+  await keyless.setAttributes("older/a", { owner: "ann" }, { inPlace: true });
+});
+
+test("a restore and a replication encrypt plain files, and recognize them later", async () => {
+  const bench = new CliBench(fs);
+  const run = (line: string) => bench.run(line.split(" "), { connectTo: () => cluster.client(), clock: systemClock() });
+  const json = async (line: string) => {
+    const { out, err } = await run(`${line} --output json`);
+    return out === "" ? err : JSON.parse(out);
+  };
+  await run(`backup create ${bench.path("backup")} older`);
+  const restore = `backup restore ${bench.path("backup")} older --to restored`;
+  expect(await json(restore)).toMatchObject({ restored: 2 });
+  await expectStored("restored/a", medium);
+  expect(await json(restore)).toMatchObject({ restored: 0, unchanged: 2, conflicts: 0 });
+  await fs.put("restored/a", randomBytes(medium.length), { attributes: { owner: "ann" } });
+  expect(await json(`${restore} --overwrite`)).toMatchObject({ restored: 1 });
+
+  await fs.buckets.create("replica");
+  const replicate = `replicate older replica --once --verify --state-file ${bench.path("state")}`;
+  expect(await run(replicate)).toMatchObject({ code: 0 });
+  await expectStored("replica/a", medium);
+  const { file } = await fs.stat("replica/a");
+  expect(JSON.stringify(file)).not.toContain(sha(medium));
+  expect(await run(replicate)).toMatchObject({ code: 0 });
+  expect((await fs.stat("replica/a")).file.version).toBe(file.version);
+  bench.close();
 });
 
 testWithMount("the mount writes, changes and renames files, also while they are open", async () => {

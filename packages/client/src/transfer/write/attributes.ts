@@ -74,8 +74,8 @@ async function putAgain(context: TransferContext, currentFile: FoundFile, change
   };
   const { dataKeys } = context;
   const isNewPlaintext = size > 0 && !change.inPlace && !hasEnvelope(currentFile.file);
-  // The file is older than its bucket's default. S3 encrypts it too when it is copied onto itself.
-  if (isNewPlaintext && dataKeys.isRequiredIn(currentFile.file.bucket) && !dataKeys.obstacle) {
+  // The file is older than the demand for encryption. S3 encrypts it too when it is copied onto itself.
+  if (isNewPlaintext && dataKeys.wantedIn(currentFile.file.bucket) && !dataKeys.obstacle) {
     const options = { attributes, mutation, timeoutMs, ...(signal && { signal }) };
     return lifetime.withChild((child) => copyEncrypting(context, currentFile, name, { options, lifetime: child }));
   }

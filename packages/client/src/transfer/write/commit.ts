@@ -20,7 +20,7 @@ import { repairChunks } from "./repair.js";
 import { freeUpload } from "./unfinished.js";
 import type { Upload } from "./upload.js";
 
-export interface CommitOptions extends Pick<PutCall, "hasUnusedChunks"> {
+export interface CommitOptions extends Pick<PutCall, "hasUnusedChunks" | "keepEncryption" | "ifSameKey"> {
   readonly extents: readonly Extent[];
   readonly size: number;
   readonly etag: Uint8Array;
@@ -63,6 +63,8 @@ export async function commit(context: TransferContext, upload: Upload, options: 
     attributes,
     lock,
     keepModifiedAt: options.keepModifiedAt,
+    keepEncryption: options.keepEncryption,
+    ifSameKey: options.ifSameKey,
     receipts: upload.receipts,
     hasUnusedChunks: options.hasUnusedChunks,
     mutation: sameBytes(id, mutation.requestId) ? mutation : { ...mutation, upload: id },

@@ -78,6 +78,7 @@ export async function copyFile(
       extents: renumbered(source.extents, ids.upload),
       hashState: manifest.hashState,
       lock: options.lock,
+      keepEncryption: options.keepEncryption,
     };
     const attributes = attributesToCommit(options, content);
     const mutation = ids.finalMutation();

@@ -1,6 +1,15 @@
 /** Encrypts new content in the gateways' format, and hands the ciphertext to an ordinary put. */
 import { createHash, type Hash } from "node:crypto";
-import { QuorumError, type Random, s3EnvelopeAttribute, s3FactsAttribute, withPlaintextSize } from "@quorumfs/core";
+import {
+  encryptionOfFile,
+  formatEncryption,
+  isBucketEncryption,
+  QuorumError,
+  type Random,
+  s3EnvelopeAttribute,
+  s3FactsAttribute,
+  withPlaintextSize,
+} from "@quorumfs/core";
 import {
   ciphertextSizeOf,
   type EncryptedPart,
@@ -20,7 +29,7 @@ import { readStored } from "../read/get.js";
 import { Content } from "./content.js";
 import { type CheckedPutOptions, putContent } from "./put.js";
 import { toHex } from "../../model/hex.js";
-import { encryptingOf } from "./target-key.js";
+import { encryptingOf, keepsKey } from "./target-key.js";
 
 /** Content that is in memory is not held a second time as ciphertext. */
 const sliceBytes = 1024 * 1024;
@@ -38,18 +47,62 @@ export async function putAsWanted(
   scope: PutScope,
 ): Promise<PutResult> {
   const { options, lifetime } = scope;
-  if (options.ciphertext) {
-    const result = await putContent(context, name, content, scope);
-    context.dataKeys.noteStored(result.file, "files that are plain at their source are copied as they are");
-    return result;
-  }
+  if (options.ciphertext) return putContent(context, name, content, scope);
   // At once, so that a stream which fails while the file is being looked up has a listener.
   const source = new Content(name, content, { size: options.size, lifetime });
   if (options.encryption) return putEncrypted(context, name, source, scope);
+  // A resumed put is compared with its earlier attempt, so it must be encrypted if that was. A dry run has no vote.
+  const mayLeaveToVote = !options.resume && !options.mutation.dryRun && context.view().guardsKeys;
+  const bytes = mayLeaveToVote && keepsKey(context, name, options) && (await source.readIfSmall());
+  if (bytes) return putSmall(context, name, bytes, scope);
   const encrypting = await lifetime.race(encryptingOf(context, name, options));
   return encrypting
     ? putEncrypted(context, name, source, { options: { ...options, ...encrypting }, lifetime })
     : putPlain(context, name, source, scope);
+}
+
+/** Small content reaches no disk before its vote. So the vote can tell the file's key, and nobody asks for it first. */
+async function putSmall(
+  context: TransferContext,
+  name: string,
+  bytes: Uint8Array,
+  { options: given, lifetime }: PutScope,
+): Promise<PutResult> {
+  const options = withCallbacksOnce(given);
+  const attempt = (more: Partial<CheckedPutOptions>): Promise<PutResult> =>
+    lifetime.withChild((child) => {
+      const source = new Content(name, bytes, { lifetime: child });
+      return putEncrypted(context, name, source, { options: { ...options, ...more }, lifetime: child });
+    });
+  if (context.dataKeys.obstacle) return attempt({});
+  const isPlain = !context.dataKeys.mayEncrypt(name);
+  return attempt({ ifSameKey: true }).then(
+    (result) => {
+      // An earlier call with this request id has taken effect. Only an encrypted attempt can be compared with it.
+      const earlier = isPlain && encryptionOfFile(result.file);
+      return earlier ? attempt({ encryption: formatEncryption(earlier) }) : result;
+    },
+    (thrown: unknown) => {
+      const encryption = QuorumError.from(thrown).details.neededEncryption;
+      if (!isBucketEncryption(encryption)) throw thrown;
+      return attempt({ encryption });
+    },
+  );
+}
+
+/** To the caller, two attempts are one put. */
+function withCallbacksOnce(options: CheckedPutOptions): CheckedPutOptions {
+  const { attributes, onCommit } = options;
+  return {
+    ...options,
+    ...(typeof attributes === "function" && { attributes: once(attributes) }),
+    ...(onCommit && { onCommit: once(onCommit) }),
+  };
+}
+
+function once<Args extends unknown[], Result>(call: (...args: Args) => Result): (...args: Args) => Result {
+  let first: { readonly result: Result } | undefined;
+  return (...args) => (first ??= { result: call(...args) }).result;
 }
 
 /** Stores plaintext if the SuperNode says that the bucket's files need no key. */

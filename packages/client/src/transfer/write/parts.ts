@@ -74,11 +74,12 @@ export class PartUploads implements Uploads {
   async part(name: string, options: UploadPartOptions): Promise<UploadedPart> {
     checkPartNumber(options.number);
     const { dataKey } = options;
-    return await this.#withScope(name, options, (scope) =>
-      dataKey
-        ? storeEncryptedPart(this.#context, scope, { ...options, dataKey })
-        : storePart(this.#context, scope, options),
-    );
+    return await this.#withScope(name, options, (scope) => {
+      if (dataKey) return storeEncryptedPart(this.#context, scope, { ...options, dataKey });
+      return options.ciphertext || !this.#context.dataKeys.concerns(name)
+        ? storePart(this.#context, scope, options)
+        : storePlainPart(this.#context, scope, options);
+    });
   }
 
   async complete(name: string, options: CompleteUploadOptions): Promise<PutResult> {
@@ -97,9 +98,7 @@ export class PartUploads implements Uploads {
       return await this.#withScope(name, options, async (scope) => {
         const call = { mutation, attributes, lock, ciphertext, timeoutMs: scope.timeoutMs, ...(signal && { signal }) };
         if (dataKey) return completeEncrypted(this.#context, scope, parts, { ...call, dataKey, mayHaveRun });
-        const result = await completeUpload(this.#context, scope, parts, call);
-        this.#context.dataKeys.noteStored(result.file, "an upload in parts is encrypted only if it has a dataKey");
-        return result;
+        return completeUpload(this.#context, scope, parts, call);
       });
     } catch (thrown) {
       const error = QuorumError.from(thrown);
@@ -166,6 +165,10 @@ function unknownOutcomeError(name: string, cause: QuorumError): QuorumError {
   });
 }
 
+function contentOf({ name, lifetime }: UploadScope, { number, content, size }: UploadPartOptions): Content {
+  return new Content(`part ${number} of ${name}`, content, { size, lifetime });
+}
+
 /** Without SHA-256, the etag is random. It must differ whenever the content does, which no cheaper hash ensures. */
 function hashOfPart({ hashOnThreads, random }: TransferContext, size: number | undefined, needsSha256: boolean) {
   if (needsSha256) return streamingHash("sha256", hashOnThreads ? size : undefined);
@@ -174,10 +177,14 @@ function hashOfPart({ hashOnThreads, random }: TransferContext, size: number | u
 }
 
 /** @throws QuorumError `unavailable` also if the part collided with an earlier one: send it again */
-async function storePart(context: TransferContext, scope: UploadScope, part: UploadPartOptions): Promise<UploadedPart> {
+async function storePart(
+  context: TransferContext,
+  scope: UploadScope,
+  part: UploadPartOptions,
+  content = contentOf(scope, part),
+): Promise<UploadedPart> {
   const { number } = part;
-  const { name, lifetime } = scope;
-  const content = new Content(`part ${number} of ${name}`, part.content, { size: part.size, lifetime });
+  const { name } = scope;
   const bytesMax = part.ciphertext ? ciphertextPartBytesMax : partBytesMax;
   if ((content.size ?? 0) > bytesMax) throw partTooLargeError(number);
   const upload = new Upload(context, scope);
@@ -218,18 +225,31 @@ async function storePart(context: TransferContext, scope: UploadScope, part: Upl
   }
 }
 
+/** The parts share a data key, and may come from several processes. So no client can choose that key for its caller. */
+async function storePlainPart(
+  context: TransferContext,
+  scope: UploadScope,
+  part: UploadPartOptions,
+): Promise<UploadedPart> {
+  const { name, lifetime } = scope;
+  // At once, so that a stream which fails while the file is being looked up has a listener.
+  const source = contentOf(scope, part);
+  const replaced = await lifetime.race(replacedEncryption(context, name, part));
+  if (!context.dataKeys.wantedIn(parseFileName(name).bucket, replaced)) return storePart(context, scope, part, source);
+  context.dataKeys.requireUsable(name);
+  const message = `${name} must be encrypted; pass the same 32 random bytes as dataKey with each part, and to complete`;
+  throw new QuorumError({ code: "permission_denied", message });
+}
+
 async function storeEncryptedPart(
   context: TransferContext,
   scope: UploadScope,
   part: UploadPartOptions & { readonly dataKey: Uint8Array },
 ): Promise<UploadedPart> {
   const { number, dataKey } = part;
-  const source = new Content(`part ${number} of ${scope.name}`, part.content, {
-    size: part.size,
-    lifetime: scope.lifetime,
-  });
+  const source = contentOf(scope, part);
   const keyCheck = keyCheckOf(dataKey);
-  context.dataKeys.requireUsable();
+  context.dataKeys.requireUsable(scope.name);
   const { size } = source;
   const hash = createHash("sha256");
   const writeTo = (sink: ByteSink) =>

@@ -30,7 +30,7 @@ import { uploadIdsOf, withFingerprint } from "./upload-ids.js";
 import { Upload } from "./upload.js";
 
 /** The validated options of a put. */
-export interface CheckedPutOptions extends Omit<PutOptions, "attributes" | "lock"> {
+export interface CheckedPutOptions extends Omit<PutOptions, "attributes" | "lock">, Pick<PutCall, "ifSameKey"> {
   readonly lock?: VersionLock | undefined;
   /** The file whose stored bytes are being copied. */
   readonly copyOf?: FileInfo;
@@ -62,6 +62,8 @@ export function putBytes(
     attributes,
     lock,
     hasUnusedChunks,
+    keepEncryption: options.keepEncryption,
+    ifSameKey: options.ifSameKey,
     mutation: withFingerprint(mutation, options.ownUpload),
     timeoutMs,
     signal,
@@ -148,7 +150,8 @@ export async function putContent(
     etag = await hash.digest();
     const attributes = attributesToCommit(options, { size, etag });
     const mutation = ids.finalMutation();
-    const version = { extents, size, etag, hashState: new Uint8Array(0), lock: options.lock };
+    const { lock, keepEncryption, ifSameKey } = options;
+    const version = { extents, size, etag, hashState: new Uint8Array(0), lock, keepEncryption, ifSameKey };
     result = await commit(context, upload, { ...version, attributes, mutation, timeoutMs, signal, tracer });
     progress.finish();
   } catch (thrown) {
@@ -162,13 +165,13 @@ export async function putContent(
 
 /**
  * Whether a failed put keeps its chunks for resuming. By default it does, unless the disks are full or its condition
- * has failed.
+ * has failed. Plain text that should have been encrypted never stays.
  */
 function keepsChunksAfter(
-  { code }: QuorumError,
+  { code, details }: QuorumError,
   { keepOnFailure, ownUpload, resume = false }: CheckedPutOptions,
 ): boolean {
-  if (ownUpload) return false;
+  if (ownUpload || details.neededEncryption) return false;
   return keepOnFailure ?? (code !== "precondition_failed" && (resume || code !== "resource_exhausted"));
 }
 

@@ -20,7 +20,7 @@ export interface Encrypting {
   readonly encryption: BucketEncryption | undefined;
 }
 
-/** @returns undefined if new content for this name is stored as it is */
+/** Looks the file up. @returns undefined if new content for this name is stored as it is */
 export async function encryptingOf(
   context: TransferContext,
   name: string,
@@ -30,14 +30,19 @@ export async function encryptingOf(
   return context.dataKeys.mayEncrypt(name, ofFile) ? { encryption: ofFile && formatEncryption(ofFile) } : undefined;
 }
 
-/** Undefined also where it would not count. */
+/** Whether a write takes the key of the file that it replaces, if that has one. */
+export function keepsKey({ dataKeys }: TransferContext, name: string, options: ReplacingOptions): boolean {
+  const { ifAbsent, keepEncryption = dataKeys.keepEncryption } = options;
+  return keepEncryption && !ifAbsent && dataKeys.concerns(name) && !dataKeys.hasDefaultKey(parseFileName(name).bucket);
+}
+
+/** For content that reaches the disks before its vote. Undefined also where it would not count. */
 export async function replacedEncryption(
-  { calls, dataKeys }: TransferContext,
+  context: TransferContext,
   name: string,
   options: ReplacingOptions,
 ): Promise<NamedEncryption | undefined> {
-  const counts = dataKeys.concerns(name) && !dataKeys.isRequiredIn(parseFileName(name).bucket);
-  return counts ? storedEncryption(calls, name, options) : undefined;
+  return keepsKey(context, name, options) ? storedEncryption(context.calls, name, options) : undefined;
 }
 
 /** An encrypted source has the envelope that its copy is to get. A plain one may have to be encrypted. */
@@ -60,7 +65,7 @@ export async function findSource(
     ? askedKeyFor(found.file, asked)
     : await otherKeyFor(context, { source: found.file, to }, options);
   if (!wanted) return asStored(found);
-  dataKeys.requireUsable();
+  dataKeys.requireUsable(to);
   // The source may have been replaced meanwhile.
   const { key, ...opened } = await findWithKey(context, from, call);
   if (!key) return asStored(opened);
@@ -90,6 +95,6 @@ async function otherKeyFor(
   const wanted = dataKeys.wantedIn(bucket, replaced ?? (isWithinBucket ? present : undefined));
   if (!wanted || formatEncryption(wanted) === formatEncryption(present)) return undefined;
   // A client without keys can still rename. Nor can it tell whether the source already has the default key.
-  if (dataKeys.obstacle && (isWithinBucket || (dataKeys.mayFallBack && wanted.key === undefined))) return undefined;
+  if (dataKeys.obstacle && (isWithinBucket || wanted.key === undefined)) return undefined;
   return { encryption: replaced && formatEncryption(replaced) };
 }

@@ -61,7 +61,7 @@ import {
   type SettleResult,
   type UpdateResult,
 } from "../../vote/coordinator/operations.js";
-import { conditionError, errorOfOutcome, deleteMarkerError } from "../../vote/coordinator/outcome-errors.js";
+import { errorOfOutcome, deleteMarkerError, refusedVoteError } from "../../vote/coordinator/outcome-errors.js";
 import { asPromise, startCancellable } from "./current-file.js";
 import { checkVersioningIsKnown, entryOf, type VersionHistory } from "./history.js";
 import type { KeyFence } from "./key-fence.js";
@@ -497,15 +497,15 @@ function targetOfEarlierAttempt(
 function refusalError(
   run: RunningChange,
   refusal: ChangeRefusal | undefined,
-  { current, before }: Extract<UpdateResult, { kind: "condition_failed" }>,
+  outcome: Extract<UpdateResult, { kind: "condition_failed" }>,
 ): QuorumError {
-  const { change, condition } = run;
+  const { change, condition, keyGuard } = run;
+  const { current, before } = outcome;
   const file = displayName(run);
   // `before`: an earlier attempt already failed, so `current` may not be the value that it found.
   if (!refusal || (!before && !conditionHolds(condition, current))) {
-    const liveVersion = current?.kind === "live" ? current.version.counter : 0;
     const intent = change.kind === "delete" ? "delete" : "put";
-    return conditionError({ intent, condition, file, currentVersion: before ? undefined : liveVersion });
+    return refusedVoteError({ intent, condition, file, keyGuard }, outcome);
   }
   const targetVersion = "version" in change && change.version !== "current" ? change.version : undefined;
   switch (refusal.kind) {

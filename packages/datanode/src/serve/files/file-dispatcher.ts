@@ -22,7 +22,7 @@ import type { OperationKind } from "../admission/admission.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import { checkFileRules, checkOriginFits } from "../../cluster/file-rules.js";
-import { checkClaimedEncryption, plaintextRefusal } from "../../cluster/default-encryption.js";
+import { checkClaimedEncryption, keyGuardOf, plaintextRefusal } from "../../cluster/default-encryption.js";
 import { checkQuota } from "../../cluster/quota.js";
 import type { FileChanges } from "./file-changes.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
@@ -137,8 +137,6 @@ export class FileDispatcher {
       if (origin) checkOriginFits(this.#options.store.view, bucket, { needsVersions });
       const keepsModifiedAt =
         request.keepModifiedAt && (!manifest || hasFeature(this.#options.store.view, "keptManifestTime"));
-      // An empty file hides nothing, and a change of attributes in place stores no new content.
-      const isPlaintext = intent.size > 0 && !request.keepModifiedAt && !intent.attributes.has(s3EnvelopeAttribute);
       const change = {
         bucket,
         path,
@@ -151,10 +149,8 @@ export class FileDispatcher {
         hasUnusedChunks: request.hasUnusedChunks,
         isDryRun: subject.isDryRun,
         checkBase: call.checkTags,
-        refusal:
-          isPlaintext && subject.siteTurn === undefined
-            ? plaintextRefusal(bucket, this.#options.store.view)
-            : undefined,
+        refusal: plaintextRefusal(request, bucket, this.#options.store.view),
+        keyGuard: keyGuardOf(request, call.principal),
         condition,
         requestId,
         mayHaveRun,

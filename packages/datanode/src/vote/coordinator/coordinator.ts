@@ -275,6 +275,7 @@ export class Coordinator {
           : intent,
       // A lost file counts as one that exists, so that it can be deleted.
       condition: attempt.isLost ? { kind: "none" } : condition,
+      keyGuard: request.keyGuard,
       replacesLost: attempt.isLost || request.replacesLost,
       requestId,
       mayHaveRun: attempt.mayHaveRun,

@@ -11,7 +11,7 @@ import type {
   SettleResult,
   UpdateResult,
 } from "./operations.js";
-import { conditionError, errorOfOutcome } from "./outcome-errors.js";
+import { errorOfOutcome, refusedVoteError } from "./outcome-errors.js";
 
 export function reportMutationEnd(
   request: MutateRequest,
@@ -23,7 +23,7 @@ export function reportMutationEnd(
     return;
   }
   const { outcome, place } = end;
-  const { bucket, path, intent, condition } = request;
+  const { bucket, path, intent } = request;
   const file = `${bucket.name}/${path}`;
   switch (outcome.kind) {
     case "applied":
@@ -35,14 +35,9 @@ export function reportMutationEnd(
         place,
       });
       break;
-    case "condition_failed": {
-      // 0 means that the file does not exist.
-      const liveVersion = outcome.current?.kind === "live" ? outcome.current.version.counter : 0;
-      // `before`: an earlier attempt failed the condition. The file may have changed since, so report no version.
-      const currentVersion = outcome.before ? undefined : liveVersion;
-      done(conditionError({ intent: intent.kind, condition, file, currentVersion }), undefined);
+    case "condition_failed":
+      done(refusedVoteError({ ...request, intent: intent.kind, file }, outcome), undefined);
       break;
-    }
     case "quorum_unavailable":
     case "contended":
     case "stale_layout":

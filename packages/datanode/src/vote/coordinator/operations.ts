@@ -4,6 +4,7 @@ import type {
   CollectionOutcome,
   Condition,
   Intent,
+  KeyGuard,
   MutationOutcome,
   NodeId,
   VersionOrigin,
@@ -33,6 +34,7 @@ export interface FileRequest {
 export interface MutateRequest extends FileRequest {
   readonly intent: Extract<Intent, { kind: "put" | "delete" }>;
   readonly condition: Condition;
+  readonly keyGuard?: KeyGuard | undefined;
   readonly requestId: Uint8Array;
   /** An earlier attempt with this request id may have taken effect. */
   readonly mayHaveRun: boolean;

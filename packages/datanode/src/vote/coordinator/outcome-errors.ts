@@ -1,10 +1,13 @@
 import {
   blockOf,
   conditionFailed,
+  conditionHolds,
   type Electorate,
   type ErrorDetails,
   type FailedCondition,
   isDeleteMarker,
+  type KeyGuard,
+  keyGuardError,
   type MutationOutcome,
   type NodeId,
   QuorumError,
@@ -86,6 +89,20 @@ export function conditionError({
   const { condition, file, currentVersion } = failedCondition;
   if (intent === "delete" && (currentVersion === 0 || condition.kind === "exists")) return fileNotFound(file);
   return conditionFailed(failedCondition);
+}
+
+/** The error for a mutation that its vote has refused, for its condition or its key guard. */
+export function refusedVoteError(
+  request: Omit<Parameters<typeof conditionError>[0], "currentVersion"> & { readonly keyGuard?: KeyGuard | undefined },
+  { current, before }: Extract<MutationOutcome, { kind: "condition_failed" }>,
+): QuorumError {
+  const { intent, condition, file, keyGuard } = request;
+  // An earlier attempt failed the condition. The file may have changed since, so report no version.
+  if (before) return conditionError({ intent, condition, file, currentVersion: undefined });
+  const guardError = conditionHolds(condition, current) ? keyGuardError(file, keyGuard, current) : undefined;
+  // 0 means that the file does not exist.
+  const currentVersion = current?.kind === "live" ? current.version.counter : 0;
+  return guardError ?? conditionError({ intent, condition, file, currentVersion });
 }
 
 /** The error for a put when too few of the file's replicas have room. */

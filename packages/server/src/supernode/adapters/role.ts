@@ -187,13 +187,6 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
       const reason = "without TLS, the SDK, the command line and mounts can neither encrypt nor decrypt";
       log.warn("kms.not-usable", { reason });
     }
-    if (config.namedKeys?.encryptsByDefault) {
-      const clients = activeTls?.tlsMode === "required" ? "before 0.6.0" : "without TLS, or before 0.6.0,";
-      log.warn("kms.plaintext-possible", {
-        reason: `despite auto-encryption, the SDK, the command line and mounts ${clients} store plain text`,
-        advice: "a bucket with a default encryption refuses it",
-      });
-    }
     for (const line of nextSteps(superNode, config.dataDirectory)) print(line);
     const consoleServer =
       config.console &&

@@ -32,7 +32,7 @@ const refusals = {
   quota: /quota|EDQUOT|error -122/i,
   disk: /full|ENOSPC/i,
   rights: /AccessDenied|permission_denied|EACCES/,
-  keys: /no key service|no named keys|EACCES/,
+  keys: /no key service|no named keys|has TLS and the named keys|EACCES/,
 };
 const keys = {};
 let machine, volume, admin, s3;
@@ -262,6 +262,30 @@ testWithMount("a copy takes the key of its target, and a policy goes by what is 
     const putting = fs.put("source/b", "plain", { attributes: { "s3:encryption": claim } });
     await expect(putting).rejects.toMatchObject({ code: "permission_denied" });
   }
+});
+
+testWithMount.each(["plain", "versioned"])("a put keeps the key that a file has at its vote (%s)", async (kind) => {
+  const name = `${kind}-raced/a`;
+  await admin.buckets.create(`${kind}-raced`, kinds[kind]);
+  const encrypt = () => admin.put(name, "old", { encryption: "aws:kms:second" });
+  async function* overtaken(content) {
+    yield Buffer.from(content);
+    await encrypt();
+  }
+  const [small, large, requestId] = [newContent(3000), newContent(200_000), randomBytes(16).toString("hex")];
+  let commits = 0;
+  const { file } = await admin.put(name, overtaken(small), { requestId, onCommit: () => (commits += 1) });
+  expect([await keyOf(name), commits, isOnDisk(small)]).toEqual(["second", 1, false]);
+  expect((await admin.put(name, small, { requestId, mayHaveRun: true })).file).toEqual(file);
+  await expect(admin.put(name, "other", { requestId })).rejects.toThrow("has stored other content");
+  const part = { uploadId: randomBytes(16).toString("hex"), number: 1, content: large };
+  await expect(admin.uploads.part(name, part)).rejects.toThrow("as dataKey");
+  await admin.put(name, [Buffer.from(large)]);
+  expect([await keyOf(name), isOnDisk(large)]).toEqual(["second", false]);
+
+  await admin.put(name, "meant", { keepEncryption: false });
+  await expect(admin.put(name, overtaken(large))).rejects.toMatchObject({ code: "unavailable" });
+  expect(await keyOf(name)).toBe("second");
 });
 
 // CI draws one kind of bucket for each refusal.

@@ -41,6 +41,8 @@ export class SimulatedCluster {
   readonly logs = new SimulatedLogs();
   /** The first of {@link superNodes}. */
   readonly superNode: SimulatedServer<SuperNode>;
+  /** The named keys of the SuperNodes, from their next start on. */
+  keyHolder: Parameters<typeof startSuperNode>[0]["keyHolder"];
   readonly superNodes: SimulatedServer<SuperNode>[] = [];
   /** Extra configuration for a SuperNode's next start. */
   readonly flags = new Map<Machine, Partial<SuperNodeConfig>>();
@@ -148,6 +150,7 @@ export class SimulatedCluster {
           random: process.random,
           log: logs.of(process),
           ...(this.#options.site && { runSite: this.#options.site.runnerFor(process) }),
+          keyHolder: this.keyHolder,
           runLifecycle: async ({ address }, bucket, pass) => {
             const client = await this.#connectFrom(process, [address], { signal: pass.signal });
             try {

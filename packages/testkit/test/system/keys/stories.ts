@@ -201,7 +201,7 @@ const count = {
   "a vote that only one replica has cast is not lost": story(
     async ({ site, fs, world, underOld, rewrap, assertNothingNeeds }) => {
       await underOld.put("box/a");
-      await fs.put("box/a", "plain");
+      await fs.put("box/a", "plain", { keepEncryption: false });
       const { coordinator } = await fs.explain("box/a");
       const heals = site.cluster.dataNodes.map((other) => site.separate(site.node(coordinator), other));
       await assert.rejects(underOld.put("box/a", { timeoutMs: 20 }), { code: "unknown_outcome" });
@@ -258,4 +258,54 @@ const count = {
   }),
 };
 
-export const stories = { ...writers, ...fence, ...count };
+/** The simulated clients have no TLS, and so cannot encrypt. */
+async function keepsKey({ fs, site, underOld }) {
+  const needsKey = ({ code, details }) => code === "permission_denied" && details.neededEncryption === "aws:kms:main";
+  const { client: other } = await site.cluster.connect();
+  await underOld.put("box/a");
+  const requestId = "1".repeat(32);
+  for (const content of ["plain", ""]) await assert.rejects(other.put("box/a", content), needsKey);
+  await assert.rejects(other.put("box/a", "plain", { requestId, mayHaveRun: true }), /is encrypted/);
+  await assert.doesNotReject(underOld.put("box/a", { requestId, mayHaveRun: true }));
+
+  await fs.put("box/a", "meant", { keepEncryption: false });
+  async function* overtaken() {
+    yield new Uint8Array(200_000);
+    await underOld.put("box/a");
+  }
+  await assert.rejects(other.put("box/a", overtaken()), needsKey);
+  assert.equal(versionOf((await fs.stat("box/a")).file), old.version);
+}
+
+async function turnOnAutoEncryption({ cluster, world }): Promise<void> {
+  cluster.keyHolder = { encryptsByDefault: true };
+  await cluster.superNode.stop();
+  await cluster.superNode.start();
+  await world.sleep(15_000);
+}
+
+const replacing = {
+  "plain text replaces no encrypted file": story(keepsKey, { nodes: 3 }),
+  "nor does it follow an encrypted version": versioned(keepsKey),
+
+  "under auto-encryption, no plain text is stored": story(async ({ site, fs, underOld }) => {
+    await turnOnAutoEncryption(site);
+    const unchecked = { ciphertext: true, keepEncryption: false };
+    await assert.rejects(fs.put("box/a", "plain", unchecked), /takes only encrypted content/);
+    await assert.doesNotReject(underOld.put("box/a"));
+  }),
+
+  "a site with auto-encryption begins a copy only once its source encrypts": siteStory({}, async (a, b) => {
+    await turnOnAutoEncryption(b);
+    await a.fs.buckets.create("a-plain");
+    await a.fs.put("a-plain/a", "older");
+    await a.fs.sites.replicate("a-plain", {});
+    await b.until(({ problem }) => problem?.includes("--encryption aws:kms"));
+    assert.deepEqual(await b.files("a-plain"), {});
+    await a.fs.buckets.setSettings("a-plain", { encryption: "aws:kms" });
+    await b.caughtUp();
+    assert.deepEqual(await b.files("a-plain"), { a: "older" });
+  }),
+};
+
+export const stories = { ...writers, ...fence, ...count, ...replacing };

@@ -8,8 +8,22 @@ const rewrap = "connectors/src/keys/rewrap.ts";
 const fence = "datanode/src/content/files/key-fence.ts";
 const changes = "datanode/src/content/files/versioned-changes.ts";
 const routes = "datanode/src/maintain/key-fence-routes.ts";
+const mutation = "core/src/register/mutation.ts";
+const copy = "connectors/src/site/bucket-copy.ts";
+const demands = "datanode/src/cluster/default-encryption.ts";
 
 export const mutants = byStory({
+  "plain text replaces no encrypted file": [
+    ["the vote looks at the key of the file", mutation, "guardedEncryption(this.#request.keyGuard, current)", "false"],
+    ["a refusal for the file's key leaves no mark", mutation, 'current && verdict === "guarded"', "false"],
+    ["an empty file keeps the key too", demands, 'path.endsWith("/") && ', ""],
+  ],
+  "under auto-encryption, no plain text is stored": [
+    ["DataNodes enforce auto-encryption", demands, "view.encryptsByDefault &&", "false &&"],
+  ],
+  "a site with auto-encryption begins a copy only once its source encrypts": [
+    ["a copy needs an encrypting source", copy, "else this.#requireEncryptingSource(there, first);", ""],
+  ],
   "a wrong key wraps nothing": [["a writer holds the current version", writer, "if (candidates[0])", "if (false)"]],
   "nor does it in a store without a record": [
     ["the first write waits for the listing", writer, "!keys.isComplete", "false"],

@@ -40,6 +40,29 @@ export namespace Consistency {
   export type UNRECOGNIZED = typeof Consistency.UNRECOGNIZED;
 }
 
+/** What a put does if the file is under a named key. A refusal names that key in ErrorDetail.needed_encryption. */
+export const KeepEncryption = {
+  /** KEEP_ENCRYPTION_UNSPECIFIED - The default: ANY_KEY, but NO for a gateway. */
+  KEEP_ENCRYPTION_UNSPECIFIED: 0,
+  /** KEEP_ENCRYPTION_NO - Plain content replaces it too. */
+  KEEP_ENCRYPTION_NO: 1,
+  /** KEEP_ENCRYPTION_ANY_KEY - Content without `s3:envelope` is refused as PERMISSION_DENIED. */
+  KEEP_ENCRYPTION_ANY_KEY: 2,
+  /** KEEP_ENCRYPTION_SAME_KEY - Content that is not under the same key fails as PRECONDITION_FAILED. The request id may be used again. */
+  KEEP_ENCRYPTION_SAME_KEY: 3,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type KeepEncryption = typeof KeepEncryption[keyof typeof KeepEncryption];
+
+export namespace KeepEncryption {
+  export type KEEP_ENCRYPTION_UNSPECIFIED = typeof KeepEncryption.KEEP_ENCRYPTION_UNSPECIFIED;
+  export type KEEP_ENCRYPTION_NO = typeof KeepEncryption.KEEP_ENCRYPTION_NO;
+  export type KEEP_ENCRYPTION_ANY_KEY = typeof KeepEncryption.KEEP_ENCRYPTION_ANY_KEY;
+  export type KEEP_ENCRYPTION_SAME_KEY = typeof KeepEncryption.KEEP_ENCRYPTION_SAME_KEY;
+  export type UNRECOGNIZED = typeof KeepEncryption.UNRECOGNIZED;
+}
+
 export interface SessionRequest {
   requests: FileRequest[];
 }
@@ -295,7 +318,11 @@ export interface PutRequest {
    * The upload with this request's id may have chunks that the put does not name, such as parts that were left out.
    * They are freed if the put takes effect.
    */
-  hasUnusedChunks?: boolean | undefined;
+  hasUnusedChunks?:
+    | boolean
+    | undefined;
+  /** Ignored before 0.8.0. */
+  keepEncryption?: KeepEncryption | undefined;
 }
 
 export interface PutRequest_AttributesEntry {
@@ -2111,6 +2138,7 @@ function createBasePutRequest(): PutRequest {
     keepModifiedAt: undefined,
     ciphertext: undefined,
     hasUnusedChunks: undefined,
+    keepEncryption: undefined,
   };
 }
 
@@ -2154,6 +2182,9 @@ export const PutRequest: MessageFns<PutRequest> = {
     }
     if (message.hasUnusedChunks !== undefined) {
       writer.uint32(96).bool(message.hasUnusedChunks);
+    }
+    if (message.keepEncryption !== undefined) {
+      writer.uint32(104).int32(message.keepEncryption);
     }
     return writer;
   },
@@ -2278,6 +2309,14 @@ export const PutRequest: MessageFns<PutRequest> = {
             message.hasUnusedChunks = reader.bool();
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.keepEncryption = reader.int32() as any;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2320,6 +2359,7 @@ export const PutRequest: MessageFns<PutRequest> = {
     message.keepModifiedAt = object.keepModifiedAt ?? undefined;
     message.ciphertext = object.ciphertext ?? undefined;
     message.hasUnusedChunks = object.hasUnusedChunks ?? undefined;
+    message.keepEncryption = object.keepEncryption ?? undefined;
     return message;
   },
 };

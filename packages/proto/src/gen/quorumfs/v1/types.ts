@@ -461,7 +461,11 @@ export interface ErrorDetail {
     | boolean
     | undefined;
   /** With PERMISSION_DENIED: the object needs a version of a named key that a rewrap has called unneeded. */
-  keyUnneeded?: boolean | undefined;
+  keyUnneeded?:
+    | boolean
+    | undefined;
+  /** A put was refused, and would be accepted with this encryption: "AES256", "aws:kms" or "aws:kms:KEY". */
+  neededEncryption?: string | undefined;
 }
 
 /** A moment in the life of a DataNode's store. For the fields, see JoinRequest. */
@@ -2605,6 +2609,7 @@ function createBaseErrorDetail(): ErrorDetail {
     clockDiffers: undefined,
     storageFull: undefined,
     keyUnneeded: undefined,
+    neededEncryption: undefined,
   };
 }
 
@@ -2657,6 +2662,9 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
     }
     if (message.keyUnneeded !== undefined) {
       writer.uint32(680).bool(message.keyUnneeded);
+    }
+    if (message.neededEncryption !== undefined) {
+      writer.uint32(690).string(message.neededEncryption);
     }
     return writer;
   },
@@ -2802,6 +2810,14 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
             message.keyUnneeded = reader.bool();
             continue;
           }
+          case 86: {
+            if (tag !== 690) {
+              break;
+            }
+
+            message.neededEncryption = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2835,6 +2851,7 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
     message.clockDiffers = object.clockDiffers ?? undefined;
     message.storageFull = object.storageFull ?? undefined;
     message.keyUnneeded = object.keyUnneeded ?? undefined;
+    message.neededEncryption = object.neededEncryption ?? undefined;
     return message;
   },
 };
