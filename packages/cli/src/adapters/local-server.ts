@@ -1,6 +1,6 @@
 /** What a command can know because it runs beside a server, and has that server's variables. */
 import { once } from "node:events";
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { hostname, networkInterfaces } from "node:os";
 import { join } from "node:path";
@@ -103,7 +103,7 @@ async function serverKeyIn(environment: Environment): Promise<KeyPair | undefine
 }
 
 async function keyOfSecret(path: string, environment: Environment): Promise<KeyPair> {
-  return ClusterSecret.read(path, await DiskKey.forText(readTextFile(path), environment)).key;
+  return ClusterSecret.read(path, await DiskKey.forText(readFileSync(path, "utf8"), environment)).key;
 }
 
 /** A gateway that listens on all addresses of this machine may know only 127.0.0.1, which is of no use to others. */

@@ -1,11 +1,19 @@
 import { invalidArgument } from "@quorumfs/core";
-import { decodeText, DiskKey, localError, readSmallStream, smallFileBytesMax } from "@quorumfs/platform";
-import { readTextFile } from "@quorumfs/service/settings";
+import {
+  decodeText,
+  DiskKey,
+  localError,
+  readSmallFileSync,
+  readSmallStream,
+  smallFileBytesMax,
+} from "@quorumfs/platform";
 import type { Context } from "../context.js";
 import type { Terminal } from "../terminal.js";
 
 /** Far more than a secret needs, so naming the wrong file by mistake gives an error. */
 const secretBytesMax = 4096;
+
+type Decode = (bytes: Buffer, name: string) => string;
 
 /**
  * Text from a local file, or for `-` from standard input.
@@ -16,11 +24,12 @@ export async function readText(
   path: string,
   terminal: Pick<Terminal, "input">,
   bytesMax = smallFileBytesMax,
+  decode: Decode = decodeText,
 ): Promise<string> {
   const name = "standard input";
-  if (path === "-") return decodeText(await readSmallStream(terminal.input(), { name, bytesMax }), name);
+  if (path === "-") return decode(await readSmallStream(terminal.input(), { name, bytesMax }), name);
   try {
-    return readTextFile(path, bytesMax);
+    return decode(readSmallFileSync(path, bytesMax), path);
   } catch (error) {
     throw localError(`cannot read ${path}`, error);
   }
@@ -35,9 +44,13 @@ export async function readText(
 export async function readSecretFile(
   path: string,
   { terminal, environment }: Pick<Context, "terminal" | "environment">,
-  { keySource, bytesMax }: { readonly keySource?: string | undefined; readonly bytesMax?: number } = {},
+  {
+    keySource,
+    bytesMax,
+    decode,
+  }: { readonly keySource?: string | undefined; readonly bytesMax?: number; readonly decode?: Decode } = {},
 ): Promise<string> {
-  const text = await readText(path, terminal, bytesMax);
+  const text = await readText(path, terminal, bytesMax, decode);
   const diskKey = await DiskKey.forText(text, environment, keySource);
   return diskKey.decrypt(text, path === "-" ? "standard input" : path);
 }

@@ -158,7 +158,7 @@ async function logInWithSecret(
   context: Context,
 ): Promise<Login> {
   const { clock, config, printer, stopping } = context;
-  const text = await readSecretFile(file, context, { keySource });
+  const text = await readSecretFile(file, context, { keySource, decode: ClusterSecret.decode });
   const { key } = new ClusterSecret(text, file === "-" ? "standard input" : file);
   const warning = file === "-" ? undefined : closeSecretFile(file);
   if (warning) printer.note(`quorumfs: ${warning}`);

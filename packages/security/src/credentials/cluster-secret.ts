@@ -30,13 +30,16 @@ export class ClusterSecret {
     return `qfs-secret-${Buffer.from(random.bytes(32)).toString("hex")}`;
   }
 
+  /** Whatever is one line as UTF-8 may be a cluster's secret already, even if it is random bytes or looks like UTF-16. */
+  static decode(this: void, bytes: Buffer, source: string): string {
+    return bytes.toString().trim().includes("\n") ? decodeText(bytes, source) : bytes.toString();
+  }
+
   /** @throws QuorumError `invalid_argument`; `permission_denied` if it is encrypted, and not with this key */
   static read(path: string, diskKey = DiskKey.none): ClusterSecret {
     let text: string;
     try {
-      const bytes = readSmallFileSync(path, fileBytesMax);
-      // Whatever is one line as UTF-8 may be a cluster's secret already, even if it looks like UTF-16.
-      text = bytes.toString().trim().includes("\n") ? decodeText(bytes, path) : bytes.toString();
+      text = ClusterSecret.decode(readSmallFileSync(path, fileBytesMax), path);
     } catch (cause) {
       const reason = cause instanceof Error ? cause.message : String(cause);
       throw new QuorumError({ code: "invalid_argument", message: `cannot read the secret: ${reason}`, cause });

@@ -54,6 +54,8 @@ beforeAll(async () => {
   execFileSync(process.execPath, [`${clone}packages/cli/bin/quorumfs.js`, "secret"], { stdio: ["ignore", file.fd] });
   secretMode = (await stat(secretFile)).mode & 0o777;
   await chmod(secretFile, 0o644);
+  // A secret from /dev/urandom has bytes that are no text.
+  await writeFile(secretFile, Buffer.concat([Buffer.of(0xff), await readFile(secretFile)]));
   port = await freePorts({ host: "127.0.0.1", count: 182, random: systemRandom() });
   start();
 }, buildTimeoutMs);
@@ -126,6 +128,14 @@ test("a new secret file is private, and the server closes one that is not", asyn
   expect(secretMode).toBe(0o600);
   await server.said(/^ready /m);
   expect((await stat(secretFile)).mode & 0o777).toBe(0o600);
+});
+
+test("a login takes the secret as the server does, although it is no text", async () => {
+  await server.said(/^ready /m);
+  const args = [`${clone}packages/cli/bin/quorumfs.js`, "login", `127.0.0.1:${port}`, "--secret-file", secretFile];
+  const env = { ...process.env, HOME: directory, XDG_CONFIG_HOME: directory };
+  const { status, stderr } = spawnSync(process.execPath, args, { env, encoding: "utf8" });
+  expect({ status, stderr }).toMatchObject({ status: 0 });
 });
 
 test("a separate service stops on a directory that is in use, before it changes anything", async () => {
