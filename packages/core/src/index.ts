@@ -113,7 +113,7 @@ export {
   writtenSettings,
 } from "./file/path-scope.js";
 export * from "./file/s3-upload-records.js";
-export { quoteJson } from "./file/quote.js";
+export { abridged, quoteJson } from "./file/quote.js";
 export * from "./flow/back-off.js";
 export * from "./flow/cancel-source.js";
 export * from "./flow/generation-cache.js";

@@ -1,5 +1,5 @@
 /** S3's error codes and their HTTP statuses, on which clients base their behavior. */
-import { QuorumError } from "@quorumfs/core";
+import { abridged, QuorumError } from "@quorumfs/core";
 
 const statusOf = {
   AccessDenied: 403,
@@ -110,9 +110,10 @@ export class S3Error extends Error {
       readonly headers?: Readonly<Record<string, string | number | undefined>>;
     } = {},
   ) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause });
+    super(abridged(message), options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
-    this.elements = options.elements ?? {};
+    const elements = Object.entries(options.elements ?? {});
+    this.elements = Object.fromEntries(elements.map(([name, value]) => [name, abridged(value)]));
     this.headers = options.headers ?? {};
   }
 

@@ -4,6 +4,13 @@ import { S3Error } from "../src/s3-error.js";
 
 const overload = new QuorumError({ code: "resource_exhausted", message: "DataNode 10.0.0.1:7001 is overloaded" });
 
+it("an error repeats only the ends of a huge input, in whole characters", () => {
+  const input = "😀".repeat(100_000);
+  const { message, elements } = new S3Error("InvalidArgument", `Bad: ${input}; do this`, { elements: { Key: input } });
+  expect(message).toMatch(/^Bad: 😀{1,2000}\.\.\.😀{1,2000}; do this$/u);
+  expect(elements.Key.length).toBeLessThan(5000);
+});
+
 describe("a cluster error as reported to clients", () => {
   it.each([
     ["resource_exhausted", undefined, "SlowDown", 503],

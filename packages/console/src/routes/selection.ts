@@ -3,7 +3,7 @@
  * does not fit into a URL. So the page posts the selection first, and gets a ticket to put in the link.
  */
 import { pipeline } from "node:stream/promises";
-import { invalidArgument, type Random } from "@quorumfs/core";
+import { checkPath, invalidArgument, type Random } from "@quorumfs/core";
 import { Fields, Refusal } from "@quorumfs/service/http";
 import type { ArchiveRequest, ArchiveTicket, BulkReport, DeleteReport } from "../api/index.js";
 import { archiveFilesMax, checkArchive, openArchive } from "../files/archive.js";
@@ -85,7 +85,7 @@ function readVersions(context: RequestContext) {
 }
 
 async function moveSelection(context: RequestContext): Promise<BulkReport> {
-  const request = await readSelection(context, ["path", "to"], (file) => ({ to: required(file.text("to"), "to") }));
+  const request = await readSelection(context, ["path", "to"], (file) => ({ to: pathIn(file, "to") }));
   // The connection is silent while a large file is copied. The SDK ends a copy that makes no progress.
   context.response.setTimeout(0);
   return moveFiles(await context.client(), request, context.signal);
@@ -99,9 +99,14 @@ async function readSelection<Rest>(
   const fields = await readFields(context, ["bucket", "files"]);
   const files = fields.list("files", changesMax).map((item) => {
     const file = new Fields(item, allowedNames);
-    return { path: required(file.text("path"), "path"), ...readOtherFields(file) };
+    return { path: pathIn(file, "path"), ...readOtherFields(file) };
   });
   return { bucket: required(fields.text("bucket"), "bucket"), files };
+}
+
+/** The report repeats the path of each file that fails, so one that is too long fails the whole request. */
+function pathIn(file: Fields, name: string): string {
+  return checkPath(required(file.text(name), name));
 }
 
 async function readArchiveRequest(context: RequestContext): Promise<ArchiveRequest> {

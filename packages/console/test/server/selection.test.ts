@@ -61,6 +61,17 @@ test.each([
   expect((await askJson(url, `/api/${path}`, "POST", body)).status).toBe(status);
 });
 
+test.each([
+  ["files/delete", { bucket: "files", files: [{ path: "a".repeat(1025), version: 1 }] }],
+  ["files/delete", { bucket: "a".repeat(100_000), files: [{ path: "a", version: 1 }] }],
+  ["files/move", { bucket: "files", files: [{ path: "large", to: "a".repeat(1025) }] }],
+  ["access/check", { who: "a", action: "s3:GetObject", context: { ["a".repeat(100_000)]: 1 } }],
+])("POST /api/%s refuses a text that is too long, and does not repeat it", async (path, body) => {
+  const { status, json } = await askJson(url, `/api/${path}`, "POST", body);
+  expect(status).toBe(400);
+  expect(JSON.stringify(json).length).toBeLessThan(5000);
+});
+
 test("refuses to download, preview or pack an encrypted object, and says why", async () => {
   const attributes = { "s3:envelope": '{"kind":"customer"}' };
   await client.put("files/sealed/a.txt", "ciphertext", { attributes, ciphertext: true });

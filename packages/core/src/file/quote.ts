@@ -16,3 +16,14 @@ export function quoteJson(value: unknown): string {
     lengthMax,
   );
 }
+
+/** Room for two names of the greatest length, and advice. */
+const answerCharsMax = 4096;
+
+/** For the text of an error that may repeat a request. It keeps both ends, since the advice comes last. */
+export function abridged(text: string): string {
+  if (text.length <= answerCharsMax) return text;
+  const head = text.slice(0, answerCharsMax / 2).replace(/[\ud800-\udbff]$/, "");
+  const tail = text.slice(-answerCharsMax / 2).replace(/^[\udc00-\udfff]/, "");
+  return `${head}...${tail}`;
+}

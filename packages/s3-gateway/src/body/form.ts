@@ -70,12 +70,7 @@ export async function readForm(
   try {
     const { stream, filename } = await file;
     const key = fields.get("key");
-    // The replacement is a function, so that a `$` in the file name is taken literally.
-    if (key !== undefined)
-      fields.set(
-        "key",
-        key.replaceAll("${filename}", () => filename),
-      );
+    if (key !== undefined) fields.set("key", withFilename(key, filename));
     const headers = headersOf(fields);
     const openFile = (options?: FileOptions): RequestBody =>
       new CheckedBody({
@@ -89,6 +84,15 @@ export async function readForm(
     close();
     throw thrown;
   }
+}
+
+/** @throws S3Error `MalformedPOSTRequest` */
+function withFilename(key: string, filename: string): string {
+  const pieces = key.split("${filename}");
+  // A small form could otherwise make a key of megabytes.
+  if ((pieces.length - 1) * filename.length > fieldBytesMax)
+    throw malformed(`field key has more than ${fieldBytesMax} bytes`);
+  return pieces.join(filename);
 }
 
 interface FilePart {

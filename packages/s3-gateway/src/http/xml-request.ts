@@ -1,6 +1,6 @@
 /**
  * Parses request XML, which is untrusted but uses only a few elements. Handwritten, because a thousand keys should
- * parse in a millisecond, and keys may contain any character as a reference. Depth and element count are limited.
+ * parse in a millisecond, and keys may contain any character as a reference. Every dimension is limited.
  */
 import { isUtf8 } from "node:buffer";
 import { S3Error } from "../s3-error.js";
@@ -9,6 +9,9 @@ import { S3Error } from "../s3-error.js";
 const depthMax = 10;
 /** Room for ten thousand parts with a number, an ETag and a checksum each, plus any extra elements that clients add. */
 const elementsMax = 100_000;
+/** Far more than any value needs, even a key with every character as a reference. */
+const valueCharsMax = 64 * 1024;
+const nameCharsMax = 128;
 
 /** An XML element whose children are looked up by name. */
 export class XmlElement {
@@ -21,6 +24,15 @@ export class XmlElement {
     const child = new XmlElement();
     this.#children.push([name, child]);
     return child;
+  }
+
+  /** Used by the parser. @param decode is called only for a text within the limit */
+  addText(text: string, decode = (plain: string) => plain): void {
+    // The indentation of ten thousand children would exceed the limit.
+    if (this.#children.length > 0 && text.trim() === "") return;
+    if (this.value.length + text.length > valueCharsMax)
+      throw new S3Error("MalformedXML", `A value in the document has more than ${valueCharsMax} characters.`);
+    this.value += decode(text);
   }
 
   /** The names of the non-empty children. */
@@ -64,12 +76,12 @@ export function parseXml(body: Uint8Array, root?: string): XmlElement {
     const current = open.at(-1) ?? { tag: "", element: document };
     const mark = source.indexOf("<", at);
     const end = mark < 0 ? source.length : mark;
-    if (end > at) current.element.value += decodeReferences(source.slice(at, end));
+    if (end > at) current.element.addText(source.slice(at, end), decodeReferences);
     at = end;
     if (mark < 0) break;
     if (source.startsWith("<!--", at)) readUntil("-->");
     else if (source.startsWith("<?", at)) readUntil("?>");
-    else if (source.startsWith("<![CDATA[", at)) current.element.value += readUntil("]]>").slice("<![CDATA[".length);
+    else if (source.startsWith("<![CDATA[", at)) current.element.addText(readUntil("]]>").slice("<![CDATA[".length));
     // Reject DOCTYPE: no client needs it, and nested entities can expand without bound.
     else if (source.startsWith("<!", at)) throw malformed();
     else {
@@ -81,7 +93,8 @@ export function parseXml(body: Uint8Array, root?: string): XmlElement {
       }
       const name = /^[^\s/]+/.exec(tag)?.[0];
       elements += 1;
-      if (name === undefined || elements > elementsMax || open.length > depthMax) throw malformed();
+      if (name === undefined || name.length > nameCharsMax) throw malformed();
+      if (elements > elementsMax || open.length > depthMax) throw malformed();
       // Drop the namespace prefix, if there is one.
       const element = current.element.add(name.slice(name.indexOf(":") + 1));
       if (!tag.endsWith("/")) open.push({ tag: name, element });

@@ -15,6 +15,8 @@ import { type Removal, type RemovalResult, removeObject } from "./delete-object.
 import { requireNoSlashedPath, storedKey } from "./leading-slash.js";
 
 const objectsMax = 1000;
+/** As in S3. Ours are far shorter, but a client may still know an id from another store. */
+const versionIdBytesMax = 1024;
 const knownElements = ["Key", "VersionId", "ETag", "Size", "LastModifiedTime"];
 /** Room for a thousand 1 KB keys, with every character escaped as a reference. */
 const bodyBytesMax = 8 * 1024 * 1024;
@@ -55,6 +57,12 @@ async function readRequest(call: Call): Promise<{ readonly entries: readonly Ent
   const request = parseXml(await call.readDocument({ bytesMax: bodyBytesMax }), "Delete");
   const objects = request.all("Object");
   if (objects.length === 0 || objects.length > objectsMax) throw malformed();
+  // The answer repeats each key and version id, so one that is too long fails the whole request.
+  for (const object of objects) {
+    checkKey(object.text("Key") ?? "");
+    if (Buffer.byteLength(object.text("VersionId") ?? "") > versionIdBytesMax)
+      throw new S3Error("InvalidArgument", `A version id can have ${versionIdBytesMax} bytes.`);
+  }
   const entries = objects.map(async (object, index): Promise<Entry> => {
     const listedKey = object.text("Key") ?? "";
     return {
@@ -111,7 +119,7 @@ function roundsOf(entries: readonly Entry[]): readonly (readonly Entry[])[] {
 async function remove(call: Call, entry: Entry, depth: number): Promise<RemovalResult> {
   const { clock, random } = call.context;
   const { index, key, listedKey, versionId, unknownElement } = entry;
-  if (checkKey(listedKey) === "") throw malformed();
+  if (listedKey === "") throw malformed();
   // A version is checked when it is resolved.
   if (!versionId) await call.access.require({ action: "s3:DeleteObject", bucket: call.bucket, path: key });
   // An unknown element may be a condition, so it cannot be ignored.

@@ -51,6 +51,10 @@ function formOf(fields: Readonly<Record<string, string>>, file?: string | Uint8A
 }
 
 describe("a form", () => {
+  it("is refused if the file's name would make its key huge", async () => {
+    expect(await post(formOf({ key: "${filename}".repeat(1800) }, "hello"))).toBe("MalformedPOSTRequest");
+  });
+
   it("yields its fields and the file that follows them", async () => {
     const fields = { Key: "user/${filename}", acl: "private", "x-amz-meta-name": "ü" };
     expect(await post(formOf(fields, "hello"))).toEqual({

@@ -31,6 +31,9 @@ describe("the XML of a request", () => {
     ["custom entities", '<!DOCTYPE d [<!ENTITY a "aaaa">]><Delete>&a;</Delete>'],
     ["elements nested too deeply", `<Delete>${"<a>".repeat(20)}${"</a>".repeat(20)}</Delete>`],
     ["more elements than any request needs", `<Delete>${"<a/>".repeat(200_000)}</Delete>`],
+    ["a huge value", `<Delete><Key>${"&#1;".repeat(20_000)}</Key></Delete>`],
+    ["a huge value in pieces", `<Delete><Key>${`<![CDATA[${"a".repeat(1000)}]]><a/>`.repeat(100)}</Key></Delete>`],
+    ["a huge name", `<Delete><${"a".repeat(1000)}/></Delete>`],
   ])("rejects %s", (_, text) => {
     expect(() => parse(text)).toThrow(malformed);
   });
@@ -40,8 +43,8 @@ describe("the XML of a request", () => {
     expect(() => parseXml(body, "Delete")).toThrow(/not valid UTF-8/);
   });
 
-  test("accepts ten thousand parts with a checksum each", () => {
-    const part = "<Part><PartNumber>1</PartNumber><ETag>e</ETag><ChecksumCRC32>c</ChecksumCRC32></Part>";
+  test("accepts ten thousand indented parts with a checksum each", () => {
+    const part = "\n        <Part><PartNumber>1</PartNumber><ETag>e</ETag><ChecksumCRC32>c</ChecksumCRC32></Part>";
     expect(parse(`<Delete>${part.repeat(10_000)}</Delete>`).all("Part")).toHaveLength(10_000);
   });
 });

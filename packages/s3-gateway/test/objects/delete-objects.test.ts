@@ -31,9 +31,9 @@ function gateway(failureOf = (_name, _running): unknown => undefined, tookMs = 1
     buckets: { require: () => ({}) },
   };
   /** @returns the codes of the keys that have failed */
-  async function batch(keys, { name = "app", signal = new AbortController().signal } = {}) {
+  async function batch(keys, { name = "app", signal = new AbortController().signal, more = "" } = {}) {
     const objects = Array.from({ length: keys }, (_, key) => `<Object><Key>${key}</Key></Object>`).join("");
-    const readAll = () => Buffer.from(`<Delete><Quiet>true</Quiet>${objects}</Delete>`);
+    const readAll = () => Buffer.from(`<Delete><Quiet>true</Quiet>${objects}${more}</Delete>`);
     const identity = { kind: "key", name, rules: [] };
     const { body } = await deleteObjects(
       new Call({
@@ -102,4 +102,14 @@ test("a batch ends when its client leaves", async () => {
   const { clock, attempts, batch } = gateway(() => leaving.abort());
   await clock.settle(batch(500, { signal: leaving.signal }));
   expect(attempts.length).toBeLessThanOrEqual(128);
+});
+
+test("a key or version id over its limit fails the whole batch, whose answer would repeat it", async () => {
+  const { clock, attempts, batch } = gateway();
+  const send = (fields) => clock.settle(batch(1, { more: `<Object>${fields}</Object>` }));
+  await expect(send(`<Key>${"a".repeat(1025)}</Key>`)).rejects.toMatchObject({ code: "KeyTooLongError" });
+  const longId = `<Key>a</Key><VersionId>${"1".repeat(1025)}</VersionId>`;
+  await expect(send(longId)).rejects.toMatchObject({ code: "InvalidArgument" });
+  expect(attempts).toEqual([]);
+  expect(await send(`<Key>${"&#x0001;".repeat(1024)}</Key>`)).toEqual([]);
 });

@@ -4,6 +4,8 @@ import { Refusal } from "./refusal.js";
 
 /** Enough for a 1 KiB token, or a bucket's name and settings. */
 const jsonBytesMax = 16 * 1024;
+/** More than the longest policy. A text may be repeated in an answer, or joined to each of a thousand names. */
+const textCharsMax = 64 * 1024;
 const jsonWithinMs = 10_000;
 
 /**
@@ -59,8 +61,10 @@ export class Fields {
 
   text(name: string): string | undefined {
     const value = this.#values.get(name);
-    if (value === undefined || typeof value === "string") return value;
-    throw invalidArgument(`${name} must be text`);
+    if (value === undefined) return undefined;
+    if (typeof value !== "string") throw invalidArgument(`${name} must be text`);
+    if (value.length > textCharsMax) throw invalidArgument(`${name} has more than ${textCharsMax} characters`);
+    return value;
   }
 
   number(name: string): number | undefined {

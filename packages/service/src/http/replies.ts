@@ -1,5 +1,5 @@
 import type { ServerResponse } from "node:http";
-import type { ErrorCode, QuorumError } from "@quorumfs/core";
+import { abridged, type ErrorCode, type QuorumError } from "@quorumfs/core";
 
 /** The HTTP status for an error code. */
 export function httpStatusOf(code: ErrorCode): number {
@@ -45,5 +45,5 @@ export function sendError(response: ServerResponse, error: QuorumError, status =
   }
   const { code, message, details } = error;
   if (details.retryAfterMs !== undefined) response.setHeader("Retry-After", Math.ceil(details.retryAfterMs / 1000));
-  sendJson(response, { code, message, details }, status);
+  sendJson(response, { code, message: abridged(message), details }, status);
 }
