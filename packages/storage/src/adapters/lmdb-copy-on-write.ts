@@ -1,5 +1,16 @@
-/** Keeps LMDB from killing the process on a full copy-on-write file system, where even an overwrite needs a new block. */
-import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, statfsSync, symlinkSync } from "node:fs";
+/** Keeps LMDB from killing the process on a full volume. With copy-on-write, even an overwrite needs a new block. */
+import {
+  closeSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  rmSync,
+  statfsSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { constants } from "node:os";
 import { join, resolve } from "node:path";
 import { noop, QuorumError } from "@quorumfs/core";
 import { tryRecordLock, volumeSpace } from "@quorumfs/platform";
@@ -10,8 +21,13 @@ const copyOnWriteTypes: ReadonlySet<number> = new Set([0x9123683e, 0x2fc12fc1, 0
 /** Many times the size of a lock table. */
 const memoryBytesMin = 2 ** 20;
 
+/** What LMDB needs for its default of 126 readers, in whole blocks. */
+const lockTableBytes = 12 * 1024;
+
 /** For the pages on the way to a transaction's rows. */
 export const transactionBytesMin = 256 * 1024;
+
+export const volumeIsFull = "its volume is full; make room on it";
 
 /** Each row may lie in a leaf of its own. */
 const rowBytes = 4096;
@@ -41,12 +57,20 @@ export function checkRoomToOverwrite(
   const bytes = writes.reduce((sum, { value }) => sum + Math.max(rowBytesMin, value?.length ?? 0), transactionBytesMin);
   const { freeBytes, totalBytes } = volumeSpace(directory);
   if (freeBytes >= bytes || totalBytes === 0) return;
-  throw new QuorumError({ code: "resource_exhausted", message: "its volume is full; make room on it" });
+  throw new QuorumError({ code: "resource_exhausted", message: volumeIsFull });
+}
+
+/** Whether a write has failed for lack of room. LMDB's codes are numbers, and it reports a partial write as EIO. */
+export function isForLackOfRoom(error: unknown, directory: string): boolean {
+  const code = error instanceof Error && "code" in error ? error.code : undefined;
+  if (code === constants.errno.EIO) return volumeSpace(directory).freeBytes < transactionBytesMin;
+  return code === "ENOSPC" || code === constants.errno.ENOSPC;
 }
 
 /**
- * LMDB maps `lock.mdb` and writes to it in every transaction. If that finds no block, the kernel sends SIGBUS. So LMDB
- * opens the store through a directory in memory, and creates its lock table there. No other process needs the table.
+ * LMDB maps `lock.mdb` and writes to it in every transaction. If that finds no block, the kernel sends SIGBUS. So the
+ * file gets its blocks first. With copy-on-write that does not help, so LMDB opens the store through a directory in
+ * memory, and creates its lock table there. No other process needs the table.
  *
  * @param open opens LMDB in the directory that it is given
  * @returns its result, and an idempotent function to call once that is closed
@@ -56,7 +80,10 @@ export function withSafeLockTable<Root>(
   open: (path: string) => Root,
 ): { readonly root: Root; readonly release: () => void } {
   const detour = newDetour(directory);
-  if (detour === undefined) return { root: open(directory), release: noop };
+  if (detour === undefined) {
+    allocateLockTable(join(directory, "lock.mdb"));
+    return { root: open(directory), release: noop };
+  }
   let witness: number | undefined;
   const release = (): void => {
     if (witness !== undefined) closeSync(witness);
@@ -73,6 +100,18 @@ export function withSafeLockTable<Root>(
     throw error;
   } finally {
     rmSync(detour, { recursive: true, force: true });
+  }
+}
+
+/** LMDB would only set the file's size. One that it has used has the block that it needs, so a full store still opens. */
+function allocateLockTable(path: string): void {
+  if (statSync(path, { throwIfNoEntry: false })?.blocks) return;
+  try {
+    writeFileSync(path, Buffer.alloc(lockTableBytes));
+  } catch (error) {
+    // The next start would take a part for the whole.
+    rmSync(path, { force: true });
+    throw error;
   }
 }
 

@@ -31,7 +31,7 @@ import { SealedTable } from "../sealed-table.js";
 import { HoleBallast } from "./hole-ballast.js";
 import { JournalFile, type JournalOptions, segmentBytes } from "./journal-file.js";
 import { appliedWrite, drainedWrite, replay, type ReplayResult, writesOf } from "./journal-replay.js";
-import { bytesOfRows, transactionBytesMin } from "./lmdb-copy-on-write.js";
+import { bytesOfRows, isForLackOfRoom, transactionBytesMin, volumeIsFull } from "./lmdb-copy-on-write.js";
 import { type DamageOptions, isDamage, type LmdbWrite, type Tables } from "./lmdb-tables.js";
 import { openTables } from "./open-tables.js";
 import { resumeRebuild, resumeRebuildInPlace } from "./rebuild-store.js";
@@ -119,9 +119,10 @@ export function openLmdbDisk(options: LmdbDiskOptions): Disk & Rewritable {
     void tables?.close();
     unlock();
     if (error instanceof QuorumError) throw error;
+    const reason = isForLackOfRoom(error, directory) ? volumeIsFull : QuorumError.from(error).message;
     throw new QuorumError({
       code: isDamage(error) || isUnreadable(error) ? "corrupt" : "unavailable",
-      message: `cannot open the store in ${directory}: ${error instanceof Error ? error.message : String(error)}`,
+      message: `cannot open the store in ${directory}: ${reason}`,
       cause: error,
     });
   }

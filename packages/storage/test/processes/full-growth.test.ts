@@ -110,3 +110,25 @@ testOnVolume("lmdb-js survives writes that find no room", () => {
   volume.remove();
   expect({ stdout, signal }).toEqual({ stdout: expect.stringContaining("No space left"), signal: null });
 });
+
+testOnVolume("a new store says that its volume is full, wherever the room ends, and opens once there is more", () => {
+  // A fault would end the process with a signal.
+  const program = `
+    import { rmSync, statfsSync, writeFileSync } from "node:fs";
+    import { openLmdbDisk } from ${JSON.stringify(new URL("../../dist/adapters/lmdb-disk.js", import.meta.url))};
+    const open = async () => openLmdbDisk({ directory: "store" }).close();
+    for (let freeBytes = 0; freeBytes <= 96 * 1024; freeBytes += 4096) {
+      const { bavail, bsize } = statfsSync(".");
+      writeFileSync("other", Buffer.alloc(bavail * bsize - freeBytes));
+      await open().catch((error) => console.log(error.message.split(": ").at(-1)));
+      rmSync("other");
+      await open();
+      rmSync("store", { recursive: true });
+    }`;
+  const volume = smallVolume({ bytes: 8 * 2 ** 20 });
+  const options = { cwd: volume.path, encoding: "utf8" } as const;
+  const { signal, status, stdout } = spawnSync(process.execPath, ["--input-type=module", "--eval", program], options);
+  volume.remove();
+  expect({ signal, status }).toEqual({ signal: null, status: 0 });
+  expect(new Set(stdout.trim().split("\n"))).toEqual(new Set(["its volume is full; make room on it"]));
+});
