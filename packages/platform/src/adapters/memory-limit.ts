@@ -20,7 +20,11 @@ const threadShareMax = isOneOfSeveral ? 1 / 2 : 1;
 export const severalDataNodesEnvironment = { IS_ONE_OF_SEVERAL_QUORUMFS_DATANODES: "1" };
 const shareMax = isMemoryScarce && process.env["IS_ONE_OF_SEVERAL_QUORUMFS_DATANODES"] ? shareMin : threadShareMax;
 
-/** A budget, in any unit, scaled down to the limit. */
-export function withinMemoryLimit(budget: number): number {
-  return Math.ceil(budget * Math.min(shareMax, Math.max(shareMin, memoryLimitBytes / ampleBytes)));
+/**
+ * A budget, in any unit, scaled down to the limit.
+ *
+ * @param options.isShared whether all threads draw on it together, so that each must see the whole
+ */
+export function withinMemoryLimit(budget: number, { isShared } = { isShared: false }): number {
+  return Math.ceil(budget * Math.min(isShared ? 1 : shareMax, Math.max(shareMin, memoryLimitBytes / ampleBytes)));
 }

@@ -10,7 +10,7 @@ import { S3Error } from "../s3-error.js";
 /** Enough to fill the DataNodes' commits. Another request waits behind at most this many changes. */
 const changesAtOnce = 128;
 /** Bounds the memory of the batches that wait: up to 3 KiB for each key of the greatest length. */
-const admittedKeysMax = withinMemoryLimit(64_000);
+const admittedKeysMax = withinMemoryLimit(64_000, { isShared: true });
 
 export class FanOuts {
   readonly #slots = new Semaphore({ unitsMax: changesAtOnce });
