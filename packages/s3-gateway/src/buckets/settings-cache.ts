@@ -79,6 +79,17 @@ export class SettingsCache {
     }
   }
 
+  /** Fetches the settings of all buckets that still exist. @throws QuorumError `unavailable` */
+  async fetchAll(): Promise<void> {
+    const { buckets } = this.#options.fs;
+    for (const bucket of buckets.known()) {
+      await this.of(bucket).catch(async (thrown: unknown) => {
+        const existing = await buckets.list({ internal: true, timeoutMs });
+        if (existing.some(({ id }) => id === bucket.id)) throw thrown;
+      });
+    }
+  }
+
   start(): void {
     this.#refreshing = this.#refreshLoop();
   }

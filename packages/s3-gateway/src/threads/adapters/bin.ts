@@ -76,7 +76,7 @@ async function start(): Promise<Serving & { close(): Promise<void> }> {
   });
   // It takes over from a thread that has all this, and must not refuse what that one would serve.
   await clock.asked;
-  for (const bucket of fs.buckets.known()) await serving.settings.of(bucket);
+  await serving.settings.fetchAll();
   serving.settings.start();
   // Rights come through the main thread, so this one never asks for them.
   const keys = {
