@@ -41,7 +41,7 @@ async function tryThread(gateway: { version?: string; clusterId?: string }): Pro
     { api: { log: noop } as unknown as MainApi, onNews: noop },
   );
   await thread.remote.call("ready").then(() => thread.close(), noop);
-  return (await thread.exited)?.message;
+  return (await thread.ended)?.message;
 }
 
 test("a thread does not serve another cluster than its gateway", async () => {

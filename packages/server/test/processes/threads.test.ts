@@ -1,4 +1,5 @@
 /** A gateway on several threads is still one gateway. Only the image's Node.js can have them. */
+import { execFileSync } from "node:child_process";
 import { randomBytes, X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -222,15 +223,16 @@ describeWith(`node@${imageNode}`, "node@20.19")("a gateway's threads", () => {
     expect([errors, verification.linearizable]).toEqual([{}, true]);
   });
 
-  test("go on beside one that hangs, which is replaced when it holds up a change of keys", async () => {
+  test("go on beside one that hangs in a system call, which is replaced when it holds up a change of keys", async () => {
     const [hung, other] = await oneToEachThread();
-    writeFileSync(at("hung"), "");
-    await hung.ask(undefined, { "x-block-while": at("hung") });
+    execFileSync("mkfifo", [at("hung")]);
+    await hung.ask(undefined, { "x-read": at("hung") });
     await other.send("CreateBucket", { Bucket: "meanwhile" });
     await Promise.all(Array.from({ length: 12 }, () => connection().ask()));
     await fs.keys.create("bob", { allow: ["all:*"] });
     await cluster.server.said(/s3.thread-failed.*does not take the new keys/);
     await oneToEachThread();
+    writeFileSync(at("hung"), "");
   });
 
   test("all present a renewed certificate", async () => {
@@ -273,6 +275,15 @@ describeWith(`node@${imageNode}`, "node@20.19")("a gateway's threads", () => {
     );
     expect(await Promise.all(uploads.map((finish) => finish()))).toEqual([200, 200, 200, 200]);
     expect(await cluster.server.ended).toMatchObject({ code: 0 });
+  });
+
+  test("do not keep a stopped server alive by hanging in a system call", async () => {
+    await cluster.restart();
+    const [hung] = await oneToEachThread();
+    execFileSync("mkfifo", [at("stuck")]);
+    await hung.ask(undefined, { "x-read": at("stuck") });
+    cluster.server.signal("SIGTERM");
+    expect(await cluster.server.ended).toMatchObject({ signal: "SIGKILL" });
   });
 
   test("come and go with the load, and lasting connections follow them without a failed request", async () => {

@@ -1,7 +1,7 @@
 // Loaded into a server, so that its gateway's threads come and go on any machine. It sees five cores, and ends threads
 // after three idle seconds. Its threads are busy while the file $TEST_BUSY exists, or without that variable in waves.
 const { subscribe } = process.getBuiltinModule("node:diagnostics_channel");
-const { existsSync } = process.getBuiltinModule("node:fs");
+const { existsSync, readFileSync } = process.getBuiltinModule("node:fs");
 const { registerHooks, syncBuiltinESMExports } = process.getBuiltinModule("node:module");
 const { isMainThread, threadId } = process.getBuiltinModule("node:worker_threads");
 
@@ -30,8 +30,9 @@ performance.eventLoopUtilization = (...args) => {
 // Each answer names its thread, and a request can give that thread an order.
 subscribe("http.server.request.start", ({ request, response }) => {
   response.setHeader("x-thread", threadId);
-  const { "x-crash": crashes, "x-block-while": file } = request.headers;
+  const { "x-crash": crashes, "x-block-while": file, "x-read": pipe } = request.headers;
   if (crashes) throw new Error("a crash on purpose");
+  if (pipe) response.once("close", () => readFileSync(pipe));
   if (!file) return;
   response.once("close", () => {
     while (existsSync(file)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);

@@ -47,6 +47,8 @@ export class ThreadGroup {
   readonly #closing = new AbortController();
   readonly #backOff: BackOff;
   #mayStartAtMs = -Infinity;
+  /** Includes those that have been given up, but are stuck in a system call. */
+  #unexited = 0;
 
   constructor(options: ThreadGroupOptions) {
     this.#options = options;
@@ -120,6 +122,8 @@ export class ThreadGroup {
   async close(): Promise<void> {
     this.#closing.abort();
     await this.#onAll((thread) => thread.close());
+    // `process.exit` would wait for a stuck thread. By then, all stores are closed.
+    if (this.#unexited > 0) process.once("exit", () => this.#unexited > 0 && process.kill(process.pid, "SIGKILL"));
   }
 
   #onAll(action: (thread: Thread) => Promise<void>): Promise<unknown> {
@@ -139,9 +143,15 @@ export class ThreadGroup {
       thread.state = number <= count ? "serving" : "leaving";
       if (thread.state === "leaving" && thread.connections === 0) void thread.close();
     }
-    for (let number = 1; number <= count && this.#options.clock.nowMs() >= this.#mayStartAtMs; number += 1) {
+    for (let number = 1; number <= count && this.#mayStart(); number += 1) {
       if (!this.#threads.has(number)) void this.#runThread(number, main);
     }
+  }
+
+  /** A stuck thread keeps its memory, and its successor may get stuck on the same disk. */
+  #mayStart(): boolean {
+    const { clock, range } = this.#options;
+    return clock.nowMs() >= this.#mayStartAtMs && this.#unexited < 2 * range.max;
   }
 
   #balance(main: S3Server): void {
@@ -164,7 +174,9 @@ export class ThreadGroup {
         main,
       );
       this.#threads.set(number, thread);
-      error = await thread.exited;
+      this.#unexited += 1;
+      void thread.exited.then(() => (this.#unexited -= 1));
+      error = await thread.ended;
     } catch (thrown) {
       // For example at the system's limit on threads.
       error = QuorumError.from(thrown);

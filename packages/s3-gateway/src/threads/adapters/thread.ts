@@ -13,8 +13,10 @@ import { Remote } from "./remote.js";
 const missedSamplesMax = 30;
 /** While one thread has not taken a change of keys, the next change reaches none. */
 const missedSamplesWithOldKeysMax = 5;
-/** Above the grace period of requests, and below the time that a role has for closing. */
+/** Above the grace period of requests. Together with the next, it is below the time that a role has for closing. */
 const closeTimeoutMs = 8000;
+/** A thread that has not exited so long after the order is stuck in a system call. */
+const exitTimeoutMs = 3000;
 
 export class Thread {
   /** A thread that is `leaving` gets no new connections, and closes after its last one. */
@@ -23,10 +25,13 @@ export class Thread {
   inProgress: InProgress = { requests: 0, bodiesReceived: 0, bodiesSent: 0 };
   connections = 0;
   readonly remote: Remote<MainApi, ThreadApi>;
-  /** Resolves with the reason, unless the thread was closed. */
-  readonly exited: Promise<QuorumError | undefined>;
+  /** Resolves when the thread runs no more of our code: with the reason, unless it was closed. */
+  readonly ended: Promise<QuorumError | undefined>;
+  /** Resolves only after its last system call, which a disk may hold up for good. */
+  readonly exited: Promise<void>;
   readonly #worker: Worker;
   readonly #onNews: (news: News) => void;
+  #giveUp: () => void = noop;
   #idleConnections = 0;
   #missedSamples = 0;
   #awaitedInstalls = 0;
@@ -41,7 +46,9 @@ export class Thread {
     });
     this.remote = new Remote(this.#worker, api);
     this.#worker.on("error", (thrown) => (this.#failure ??= QuorumError.from(thrown)));
-    this.exited = new Promise((resolve) => {
+    this.exited = new Promise((resolve) => this.#worker.once("exit", () => resolve()));
+    this.ended = new Promise((resolve) => {
+      this.#giveUp = () => resolve(this.#failure);
       this.#worker.once("exit", (code) => {
         const error = this.#failure ?? new QuorumError({ code: "internal", message: `it exited with code ${code}` });
         this.remote.close(error);
@@ -85,8 +92,7 @@ export class Thread {
   /** Updates {@link load}, and ends a thread that no longer answers. Never rejects. */
   async sample(): Promise<void> {
     this.#missedSamples += 1;
-    if (this.#missedSamples > missedSamplesMax)
-      return this.#kill(new QuorumError({ code: "unavailable", message: "it does not answer" }));
+    if (this.#missedSamples > missedSamplesMax) return this.#kill(noAnswer());
     if (this.#awaitedInstalls > 0 && this.#missedSamples > missedSamplesWithOldKeysMax)
       return this.#kill(new QuorumError({ code: "unavailable", message: "it does not take the new keys" }));
     const [load] = await Promise.all([this.remote.call("sampleLoad").catch(noop), this.collect()]);
@@ -109,19 +115,27 @@ export class Thread {
     const { state } = this;
     this.state = "closing";
     if (state === "serving" || state === "leaving") {
-      const timer = setTimeout(() => void this.#worker.terminate(), closeTimeoutMs);
+      const timer = setTimeout(() => this.#kill(noAnswer()), closeTimeoutMs);
       await this.remote.call("close").then(() => this.collect(), noop);
       clearTimeout(timer);
     }
-    if (state !== "closing") await this.#worker.terminate();
-    await this.exited;
+    if (state !== "closing") this.#terminate();
+    await this.ended;
   }
 
   #kill(reason: unknown): void {
     this.#failure ??= QuorumError.from(reason);
     this.state = "closing";
-    void this.#worker.terminate();
-    // It runs no more of our code, but exits only after its last system call, which a disk may hold up for good.
+    this.#terminate();
     this.remote.close(this.#failure);
   }
+
+  #terminate(): void {
+    const timer = setTimeout(this.#giveUp, exitTimeoutMs);
+    void this.#worker.terminate().then(() => clearTimeout(timer));
+  }
+}
+
+function noAnswer(): QuorumError {
+  return new QuorumError({ code: "unavailable", message: "it does not answer" });
 }
