@@ -42,6 +42,7 @@ export {
   compactHeap,
   deviceSocket,
   garbageCollector,
+  keepDescriptorsFromChildren,
   setOnRead,
   setV8Flag,
 } from "./adapters/node-internals.js";

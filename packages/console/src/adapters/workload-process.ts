@@ -11,7 +11,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { formatLogin, type Login } from "@quorumfs/client";
-import { commandScript } from "@quorumfs/platform";
+import { commandScript, keepDescriptorsFromChildren } from "@quorumfs/platform";
 
 interface TemporaryLogin {
   readonly path: string;
@@ -45,6 +45,7 @@ export function startWorkloadProcess(options: {
   readonly onProgress: (line: string) => void;
 }): WorkloadProcess {
   const login = options.login ? temporaryLogin(options.login) : undefined;
+  keepDescriptorsFromChildren();
   const child = spawn(process.execPath, [commandScript("quorumfs-workload"), ...options.args], {
     // Keep the terminal's signals away from the child.
     detached: true,

@@ -11,7 +11,9 @@
  * The image also relies on the folders of Node.js's compile cache (deploy/docker/bytecode.cjs), which its own test checks.
  * On Node.js 20 alone, compile-cache.ts sets `--no-lazy`; cli/test/processes/start-cost.test.ts checks that.
  */
+import { existsSync, readdirSync } from "node:fs";
 import { Socket, type SocketConstructorOpts } from "node:net";
+import { noop } from "@quorumfs/core";
 
 /** The flags that V8 still reads after its start. */
 type V8Flag =
@@ -48,6 +50,39 @@ export async function compactHeap(): Promise<void> {
 /** Whether `postMessage` can move an accepted connection to another thread. Node.js has no public way to ask. */
 export function canTransferSockets(): boolean {
   return Object.getOwnPropertySymbols(Socket.prototype).some((one) => one.description === "messaging_transfer_symbol");
+}
+
+interface Ffi {
+  dlopen(
+    library: null,
+    signatures: object,
+  ): Disposable & { readonly functions: { fcntl(fd: number, command: number, flags: number): number } };
+}
+
+/**
+ * Call it just before starting a process that runs for long. A socket that moves to a thread is copied with `dup`, and
+ * so loses close-on-exec. The child would inherit it, and the client would never see its connection close. On macOS, a
+ * child gets only the descriptors that are named for it.
+ */
+export function keepDescriptorsFromChildren(): void {
+  const ffi = process.platform === "linux" && canTransferSockets() ? loadFfi() : undefined;
+  if (!ffi || !existsSync("/proc/self/fd")) return;
+  const [setFlags, closeOnExec] = [2, 1];
+  using libc = ffi.dlopen(null, { fcntl: { arguments: ["i32", "i32", "i32"], return: "i32" } });
+  for (const fd of readdirSync("/proc/self/fd").map(Number))
+    if (fd > 2) libc.functions.fcntl(fd, setFlags, closeOnExec);
+}
+
+/** Without the warning that it is experimental, which would be a plain line in a JSON log. */
+function loadFfi(): Ffi | undefined {
+  // oxlint-disable-next-line typescript/unbound-method -- it is only put back
+  const { emitWarning } = process;
+  process.emitWarning = noop;
+  try {
+    return process.getBuiltinModule("node:ffi") as Ffi | undefined;
+  } finally {
+    process.emitWarning = emitWarning;
+  }
 }
 
 /**

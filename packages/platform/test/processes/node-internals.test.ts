@@ -111,6 +111,25 @@ function testInternalsOf(node: string): void {
     expect(pieces).toEqual(["o", "k"]);
   });
 
+  testOnLinux("a child of ours inherits no connection that has moved to a thread", () => {
+    const body = `
+      const { startChild } = await import(${JSON.stringify(new URL("service/dist/process/adapters/child.js", packages))});
+      const { port1 } = new MessageChannel();
+      const filesOf = (pid) => fs.readdirSync("/proc/" + pid + "/fd").flatMap((fd) => {
+        try { return fs.readlinkSync("/proc/" + pid + "/fd/" + fd); } catch { return []; }
+      });
+      const server = net.createServer({ pauseOnConnect: true }, (socket) => {
+        const connection = fs.readlinkSync("/proc/self/fd/" + internals.descriptorOf(socket));
+        if (internals.canTransferSockets()) port1.postMessage(socket, [socket]);
+        const { pid } = startChild("--eval", ["process.stdin.resume()"]);
+        const holders = ["self", pid].filter((one) => filesOf(one).includes(connection));
+        setImmediate(() => print(holders));
+      });
+      server.listen(0, "127.0.0.1", () => net.connect(server.address().port, "127.0.0.1"));
+    `;
+    expect(printedBy(body)).toEqual(["self"]);
+  });
+
   // Mounts and direct I/O are only for Linux.
   testOnLinux("a socket reads a device", () => {
     const body = `internals.deviceSocket(fs.openSync("/dev/random"), { buffer: Buffer.alloc(4), callback: print }).resume()`;

@@ -8,7 +8,14 @@
 import { type ChildProcess, spawn, type StdioOptions } from "node:child_process";
 import { createInterface } from "node:readline";
 import { assert, type ErrorCode, errorCodes, exitCodeOf, noop, QuorumError } from "@quorumfs/core";
-import { frugalRuntime, isMemoryScarce, serverRuntime, systemClock, threadPool } from "@quorumfs/platform";
+import {
+  frugalRuntime,
+  isMemoryScarce,
+  keepDescriptorsFromChildren,
+  serverRuntime,
+  systemClock,
+  threadPool,
+} from "@quorumfs/platform";
 import { type Carrier, hostRole } from "../host.js";
 import { linkOf, onlyRole, type Report } from "../messages.js";
 import { exitWithParentVariable, waitForParentVariable } from "./parent.js";
@@ -66,6 +73,7 @@ export const hostedEnvironment = { [waitForParentVariable]: "1" };
 
 function spawnScript(script: string, args: readonly string[], stdio: StdioOptions, environment: object): ChildProcess {
   const runtime = isMemoryScarce ? frugalRuntime : serverRuntime;
+  keepDescriptorsFromChildren();
   const child = spawn(process.execPath, [...runtime.nodeOptions, script, ...args], {
     detached: true,
     stdio,
