@@ -69,6 +69,11 @@ export interface CreateSnapshotOptions extends OperationOptions {
   /** Lower-case letters and digits, with single hyphens between them. Default: the time in UTC, `20270131-235959`. */
   readonly name?: string | undefined;
   readonly lockedUntil?: WallDate | undefined;
+  /**
+   * For reading the bucket at one moment, as a backup does. The rights to read and list all of its versions suffice to
+   * take it, and to delete it again. It has no lock, and the cluster deletes it after a week.
+   */
+  readonly temporary?: boolean | undefined;
 }
 
 export interface ListSnapshotsOptions extends OperationOptions {

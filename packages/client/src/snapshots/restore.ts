@@ -3,7 +3,14 @@
  * file is still as the latter shows it, so everything that a restore replaces can be brought back. For the same reason,
  * a second attempt takes a snapshot of its own.
  */
-import { gapOfFile, ListingGaps, QuorumError, siteWriteRefusal, snapshotBucketName } from "@quorumfs/core";
+import {
+  fitsBucketName,
+  gapOfFile,
+  ListingGaps,
+  QuorumError,
+  siteWriteRefusal,
+  snapshotBucketName,
+} from "@quorumfs/core";
 import { sha256 } from "../files/content-hash.js";
 import type { Versions } from "../files/versions.js";
 import { toHex } from "../model/hex.js";
@@ -18,7 +25,6 @@ export interface RestoreDeps extends DiffDeps {
 
 // Enough to fill the DataNodes' batches.
 const changesAtOnce = 32;
-const bucketCharsMax = 63;
 const undoNumberMax = 999;
 
 export async function restoreSnapshot(
@@ -67,7 +73,7 @@ async function restoreIntact(
 }
 
 async function undosOf(fs: QuorumFs, { bucket, name }: { bucket: string; name: string }, call: OperationOptions) {
-  const fits = snapshotBucketName({ bucket, snapshot: `undo${undoNumberMax}-${name}` }).length <= bucketCharsMax;
+  const fits = fitsBucketName({ bucket, snapshot: `undo${undoNumberMax}-${name}` });
   const suffix = fits ? name : toHex(sha256(Buffer.from(name))).slice(0, 6);
   const numberOf = (one: { readonly name: string }): number => {
     const [, number, rest] = /^undo(\d+)-(.+)$/.exec(one.name) ?? [];

@@ -21,11 +21,12 @@ export function snapshotsOf(deps: RestoreDeps & { readonly control: ControlPlane
     await requireStoreFormat(control, { format: 9, feature: "snapshots" }, options);
   };
   return {
-    async create(bucket, { name, lockedUntil, ...options } = {}) {
+    async create(bucket, { name, lockedUntil, temporary, ...options } = {}) {
       const request: CreateSnapshotRequest = {
         bucket,
         name: name ?? "",
         lockedUntilMs: lockedUntil === undefined ? 0 : endOf(lockedUntil),
+        temporary,
       };
       await check(bucket, name, options);
       const call = { title: `snapshot create ${bucket}`, ...toCallOptions({ timeoutMs: slowCallMs, ...options }) };

@@ -24,6 +24,11 @@ export function parseSnapshotBucket(name: string): SnapshotName | undefined {
   return namePattern.test(snapshot) ? { bucket: name.slice(0, at), snapshot } : undefined;
 }
 
+/** Whether the name under which it is read is short enough. */
+export function fitsBucketName(name: SnapshotName): boolean {
+  return snapshotBucketName(name).length <= bucketCharsMax;
+}
+
 /** @throws QuorumError `invalid_argument` */
 export function checkSnapshotName(name: SnapshotName): void {
   if (!namePattern.test(name.snapshot)) {
@@ -31,7 +36,7 @@ export function checkSnapshotName(name: SnapshotName): void {
       `snapshot name ${quote(name.snapshot)} is not valid; use lower-case letters and digits, with single hyphens between them`,
     );
   }
-  if (snapshotBucketName(name).length <= bucketCharsMax) return;
+  if (fitsBucketName(name)) return;
   throw invalidArgument(
     `the snapshot would be read as bucket ${quote(snapshotBucketName(name))}, which has more than ${bucketCharsMax} characters; give it a shorter name`,
   );

@@ -14,6 +14,7 @@ import { checkCallersCluster, describeCaller } from "../caller.js";
 import { requireConfirmed } from "../cluster/confirmation.js";
 import { SnapshotList, type SnapshotListOptions, snapshotIdOf } from "./snapshot-list.js";
 import type { Snapshots } from "./snapshots.js";
+import { checkTemporaryName, mayTakeTemporary, takerOf, temporariesPerBucketMax } from "./temporary.js";
 import { reviewPreserved } from "./upkeep.js";
 
 /** Well within a caller's deadline, however many older versions the bucket has. */
@@ -21,31 +22,41 @@ const countPartMs = 2000;
 
 export function snapshotRoutes(options: SnapshotListOptions & { readonly snapshots: Snapshots }): readonly Route[] {
   const { state, snapshots, clock } = options;
-  const callerOf = (call: CallContext, { bucket, name }: { bucket: string; name: string }): string => {
+  /** Whether a caller is limited to temporary snapshots of its own. */
+  const isReader = ({ principal }: CallContext, bucket: string): boolean =>
+    !may(principal, { action: "quorumfs:ConfigureBucket", bucket }) && mayTakeTemporary(principal, bucket);
+  const callerOf = (call: CallContext, { bucket, name }: { bucket: string; name: string }, isOwn = false): string => {
     // The users and the policy of a copy come from the source, so they neither allow nor forbid this.
     const found = state.bucket(bucket);
     const isOfCopy =
       found && (isReadOnlyHere(found) || found.snapshots?.list.some((one) => one.own && one.name === name));
     const isForOperators = isOfCopy && maySee(call.principal, bucket);
-    requireAction(
-      call.principal,
-      isForOperators ? { action: "quorumfs:Operate" } : { action: "quorumfs:ConfigureBucket", bucket },
-    );
+    if (isForOperators) requireAction(call.principal, { action: "quorumfs:Operate" });
+    else if (!isOwn) requireAction(call.principal, { action: "quorumfs:ConfigureBucket", bucket });
     checkCallersCluster(call, state.clusterId);
     return describeCaller(call.principal, undefined);
   };
   return [
-    unaryRoute(SnapshotServiceService.createSnapshot, async (request, call) => ({
-      snapshot: await snapshots.create(
-        { ...request, own: isReadOnlyHere(state.bucket(request.bucket) ?? {}) },
-        callerOf(call, request),
-      ),
-    })),
+    unaryRoute(SnapshotServiceService.createSnapshot, async (request, call) => {
+      const { bucket, temporary = false } = request;
+      const isLimited = temporary && isReader(call, bucket);
+      const by = callerOf(call, request, isLimited);
+      if (isLimited) checkTemporaryName(request.name);
+      const taker = { name: takerOf(call.principal), countMax: isLimited ? temporariesPerBucketMax : Infinity };
+      const own = isReadOnlyHere(state.bucket(bucket) ?? {});
+      return { snapshot: await snapshots.create({ ...request, own, ...(temporary && { taker }) }, by) };
+    }),
     unaryRoute(SnapshotServiceService.lockSnapshot, async (request, call) => ({
       snapshot: await snapshots.lock(request, callerOf(call, request)),
     })),
     unaryRoute(SnapshotServiceService.deleteSnapshot, async (request, call) => {
-      await snapshots.delete(request, callerOf(call, request));
+      // A retry finds it missing. Another may take the name before this call has its turn, so that asks again.
+      const isNobodyElses = (): boolean => {
+        const named = state.bucket(request.bucket)?.snapshots?.list.find(({ name }) => name === request.name);
+        return !named || named.takenBy === takerOf(call.principal);
+      };
+      const isLimited = isReader(call, request.bucket) && isNobodyElses();
+      await snapshots.delete(request, callerOf(call, request, isLimited), isLimited ? isNobodyElses : undefined);
       return {};
     }),
     unaryRoute(
@@ -59,6 +70,7 @@ export function snapshotRoutes(options: SnapshotListOptions & { readonly snapsho
           requireConfirmed(state);
           const withIds = ready
             .filter(({ own }) => !own)
+            .filter(({ takenBy }) => takenBy === undefined)
             .map((one) => ({ ...one, id: snapshotIdOf(one, state.clusterId) }));
           return { snapshots: withIds, deleted: list.current.deleted, space: new Map() };
         }

@@ -51,6 +51,8 @@ type CreateRequest = CreateSnapshotRequest & {
   readonly scheduled?: boolean;
   /** For the operator of a copy, and for its schedule. */
   readonly own?: boolean;
+  /** For a temporary one: who takes it, and how many of them the bucket may have. */
+  readonly taker?: { readonly name: string; readonly countMax: number };
   /** For the replicator of a copy: the snapshot stays hidden. */
   readonly arrival?: { readonly turn: number; readonly id: number; readonly arrivesAs: string };
 };
@@ -91,7 +93,8 @@ export class Snapshots {
     return this.#inTurn(bucket, async (list) => {
       // Without a name, a later snapshot may stand in for that of the earlier attempt. It keeps the same promises.
       if (requests.isDone(requestId)) {
-        const isAsGood = (one: Snapshot) => !one.scheduled && one.lockedUntilMs === request.lockedUntilMs;
+        const isAsGood = (one: Snapshot) =>
+          !one.scheduled && one.lockedUntilMs === request.lockedUntilMs && one.takenBy === request.taker?.name;
         const name = request.name || (list.current.list.findLast(isAsGood)?.name ?? "");
         return this.#publish(list, find(list, { bucket, name }));
       }
@@ -116,7 +119,11 @@ export class Snapshots {
     });
   }
 
-  /** @throws QuorumError `invalid_argument`, `not_found`; `permission_denied` if that would shorten its lock */
+  /**
+   * A temporary snapshot becomes an ordinary one.
+   *
+   * @throws QuorumError `invalid_argument`, `not_found`; `permission_denied` if that would shorten its lock
+   */
   lock(request: LockSnapshotRequest, by: string): Promise<Snapshot> {
     const { bucket, name, lockedUntilMs } = request;
     return this.#inTurn(bucket, async (list) => {
@@ -124,7 +131,7 @@ export class Snapshots {
       this.#checkLock(lockedUntilMs, { list: list.current.list, snapshot });
       if (lockedUntilMs < snapshot.lockedUntilMs) throw lockedError(bucket, snapshot);
       if (snapshot.arrivesAs) throw refused(`snapshot ${snapshot.arrivesAs} has not arrived yet`);
-      await list.change((before) => withChanged(before, snapshot.epoch, { lockedUntilMs }));
+      await list.change((before) => withChanged(before, snapshot.epoch, { lockedUntilMs, takenBy: undefined }));
       this.record("locked", { bucket, snapshot: name, by });
       return this.#publish(list, { ...snapshot, lockedUntilMs });
     });
@@ -268,7 +275,7 @@ export class Snapshots {
   }
 
   #newSnapshot(
-    { lockedUntilMs, scheduled = false, own, arrival, ...request }: CreateRequest,
+    { lockedUntilMs, scheduled = false, own, arrival, taker, ...request }: CreateRequest,
     bucket: Bucket,
   ): Snapshot {
     const { state, clock } = this.#options;
@@ -278,6 +285,9 @@ export class Snapshots {
       throw invalidArgument(
         `bucket ${bucket.name} cannot have snapshots: with durability memory, a crash can change them`,
       );
+    if (taker && lockedUntilMs !== 0) throw invalidArgument("a temporary snapshot cannot have a lock");
+    if (taker && list.filter(({ takenBy }) => takenBy !== undefined).length >= taker.countMax)
+      throw refused(`a bucket can have ${taker.countMax} temporary snapshots; delete one of ${bucket.name} first`);
     if (lockedUntilMs !== 0) this.#checkLock(lockedUntilMs, { list });
 
     const createdAtMs = Math.trunc(clock.wallMs());
@@ -309,6 +319,7 @@ export class Snapshots {
       absent: [],
       scheduled,
       ...hidden,
+      ...(taker && { takenBy: taker.name }),
       ...(own && { own, kept: true }),
     };
   }

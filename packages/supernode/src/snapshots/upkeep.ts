@@ -1,11 +1,12 @@
 /**
- * Does what snapshots leave to do: it has absent DataNodes settle their votes, and frees the space of deleted
- * snapshots. Both are noted in the bucket until they are done, so the next leader goes on with them.
+ * Does what snapshots leave to do: it has absent DataNodes settle their votes, deletes expired temporary snapshots, and
+ * frees the space of deleted ones. All that is noted in the bucket until it is done, so the next leader goes on with it.
  */
-import { type CancelSignal, nodeId, pause, QuorumError, Semaphore } from "@quorumfs/core";
+import { type CancelSignal, expiryTimeMs, isReadOnlyHere, nodeId, pause, QuorumError, Semaphore } from "@quorumfs/core";
 import { type Bucket, type ReviewPreservedResponse, SnapshotServiceService } from "@quorumfs/proto";
 import { isUnfinished, SnapshotList, type SnapshotListOptions } from "./snapshot-list.js";
 import type { Snapshots, SnapshotsOptions } from "./snapshots.js";
+import { expiryOf } from "./temporary.js";
 
 /** Enough for a node to scan 100 million records. */
 const settleTimeoutMs = 3_600_000;
@@ -17,6 +18,7 @@ const retryAfterLossMs = 60_000;
 const releaseAfterMs = 1000;
 /** A pass also lists all older versions, and a schedule starts one after another. */
 const betweenPagesMs = 100;
+const expireEveryMs = 60_000;
 
 export class SnapshotUpkeep {
   readonly #options: SnapshotsOptions & { readonly snapshots: Snapshots };
@@ -44,6 +46,8 @@ export class SnapshotUpkeep {
     if (bucket.snapshots.list.some((one) => isUnfinished(one, bucket)))
       this.#start(bucket, "tidy", () => snapshots.tidy(bucket.name));
     if (bucket.snapshots.releasingSince > 0) this.#start(bucket, "release", () => this.#release(list));
+    if (!isReadOnlyHere(bucket) && bucket.snapshots.list.some(({ takenBy }) => takenBy !== undefined))
+      this.#start(bucket, "expire", () => this.#expire(list, bucket.name));
     for (const node of new Set(bucket.snapshots.list.flatMap(({ ready, absent }) => (ready ? absent : [])))) {
       const member = state.member(nodeId(node));
       if (!member || (member.role !== "lost" && state.healthOf(member.id) === "up"))
@@ -66,6 +70,14 @@ export class SnapshotUpkeep {
         this.#running.delete(key);
         this.#startDue(state.bucket(name));
       });
+  }
+
+  async #expire(list: SnapshotList, bucket: string): Promise<void> {
+    const { snapshots, clock, stopping } = this.#options;
+    const expired = () => list.current.list.filter((one) => expiryOf(one) < expiryTimeMs(clock));
+    for (const { name } of expired())
+      await snapshots.delete({ bucket, name }, "its expiry", () => expired().some((one) => one.name === name));
+    await pause(clock, expireEveryMs, stopping);
   }
 
   /** What the node proves holds only for the snapshots that were ready when it began. */

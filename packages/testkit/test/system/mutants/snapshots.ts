@@ -96,6 +96,13 @@ export const mutants = byStory({
     ["9: its bucket stays", "supernode/src/buckets/deletion.ts", "bucket.snapshots?.list.length", "false"],
     ["9: a quorum stores it", leader, "if (isEnough(await list", "if (true || (await list"],
   ],
+  "a repeated request gets no temporary snapshot in place of its own": [
+    ["11: it stands in for no other", leader, "one.takenBy === request.taker?.name", "true"],
+  ],
+  "a temporary snapshot expires, unless it has been locked": [
+    ["11: it expires", upkeep, "takenBy !== undefined", "false"],
+    ["11: a lock makes it ordinary", leader, ", takenBy: undefined", ""],
+  ],
   "a SuperNode that went back gets its snapshots from the DataNodes": [
     ["9: only a confirmed leader deletes", list, "requireConfirmed(state);", ""],
   ],

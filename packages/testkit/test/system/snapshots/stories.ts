@@ -2,7 +2,13 @@
 import assert from "node:assert/strict";
 import { hash } from "node:crypto";
 import { noop } from "@quorumfs/core";
-import { FileServiceService, ListVersionsRequest, PutRequest, ReadVersionRequest } from "@quorumfs/proto";
+import {
+  FileServiceService,
+  ListVersionsRequest,
+  PutRequest,
+  ReadVersionRequest,
+  SnapshotServiceService,
+} from "@quorumfs/proto";
 import { recordKey } from "@quorumfs/test-support/datanode-internals";
 import { all, large, play } from "../recovery/disaster.js";
 
@@ -388,6 +394,39 @@ export const stories = {
       assert.equal(await codeOf(buckets.delete("other")), "precondition_failed");
       for (const node of [1, 2]) it.separate(it.cluster.superNode, it.node(node));
       assert.notEqual(await codeOf(snapshots.lock("files", "s", inHours(it, 3))), "done", "no DataNode has the lock");
+    }),
+
+  "a repeated request gets no temporary snapshot in place of its own": () =>
+    play(single, async (it) => {
+      const { process } = await it.cluster.connect();
+      const peer = { address: "super:7000", purpose: "control", identity: new Map() };
+      const channel = it.cluster.network.of(process).connect(peer);
+      const request = { bucket: "files", name: "", lockedUntilMs: 0, requestId: new Uint8Array(16) };
+      const create = () => channel.unary(SnapshotServiceService.createSnapshot, request, { timeoutMs: 8000 });
+      const { snapshot } = await create();
+      await take(it, "fleeting", { temporary: true });
+      assert.equal((await create()).snapshot.name, snapshot.name);
+    }),
+
+  "a temporary snapshot expires, unless it has been locked": () =>
+    play(single, async (it) => {
+      for (const name of ["left", "locked"]) await take(it, name, { temporary: true });
+      await take(it);
+      await it.fs.snapshots.lock("files", "locked", inHours(it, 1));
+      const restartIn = async (days: number) => {
+        const { superNode } = it.cluster;
+        superNode.kill("killed");
+        await it.kill(1);
+        for (const machine of it.cluster.machines) machine.jump(days * 24 * hourMs);
+        await superNode.start();
+        await it.restart(1);
+        await it.connect();
+        await it.world.sleep(70_000);
+      };
+      await restartIn(6);
+      assert.equal(await names(it), "left,locked,s");
+      await restartIn(2);
+      assert.equal(await names(it), "locked,s");
     }),
 
   "a SuperNode that went back gets its snapshots from the DataNodes": () =>

@@ -25,6 +25,10 @@ export interface CreateSnapshotRequest {
   name: string;
   /** 0 means no lock. */
   lockedUntilMs: number;
+  /** Needs only the rights to read and list all versions. It has no lock, and lasts for a week at most. */
+  temporary?:
+    | boolean
+    | undefined;
   /** See CreateBucketRequest. */
   requestId?: Uint8Array | undefined;
 }
@@ -136,7 +140,7 @@ export interface ReviewPreservedResponse_SpaceEntry {
 }
 
 function createBaseCreateSnapshotRequest(): CreateSnapshotRequest {
-  return { bucket: "", name: "", lockedUntilMs: 0, requestId: undefined };
+  return { bucket: "", name: "", lockedUntilMs: 0, temporary: undefined, requestId: undefined };
 }
 
 export const CreateSnapshotRequest: MessageFns<CreateSnapshotRequest> = {
@@ -149,6 +153,9 @@ export const CreateSnapshotRequest: MessageFns<CreateSnapshotRequest> = {
     }
     if (message.lockedUntilMs !== 0) {
       writer.uint32(24).uint64(message.lockedUntilMs);
+    }
+    if (message.temporary !== undefined) {
+      writer.uint32(32).bool(message.temporary);
     }
     if (message.requestId !== undefined) {
       writer.uint32(122).bytes(message.requestId);
@@ -193,6 +200,14 @@ export const CreateSnapshotRequest: MessageFns<CreateSnapshotRequest> = {
             message.lockedUntilMs = reader.safeUint64();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.temporary = reader.bool();
+            continue;
+          }
           case 15: {
             if (tag !== 122) {
               break;
@@ -221,6 +236,7 @@ export const CreateSnapshotRequest: MessageFns<CreateSnapshotRequest> = {
     message.bucket = object.bucket ?? "";
     message.name = object.name ?? "";
     message.lockedUntilMs = object.lockedUntilMs ?? 0;
+    message.temporary = object.temporary ?? undefined;
     message.requestId = object.requestId ?? undefined;
     return message;
   },

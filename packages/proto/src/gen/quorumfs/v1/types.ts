@@ -344,7 +344,11 @@ export interface Snapshot {
     | boolean
     | undefined;
   /** It was taken of a copy. It never travels, and only an operator or the copy's schedule deletes it. */
-  own?: boolean | undefined;
+  own?:
+    | boolean
+    | undefined;
+  /** Set if it is temporary: the user who took it, and may delete it. */
+  takenBy?: string | undefined;
 }
 
 export interface BucketPolicyState {
@@ -1679,6 +1683,7 @@ function createBaseSnapshot(): Snapshot {
     arrivesAs: undefined,
     kept: undefined,
     own: undefined,
+    takenBy: undefined,
   };
 }
 
@@ -1720,6 +1725,9 @@ export const Snapshot: MessageFns<Snapshot> = {
     }
     if (message.own !== undefined) {
       writer.uint32(504).bool(message.own);
+    }
+    if (message.takenBy !== undefined) {
+      writer.uint32(514).string(message.takenBy);
     }
     return writer;
   },
@@ -1835,6 +1843,14 @@ export const Snapshot: MessageFns<Snapshot> = {
             message.own = reader.bool();
             continue;
           }
+          case 64: {
+            if (tag !== 514) {
+              break;
+            }
+
+            message.takenBy = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1863,6 +1879,7 @@ export const Snapshot: MessageFns<Snapshot> = {
     message.arrivesAs = object.arrivesAs ?? undefined;
     message.kept = object.kept ?? undefined;
     message.own = object.own ?? undefined;
+    message.takenBy = object.takenBy ?? undefined;
     return message;
   },
 };
