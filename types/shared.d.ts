@@ -1785,6 +1785,8 @@ interface FileInfo {
   readonly modifiedAt: WallDate;
   /** The name-value pairs that the writer attached. */
   readonly attributes: Readonly<Record<string, string>>;
+  /** Set if `attributes` lacks tags or an ACL that the caller may not read. */
+  readonly hasHiddenAttributes?: true | undefined;
   /** Above 128 KiB: a restore has made it, without copying content. `list` may leave this out. */
   readonly isRestored?: boolean;
   /**

@@ -40,6 +40,8 @@ export interface FileInfo {
   readonly modifiedAt: WallDate;
   /** The name-value pairs that the writer attached. */
   readonly attributes: Readonly<Record<string, string>>;
+  /** Set if `attributes` lacks tags or an ACL that the caller may not read. */
+  readonly hasHiddenAttributes?: true | undefined;
   /** Above 128 KiB: a restore has made it, without copying content. `list` may leave this out. */
   readonly isRestored?: boolean;
   /**
@@ -184,6 +186,7 @@ export function toFileInfo(bucket: string, file: WireFile): FileInfo {
     modifiedAt: wallDate(file.modifiedAtMs),
     // fromEntries defines properties rather than assigning them, so that `__proto__` is a name like any other.
     attributes: file.attributes.size === 0 ? noAttributes : Object.fromEntries(file.attributes),
+    ...(file.hasHiddenAttributes && { hasHiddenAttributes: true }),
     ...(file.restored && { isRestored: true }),
   });
   const { versionId, lock } = file;

@@ -41,6 +41,7 @@ export interface Copy extends Version {
   /** Whether an import of this source has written it, and not an application. */
   readonly isImported?: boolean;
   readonly isRestored?: boolean;
+  readonly hasHiddenAttributes?: true;
   /** The SDK's `sequence`, `version` and `etag`. */
   readonly sequence: number;
   readonly revision: number;

@@ -1,5 +1,6 @@
 import { isContentHash, type ListingGaps, QuorumError } from "@quorumfs/core";
 import { hashStream, consuming } from "@quorumfs/platform";
+import { requireAllAttributes } from "../hidden-attributes.js";
 import { sideBySide } from "../side-by-side.js";
 import { unlessMissing } from "../unless-missing.js";
 import type { ClusterBucket } from "./cluster-bucket.js";
@@ -58,7 +59,7 @@ export function fileCopier(sides: Sides): Copier {
         if (!file && gaps.mayHide(source.place.prefix + path)) continue;
         // A process that was killed can leave scratch objects behind.
         const proof = path.startsWith(probePrefix) ? "deleted" : undefined;
-        const isEqual = Boolean(file && copy && target.isCopyOf(copy, file));
+        const isEqual = Boolean(file && copy && !file.hasHiddenAttributes && target.isCopyOf(copy, file));
         if (file ?? deletes) yield { path, proof, isEqual, isListed: Boolean(copy) };
       }
     },
@@ -76,6 +77,7 @@ async function reconcile(sides: CheckedSides, task: Task): Promise<Outcome> {
   // Read the target first, so that what is read from the source is at least as new as the copy.
   const copy = await findCopy(sides, path);
   const file = await source.stat(path);
+  if (file) requireAllAttributes(path, file);
   const mayBeNewer = copy !== undefined && sides.downtimes.cover(copy);
   if (file && (await defectOf(sides, path, { copy, file })) !== undefined) {
     if (mayBeNewer || (copy && !task.proof && !sides.readsBack)) return { action: "kept", bytes: 0 };
@@ -112,6 +114,7 @@ async function transfer(sides: CheckedSides, task: Task, replacing: TargetFile |
   if (!sourceRead) return { action: "unchanged", bytes: 0 };
   const { file, body } = sourceRead;
   await consuming(body, async () => {
+    requireAllAttributes(task.path, file);
     // Even a new file waits: after a restore that went unnoticed, an older change could destroy its copy.
     await sides.history.confirm();
     // If this copy turns out wrong, the next attempt may replace it.

@@ -1,6 +1,7 @@
 /** Makes the copy's history of a key equal to the source's (PROTOCOL.md, "A second site"). */
 import { canKeepVersionId, type Clock, type ListingGaps, noop, numberOfVersionId, QuorumError } from "@quorumfs/core";
 import { consuming } from "@quorumfs/platform";
+import { requireAllAttributes } from "../hidden-attributes.js";
 import { type Expected, expectedOf } from "../history/cluster-versions.js";
 import {
   type Copy,
@@ -80,6 +81,7 @@ export class SiteHistories implements Copier {
     const { source, target } = this.#sides;
     const differences = await differencesOf(key);
     if (differences.size === 0) return "unchanged";
+    for await (const version of key.source.oldestFirst()) requireAllAttributes(version.key, version);
     if (!key.proof && [...differences].some((kind) => kind !== "new")) return "kept";
     await key.history.confirm();
     const room = await this.#makeRoom(key);
@@ -154,6 +156,7 @@ export class SiteHistories implements Copier {
       if (isCopyOf({ ...found, id: listed.id }, listed)) return target.add(listed, content, options);
       if (target.isVersioned)
         throw new QuorumError({ code: "not_found", message: `version ${listed.id} was replaced` });
+      requireAllAttributes(found.key, found);
       // Starting over could go on forever with a busy file.
       await key.history.confirm();
       return target.add(found, content, options);
@@ -168,6 +171,7 @@ export class SiteHistories implements Copier {
 function isEqual(match: Match<Copy>): boolean {
   return (
     match.kind === "both" &&
+    !match.version.hasHiddenAttributes &&
     isSameLock(match.copy.lock, match.version.lock) &&
     hasSameAttributes(match.copy, match.version)
   );

@@ -19,6 +19,7 @@ import {
 } from "@quorumfs/core";
 import { consuming } from "@quorumfs/platform";
 import { dateOf } from "../backup/adapters/host.js";
+import { requireAllAttributes } from "../hidden-attributes.js";
 import { History, historyOf } from "../history/history.js";
 import { ClusterVersions, type Expected, type VersionsOptions } from "../history/cluster-versions.js";
 import type { Copy } from "../history/version.js";
@@ -62,7 +63,10 @@ export class SiteBucket extends ClusterVersions<SiteBucketOptions> {
   async *filesOf(snapshot: string, onGap?: ListOptions["onGap"]): AsyncGenerator<Copy> {
     const { cluster, name, call } = this.options;
     for await (const entry of cluster.versions(name, { ...call, snapshot, onGap }))
-      if (entry.kind === "version") yield this.versionOf(entry);
+      if (entry.kind === "version") {
+        requireAllAttributes(entry.path, entry);
+        yield this.versionOf(entry);
+      }
   }
 
   /** Oldest first. */
@@ -112,7 +116,8 @@ export class SiteBucket extends ClusterVersions<SiteBucketOptions> {
   }
 
   protected override copyOf(file: VersionInfo): Copy {
-    const copy = { ...super.copyOf(file), isRestored: file.isRestored ?? false };
+    const { isRestored = false, hasHiddenAttributes } = file;
+    const copy = { ...super.copyOf(file), isRestored, ...(hasHiddenAttributes && { hasHiddenAttributes }) };
     return copy.id.endsWith(renumbered) ? { ...copy, id: copy.id.slice(0, -renumbered.length) } : copy;
   }
 

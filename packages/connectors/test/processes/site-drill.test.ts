@@ -112,6 +112,20 @@ test("a site is destroyed under load, the other takes over, and hands back to th
   expect(await atCopy.buckets.list()).toEqual([]);
   await expect(survivor.snapshots.create("photos")).rejects.toThrow("only an operator");
 
+  // The copy must not get a file without its tags, on which a Deny may depend.
+  const Statement = { Effect: "Deny", Principal: "*", Action: "s3:Get*Tagging", Resource: "arn:aws:s3:::photos/*" };
+  await a.buckets.setSettings("photos", { policy: JSON.stringify({ Statement }) });
+  await a.snapshots.create("photos", { name: "reading", temporary: true });
+  await a.put("photos/tagged", "", { attributes: { "s3:tags": "level=secret" } });
+  await waitUntil("the file fails", async () =>
+    /may not read the tags/.test((await b.sites.status()).buckets[0].problem),
+  );
+  await expect(b.stat("photos/tagged")).rejects.toMatchObject({ code: "not_found" });
+  await a.buckets.setSettings("photos", { policy: null });
+  await waitUntil("it arrives with its tags", async () => (await b.stat("photos/tagged")).file.attributes["s3:tags"]);
+  await waitUntil("the copy has caught up", async () => (await b.sites.status()).buckets[0].failing === 0);
+  expect((await b.snapshots.list("photos")).filter(({ own }) => !own)).toMatchObject([{ name: "nightly" }]);
+
   main.server.signal("SIGKILL");
   await writer.close();
   await load;

@@ -283,7 +283,8 @@ const guardedAttributes = [
 
 /**
  * Returns a function that removes the tags and the ACL from a file unless the caller may read them, or undefined if
- * nothing can be hidden from it. A rule that allows a listing shows them too.
+ * nothing can be hidden from it. A rule that allows a listing shows them too. The file says that it lacks some, so that
+ * no copy of it passes for whole.
  */
 export function attributeFilterFor(
   principal: Principal | undefined,
@@ -306,6 +307,7 @@ export function attributeFilterFor(
     if (hidden.length === 0) return file;
     return {
       ...file,
+      hasHiddenAttributes: true,
       attributes: new Map([...file.attributes].filter(([name]) => !hidden.some(([one]) => one === name))),
     };
   };

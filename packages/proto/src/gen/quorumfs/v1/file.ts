@@ -243,7 +243,11 @@ export interface FileInfo {
     | VersionLock
     | undefined;
   /** A restore has made it, and it shares the chunks of what was restored. */
-  restored?: boolean | undefined;
+  restored?:
+    | boolean
+    | undefined;
+  /** It has tags or an ACL that the caller may not read, and that `attributes` therefore lacks. */
+  hasHiddenAttributes?: boolean | undefined;
 }
 
 export interface FileInfo_AttributesEntry {
@@ -1650,6 +1654,7 @@ function createBaseFileInfo(): FileInfo {
     versionId: undefined,
     lock: undefined,
     restored: undefined,
+    hasHiddenAttributes: undefined,
   };
 }
 
@@ -1681,6 +1686,9 @@ export const FileInfo: MessageFns<FileInfo> = {
     }
     if (message.restored !== undefined) {
       writer.uint32(72).bool(message.restored);
+    }
+    if (message.hasHiddenAttributes !== undefined) {
+      writer.uint32(80).bool(message.hasHiddenAttributes);
     }
     return writer;
   },
@@ -1773,6 +1781,14 @@ export const FileInfo: MessageFns<FileInfo> = {
             message.restored = reader.bool();
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.hasHiddenAttributes = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1809,6 +1825,7 @@ export const FileInfo: MessageFns<FileInfo> = {
       ? VersionLock.fromPartial(object.lock)
       : undefined;
     message.restored = object.restored ?? undefined;
+    message.hasHiddenAttributes = object.hasHiddenAttributes ?? undefined;
     return message;
   },
 };
