@@ -73,14 +73,7 @@ test("its backup is restored, continued and pruned", async () => {
     return Buffer.from((await cluster.client.get(`${bucket}/notes`)).content).toString();
   };
   expect(await restoredNotes("before")).toBe("third");
-  await resultOf(cluster, directory, "backup create ./backup history");
+  expect((await resultOf(cluster, directory, "backup create ./backup history")).live).toEqual([]);
   await resultOf(cluster, directory, "backup prune ./backup --keep-last 1");
   expect(await restoredNotes("after")).toBe("fourth");
-});
-
-test("a backup takes its first snapshot only on request, since that ends the way back", async () => {
-  const liveOf = async (flag = "") =>
-    (await resultOf(cluster, directory, `backup create ./backup history${flag}`)).live;
-  expect(await liveOf()).toMatchObject([{ reason: expect.stringContaining("--no-live") }]);
-  expect([await liveOf(" --no-live"), await liveOf()]).toEqual([[], []]);
 });

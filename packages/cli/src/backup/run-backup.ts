@@ -73,7 +73,7 @@ export async function create(
     `snapshot ${id}: ${countText(files, "file")} (${formatBytes(bytes)}) in ${countText(result.buckets.length, "bucket")}; ` +
       `${copied} copied, ${formatBytes(addedBytes)} added${unreadable > 0 ? `; ${unreadable} ${unreadable === 1 ? "file or range" : "files or ranges"} could not be read` : ""}`,
   );
-  if (unreadable > 0) throw reportedError("corrupt", partialSuccess);
+  if (!result.isWhole) throw reportedError(unreadable > 0 ? "corrupt" : "precondition_failed", partialSuccess);
 }
 
 export async function list(context: Context, values: Arguments): Promise<void> {
@@ -83,11 +83,11 @@ export async function list(context: Context, values: Arguments): Promise<void> {
   // The table is laid out as a whole, so that its columns align. Each row that is printed then takes its next line.
   const [header = "", ...lines] = tableText(
     ["ID", "STARTED", "CLUSTER", "BUCKETS", "FILES", "SIZE", "SECRETS"],
-    snapshots.map(({ id, startedAt, clusterId, selection, buckets, files, unreadable, bytes, secrets }) => [
+    snapshots.map(({ id, startedAt, clusterId, selection, buckets, files, unreadable, bytes, secrets, live }) => [
       id,
       `${startedAt.slice(0, 19).replace("T", " ")}Z`,
       clusterId.slice(0, 8),
-      selection.join(",") || `all ${buckets.length}`,
+      (selection.join(",") || `all ${buckets.length}`) + (live.length > 0 ? ` (${live.length} read live)` : ""),
       unreadable > 0 ? `${files} (${unreadable} unreadable)` : files,
       formatBytes(bytes),
       secrets,

@@ -1,4 +1,4 @@
-/** `backup create` reads each bucket from a snapshot. The first test needs a cluster that has had none. */
+/** `backup create` reads each bucket from a snapshot. */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
@@ -119,6 +119,12 @@ test("the next run deletes a snapshot that was left behind, but none that is in 
   expect([code, (await fs.snapshots.list("files")).length]).toEqual([0, 2]);
   await backup("create table --live");
   expect(await fs.snapshots.list("files")).toMatchObject([{ name: "backup-00000000" }]);
+});
+
+test("a bucket with a long name has its moment too", async () => {
+  const name = "a".repeat(53);
+  await fs.buckets.create(name);
+  expect(await backup(`create ${name}`)).toMatchObject({ code: 0, live: [] });
 });
 
 test("`backup get` writes a file as it was at the moment, without a cluster, and never a damaged one", async () => {

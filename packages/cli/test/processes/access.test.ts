@@ -223,6 +223,63 @@ test("a person logs in with the line that role create prints, and S3 tools get a
 const reads = async (who: string, resource: string) =>
   (await cluster.admin.access.check({ who, action: "s3:GetObject", resource })).allowed;
 
+async function loggedIn(name: string, rule: string) {
+  const login = { ...(await loginIn(bench.path("admin.json"))), key: await cluster.keyFor(name, rule) };
+  const connectTo = () => connect({ endpoints: [cluster.endpoint], login, timeoutMs: 60_000 });
+  return { connectTo, run: (line: string) => bench.run(line.split(" "), { connectTo }) };
+}
+
+// No bucket is public yet, so the reader sees only its own.
+test("a reader's backup is of one moment, and the reader can delete only its own temporary snapshots", async () => {
+  const { buckets, snapshots } = cluster.admin;
+  await buckets.create("ledger");
+  await cluster.admin.put("ledger/a", "x");
+  await snapshots.create("ledger", { name: "monday" });
+  await snapshots.create("ledger", { name: "running", temporary: true });
+  const [saver, partial] = [await loggedIn("saver", "read,list:ledger"), await loggedIn("part", "read,list:ledger/a")];
+  const backup = `backup create ${bench.path("ledger")} --no-keys --full -o json`;
+  const whole = JSON.parse((await saver.run(backup)).out);
+  expect(whole).toMatchObject({ selection: ["ledger"], copied: 1, live: [], isWhole: true });
+  for (const line of [
+    "schedule ledger --every 1h --keep 1",
+    "create ledger",
+    "delete ledger monday",
+    "delete ledger running",
+  ])
+    expect({ line, ...(await saver.run(`snapshot ${line}`)) }).toMatchObject({ code: 8 });
+  await using reader = await saver.connectTo();
+  await using ofFolder = await partial.connectTo();
+  const take = (by, more = {}) => by.snapshots.create("ledger", { temporary: true, ...more });
+  const lockedUntil = new Date(Date.now() + 60_000);
+  await expect(take(ofFolder)).rejects.toMatchObject({ code: "permission_denied" });
+  for (const more of [{ lockedUntil }, { name: "undo999-monday" }])
+    await expect(take(reader, more)).rejects.toMatchObject({ code: "invalid_argument" });
+  const taken = [];
+  while (taken.length < 15) taken.push((await take(reader)).name);
+  await expect(reader.snapshots.lock("ledger", taken[0], lockedUntil)).rejects.toMatchObject({
+    code: "permission_denied",
+  });
+
+  const live = {
+    code: 9,
+    out: expect.stringContaining('"copied": 1'),
+    err: expect.stringContaining("not of one moment"),
+  };
+  expect(await saver.run(backup)).toMatchObject(live);
+  await snapshots.delete("ledger", (await take(cluster.admin)).name);
+  for (const name of taken) await reader.snapshots.delete("ledger", name);
+  const denial = { Effect: "Deny", Principal: "*", Action: "s3:GetObjectVersion", Resource: "arn:aws:s3:::ledger/a" };
+  await buckets.setSettings("ledger", { policy: policyOf(denial) });
+  expect(await saver.run(backup)).toMatchObject(live);
+  expect(await snapshots.list("ledger")).toMatchObject([{ name: "monday" }, { name: "running" }]);
+
+  expect((await admin(`backup restore ${bench.path("ledger")} ledger`)).err).toContain("not of one moment");
+  await output(`backup prune ${bench.path("ledger")} --keep-last 1`);
+  const [newest, ...older] = JSON.parse(await output(`backup list ${bench.path("ledger")} -o json`));
+  expect([newest, older.at(-1)]).toMatchObject([{ live: [{ bucket: "ledger" }] }, { id: whole.id }]);
+  expect(await saver.run(`${backup} --live`)).toMatchObject({ code: 0 });
+});
+
 test("a restore gets past the bucket's own Deny and keeps it, also under another name", async () => {
   const denialIn = (bucket: string) => ({
     ...{ Effect: "Deny", Principal: "*", Action: ["s3:PutObject", "s3:DeleteObject"] },
@@ -324,26 +381,41 @@ test("a restore sets the default encryption after the files, and before a policy
   expect(await admin("bucket set again --encryption AES256")).toMatchObject({ code: 8 });
 });
 
-test("a key that may not take or read snapshots still makes a backup, and cannot set a schedule", async () => {
-  const { buckets, snapshots } = cluster.admin;
-  await buckets.create("ledger");
-  await cluster.admin.put("ledger/a", "x");
-  await snapshots.create("ledger");
-  const login = {
-    ...(await loginIn(bench.path("admin.json"))),
-    key: await cluster.keyFor("saver", "read,list:ledger"),
-  };
-  const connectTo = () => connect({ endpoints: [cluster.endpoint], login, timeoutMs: 60_000 });
-  const saver = (line: string) => bench.run(line.split(" "), { connectTo });
-  const backup = `backup create ${bench.path("ledger")} ledger --full`;
-  const live = { code: 0, out: expect.stringContaining("1 copied"), err: expect.stringContaining("not of one moment") };
-  expect(await saver(backup)).toMatchObject(live);
-  expect((await saver("snapshot schedule ledger --every 1h --keep 1")).err).toContain("is not allowed");
+test("a file whose tags a Deny hides passes for whole neither in a backup nor in a replica", async () => {
+  const { buckets } = cluster.admin;
+  for (const name of ["tagged", "tagged-copy"]) await buckets.create(name);
+  await buckets.setFeed("tagged", 3_600_000);
+  await cluster.admin.put("tagged/open", "x");
+  await cluster.admin.put("tagged/secret", "x", { attributes: { "s3:tags": "level=secret" } });
+  const deny = (...Action: string[]) =>
+    buckets.setSettings("tagged", {
+      policy: policyOf({ Effect: "Deny", Principal: "*", Action, Resource: "arn:aws:s3:::tagged/*" }),
+    });
+  const place = bench.path("tagged");
+  const replicate = () =>
+    as(
+      "operator",
+      `replicate tagged quorumfs://${cluster.endpoint}/tagged-copy --once --allow-exposure -e ${cluster.endpoint} --state-file ${place}.json`,
+      { QUORUMFS_LOGIN: bench.path("admin.json") },
+    );
+  const attributesOf = async (name: string) => (await cluster.admin.stat(name)).file.attributes;
+  await deny("s3:*Tagging");
+  const partly = (text: string) => ({ code: 9, err: expect.stringContaining(text) });
+  // The second run reads no file.
+  for (const _ of [1, 2])
+    expect(await admin(`backup create ${place} tagged`)).toMatchObject(partly("1 file of tagged"));
+  expect(await admin(`backup restore ${place} tagged --to untagged`)).toMatchObject(partly("--allow-exposure"));
+  expect(await replicate()).toMatchObject(partly("may not read the tags"));
+  for (const name of ["untagged", "tagged-copy"])
+    await expect(attributesOf(`${name}/secret`)).rejects.toMatchObject({ code: "not_found" });
+  await output(`backup restore ${place} tagged --to untagged --allow-exposure`);
 
-  const denial = { Effect: "Deny", Principal: "*", Action: "s3:GetObjectVersion", Resource: "arn:aws:s3:::ledger/*" };
-  await buckets.setSettings("ledger", { policy: policyOf(denial) });
-  expect(await admin(backup)).toMatchObject(live);
-  expect(await snapshots.list("ledger")).toHaveLength(1);
+  await deny("s3:Put*Tagging", "s3:Delete*Tagging");
+  await output(`backup create ${place} tagged`);
+  await output(`backup restore ${place} tagged --to retagged`);
+  expect(await replicate()).toMatchObject({ code: 0 });
+  for (const name of ["retagged", "tagged-copy"])
+    expect(await attributesOf(`${name}/secret`)).toEqual({ "s3:tags": "level=secret" });
 });
 
 test("only an operator's restore brings back a version of a named key that is unneeded, and it says so", async () => {

@@ -18,6 +18,7 @@ import {
   isBasicPolicy,
 } from "@quorumfs/core";
 import { ciphertextSizeOf, consuming, crc32 } from "@quorumfs/platform";
+import { hiddenAttributesAdvice } from "../hidden-attributes.js";
 import { inParallel } from "../in-parallel.js";
 import { unlessMissing } from "../unless-missing.js";
 import { addPermissionAdvice, saveKeys, type Secrets } from "./access-keys.js";
@@ -32,6 +33,9 @@ import {
   type SavedBucket,
   type Snapshot,
   envelopesFeature,
+  hiddenFeature,
+  isWhole,
+  liveNotes,
   policiesFeature,
   sealedFeature,
   versionsFeature,
@@ -73,8 +77,8 @@ export interface CreateResult extends SnapshotSummary {
   /** Files that were read from the cluster. */
   readonly copied: number;
   readonly addedBytes: number;
-  /** The buckets that were not read at one moment. */
-  readonly live: readonly { readonly bucket: string; readonly reason: string }[];
+  /** False if it lacks something, or is not of one moment although it could be. */
+  readonly isWhole: boolean;
 }
 
 type StoredContent = Pick<Entry, "sha256" | "content" | "sealed">;
@@ -97,14 +101,18 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
   const { call, clock } = run;
   const startedAt = isoTime(clock.wallMs());
   const status = await cluster.status(call);
-  const selection = [...new Set(options.buckets)].sort();
-  const infos = await (selection.length === 0
+  const named = [...new Set(options.buckets)].sort();
+  const infos = await (named.length === 0
     ? cluster.buckets.list(call)
-    : Promise.all(selection.map((name) => cluster.buckets.info(name, call))));
+    : Promise.all(named.map((name) => cluster.buckets.info(name, call))));
+  const names = infos.map(({ name }) => name);
+  // The list leaves out the buckets in which the key has no right.
+  const mayMissBuckets = named.length === 0 && status.key?.allow.every((rule) => !rule.endsWith(":*"));
+  const selection = mayMissBuckets ? names.toSorted() : named;
+  if (mayMissBuckets) run.reporter.note(`this key may not see all buckets, so the backup has only ${names.join(", ")}`);
   const access = options.secrets && (await saveKeys(run, cluster, options.secrets).catch(addPermissionAdvice));
   const repository = await Repository.openOrCreate(run.place);
   return withLock(run, "create", async (lock) => {
-    const names = infos.map(({ name }) => name);
     await refuseOwnBucket(run, cluster, { names, lock });
     const [parent] = await repository.snapshots();
     const checkpoint = await repository.readCheckpoint();
@@ -115,7 +123,7 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
     const key = options.secretsKey && new ContentKey(options.secretsKey);
     const areDisksEncrypted = cluster.buckets.areEncrypted() && (key !== undefined || !options.allowsPlaintext);
     const copier = new Copier({ run, cluster, repository, lock, packs, indexes, key, areDisksEncrypted });
-    const moments = new Moments({ run, cluster, status, lock, live: options.live });
+    const moments = new Moments({ run, cluster, clusterId: status.clusterId, lock, live: options.live });
     await moments.deleteLeftovers();
     const buckets: SavedBucket[] = [];
     for (const info of infos) {
@@ -134,11 +142,13 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
       const index = await moments.read(info, (readAs) => copier.copyBucket(info, readAs));
       buckets.push({ name, settings, ...(documents && { documents }), ...index });
     }
-    const live = [...moments.live].map(([bucket, reason]) => ({ bucket, reason }));
-    for (const reason of new Set(options.live ? [] : moments.live.values())) {
-      const affected = live.flatMap((one) => (one.reason === reason ? one.bucket : []));
-      run.reporter.note(`the backup of ${affected.join(", ")} is not of one moment: ${reason}`);
+    const failed = buckets.filter(({ live }) => live?.isFailure);
+    for (const note of liveNotes(failed)) {
+      const message = `${note}; mend that, or accept it with --live`;
+      run.reporter.problem(new QuorumError({ code: "precondition_failed", message }));
     }
+    for (const note of options.live ? [] : liveNotes(buckets.filter((one) => !failed.includes(one))))
+      run.reporter.note(note);
     const { unreadable, copied, writer } = copier;
     const hasPolicies =
       access?.hasPolicies ||
@@ -149,6 +159,7 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
         ...(hasPolicies ? [policiesFeature] : []),
         ...(copier.hasEnvelopes ? [envelopesFeature] : []),
         ...(copier.hasSealed ? [sealedFeature] : []),
+        ...(copier.hasHidden ? [hiddenFeature] : []),
       ],
       startedAt,
       ...(parent && { parent: parent.id }),
@@ -163,7 +174,7 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
     const otherIndexes = selection.length === 0 ? [] : checkpoint.filter(({ name }) => !names.includes(name));
     // Ignore failures: a leftover checkpoint only costs time.
     await repository.writeCheckpoint(otherIndexes).catch(() => undefined);
-    return { ...summaryOf(id, snapshot), copied, addedBytes: writer.addedBytes, live };
+    return { ...summaryOf(id, snapshot), copied, addedBytes: writer.addedBytes, isWhole: isWhole(snapshot) };
   });
 }
 
@@ -216,6 +227,7 @@ class Copier {
   unreadable = 0;
   hasEnvelopes = false;
   hasSealed = false;
+  hasHidden = false;
   readonly #deps: CopierDeps;
   readonly #memory = new Semaphore({ unitsMax: packsAtOnce * packBytesMax });
   readonly #intactPages = new Set<string>();
@@ -237,12 +249,13 @@ class Copier {
       readAs === undefined
         ? listHistories(cluster, info, options)
         : listHistoriesAt(cluster, { ...info, readAs }, options);
-    let leftOut = 0;
+    let [leftOut, incomplete] = [0, 0];
     for await (const batch of this.#batches(info, histories, earlierPages)) {
       lock.check();
       const copiedBefore = this.copied;
       const entries = await this.#store(info, batch);
       leftOut += entries.filter(({ error }) => error === plaintextAdvice).length;
+      incomplete += entries.filter(({ lacksAttributes, error }) => lacksAttributes && error === undefined).length;
       this.hasSealed ||= entries.some(({ sealed }) => sealed);
       this.hasEnvelopes ||= entries.some(({ attributes }) => s3EnvelopeAttribute in attributes);
       if (entries.length === 0) continue;
@@ -256,7 +269,12 @@ class Copier {
     }
     indexes.set(bucket, pages);
     const gaps = found.all;
-    this.unreadable += gaps.length + leftOut;
+    this.unreadable += gaps.length + leftOut + incomplete;
+    if (incomplete > 0) {
+      this.hasHidden = true;
+      const message = `saved ${countText(incomplete, "file")} of ${bucket} without the tags or the ACL, which this key may not read; ${hiddenAttributesAdvice}`;
+      run.reporter.problem(new QuorumError({ code: "permission_denied", message }));
+    }
     if (leftOut > 0) {
       const message = `left out ${countText(leftOut, "file")} of ${bucket}, since ${plaintextAdvice}`;
       run.reporter.problem(new QuorumError({ code: "precondition_failed", message }));
@@ -344,7 +362,8 @@ class Copier {
       if (!newContent) return failedEntry(listed, plaintextAdvice);
       run.reporter.detail(`copied ${info.name}/${file.path}`);
       this.copied += 1;
-      return entryOf(listed.isInSnapshot ? { ...listed, attributes: file.attributes } : file, newContent);
+      const { attributes, hasHiddenAttributes } = file;
+      return entryOf(listed.isInSnapshot ? { ...listed, attributes, hasHiddenAttributes } : file, newContent);
     } catch (thrown) {
       const error = rethrowUnlessCorrupt(thrown);
       // With `stored`, the file was only being moved out of a mostly unused pack, so keep its earlier copy.
@@ -384,6 +403,7 @@ function entryOf(file: ListedFile, stored: StoredContent): Entry {
   const retention = lock?.retention && { mode: lock.retention.mode, until: lock.retention.until.toISOString() };
   return {
     ...{ path, size, etag, version, modifiedAt: modifiedAt.toISOString(), attributes },
+    ...(file.hasHiddenAttributes && { lacksAttributes: true }),
     sha256: stored.sha256,
     content: stored.content,
     ...(stored.sealed && { sealed: stored.sealed }),

@@ -32,6 +32,9 @@ export const envelopesFeature = "encrypted objects";
 /** Listed in a snapshot's `requires` if an entry is `sealed`. */
 export const sealedFeature = "encrypted content";
 
+/** Listed in a snapshot's `requires` if an entry `lacksAttributes`, since its restore could escape a Deny. */
+export const hiddenFeature = "hidden attributes";
+
 /** Listed in a snapshot's `requires` if its pages can have several entries for one path. */
 export const versionsFeature = "versions";
 
@@ -47,6 +50,8 @@ export interface Entry {
   readonly version: number;
   readonly modifiedAt: string;
   readonly attributes: Readonly<Record<string, string>>;
+  /** The file had tags or an ACL that the backup's key was not allowed to read. */
+  readonly lacksAttributes?: true;
   readonly sha256: string;
   readonly content: readonly Extent[];
   /** Set if `content` is encrypted under the backup's key: that key's fingerprint, and the ciphertext's SHA-256. */
@@ -85,6 +90,14 @@ export interface SavedBucket extends BucketIndex {
   readonly documents?: SettingsDocuments;
   /** Where the cluster had lost records, so that files may be missing. Absent if nowhere. */
   readonly gaps?: readonly ListingGap[];
+  /** Set if it was read while it could change. */
+  readonly live?: LiveRead;
+}
+
+export interface LiveRead {
+  readonly reason: string;
+  /** False if that was asked for, or no backup of this bucket can do better. */
+  readonly isFailure: boolean;
 }
 
 export type SavedKeys =
@@ -101,13 +114,26 @@ export interface Snapshot {
   readonly clusterId: string;
   /** The buckets that were requested; empty means all. */
   readonly selection: readonly string[];
-  /** The number of entries that have an `error`, plus that of the buckets' `gaps`. */
+  /** The number of entries that have an `error` or `lacksAttributes`, plus that of the buckets' `gaps`. */
   readonly unreadable: number;
   readonly keys?: SavedKeys;
   /** Saved with the keys. Each is absent if there are none. */
   readonly policies?: readonly NamedPolicy[];
   readonly groups?: readonly GroupInfo[];
   readonly buckets: readonly SavedBucket[];
+}
+
+/** Whether it is all that was asked for. Only such a snapshot may take the place of an earlier one. */
+export function isWhole({ unreadable, buckets }: Snapshot): boolean {
+  return unreadable === 0 && !buckets.some(({ live }) => live?.isFailure);
+}
+
+/** One sentence for each reason why some of these buckets are not of one moment. */
+export function liveNotes(buckets: readonly SavedBucket[]): string[] {
+  return [...new Set(buckets.flatMap(({ live }) => live?.reason ?? []))].map((reason) => {
+    const names = buckets.flatMap(({ name, live }) => (live?.reason === reason ? name : []));
+    return `the backup of ${names.join(", ")} is not of one moment: ${reason}`;
+  });
 }
 
 /** The versions of one file. */

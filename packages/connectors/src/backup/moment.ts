@@ -3,8 +3,9 @@
  * names that snapshot first, so that a later run can delete what a killed one has left, and nothing else.
  */
 import type { BucketInfo, QuorumFs } from "@quorumfs/client";
-import { isReadOnlyHere, noop, QuorumError } from "@quorumfs/core";
+import { fitsBucketName, isInternalBucket, isReadOnlyHere, noop, QuorumError } from "@quorumfs/core";
 import { unlessMissing } from "../unless-missing.js";
+import type { LiveRead } from "./format.js";
 import { isReleased, type Lock } from "./lock.js";
 import { tryParseJson } from "./repository.js";
 import type { BackupRun } from "./run.js";
@@ -20,18 +21,18 @@ interface Temporary {
 interface MomentsOptions {
   readonly run: BackupRun;
   readonly cluster: QuorumFs;
-  readonly status: { readonly clusterId: string; readonly predatesSnapshots?: true };
+  readonly clusterId: string;
   readonly lock: Lock;
   readonly live: boolean | undefined;
 }
 
 const folder = "reading/";
+const deniedReason =
+  "a snapshot needs s3:ListBucketVersions and s3:GetObjectVersion; SuperNodes before 0.8.0 ask for the right admin";
 /** After these, the cluster has surely taken no snapshot. */
 const refusals = ["permission_denied", "invalid_argument", "precondition_failed"];
 
 export class Moments {
-  /** Why a bucket was read while it could change, by its name. */
-  readonly live = new Map<string, string>();
   readonly #options: MomentsOptions;
 
   constructor(options: MomentsOptions) {
@@ -39,53 +40,53 @@ export class Moments {
   }
 
   async deleteLeftovers(): Promise<void> {
-    const { run, status } = this.#options;
+    const { run, clusterId } = this.#options;
     for await (const { name } of run.place.list(folder)) {
       const left = tryParseJson<Temporary>(await run.place.read(name));
-      if (left?.clusterId === status.clusterId && (await isReleased(run, left.lock))) await this.#delete(left);
+      if (left?.clusterId === clusterId && (await isReleased(run, left.lock))) await this.#delete(left);
     }
   }
 
-  /** @param copy gets the name under which the snapshot is read; undefined to read the bucket itself */
-  async read<Result>(info: BucketInfo, copy: (readAs?: string) => Promise<Result>): Promise<Result> {
-    const { run, cluster, status, lock, live } = this.#options;
+  /**
+   * Without a snapshot, it reads the bucket itself, since that is better than no backup.
+   *
+   * @param copy gets the name under which the snapshot is read; undefined to read the bucket itself
+   */
+  async read<Result extends object>(
+    info: BucketInfo,
+    copy: (readAs?: string) => Promise<Result>,
+  ): Promise<Result & { live?: LiveRead }> {
+    const { run, cluster, clusterId, lock, live } = this.#options;
     const bucket = info.name;
-    const copyLive = (reason: string): Promise<Result> => {
+    const copyLive = async (reason: string, isFailure: boolean) => {
       const message = `bucket ${bucket} cannot be backed up at one moment: ${reason}`;
       if (live === false) throw new QuorumError({ code: "precondition_failed", message });
-      this.live.set(bucket, reason);
-      return copy();
+      return { ...(await copy()), live: { reason, isFailure } };
     };
-    const obstacle = this.#obstacleFor(info);
-    if (obstacle) return copyLive(obstacle);
+    const snapshot = snapshotNameFor(bucket, Buffer.from(run.random.bytes(4)).toString("hex"));
+    if (live) return copyLive("--live was given", false);
+    if (snapshot === undefined) return copyLive("its name leaves no room for that of a snapshot", false);
+    const obstacle = lastingObstacleOf(info);
+    if (obstacle) return copyLive(obstacle, false);
 
-    const snapshot = `backup-${Buffer.from(run.random.bytes(4)).toString("hex")}`;
-    const temporary = { clusterId: status.clusterId, bucket, snapshot, lock: lock.name };
+    const temporary = { clusterId, bucket, snapshot, lock: lock.name };
     await run.place.write(noteName(temporary), Buffer.from(JSON.stringify(temporary)));
     const taken = await cluster.snapshots
-      .create(bucket, { ...run.call, name: snapshot })
+      .create(bucket, { ...run.call, name: snapshot, temporary: true })
       .catch((thrown: unknown) => QuorumError.from(thrown));
     try {
       run.call.signal.throwIfAborted();
       if (taken instanceof QuorumError)
-        return await copyLive(taken.code === "permission_denied" ? "a snapshot needs the right admin" : taken.message);
+        return await copyLive(taken.code === "permission_denied" ? deniedReason : taken.message, true);
       return await copy(taken.readAs).catch((thrown: unknown) => {
         // A policy can allow a key to take snapshots, but not to read them.
-        if (thrown instanceof QuorumError && thrown.code === "permission_denied") return copyLive(thrown.message);
+        if (thrown instanceof QuorumError && thrown.code === "permission_denied") return copyLive(thrown.message, true);
         throw thrown;
       });
     } finally {
       const isRefused = taken instanceof QuorumError && refusals.includes(taken.code);
       await (isRefused ? run.place.remove(noteName(temporary)).catch(noop) : this.#delete(temporary));
     }
-  }
-
-  #obstacleFor(info: BucketInfo): string | undefined {
-    const { status, live } = this.#options;
-    if (live) return "--live was given";
-    if (isReadOnlyHere(info)) return "it is a read-only copy from another site";
-    if (live === false || !status.predatesSnapshots) return undefined;
-    return "the cluster's first snapshot ends the way back to an earlier release; allow it once with --no-live";
   }
 
   async #delete(temporary: Temporary): Promise<void> {
@@ -100,6 +101,17 @@ export class Moments {
       run.reporter.note(`the next run will try again to delete snapshot ${snapshot} of bucket ${bucket}: ${message}`);
     }
   }
+}
+
+/** Why no backup of this bucket can be of one moment. */
+function lastingObstacleOf(info: BucketInfo): string | undefined {
+  if (isReadOnlyHere(info)) return "it is a read-only copy from another site";
+  if (isInternalBucket(info.name)) return "an internal bucket has no snapshots";
+  return info.durability === "memory" ? "a bucket with durability memory has no snapshots" : undefined;
+}
+
+function snapshotNameFor(bucket: string, id: string): string | undefined {
+  return [`backup-${id}`, id].find((snapshot) => fitsBucketName({ bucket, snapshot }));
 }
 
 function noteName({ bucket, snapshot }: Temporary): string {

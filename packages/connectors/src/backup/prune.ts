@@ -4,7 +4,7 @@
 import { dayMs, QuorumError } from "@quorumfs/core";
 import { inParallel } from "../in-parallel.js";
 import { dateOf } from "./adapters/host.js";
-import type { BucketIndex, Snapshot } from "./format.js";
+import { type BucketIndex, isWhole, type Snapshot } from "./format.js";
 import { withLock } from "./lock.js";
 import {
   corruptError,
@@ -98,8 +98,8 @@ export async function pruneSnapshots(run: BackupRun, options: PruneOptions): Pro
 /**
  * Returns a predicate that says whether to keep a snapshot. Call it for each snapshot, newest first.
  *
- * Snapshots of another cluster or of other buckets are counted as a separate series, and snapshots with unreadable
- * files are not counted. Otherwise they could cause the last good copy of a file to be pruned.
+ * Snapshots of another cluster or of other buckets are counted as a separate series, and snapshots that are not
+ * whole are not counted. Otherwise they could cause the last good copy of a file to be pruned.
  *
  * A clock that has leapt ahead would make a whole series look old. So the latest pause in a series that is longer than
  * `withinMs` and than a day does not count towards the age of the snapshots before it.
@@ -108,14 +108,15 @@ function retentionFilter(keep: PruneOptions["keep"], wallMs: number): (snapshot:
   if (!keep) return () => true;
   const leapMsMin = keep.withinMs > 0 ? Math.max(keep.withinMs, dayMs) : Infinity;
   const allSeries = new Map<string, { count: number; lastMs: number; ageMs: number; hasLeapt: boolean }>();
-  return ({ clusterId, selection, unreadable, startedAt }) => {
+  return (snapshot) => {
+    const { clusterId, selection, startedAt } = snapshot;
     const series = [clusterId, ...selection].join(" ");
     const newer = allSeries.get(series) ?? { count: 0, lastMs: wallMs, ageMs: 0, hasLeapt: false };
     const startedMs = dateOf(startedAt).getTime();
     const pauseMs = Math.max(0, newer.lastMs - startedMs);
     const isLeap = !newer.hasLeapt && pauseMs > leapMsMin;
     const ageMs = newer.ageMs + (isLeap ? 0 : pauseMs);
-    const count = newer.count + Number(unreadable === 0);
+    const count = newer.count + Number(isWhole(snapshot));
     allSeries.set(series, { count, lastMs: startedMs, ageMs, hasLeapt: newer.hasLeapt || isLeap });
     return newer.count < keep.last || Math.min(ageMs, Math.abs(wallMs - startedMs)) < keep.withinMs;
   };

@@ -10,6 +10,7 @@ import {
   type Snapshot,
   totalOf,
   envelopesFeature,
+  hiddenFeature,
   policiesFeature,
   sealedFeature,
   versionsFeature,
@@ -109,7 +110,8 @@ export class Repository {
   async readSnapshot({ id, name }: SnapshotName): Promise<Snapshot> {
     const snapshot = JSON.parse((await this.#read(name, id)).toString()) as Snapshot;
     const unknownFeatures = snapshot.requires.filter(
-      (feature) => ![versionsFeature, policiesFeature, envelopesFeature, sealedFeature].includes(feature),
+      (feature) =>
+        ![versionsFeature, policiesFeature, envelopesFeature, sealedFeature, hiddenFeature].includes(feature),
     );
     if (unknownFeatures.length === 0) return snapshot;
     throw invalidArgument(`snapshot ${id} has ${unknownFeatures.join(", ")}; use a newer quorumfs`);
@@ -189,7 +191,8 @@ export function summaryOf(id: string, { startedAt, clusterId, selection, unreada
   const pages = buckets.flatMap((bucket) => bucket.pages);
   const totals = { files: totalOf(pages, "files"), bytes: totalOf(pages, "bytes"), unreadable };
   const secrets = keys?.secrets ?? ("no keys" as const);
-  return { id, startedAt, clusterId, selection, buckets: buckets.map(({ name }) => name), ...totals, secrets };
+  const live = buckets.flatMap((one) => (one.live ? { bucket: one.name, reason: one.live.reason } : []));
+  return { id, startedAt, clusterId, selection, buckets: buckets.map(({ name }) => name), ...totals, secrets, live };
 }
 
 /** Newest first. @param onDamage called for each snapshot that cannot be read */

@@ -40,7 +40,15 @@ import { sseRefusal } from "../sse-refusal.js";
 import { unlessMissing, unlessDenied } from "../unless-missing.js";
 import { addPermissionAdvice, openKeys } from "./access-keys.js";
 import { readContents } from "./content.js";
-import { type BucketSettings, type Entry, historiesOf, type Page, type Snapshot, totalOf } from "./format.js";
+import {
+  type BucketSettings,
+  type Entry,
+  historiesOf,
+  liveNotes,
+  type Page,
+  type Snapshot,
+  totalOf,
+} from "./format.js";
 import { type ListedFile, listHistories } from "./listing.js";
 import { corruptError, rethrowUnlessCorrupt, Repository } from "./repository.js";
 import { restoreAccess } from "./restore-access.js";
@@ -118,6 +126,7 @@ export async function restoreSnapshot(
     .map((bucket) => ({ ...bucket, pages: options.files ? bucket.pages.filter(mayContainPath) : [] }));
   const scope = snapshot.selection.length > 0 && !part ? `, which has only ${snapshot.selection.join(", ")}` : "";
   run.reporter.note(`using snapshot ${id} of ${snapshot.startedAt}${scope}`);
+  for (const note of liveNotes(buckets)) run.reporter.note(note);
   const { clusterId, replicas, key: ownKey } = await cluster.status(run.call);
   const isRebuild = !part && clusterId !== snapshot.clusterId;
   const result: RestoreResult = {
@@ -548,13 +557,13 @@ class BucketRestorer {
     const { run, options, bucket } = this.#deps;
     const { existing } = history;
     // The whole history waits, since a version that is left out could not be inserted later.
-    const [sealed] = history.saved.flatMap((entry, index) => {
+    const [exposed] = history.saved.flatMap((entry, index) => {
       const isWanted = target.versioning === "enabled" || index === history.saved.length - 1;
-      const refusal = isWanted && this.#sealedRefusal(entry);
+      const refusal = isWanted && this.#exposureRefusal(entry);
       return refusal && !existing.some((file) => isSame(entry, file)) ? { entry, refusal } : [];
     });
-    if (sealed) {
-      this.#reportFailure(sealed.entry, sealed.refusal);
+    if (exposed) {
+      this.#reportFailure(exposed.entry, exposed.refusal);
       for (const { size } of history.saved) countSkipped(run, size);
       return { entries: [], version: undefined, originOf: undefined };
     }
@@ -609,14 +618,14 @@ class BucketRestorer {
   /** Decides whether to write an entry. If not, counts it in the result. */
   #shouldWrite(entry: Entry, existing: ListedFile | undefined): boolean {
     const { options, result } = this.#deps;
-    const sealedRefusal = this.#sealedRefusal(entry);
+    const exposureRefusal = this.#exposureRefusal(entry);
     if (existing && isSame(entry, existing)) result.unchanged += this.#unreadable.has(entry) ? 0 : 1;
     else if (entry.error !== undefined)
       this.#reportFailure(entry, corruptError(`it was unreadable during the backup: ${entry.error}`));
     else if (existing && !options.overwrite)
       this.#reportFailure(entry, conflict("the cluster has another version; --overwrite replaces it"));
     else if (this.#isRefused(entry)) this.#reportFailure(entry, plaintextError(this.#deps));
-    else if (sealedRefusal) this.#reportFailure(entry, sealedRefusal);
+    else if (exposureRefusal) this.#reportFailure(entry, exposureRefusal);
     else if (options.dryRun) {
       this.#deps.namedKeys.expect(entry);
       this.#countRestored(entry, "would restore");
@@ -624,8 +633,13 @@ class BucketRestorer {
     return false;
   }
 
-  #sealedRefusal(entry: Entry): QuorumError | undefined {
+  /** Why the entry cannot come back as protected as it was. */
+  #exposureRefusal(entry: Entry): QuorumError | undefined {
     const { cluster, bucket, options } = this.#deps;
+    if (entry.lacksAttributes && !options.allowsExposure) {
+      const message = "the backup lacks its tags or its ACL, on which a Deny may depend; add --allow-exposure";
+      return new QuorumError({ code: "permission_denied", message });
+    }
     if (!entry.sealed) return undefined;
     return keyRefusal(entry, this.#key) ?? (options.allowsPlaintext ? undefined : sseRefusal(cluster, bucket));
   }
