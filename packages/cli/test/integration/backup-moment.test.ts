@@ -1,7 +1,9 @@
 /** `backup create` reads each bucket from a snapshot. */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { QuorumError } from "@quorumfs/core";
+import { directoryPlace, restoreSnapshot, verifySnapshots } from "@quorumfs/connectors";
+import { noop, QuorumError } from "@quorumfs/core";
+import { systemClock, systemRandom } from "@quorumfs/platform";
 import { startCluster } from "@quorumfs/test-support";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { CliBench } from "@quorumfs/test-support/cli";
@@ -125,6 +127,33 @@ test("a bucket with a long name has its moment too", async () => {
   const name = "a".repeat(53);
   await fs.buckets.create(name);
   expect(await backup(`create ${name}`)).toMatchObject({ code: 0, live: [] });
+});
+
+test("a restore point that is pruned while it is read does not count as damaged", async () => {
+  await fs.buckets.create("fleeting");
+  async function prunedMeanwhile(read) {
+    await fs.put("fleeting/a", "soon gone");
+    const { id } = await backup("create fleeting");
+    const directory = directoryPlace(bench.path("backup"));
+    let pruned;
+    const place = {
+      ...directory,
+      async read(name: string) {
+        if (name.startsWith("index/")) await (pruned ??= backup(`prune ${id}`));
+        return directory.read(name);
+      },
+    };
+    const call = { signal: new AbortController().signal, timeoutMs: 60_000 };
+    const reporter = { note: noop, detail: noop, problem: noop };
+    const run = { place, call, reporter, clock: systemClock(), random: systemRandom(), parallel: 1 };
+    return read({ ...run, progress: { files: 0, bytes: 0 } }, id);
+  }
+  const onDamage = ({ message }) => Promise.reject(new Error(message));
+  expect(await prunedMeanwhile((run, snapshot) => verifySnapshots(run, { snapshot, onDamage }))).toMatchObject({
+    damagedFiles: 0,
+  });
+  const part = { bucket: "fleeting", path: "", to: "fleeting" };
+  await expect(prunedMeanwhile((run) => restoreSnapshot(run, fs, { part, files: true }))).rejects.toThrow("was pruned");
 });
 
 test("`backup get` writes a file as it was at the moment, without a cluster, and never a damaged one", async () => {

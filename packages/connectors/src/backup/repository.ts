@@ -98,6 +98,11 @@ export class Repository {
     return [...snapshotsByName.values()].sort((a, b) => (a.name < b.name ? 1 : -1));
   }
 
+  /** `prune` removes a snapshot before its content, so what is missing of one that is still there is damage. */
+  async isPruned(id: string): Promise<boolean> {
+    return !(await this.snapshots()).some((snapshot) => snapshot.id === id);
+  }
+
   /** @throws QuorumError `not_found` */
   async findSnapshot(id: string): Promise<SnapshotName> {
     const match = (await this.snapshots()).find((snapshot) => snapshot.id === id);

@@ -209,6 +209,8 @@ export async function restoreSnapshot(
   if (path !== "" && options.files && run.progress.files + result.damaged === 0) {
     throw notFound(`snapshot ${id} has no file or directory ${part?.bucket}/${path}; choose another with --snapshot`);
   }
+  if (result.damaged > 0 && (await repository.isPruned(id)))
+    throw notFound(`snapshot ${id} was pruned during the restore, so the backup is not damaged; restore another`);
   const missingKeys = await namedKeys.missing();
   for (const { lackedBy, ...version } of missingKeys) {
     const where =

@@ -2,8 +2,8 @@
 import { countText, gapText, invalidArgument, QuorumError } from "@quorumfs/core";
 import { openKeys } from "./access-keys.js";
 import { readContents } from "./content.js";
-import type { Page } from "./format.js";
-import { rethrowUnlessCorrupt, packName, Repository, sha256 } from "./repository.js";
+import { liveNotes, type Page } from "./format.js";
+import { rethrowUnlessCorrupt, packName, Repository, sha256, type SnapshotName } from "./repository.js";
 import { type BackupRun, countSkipped } from "./run.js";
 import { ContentKey, keyRefusal } from "./sealed-content.js";
 
@@ -14,6 +14,12 @@ export interface Damage {
   /** Set if a whole index page is lost: it covered the files from `name` to this one. */
   readonly lastName?: string;
   readonly message: string;
+}
+
+interface Finding {
+  readonly damage: readonly Omit<Damage, "snapshot">[];
+  /** How many files it costs. */
+  readonly files: number;
 }
 
 export interface VerifyOptions {
@@ -43,12 +49,12 @@ export async function verifySnapshots(run: BackupRun, options: VerifyOptions): P
   let damagedFiles = 0;
   let readBytes = 0;
 
-  async function damageOf(bucket: string, page: Page): Promise<Omit<Damage, "snapshot">[]> {
+  async function damageOf(bucket: string, page: Page): Promise<Finding> {
     const entries = await repository.readPage(page).catch(rethrowUnlessCorrupt);
     if (entries instanceof QuorumError) {
-      damagedFiles += page.files;
       countSkipped(run, page.bytes, page.files);
-      return [{ name: `${bucket}/${page.first}`, lastName: `${bucket}/${page.last}`, message: entries.message }];
+      const range = { name: `${bucket}/${page.first}`, lastName: `${bucket}/${page.last}` };
+      return { damage: [{ ...range, message: entries.message }], files: page.files };
     }
     const sealed = entries.find((entry) => entry.sealed);
     if (secretsKey && sealed) {
@@ -78,15 +84,14 @@ export async function verifySnapshots(run: BackupRun, options: VerifyOptions): P
         }
       },
     });
-    damagedFiles += fileDamage.length;
-    return [...[...packMessages].map((message) => ({ message })), ...fileDamage];
+    return { damage: [...[...packMessages].map((message) => ({ message })), ...fileDamage], files: fileDamage.length };
   }
 
-  for (const name of names) {
+  async function* damageIn(name: SnapshotName): AsyncGenerator<Finding> {
     const snapshot = await repository.readSnapshot(name).catch(rethrowUnlessCorrupt);
     if (snapshot instanceof QuorumError) {
-      await options.onDamage({ snapshot: name.id, message: snapshot.message });
-      continue;
+      yield { damage: [{ message: snapshot.message }], files: 0 };
+      return;
     }
     const gaps = snapshot.buckets.flatMap((bucket) =>
       (bucket.gaps ?? []).map((gap) => `${gapText(gap)} of bucket ${bucket.name}`),
@@ -94,8 +99,9 @@ export async function verifySnapshots(run: BackupRun, options: VerifyOptions): P
     for (const gap of gaps) run.reporter.note(`snapshot ${name.id} may lack ${gap}, which the cluster had lost`);
     if (snapshot.unreadable > gaps.length) {
       const files = countText(snapshot.unreadable - gaps.length, "file");
-      run.reporter.note(`snapshot ${name.id} lacks ${files} that the cluster could not deliver`);
+      run.reporter.note(`snapshot ${name.id} lacks ${files}, or their tags, that could not be saved`);
     }
+    for (const note of liveNotes(snapshot.buckets)) run.reporter.note(`snapshot ${name.id}: ${note}`);
     if (secretsKey && snapshot.keys?.secrets === "encrypted") {
       openKeys(snapshot.keys, secretsKey);
       secretsKey = undefined;
@@ -107,10 +113,21 @@ export async function verifySnapshots(run: BackupRun, options: VerifyOptions): P
           countSkipped(run, page.bytes, page.files);
           continue;
         }
-        const pageDamage = await damageOf(bucket, page);
-        if (pageDamage.length === 0) intactIds.add(page.id);
-        for (const damage of pageDamage) await options.onDamage({ snapshot: name.id, ...damage });
+        const finding = await damageOf(bucket, page);
+        if (finding.damage.length === 0) intactIds.add(page.id);
+        else yield finding;
       }
+    }
+  }
+
+  for (const name of names) {
+    for await (const { damage, files } of damageIn(name)) {
+      if (await repository.isPruned(name.id)) {
+        run.reporter.note(`snapshot ${name.id} was pruned meanwhile`);
+        break;
+      }
+      damagedFiles += files;
+      for (const one of damage) await options.onDamage({ snapshot: name.id, ...one });
     }
   }
   if (secretsKey) run.reporter.note("no snapshot has encrypted secrets, so --secrets-key was not checked");
