@@ -1,8 +1,8 @@
 /** `backup create` reads each bucket from a snapshot. */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { directoryPlace, restoreSnapshot, verifySnapshots } from "@quorumfs/connectors";
-import { noop, QuorumError } from "@quorumfs/core";
+import { createSnapshot, directoryPlace, restoreSnapshot, verifySnapshots } from "@quorumfs/connectors";
+import { dayMs, noop, QuorumError } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { startCluster } from "@quorumfs/test-support";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
@@ -121,6 +121,19 @@ test("the next run deletes a snapshot that was left behind, but none that is in 
   expect([code, (await fs.snapshots.list("files")).length]).toEqual([0, 2]);
   await backup("create table --live");
   expect(await fs.snapshots.list("files")).toMatchObject([{ name: "backup-00000000" }]);
+});
+
+test("a run does not wait for the locks that stay in a place where it may not delete", async () => {
+  const directory = directoryPlace(bench.path("add-only"));
+  const place = { ...directory, remove: () => Promise.reject(new Error("denied")) };
+  const call = { signal: new AbortController().signal, timeoutMs: 60_000 };
+  const note = (text: string) => expect(text).not.toContain("waiting");
+  const run = { place, call, reporter: { note, detail: noop, problem: noop }, random: systemRandom(), parallel: 1 };
+  for (const days of [1, 2]) {
+    const clock = new VirtualClock({ wallMs: days * dayMs });
+    const night = { ...run, clock, progress: { files: 0, bytes: 0 } };
+    expect(await createSnapshot(night, fs, { buckets: ["files"] })).toMatchObject({ isWhole: true });
+  }
 });
 
 test("a bucket with a long name has its moment too", async () => {

@@ -40,10 +40,17 @@ export class Moments {
   }
 
   async deleteLeftovers(): Promise<void> {
-    const { run, clusterId } = this.#options;
+    const { run, cluster, clusterId } = this.#options;
     for await (const { name } of run.place.list(folder)) {
       const left = tryParseJson<Temporary>(await run.place.read(name));
-      if (left?.clusterId === clusterId && (await isReleased(run, left.lock))) await this.#delete(left);
+      if (left?.clusterId !== clusterId) continue;
+      // The cluster is asked first: a place that may not delete keeps all notes and locks, and each can take minutes.
+      const isGone = await unlessMissing(cluster.snapshots.list(left.bucket, run.call)).then(
+        (all) => !all?.some((one) => one.name === left.snapshot),
+        () => false,
+      );
+      if (isGone) await run.place.remove(name).catch(noop);
+      else if (await isReleased(run, left.lock)) await this.#delete(left);
     }
   }
 
