@@ -145,10 +145,12 @@ export class AcceptedKeys implements KeyService {
     return undefined;
   }
 
-  /** A key that was made again in Vault repeats the numbers of the lost one. */
   async #isNew(keys: RecordedKeys, version: KeyVersion): Promise<boolean> {
     const known = findVersion(keys.versions, version);
-    return !known || (!isNeeded(known) && !(await this.holds(known)));
+    if (!known) return true;
+    if (isNeeded(known)) return known.wasNeverCurrent === true && this.holds(known);
+    // A key that was made again in Vault repeats the numbers of the lost one.
+    return !(await this.holds(known));
   }
 
   async #isHeldByAll(wanted: KeyVersion): Promise<boolean> {

@@ -95,7 +95,10 @@ export class KeyRecord {
     const noting = (keys: RecordedKeys): RecordedKeys => {
       const known = findVersion(keys.versions, used);
       if (known ? known.state === "lost" : keys.versions.length >= notedMax) return keys;
-      const noted: RecordedVersion = known ? change(known) : { ...used, state: "needed", check: checkOf(envelope) };
+      // An incomplete record cannot tell which versions have been current.
+      const wasNeverCurrent = keys.isComplete || undefined;
+      const added: RecordedVersion = { ...used, state: "needed", check: checkOf(envelope), wasNeverCurrent };
+      const noted = known ? change(known) : added;
       const { siteBuckets = [] } = noted;
       if (siteBucket !== undefined && !siteBuckets.includes(siteBucket))
         return withVersion(keys, { ...noted, siteBuckets: [...siteBuckets, siteBucket] });

@@ -3,6 +3,7 @@ import {
   attributeOfEnvelope,
   type Envelope,
   envelopeOf,
+  isReadOnlyHere,
   QuorumError,
   s3EnvelopeAttribute,
   s3UploadRecords,
@@ -21,6 +22,8 @@ export interface WrappedObject {
   readonly isInSnapshot: boolean;
   /** Its bucket's name, if that has a second site. */
   readonly siteBucket: string | undefined;
+  /** Only a rewrap at the other site can change it. */
+  readonly isReadOnly: boolean;
 }
 
 interface Access {
@@ -65,7 +68,7 @@ export async function* wrappedObjects(
         const bucketId = isUploads(bucket) && s3UploadRecords.parse(listed).bucketId;
         if (bucketId !== false && !chosen.some(({ id }) => id === bucketId)) continue;
         const file = bucket.versioning ? listed : { ...listed, versionId: undefined };
-        yield { file, envelope, keyName: envelope.key, ...place };
+        yield { file, envelope, keyName: envelope.key, isReadOnly: isReadOnlyHere(bucket), ...place };
       }
     } catch (thrown) {
       const now = (await list()).find(({ id }) => id === bucket.id);

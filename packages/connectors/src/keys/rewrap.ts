@@ -114,7 +114,7 @@ async function countAndRetire(
     };
     await settle();
     const counts = await countKeyUse(record, { onListed, awaitSnapshots: settle });
-    await record.update(unmarking({ state: "unneeded", siteBuckets: undefined }));
+    await record.update(unmarking({ state: "unneeded", siteBuckets: undefined, wasNeverCurrent: undefined }));
     return counts;
   } catch (thrown) {
     // Without the caller's signal, which may be the reason.
@@ -213,6 +213,7 @@ async function rewrap(object: WrappedObject, version: string, options: RewrapOpt
       const opened = before === version ? await kms.unwrap(envelope.wrapped, use).catch(() => undefined) : undefined;
       return opened !== undefined && Buffer.compare(opened, dataKey) === 0;
     };
+    if (object.isReadOnly && (await isNeedless())) return;
     if (await replaceWrapping(record.options, object, { wrapped, isNeedless })) progress.rewrapped += 1;
   } catch (thrown) {
     const isLost = findVersion(versions, { key, version: before })?.state === "lost";

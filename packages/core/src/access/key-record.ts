@@ -9,6 +9,8 @@ export interface RecordedVersion extends KeyVersion {
   readonly state: "current" | "needed" | "unneeded" | "lost";
   /** Something that it has wrapped. Only for Vault, whose version numbers do not tell two keys apart. */
   readonly check?: { readonly wrapped: string; readonly context: string } | undefined;
+  /** An object from elsewhere has brought it. So a writer that prefers it does not go back. */
+  readonly wasNeverCurrent?: boolean | undefined;
   /** The rewrap that is counting its objects. DataNodes store no further one meanwhile. */
   readonly retiringBy?: string | undefined;
   /** The buckets with a second site in which it was seen. */

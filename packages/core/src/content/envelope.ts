@@ -61,13 +61,14 @@ export function withAddedWrapping(envelope: Envelope, wrapped: string): Envelope
   return { ...envelope, wrapped, former: [envelope.wrapped, ...(envelope.former ?? [])] };
 }
 
-/** Whether a change of attributes has made the envelope by {@link withAddedWrapping}. */
+/** Whether a change of attributes is made of {@link withAddedWrapping}. A second site may get several at once. */
 export function addsWrapping(change: Readonly<Record<"before" | "after", ReadonlyMap<string, string>>>): boolean {
   const [before, after] = [change.before, change.after].map((all) =>
     envelopeOf({ attributes: Object.fromEntries(all) }),
   );
   if (!before || !after?.former) return false;
-  const expected = attributeOfEnvelope(withAddedWrapping(before, after.wrapped));
+  const added = [after.wrapped, ...after.former.slice(0, -1 - (before.former?.length ?? 0))];
+  const expected = attributeOfEnvelope(added.reduceRight(withAddedWrapping, before));
   return change.after.get(s3EnvelopeAttribute) === expected[s3EnvelopeAttribute];
 }
 

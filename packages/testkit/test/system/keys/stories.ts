@@ -1,6 +1,6 @@
 /** Stories for PROTOCOL.md, "Named keys". Each fails with an assertion. */
 import assert from "node:assert/strict";
-import { envelopeOf, keyRecordFile, keyVersionOf, noop } from "@quorumfs/core";
+import { attributeOfEnvelope, envelopeOf, keyRecordFile, keyVersionOf, noop, withAddedWrapping } from "@quorumfs/core";
 import { keepKey } from "@quorumfs/test-support/connectors-internals";
 import { KeyFence } from "@quorumfs/test-support/datanode-internals";
 import { play } from "../recovery/disaster.js";
@@ -57,6 +57,30 @@ const writers = {
     assert.equal(versionOf(await encrypt()), next.version);
     const { wrapped } = await gateway.renew(envelopeOf(underOld), new Uint8Array(32));
     assert.equal(keyVersionOf(wrapped), next.version);
+  }),
+
+  "a second site follows a rotation that an object has brought first": siteStory({}, async (a, b) => {
+    const [source, copy] = [await keyBed(a), await keyBed(b)];
+    await (await source.encrypt(source.writerWith(next, old))).put("box/a");
+    await b.caughtUp();
+    assert.equal(versionOf(await copy.encrypt()), old.version);
+    assert.equal(versionOf(await copy.encrypt(copy.writerWith(next, old))), next.version);
+    assert.equal(versionOf(await copy.encrypt(copy.writerWith(old, next))), next.version);
+  }),
+
+  "a rebuilt record calls no old version new": story(async ({ fs, underOld, encrypt, writerWith }) => {
+    await underOld.put("box/a");
+    await (await encrypt(writerWith(next, old))).put("box/b");
+    await fs.delete(keyRecordFile.name);
+    await encrypt(writerWith(next, old));
+    assert.equal(versionOf(await encrypt(writerWith(old, next))), next.version);
+  }),
+
+  "nor is a version new that was unneeded, and is kept": story(async ({ newRecord, encrypt, writerWith, ...bed }) => {
+    await newRecord().note({ kind: "kms", key: "main", wrapped: `local:${next.version}:AAAA` });
+    assert.deepEqual(await bed.rewrap({ lines: [old, next] }), [next.version]);
+    await keepKey(newRecord(), { key: "main", version: next.version });
+    assert.equal(versionOf(await encrypt(writerWith(next, old))), old.version);
   }),
 
   "nothing moves to a version that a gateway lacks": story(async ({ report, encrypt, writerWith, rewrap }) => {
@@ -179,6 +203,43 @@ const fence = {
     await source.rewrap();
     await b.caughtUp();
     assert.equal(versionOf((await b.fs.stat("box/a")).file), next.version);
+  }),
+};
+
+const objectLock = { defaultRetention: { mode: "compliance", days: 1 } };
+
+const lockedStory = (tell) =>
+  siteStory({ bucket: { versioning: "enabled", objectLock } }, async (a, b) => {
+    const [source, copy] = [await keyBed(a), await keyBed(b)];
+    await source.underOld.put("box/a");
+    await b.caughtUp();
+    await tell(source, copy);
+  });
+
+const locks = {
+  "a second site retires the old key of a locked object": lockedStory(async (source, copy) => {
+    assert.deepEqual(await copy.rewrap(), []);
+    await source.rewrap();
+    await copy.site.caughtUp();
+    assert.deepEqual(await copy.rewrap(), [old.version]);
+  }),
+
+  "but not if its new wrapping opens nothing": lockedStory(async ({ fs }, copy) => {
+    const { file } = await fs.stat("box/a");
+    const forged = attributeOfEnvelope(withAddedWrapping(envelopeOf(file), `local:${next.version}:AAAA`));
+    await fs.setAttributes("box/a", { ...file.attributes, ...forged }, { rewrap: true, inPlace: true });
+    await copy.site.caughtUp();
+    assert.deepEqual(await copy.rewrap(), []);
+  }),
+
+  "a locked copy catches up with two rewraps at once": lockedStory(async (source, copy) => {
+    const heal = source.site.cutFrom(copy.site);
+    await source.rewrap();
+    await keepKey(source.newRecord(), oldVersion);
+    await source.rewrap({ lines: [old, next] });
+    assert.equal(envelopeOf((await source.fs.stat("box/a")).file).former.length, 2);
+    heal();
+    await copy.site.equals(source.site);
   }),
 };
 
@@ -308,4 +369,4 @@ const replacing = {
   }),
 };
 
-export const stories = { ...writers, ...fence, ...count, ...replacing };
+export const stories = { ...writers, ...fence, ...locks, ...count, ...replacing };

@@ -33,7 +33,31 @@ export const mutants = byStory({
     ["a writer wraps under the current version", writer, "version === preferred.version", "true"],
     ["a writer's read of the record expires", record, "nowMs() + leaseMs", "nowMs() + Infinity"],
     ["a writer checks again before the vote", writer, "!used ||", "true ||"],
-    ["a writer never goes back", writer, "return !known ||", "return true ||"],
+    ["a writer never goes back", writer, "if (!known) return true;", "return true;"],
+  ],
+  "a second site follows a rotation that an object has brought first": [
+    ["a version that an object has brought is new", writer, "known.wasNeverCurrent === true", "false"],
+    ["a version that has been current is not new", writer, "known.wasNeverCurrent === true", "true"],
+  ],
+  "a rebuilt record calls no old version new": [
+    ["only a complete record knows what was never current", record, "keys.isComplete || undefined", "true"],
+  ],
+  "nor is a version new that was unneeded, and is kept": [
+    ["an unneeded version is no longer new", rewrap, ", wasNeverCurrent: undefined", ""],
+  ],
+  "a second site retires the old key of a locked object": [
+    ["a rewrap leaves a rewrapped copy alone", rewrap, "object.isReadOnly &&", "false &&"],
+  ],
+  "but not if its new wrapping opens nothing": [
+    ["a rewrap tries the wrapping of a copy", rewrap, "(await isNeedless())", "before === version"],
+  ],
+  "a locked copy catches up with two rewraps at once": [
+    [
+      "a lock admits several wrappings at once",
+      "core/src/content/envelope.ts",
+      "added.reduceRight",
+      "[after.wrapped].reduceRight",
+    ],
   ],
   "nothing moves to a version that a gateway lacks": [
     ["a writer asks who holds the next version", writer, "await this.#isHeldByAll(preferred)", "true"],
