@@ -45,6 +45,7 @@ const routinePaths: ReadonlySet<string> = new Set([
   "/quorumfs.v1.MaintenanceService/CheckHealth",
   "/quorumfs.v1.ReplicaService/CountBuckets",
   "/quorumfs.v1.ReplicaService/ListChangedBuckets",
+  "/quorumfs.v1.ReplicaService/Witness",
 ]);
 
 type RouteOf<Kind extends Route["kind"]> = Extract<Route, { kind: Kind }>;

@@ -142,7 +142,8 @@ test("three idle machines keep to their budget of messages and writes after a lo
     };
     await story.world.sleep(60_000);
     expect(writes.size).toBeGreaterThanOrEqual(12);
-    expect(writes.size).toBeLessThanOrEqual(15);
+    // Six of them note the positions of the stores, which advance every ten seconds.
+    expect(writes.size).toBeLessThanOrEqual(21);
     expect(Object.keys(rates).sort()).toEqual(Object.keys(budget).sort());
     expect(Object.entries(rates).filter(([cause, rate]) => rate > budget[cause])).toEqual([]);
   }));
