@@ -36,7 +36,7 @@ describe("documents", () => {
     expect(anchorsOf(read(path))).toContain(anchor);
   });
 
-  test("the links in released alerts, messages and settings files still work", () => {
+  test("the links in the alerts, messages and settings files of 0.7.0 still work", () => {
     for (const link of read("compat/manual-links.txt").trim().split("\n")) {
       const [path = "", anchor] = link.split("#");
       const anchors = anchorsOf(read(path));
@@ -45,8 +45,7 @@ describe("documents", () => {
   });
 
   test("the manual's index lists every page", () => {
-    // SUPERNODES.md only forwards the links of earlier releases.
-    const pages = documents.filter((path) => /^docs\/(?!README|SUPERNODES|protocol\/)/.test(path));
+    const pages = documents.filter((path) => /^docs\/(?!README|protocol\/)/.test(path));
     expect(pages.filter((path) => !read("docs/README.md").includes(`](${path.slice("docs/".length)})`))).toEqual([]);
   });
 
