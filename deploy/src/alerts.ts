@@ -392,7 +392,7 @@ export const alerts: readonly Alert[] = [
     description: "99th percentile over five minutes of the time to the first byte, measured at the gateways.",
     meaning:
       "One in a hundred requests waits over a second. The speed of the clients' connections does not matter here.",
-    todo: "If [LatencyHigh](#quorumfslatencyhigh) is there too, the DataNodes are slow. If not, look at *Event loop* and *CPU* in the *S3* dashboard: a gateway uses one core for each of its `processes`. Raise that number, or add gateways.",
+    todo: "If [LatencyHigh](#quorumfslatencyhigh) is there too, the DataNodes are slow. If not, look at *Event loop* and *CPU* in the *S3* dashboard: let the gateway [use more cores](NODES.md#use-all-cores), or add gateways.",
   },
   {
     name: "S3KeysOutdated",
@@ -401,8 +401,8 @@ export const alerts: readonly Alert[] = [
     summary: "The S3 gateway at {{ $labels.instance }} does not hear of changed access keys",
     description: "The SuperNode last confirmed them {{ $value | humanizeDuration }} ago.",
     meaning:
-      "A gateway has had no news of access keys for 15 minutes. It refuses new keys, and still accepts those that were disabled or deleted since.",
-    todo: "Check that the SuperNode is up and that the gateway can reach it. If you have to lock out a key at once, stop the gateway. `access.` events in its log say what is wrong, for example that the SuperNode belongs to another cluster.",
+      "A gateway has reached no SuperNode for 15 minutes. It refuses new keys, and hears of disabled or deleted ones only [from the DataNodes](SECURITY.md#change-expire-rotate-revoke).",
+    todo: "Check that the SuperNode is up and that the gateway can reach it. To lock out a key at once, revoke it, and stop the gateway if it does not confirm that. `access.` events in its log say what is wrong, for example that the SuperNode belongs to another cluster.",
   },
   {
     name: "EventLoopLate",
