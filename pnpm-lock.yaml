@@ -170,40 +170,6 @@ importers:
         specifier: 3.5.9
         version: 3.5.9
 
-  compat/runtime:
-    dependencies:
-      '@quorumfs/core':
-        specifier: workspace:*
-        version: link:../../packages/core
-      '@quorumfs/platform':
-        specifier: workspace:*
-        version: link:../../packages/platform
-      '@quorumfs/rpc':
-        specifier: workspace:*
-        version: link:../../packages/rpc
-      '@quorumfs/service':
-        specifier: workspace:*
-        version: link:../../packages/service
-      '@quorumfs/storage':
-        specifier: workspace:*
-        version: link:../../packages/storage
-    devDependencies:
-      '@types/node':
-        specifier: 20.19.43
-        version: 20.19.43
-      '@types/yargs':
-        specifier: 17.0.35
-        version: 17.0.35
-
-  compat/telemetry:
-    dependencies:
-      '@quorumfs/core':
-        specifier: workspace:*
-        version: link:../../packages/core
-      '@quorumfs/service':
-        specifier: workspace:*
-        version: link:../../packages/service
-
   deploy:
     dependencies:
       '@quorumfs/core':

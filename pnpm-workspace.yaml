@@ -1,6 +1,5 @@
 packages:
   - packages/*
-  - compat/*
   - bench
   - deploy
   - scripts

@@ -14,7 +14,7 @@ import { bundleCommands, licenses } from "./bundle-command.mjs";
 export const root = fileURLToPath(new URL("..", import.meta.url));
 
 const folders = () => [
-  ...["packages", "compat"].flatMap((home) => readdirSync(join(root, home)).map((name) => join(home, name))),
+  ...readdirSync(join(root, "packages")).map((name) => join("packages", name)),
   ...["bench", "deploy"],
 ];
 

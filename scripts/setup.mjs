@@ -14,7 +14,7 @@ const buildStamp = join(root, "node_modules/.quorumfs-build");
 
 /** The folders of all workspace packages. */
 const workspace = () => [
-  ...["packages", "compat"].flatMap((home) => readdirSync(join(root, home)).map((name) => join(home, name))),
+  ...readdirSync(join(root, "packages")).map((name) => join("packages", name)),
   ...["bench", "deploy", "scripts"],
 ];
 

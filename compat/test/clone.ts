@@ -9,11 +9,11 @@ export const clone = join(compatDirectory, "..");
 /** A test's timeout. It is generous, because the machine may be busy and the build alone may take a minute. */
 export const patienceMs = 900_000;
 
-/** The package in which each binary first appeared. */
+/** The package of each binary. */
 const folders = {
-  quorumfs: "client",
+  quorumfs: "cli",
   "quorumfs-local": "local-cluster",
-  "quorumfs-supernode": "supernode",
+  "quorumfs-supernode": "server",
   "quorumfs-datanode": "datanode",
   "quorumfs-server": "server",
   "quorumfs-s3": "s3-gateway",

@@ -1,22 +1,18 @@
-/** The command lines of the releases: every flag is there and means the same, and JSON output has the fields that it had. */
+/**
+ * The command lines of the last release: every flag is there and means the same, and JSON output has the fields that it
+ * had. The soak suite runs them with that release's own commands.
+ */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { buildOnce, waitUntil } from "@quorumfs/test-support";
-import * as first from "../0.1.0/commands.js";
-import { requests as firstRequests } from "../0.1.0/routes.js";
-import * as third from "../0.2.0/commands.js";
-import { requests as thirdRequests } from "../0.2.0/routes.js";
-import * as fourth from "../0.3.0/commands.js";
-import { policy, requests as fourthRequests } from "../0.3.0/routes.js";
-import * as fifth from "../0.4.0/commands.js";
-import * as sixth from "../0.5.0/commands.js";
-import * as seventh from "../0.6.0/commands.js";
-import { requests as seventhRequests } from "../0.6.0/routes.js";
-import * as eighth from "../0.7.0/commands.js";
-import * as second from "../1d06c879/commands.js";
-import { requests as secondRequests } from "../1d06c879/routes.js";
+import { isSoak } from "@quorumfs/test-support/suite";
+import { commands } from "../0.7.0/commands.js";
+import { policy, requests } from "../0.7.0/routes.js";
+import { settings } from "../0.7.0/settings.js";
+import * as storeCommands from "../0.7.0/store-commands.js";
+import { builtRelease } from "./built-release.js";
 import { binaries, compatDirectory, patienceMs, runNode } from "./clone.js";
 import { outcomesOf } from "./command-line.js";
 import { answerTo, metricsAt } from "./console.js";
@@ -27,10 +23,6 @@ import type { Shape } from "./shape.js";
 import { untilInSync } from "./until.js";
 
 jest.setTimeout(patienceMs);
-
-const commands = [first, second, third, fourth, seventh, eighth].flatMap((release) => release.commands);
-const settings = [first, second, third, fourth, fifth, sixth, seventh, eighth].flatMap((release) => release.settings);
-const requests = [...firstRequests, ...secondRequests, ...thirdRequests, ...fourthRequests, ...seventhRequests];
 
 type FlagsByPage = Readonly<Record<string, Readonly<Record<string, Flag>>>>;
 
@@ -76,7 +68,7 @@ test("every command and flag is there, with its short name, type, choices and de
     now[page] = flagsOf(text);
     own[page] = Object.fromEntries(Object.entries(now[page]).filter(([name]) => !isAlias && !now["quorumfs"][name]));
   }
-  for (const old of recorded<FlagsByPage>("flags.json", own)) expect(now).toMatchObject(old);
+  expect(now).toMatchObject(recorded("flags.json", own));
 });
 
 test("settings mean the same as flags and from the environment", () => {
@@ -92,7 +84,7 @@ test("settings mean the same as flags and from the environment", () => {
     Object.fromEntries(settings.map((line, index) => [line, configs[first + index]])),
   );
   expect(fromVariables).toEqual(now);
-  for (const old of recorded<object>("settings.json", now)) expect(now).toMatchObject(old);
+  expect(now).toMatchObject(recorded("settings.json", now));
 });
 
 /** `--data-dir=x` as `QUORUMFS_DATA_DIR`; what is given twice as a list. */
@@ -107,22 +99,10 @@ function environmentOf(flags: readonly string[]): Readonly<Record<string, string
 }
 
 test("every flag occurs in a command line", () => {
-  const elsewhere = [
-    second.secureCommands,
-    fifth.commands,
-    fifth.siteCommands,
-    fifth.salvageCommand,
-    sixth.commands,
-    seventh.previewCommands,
-    seventh.undoCommand,
-    eighth.encryptingCommands,
-    eighth.recoveryCommands,
-  ].flat(2);
-  const lines = [...commands.flat(), ...elsewhere, ...settings].map((line) =>
-    line.replace(otherNames, (name) => otherNameOf[name] ?? name),
-  );
-  const missing = recorded<FlagsByPage>("flags.json")
-    .flatMap((pages) => Object.entries(pages))
+  const lines = [commands, ...Object.values(storeCommands), settings]
+    .flat(2)
+    .map((line) => line.replace(otherNames, (name) => otherNameOf[name] ?? name));
+  const missing = Object.entries(recorded<FlagsByPage>("flags.json"))
     .flatMap(([page, flags]) => Object.entries(flags).map(([name, flag]) => ({ page, name, flag })))
     // The tests above use these.
     .filter(({ name }) => !["help", "version", "print-config"].includes(name))
@@ -135,8 +115,10 @@ test("every flag occurs in a command line", () => {
 
 describe("a cluster", () => {
   let cluster: ServerCluster;
+  let root: string | undefined;
 
   beforeAll(async () => {
+    if (isSoak) root = await builtRelease(directory);
     cluster = await ServerCluster.start({ directory, nodes: [1, 2, 3] });
   });
 
@@ -166,7 +148,7 @@ describe("a cluster", () => {
     await cluster.startNode(4, "16MiB");
     await untilInSync(cluster.client);
     const now: Record<string, Shape> = {};
-    const place = { directory, environment: { QUORUMFS_ENDPOINT: cluster.endpoint } };
+    const place = { directory, root, environment: { QUORUMFS_ENDPOINT: cluster.endpoint } };
     for (const group of commands) {
       if (group[0] === "stop DataNode 4") await cluster.stopNode(4);
       else Object.assign(now, await outcomesOf([group], place));

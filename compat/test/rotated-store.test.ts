@@ -7,8 +7,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { buildOnce } from "@quorumfs/test-support";
-import { commands } from "../0.5.0/commands.js";
-import { previewCommands, undoCommand } from "../0.6.0/commands.js";
+import { failoverCommands } from "../0.7.0/store-commands.js";
 import { compatDirectory, patienceMs } from "./clone.js";
 import { outcomesOf } from "./command-line.js";
 import { answerTo, sessionAt } from "./console.js";
@@ -106,14 +105,13 @@ test("new users arrive, and the copy keeps its own snapshot and schedule", async
   expect((await backup.client.buckets.info("photos")).site.schedule).toMatchObject(schedule);
 });
 
-test("the console answers its new route as it did", async () => {
+test("the console reports the space as it did", async () => {
   const { consoleUrl } = main.server;
   const space = await answerTo(["GET /api/space", await sessionAt(consoleUrl, root)], consoleUrl);
   expect(lostSince("rotated-routes.json", { "GET /api/space": space })).toEqual([]);
 });
 
-test("the new commands end as they did, and their JSON has the fields that it had", async () => {
+test("the commands for a failover end as they did, and their JSON has the fields that it had", async () => {
   for (const site of [main, backup]) await site.quorumfs(`context add ${site.name} --login ${site.loginFile}`);
-  const groups = commands.flatMap((group) => (group[0].includes("site promote") ? [group, previewCommands] : [group]));
-  expect(lostSince("rotated-commands.json", await outcomesOf([...groups, [undoCommand]], main.place))).toEqual([]);
+  expect(lostSince("rotated-commands.json", await outcomesOf(failoverCommands, main.place))).toEqual([]);
 });

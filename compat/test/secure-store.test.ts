@@ -8,9 +8,8 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { Login } from "@quorumfs/client";
 import { buildOnce, localPorts } from "@quorumfs/test-support";
-import { s3Requests as laterS3Requests } from "../0.2.0/routes.js";
-import { secureCommands } from "../1d06c879/commands.js";
-import { s3Requests } from "../1d06c879/routes.js";
+import { s3Requests } from "../0.7.0/s3-requests.js";
+import { secureCommands } from "../0.7.0/store-commands.js";
 import { compatDirectory, patienceMs } from "./clone.js";
 import { outcomesOf } from "./command-line.js";
 import { answerTo, metricsAt } from "./console.js";
@@ -115,7 +114,7 @@ describe.each(folders)("the store in %s", (release) => {
 
   checkVersions(old, () => cluster.client);
 
-  // Each of these compares with the recorded interfaces of all releases, whichever store it runs on.
+  // Each of these compares with the records of the last release, whichever store it runs on.
   if (release === folders[0]) {
     test("S3 requests and the console's login are answered as they were", async () => {
       const login = ["POST /api/login", {}, old.keys.reader] as const;
@@ -126,7 +125,7 @@ describe.each(folders)("the store in %s", (release) => {
         return now[login[0]].status !== "503";
       });
       let uploadId = "";
-      for (const request of [...s3Requests, ...laterS3Requests]) {
+      for (const request of s3Requests) {
         const [route, ...rest] = request;
         const answer = await askS3(cluster, [route.replace("UPLOAD", uploadId), ...rest]);
         uploadId = elementIn(answer.body, "UploadId") ?? uploadId;

@@ -51,23 +51,6 @@ export function lost(old: Shape, now: Shape, place: string): readonly string[] {
   });
 }
 
-/** The parts of `now` that `old` says nothing about; undefined if there are none. */
-export function added(old: Shape, now: Shape): Shape | undefined {
-  if (isList(old) && isList(now)) {
-    const [first, second] = [old[0], now[0]];
-    const element = first === undefined || second === undefined ? second : added(first, second);
-    return element === undefined ? undefined : [element];
-  }
-  if (!isObject(old) || !isObject(now)) return undefined;
-  const fields = Object.entries(now).flatMap(([field, part]) => {
-    const name = field.replace(/\?$/, "");
-    const { shape, isSure } = fieldOf(old, name);
-    const rest = shape === undefined ? part : added(shape, part);
-    return rest === undefined ? [] : [[shape === undefined || isSure ? field : `${name}?`, rest] as const];
-  });
-  return fields.length > 0 ? Object.fromEntries(fields) : undefined;
-}
-
 function fieldOf(shape: ObjectShape, name: string): { readonly shape: Shape | undefined; readonly isSure: boolean } {
   const sure = shape[name];
   return { shape: sure ?? shape[`${name}?`], isSure: sure !== undefined };

@@ -1,7 +1,6 @@
 /**
- * The scripts with which operators of 0.5.0 switch and recover their sites, which have every line of those of 0.4.0. They
- * run on that release's store, against today's servers, with only the flags that the release had. The soak suite builds
- * the release, runs them with its own `quorumfs`, and takes the copy back to its server.
+ * The scripts with which operators switch and recover their sites. They run against today's servers. The soak suite
+ * builds the last release, runs them with its own `quorumfs`, and takes the copy back to its server.
  */
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -48,7 +47,7 @@ const untilRole = ({ client }: Site, role: string) =>
 beforeAll(async () => {
   buildOnce();
   directory = unpackStore("0.5.0/sites");
-  if (isSoak) root = await builtRelease("4f57b059", directory);
+  if (isSoak) root = await builtRelease(directory);
   [main, backup] = await Site.pairIn(directory);
   await Promise.all([main.start(), backup.start()]);
   const Statement = {
@@ -103,13 +102,11 @@ if (isSoak) {
 
 test("recovers from an attack", async () => {
   await at(backup, "site promote photos --force --yes");
-  if (!root) {
-    expect(await at(backup, "site restore-users photos own --dry-run")).toContain("would disable key app");
-    expect((await keyAt(backup, "app")).enabled).toBe(true);
-  }
+  expect(await at(backup, "site restore-users photos own --dry-run")).toContain("would disable key app");
+  expect((await keyAt(backup, "app")).enabled).toBe(true);
   expect(await at(backup, "site restore-users photos own --yes")).toContain("restored key deleted");
   await untilRole(main, "demoted");
-  if (!root) expect(await at(main, "site follow photos --dry-run")).toMatch(/may lose rights.*: app/);
+  expect(await at(main, "site follow photos --dry-run")).toMatch(/may lose rights.*: app/);
   await at(main, "site follow photos --force --yes");
   await until("the newer key is disabled at both sites", async () => (await keyAt(main, "app")).enabled === false);
   await at(backup, "site remove main --force");

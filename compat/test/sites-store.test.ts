@@ -6,8 +6,9 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { buildOnce } from "@quorumfs/test-support";
-import { commands, salvageCommand, siteCommands } from "../0.4.0/commands.js";
-import { accountRequests, requests, s3Requests } from "../0.4.0/routes.js";
+import { accountRequests, snapshotRequests } from "../0.7.0/routes.js";
+import { siteS3Requests } from "../0.7.0/s3-requests.js";
+import { salvageCommand, siteCommands, snapshotCommands } from "../0.7.0/store-commands.js";
 import { compatDirectory, patienceMs } from "./clone.js";
 import { outcomeOf, outcomesOf, run } from "./command-line.js";
 import { answerTo, metricsAt, sessionAt } from "./console.js";
@@ -101,22 +102,22 @@ describe("with both sites", () => {
     for (const bucket of ["secrets", "restored"]) expect(await textAt(main, `${bucket}/parts`)).toBe("in parts");
   });
 
-  test("the new commands end as they did, and their JSON has the fields that it had", async () => {
+  test("the commands for snapshots end as they did, and their JSON has the fields that it had", async () => {
     writeFileSync(join(directory, "notes.txt"), "Bring milk.\n");
-    expect(lostSince("sites-main-commands.json", await outcomesOf(commands, main.place))).toEqual([]);
+    expect(lostSince("sites-main-commands.json", await outcomesOf(snapshotCommands, main.place))).toEqual([]);
   });
 
   test("the console and S3 answer as they did", async () => {
     const { consoleUrl } = main.server;
     const now = {};
     for (const [key, own] of [
-      [root, requests],
+      [root, snapshotRequests],
       [ann, accountRequests],
     ]) {
       const session = await sessionAt(consoleUrl, key);
       for (const [route, , body] of own) now[route] = await answerTo([route, session, body], consoleUrl);
     }
-    for (const request of s3Requests) now[request[0]] = shapeOfS3(await askS3(main, request));
+    for (const request of siteS3Requests) now[request[0]] = shapeOfS3(await askS3(main, request));
     expect(lostSince("sites-routes.json", now)).toEqual([]);
   });
 

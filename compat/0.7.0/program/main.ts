@@ -1,27 +1,19 @@
-/** A program that uses what this release has added to the SDK, and prints the kinds of its results. */
-import { connect, type ListingGap } from "@quorumfs/client";
-import { startCluster } from "@quorumfs/local-cluster";
-import type { Notes } from "../../0.1.0/program/notes.js";
+/**
+ * Uses the SDK and `startCluster` as a user's program would, and prints what it was told. Each part notes what stays the
+ * same from run to run: codes and sizes as they are, and of the rest what kind of thing it is.
+ */
+import { access } from "./access.js";
+import { autoEncryption, writeOptions } from "./encryption.js";
+import { localCluster } from "./local-cluster.js";
+import type { Notes } from "./notes.js";
+import { snapshots, space } from "./sites.js";
+import { uploadsAndFeed } from "./uploads-and-feed.js";
+import { versions } from "./versions.js";
 
 // The timers of a cluster keep no process alive.
 const alive = setInterval(() => undefined, 1000);
-const timeoutMs = 120_000;
-const cluster = await startCluster({ nodes: 1, timeoutMs });
-const client = await connect({ endpoints: cluster.endpoints, login: false, timeoutMs });
+const parts = { localCluster, uploadsAndFeed, versions, access, snapshots, space, writeOptions, autoEncryption };
 const notes: Notes = {};
-
-await client.buckets.endAutoEncryption();
-notes["autoEncryption"] = client.buckets.autoEncryption().isOn;
-
-const { file } = await client.put("files/a", "plain", { keepEncryption: false });
-notes["sameVersion"] = (await client.stat("files/a", { encryptionOnly: true })).file.version === file.version;
-
-const [names, gaps]: [string[], ListingGap[]] = [[], []];
-for await (const { name } of client.list("files", { onGap: (gap) => gaps.push(gap) })) names.push(name);
-notes["listed"] = { names, gaps: gaps.length };
-await client.recovery.finish({ dropUnproven: true });
-
-await client.close();
-await cluster.close();
+for (const [name, part] of Object.entries(parts)) notes[name] = await part();
 clearInterval(alive);
 console.log(JSON.stringify(notes));

@@ -137,7 +137,7 @@ export async function linkLibraries(sources: string): Promise<boolean> {
   if (!canLink || lockOf(sources) !== lockOf(repository)) return false;
   const script = `
     cp -a --parents --link node_modules/.pnpm "$0"
-    cp -a --parents node_modules/{.bin,*} {packages/*,compat/*,scripts}/node_modules "$0"`;
+    cp -a --parents node_modules/{.bin,*} {packages/*,scripts}/node_modules "$0"`;
   await new Job("bash", ["-ec", script, sources], { cwd: repository }).succeed();
   return true;
 }

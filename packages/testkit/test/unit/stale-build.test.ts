@@ -29,7 +29,7 @@ test("the hook builds when a source has changed, and ends the run if that fails"
   const source = "packages/one/src/index.mjs";
   write("scripts/build.mjs", `import "../${source}";`);
   write("node_modules/npx", "#!/bin/sh\n");
-  for (const manifest of ["package.json", "compat/one/package.json"]) write(manifest, "{}");
+  write("package.json", "{}");
   const runHook = () =>
     spawnSync(process.execPath, ["-e", `import("./${hook}").then((hook) => hook.default())`], {
       cwd: root,

@@ -1,1 +1,0 @@
-export type { Console, ConsoleConfig, ConsoleOptions } from "@quorumfs/console";

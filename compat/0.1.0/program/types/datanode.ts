@@ -1,1 +1,0 @@
-export type { DataNode, DataNodeConfig, DataNodeOptions, DataNodeSources } from "@quorumfs/datanode";

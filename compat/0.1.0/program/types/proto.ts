@@ -1,9 +1,0 @@
-export type {
-  AdminServiceServer,
-  ChunkServiceServer,
-  ClusterServiceServer,
-  FileServiceServer,
-  MaintenanceServiceServer,
-  ReplicaServiceServer,
-  SyncServiceServer,
-} from "@quorumfs/proto";

@@ -1,9 +1,0 @@
-export type {
-  CallDone,
-  CancelCall,
-  LaneCaller,
-  LaneMessage,
-  LaneOptions,
-  ServeLaneOptions,
-  ServedLane,
-} from "@quorumfs/rpc";

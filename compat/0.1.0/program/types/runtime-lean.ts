@@ -1,1 +1,0 @@
-export type { Settings } from "@quorumfs/runtime/lean";

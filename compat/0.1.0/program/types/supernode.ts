@@ -1,1 +1,0 @@
-export type { SuperNode, SuperNodeConfig, SuperNodeOptions } from "@quorumfs/supernode";

@@ -1,1 +1,0 @@
-export type { RootSpanOptions, Span, SpanAttributes, Tracer, Tracing, TracingOptions } from "@quorumfs/telemetry/lean";
