@@ -3,10 +3,14 @@
 # root may write. Any command that is not MinIO's runs as the user node.
 set -eu
 
+# Node.js does not start in a directory that is closed to its user, so the server could not say whose the data is.
+[ -x . ] || cd /
+
 run_as() {
   user=$1 group=$2
   shift 2
-  [ "$(id -u)" != 0 ] || exec setpriv --reuid="$user" --regid="$group" --clear-groups "$@"
+  [ "$(id -u)" != 0 ] || exec setpriv --reuid="$user" --regid="$group" --clear-groups \
+    sh -c '[ -x . ] || cd /; exec "$@"' sh "$@"
   exec "$@"
 }
 
