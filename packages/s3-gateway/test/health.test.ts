@@ -113,7 +113,7 @@ test.each([
   ["the disks are full", errorOf("resource_exhausted", { details: { storageFull: true } }), String, usual],
   ["the disks are nearly full", nearlyFull, String, usual],
   ["retries meet disks that are nearly full", errorOf("unknown_outcome", { cause: nearlyFull }), String, usual],
-  ["a client has used up its share of uploads", new S3Error("SlowDown"), String, usual],
+  ["a client has used up its share of uploads", new S3Error("SlowDown", ""), String, usual],
   ["some objects are damaged", "corrupt", String, usual],
   ["one object cannot be written", "quorum_unavailable", () => "a", usual],
   ["a bucket that needs more DataNodes than another cannot be written", "quorum_unavailable", String, strict],

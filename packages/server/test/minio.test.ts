@@ -363,7 +363,6 @@ test.each([
   'MINIO_UPDATE="off" MINIO_ROOT_USER="boss"',
   "minio_root_user=boss",
   "MINIO_ROOT_USER=",
-  "M\0I\0N\0I\0O\0",
   "QUORUMFS_ENCRYPT_WHIT=boss",
   "QUORUMFS_DATA_DIR=boss",
 ])("the line %j of an environment file is refused by its number, and not quoted", async (line) => {

@@ -210,7 +210,8 @@ export class MemoryCluster implements QuorumFs {
   readonly layout = new MemoryLayout();
 
   get checkup(): Checkup {
-    throw new QuorumError({ code: "unavailable", message: "no SuperNode answers" });
+    const fail = () => Promise.reject(new QuorumError({ code: "unavailable", message: "no SuperNode answers" }));
+    return new Proxy({} as Checkup, { get: () => fail });
   }
 
   readonly scrub: Scrub = {

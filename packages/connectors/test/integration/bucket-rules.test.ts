@@ -438,7 +438,7 @@ describe("notifications", () => {
     expect((await s3("GetBucketNotificationConfiguration", { Bucket })).QueueConfigurations).toEqual([uploads]);
     for (const path of ["a.txt", "a.jpg"]) await fs.put(`${Bucket}/${path}`, "");
     for (const Key of ["a.jpg", "tagged.jpg"]) await s3("PutObjectTagging", { Bucket, Key, Tagging: { TagSet } });
-    await cli(`notify add ${Bucket}/before hook --event delete --id gone`);
+    await cli(`notify add ${Bucket}/before* hook --event delete --id gone`);
     await fs.delete(`${Bucket}/before.jpg`);
     await serveUntil("both changes have arrived", () => received.length >= 2);
     expect(new Set(received)).toEqual(

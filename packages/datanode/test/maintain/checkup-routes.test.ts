@@ -8,7 +8,7 @@ const context: CallContext = { peer: "test", identity: new Map(), signal: new Ab
 const clock = { ...systemClock(), wallMs: () => 1234 };
 
 async function call(checkup: Checkup | undefined, path: string, request: unknown): Promise<unknown> {
-  const route = checkupRoutes(checkup, clock, {}).find(({ method }) => method.path === path);
+  const route = checkupRoutes(checkup, clock, {}, () => undefined).find(({ method }) => method.path === path);
   if (route?.kind !== "unary") throw new Error(`there is no ${path}`);
   return route.handle(request, context);
 }

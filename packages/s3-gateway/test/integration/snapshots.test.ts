@@ -20,7 +20,7 @@ beforeAll(async () => {
   cluster = await startCluster({ nodes: 1, superNode: { partitions: 4 } });
   admin = await cluster.client();
   const key = await admin.keys.create("app", { allow: ["all:*"] });
-  gateway = await startInProcessGateway(await cluster.client(), {
+  gateway = await startInProcessGateway(await cluster.client({ keepEncryption: false }), {
     trustedProxies: ["127.0.0.1"],
     kms: { kind: "local", keys: { text: { reveal: () => `main:${"07".repeat(32)}` } } },
   });

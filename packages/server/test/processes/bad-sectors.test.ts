@@ -29,6 +29,7 @@ import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type FileLoss, type QuorumFs } from "@quorumfs/client";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom, volumeSpace } from "@quorumfs/platform";
+import { adoptStore } from "@quorumfs/storage";
 import {
   binary,
   buildOnce,
@@ -542,8 +543,9 @@ describe.each(machines)("a machine that was $title", ({ title, isEncrypted, isKi
       const victim = stored.find(({ name }) => name === "plain/object-135");
       const [page] = ownPagesIn(inVolume("datanode"), isEncrypted ? bytesOf("key", 32) : undefined)(victim.content);
       writeFileSync(tablesPath(), readFileSync(tablesPath()).fill(0, page * pageBytes, (page + 1) * pageBytes));
-      // Too large to be checked at the start.
+      // Too large to be checked at the start, unless it is taken for the copy that it is.
       truncateSync(tablesPath(), 33 * 2 ** 20);
+      adoptStore(inVolume("datanode/records"));
       return { victim, page };
     }
 

@@ -86,7 +86,12 @@ const parts: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
 };
 
 // `damage/` keeps one subject together across these layers, so each of its files counts as a part of one of them.
-const damageLayers = { classify: "store", "lost-ranges": "store", "replica-repair": "vote" };
+const damageLayers = {
+  classify: "store",
+  "lost-ranges": "store",
+  "unproven-records": "store",
+  "replica-repair": "vote",
+};
 
 function partOf(path: string): string {
   const [folder, name] = path.replace(/\.[jt]s$/, "").split("/");

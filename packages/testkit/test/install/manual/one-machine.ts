@@ -64,6 +64,19 @@ export function describeOneMachine(installation: Installation): void {
       testWith("aws", "rclone"),
     );
 
+    const asStranger = "setpriv --reuid 54321 --regid 54321 --clear-groups";
+
+    test(
+      "another user is refused, until the cluster is started with --insecure",
+      async () => {
+        expect((await host(11).attempt(`${asStranger} quorumfs cat files/notes.txt`)).stderr).toContain("--insecure");
+        await cluster.stop();
+        cluster = await host(11).serve(inClone("npm start -- --insecure"));
+        expect(await host(11).run(`${asStranger} quorumfs cat files/notes.txt`)).toBe("Bring milk.\n");
+      },
+      timeoutMs,
+    );
+
     test.each([
       ["no HOME", "-u HOME"],
       ["an empty HOME", "HOME="],
@@ -71,7 +84,7 @@ export function describeOneMachine(installation: Installation): void {
     ])(
       "a uid without a user account can upload with %s",
       async (_title, home) => {
-        const stranger = `setpriv --reuid 54321 --regid 54321 --clear-groups env ${home} quorumfs`;
+        const stranger = `${asStranger} env ${home} quorumfs`;
         await host(11).run(`install -d -m 0700 private; ${stranger} put backup.tar files/stranger`);
       },
       timeoutMs,
