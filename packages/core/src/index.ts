@@ -65,6 +65,7 @@ export { jwtClaims, principalArn, userIdOf } from "./policy/condition-keys.js";
 export * from "./policy/decide.js";
 export { dependsOnTags, withExistingTags } from "./policy/existing-tags.js";
 export * from "./policy/closed-copy.js";
+export { type Grant, isPublicGrant, type PolicyAction, policyActions } from "./policy/grants.js";
 export * from "./policy/inclusion.js";
 export * from "./policy/site-denials.js";
 export * from "./policy/ip-range.js";

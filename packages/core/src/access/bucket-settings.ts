@@ -10,6 +10,7 @@ import { checkWebsite, type WebsiteSettings } from "../bucket-rules/website.js";
 import { QuorumError } from "../errors.js";
 import { utf8Length } from "../file/utf8.js";
 import { type Action, actionNeeds } from "../policy/actions.js";
+import { everyPath, type Grant, isPublicGrant, type PolicyAction } from "../policy/grants.js";
 import { compilePolicy } from "../policy/policy.js";
 import {
   type BucketVersioning,
@@ -18,14 +19,7 @@ import {
   type ObjectLockSettings,
 } from "../versions/bucket-versioning.js";
 import { type AccessRule, isAllowed, type Right, rights } from "./access-rule.js";
-import {
-  everyPath,
-  type Grant,
-  isBasicPolicy,
-  isPublicGrant,
-  parsePolicy,
-  type PolicyAction,
-} from "./bucket-policy.js";
+import { grantsOfPolicy } from "./bucket-policy.js";
 import { checkTags, ensure, hasOnly, isListOf } from "./document-checks.js";
 import { type BucketEncryption, isBucketEncryption } from "./named-keys.js";
 
@@ -324,7 +318,8 @@ export function mayReadSettings(rules: readonly AccessRule[], bucket: string): b
 }
 
 export function isPolicyPublic(policy: string, bucket: string): boolean {
-  if (isBasicPolicy(policy, bucket)) return parsePolicy(policy, bucket).some(isPublicGrant);
+  const grants = grantsOfPolicy(policy, bucket);
+  if (grants) return grants.some(isPublicGrant);
   return compilePolicy(policy, { title: "the policy", bucket }).some(({ isPublic }) => isPublic);
 }
 
@@ -346,7 +341,7 @@ export function grantsOf(
   { bucket, honorsAcls }: { readonly bucket: string; readonly honorsAcls: boolean },
 ): { readonly grants: readonly Grant[]; readonly honorsAcls: boolean } {
   const aclsApply = block ? !block.ignorePublicAcls : honorsAcls;
-  const policyGrants = policy === undefined ? [] : parsePolicy(policy, bucket);
+  const policyGrants = policy === undefined ? [] : (grantsOfPolicy(policy, bucket) ?? []);
   const grants = policyGrants.filter((grant) => !(block?.restrictPublicBuckets && isPublicGrant(grant)));
   if (acl && aclsApply) {
     const to = acl === "authenticated-read" ? "any key" : "everybody";

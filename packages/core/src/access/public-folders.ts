@@ -2,8 +2,10 @@
 import { invalidArgument } from "../errors/invalid-argument.js";
 import { bucketAccessOf } from "../policy/bucket-access.js";
 import { reachIn } from "../policy/decide.js";
+import type { PolicyAction } from "../policy/grants.js";
+import { statementsOf } from "../policy/policy.js";
 import type { AccessRule } from "./access-rule.js";
-import { type PolicyAction, prefixPattern, publicPrefixes, statementsOf, withPublicAccess } from "./bucket-policy.js";
+import { prefixPattern, publicPrefixes, withPublicAccess } from "./bucket-policy.js";
 import type { BucketSettings, BucketSettingsChange } from "./bucket-settings.js";
 import { isRecord } from "./document-checks.js";
 

@@ -1,7 +1,7 @@
 /** What a bucket's settings mean for access. */
 import { type BucketSettings, grantsOf, type PublicAcl } from "../access/bucket-settings.js";
-import { everyPath } from "../access/bucket-policy.js";
 import { noPolicy } from "./decide.js";
+import { everyPath } from "./grants.js";
 import { compileStoredPolicy } from "./policy.js";
 import type { Policy } from "./question.js";
 import { grantStatements } from "./shorthands.js";
@@ -13,7 +13,7 @@ export function enforcedPolicy(bucket: string, policy: string, restrictsPublic: 
 }
 
 /**
- * All that a bucket says to S3 clients: its policy, also one from an earlier release, and its ACL.
+ * All that a bucket says to S3 clients: its policy and its ACL.
  *
  * @param honorsAcls whether ACLs count if the bucket has no public access block
  */

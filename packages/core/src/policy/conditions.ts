@@ -11,7 +11,7 @@ import {
 } from "./condition-keys.js";
 import { existingTagPrefix, hasExistingTags } from "./existing-tags.js";
 import { isInRange, parseIpRange } from "./ip-range.js";
-import { Pattern, type Variables } from "./pattern.js";
+import { Pattern } from "./pattern.js";
 import { Place } from "./place.js";
 import type { Question, Statement } from "./question.js";
 
@@ -24,8 +24,8 @@ export interface Condition {
   readonly isAboutExistingTags: boolean;
   /** Only certain callers can meet it, so a statement for everybody is not public. */
   readonly selectsCallers: boolean;
-  /** Set if it allows only listings whose prefixes begin with one of these. */
-  readonly listPrefixes: ((variables: Variables) => string[]) | undefined;
+  /** Set if it allows only listings whose prefixes match one of these. */
+  readonly listPatterns: readonly Pattern[] | undefined;
 }
 
 type Test = (actual: string, question: Question) => boolean;
@@ -153,10 +153,10 @@ function conditionOf(operatorName: string, key: ConditionKey, { place, isOfMinio
   const isAboutExistingTags = key.name.startsWith(existingTagPrefix);
   const isFact = !isAboutExistingTags && key.name.startsWith("s3:") && key.name !== "s3:authType";
   const isAboutPrefixes = key.name === "s3:prefix" && /^String(Like|Equals)$/.test(operatorName);
-  const patterns =
-    isAboutPrefixes && values.map((value) => patternAt(value, value.text, operatorName === "StringLike"));
   return {
-    listPrefixes: patterns ? (variables) => patterns.flatMap((one) => one.start(variables)?.prefix ?? []) : undefined,
+    listPatterns: isAboutPrefixes
+      ? values.map((value) => patternAt(value, value.text, operatorName === "StringLike"))
+      : undefined,
     isAboutExistingTags,
     holds: (question, effect) => {
       const { action, existing } = question.request;

@@ -3,7 +3,8 @@
  * policies that say the same in very different ways. Callers must treat "no" as "perhaps more".
  */
 import { isRecord } from "../access/document-checks.js";
-import { minioSid, twinSid } from "./minio-meaning.js";
+import { minioSid } from "./minio-meaning.js";
+import { twinSid } from "./policy.js";
 
 /** A statement of a valid policy, as it was written. */
 export type WrittenStatement = Readonly<Record<string, unknown>>;

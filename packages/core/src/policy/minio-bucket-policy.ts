@@ -4,7 +4,8 @@
  */
 import type { BucketSettings } from "../access/bucket-settings.js";
 import { isRecord } from "../access/document-checks.js";
-import { minioSid, twinSid } from "./minio-meaning.js";
+import { minioSid } from "./minio-meaning.js";
+import { twinSid } from "./policy.js";
 import { fromMinioPolicy, statementsIn, toMinioPolicy } from "./minio-policies.js";
 
 type Statement = Readonly<Record<string, unknown>>;

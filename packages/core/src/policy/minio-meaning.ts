@@ -9,10 +9,8 @@ import type { Variables } from "./pattern.js";
 import type { Place } from "./place.js";
 import type { ActionRequest } from "./question.js";
 
-/** A statement has MinIO's meaning if its Sid begins with this. Earlier releases accept any Sid. */
+/** A statement has MinIO's meaning if its Sid begins with this. */
 export const minioSid = "FromMinIO";
-/** The Sid of the statements that spell out a part of that meaning for release 0.3.0. */
-export const twinSid = "AsInMinIO";
 /**
  * A bucket's policy whose Id begins with this allows everybody only what it also allows in MinIO. MinIO's meaning alone
  * would open older versions to the public, and lift each Deny from callers with a key.

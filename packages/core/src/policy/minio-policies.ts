@@ -2,8 +2,8 @@
 import { isRecord } from "../access/document-checks.js";
 import { invalidArgument } from "../errors/invalid-argument.js";
 import { type Action, actionOnVersion, actions, scopeOf } from "./actions.js";
-import { cappedId, minioSid, twinSid } from "./minio-meaning.js";
-import { compilePolicy, policyLengthMax } from "./policy.js";
+import { cappedId, minioSid } from "./minio-meaning.js";
+import { compilePolicy, policyLengthMax, twinSid } from "./policy.js";
 import type { Question } from "./question.js";
 
 type Statement = Readonly<Record<string, unknown>>;
@@ -27,9 +27,9 @@ export const minioPolicies: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Marks each statement, so that it means here what it means in MinIO. Release 0.3.0 ignores the mark, and may still run
- * on some nodes. For those, statements get twins that say the most important part: `BUCKET/*` also covers the bucket,
- * and an action also covers older versions.
+ * Marks each statement, so that it means here what it means in MinIO. Statements also get the twins that release 0.3.0
+ * stored in place of marks: `BUCKET/*` also covers the bucket, and an action also covers older versions. They add no
+ * meaning, but an import that is repeated knows its policies by their text.
  *
  * @param bucket set for the policy of a bucket
  * @throws QuorumError `invalid_argument` if it cannot be enforced
@@ -42,12 +42,10 @@ export function fromMinioPolicy(given: string, bucket?: string): string {
     Sid: typeof Sid === "string" && Sid ? `${minioSid}-${Sid}` : minioSid,
     ...others,
   }));
-  // Release 0.3.0 knows this element only as `Id`.
   const { ID, ...others } = document;
   const textWith = (twins: readonly Statement[]) =>
     JSON.stringify({ Id: ID, ...others, Statement: [...marked, ...twins] });
   const twins = marked.flatMap(twinsOf);
-  // Without the twins that allow, 0.3.0 only refuses more.
   const text = [twins, twins.filter(({ Effect }) => Effect === "Deny")]
     .map(textWith)
     .find(({ length }) => length <= policyLengthMax);

@@ -17,6 +17,7 @@ import {
 import { variableOf } from "./condition-keys.js";
 import { type Condition, parseConditions, patternAt } from "./conditions.js";
 import { hasExistingTags } from "./existing-tags.js";
+import { type Grant, grantsIn } from "./grants.js";
 import { keyUseTest } from "./key-use.js";
 import {
   aclCallInMinio,
@@ -25,7 +26,6 @@ import {
   minioSid,
   type ResourceTest,
   resourceTestInMinio,
-  twinSid,
 } from "./minio-meaning.js";
 import { Pattern, type Variables } from "./pattern.js";
 import { Place } from "./place.js";
@@ -44,8 +44,11 @@ import {
 export const policyLengthMax = 20 * 1024;
 /** A policy needs six levels. Some thousands, which fit into a Sid, overflow the stack of JSON.stringify. */
 const depthMax = 100;
-const resourcePrefix = "arn:aws:s3:::";
+export const resourcePrefix = "arn:aws:s3:::";
 const principalPattern = /^(?:arn:aws:iam::(?:quorumfs)?:(user|role|group)\/)?([A-Za-z0-9][A-Za-z0-9._@+-]{0,63})$/;
+
+/** The Sid of a twin; see `fromMinioPolicy`. */
+export const twinSid = "AsInMinIO";
 
 export interface PolicyOwner {
   /** For people: `policy readers`, `the session's policy`. */
@@ -58,25 +61,15 @@ export interface PolicyOwner {
 
 /** @throws QuorumError `invalid_argument`, with the place of the mistake */
 export function compilePolicy(text: string, owner: PolicyOwner): Policy {
-  const root = new Place(parseJson(text));
-  // MinIO writes `Id` in capitals.
-  const fields = root.fields(["Version", "Id", "ID", "Statement"]);
-  const version = fields.get("Version");
-  // The older version has no variables.
-  if (version && version.value !== "2012-10-17" && (version.value !== "2008-10-17" || text.includes("${"))) {
-    throw version.unsupported("2012-10-17");
-  }
-  const statements = fields.get("Statement");
-  if (!statements) throw root.error("has no Statement");
-  const sids = statements.items().map(sidOf);
+  const { id, statements } = parseDocument(text);
+  const sids = statements.map(sidOf);
   const isMarked = (sid: string) => sid.startsWith(minioSid);
   const hasMarks = sids.some(isMarked);
   // Release 0.3.0 marked nothing but the twins.
   const isAllOfMinio = owner.meaning === "minio" || (owner.bucket === undefined && sids.includes(twinSid) && !hasMarks);
-  const id = (fields.get("Id") ?? fields.get("ID"))?.value;
   const isCapped = owner.meaning === "capped" || (typeof id === "string" && id.startsWith(cappedId));
   const cap = isCapped && !isAllOfMinio ? compilePolicy(text, { ...owner, meaning: "minio" }) : undefined;
-  return statements.items().flatMap((place, index) => {
+  return statements.flatMap((place, index) => {
     const sid = sidOf(place);
     const isTwin = sid === twinSid && (isAllOfMinio || hasMarks);
     const statement = new PolicyStatement(place, index, {
@@ -87,6 +80,25 @@ export function compilePolicy(text: string, owner: PolicyOwner): Policy {
     // A twin may allow more than the statement that it stands beside. A Deny is never left out.
     return isTwin && statement.effect === "Allow" ? [] : statement;
   });
+}
+
+/** The statements as they are written, unchecked. @throws QuorumError `invalid_argument` */
+export function statementsOf(text: string): unknown[] {
+  return parseDocument(text).statements.map(({ value }) => value);
+}
+
+function parseDocument(text: string): { readonly id: unknown; readonly statements: readonly Place[] } {
+  const root = new Place(parseJson(text));
+  // MinIO writes `Id` in capitals.
+  const fields = root.fields(["Version", "Id", "ID", "Statement"]);
+  const version = fields.get("Version");
+  // The older version has no variables.
+  if (version && version.value !== "2012-10-17" && (version.value !== "2008-10-17" || text.includes("${"))) {
+    throw version.unsupported("2012-10-17");
+  }
+  const statements = fields.get("Statement");
+  if (!statements) throw root.error("has no Statement");
+  return { id: (fields.get("Id") ?? fields.get("ID"))?.value, statements: statements.items() };
 }
 
 function sidOf(statement: Place): string {
@@ -114,7 +126,7 @@ function parseJson(text: string): unknown {
   if (text.length > policyLengthMax) throw whole.error(`is longer than ${policyLengthMax} characters`);
   let value: unknown;
   try {
-    // Windows editors begin a file with a byte order mark.
+    // A policy is stored as it was given, and so may begin with a byte-order mark.
     value = JSON.parse(text.replace(/^\uFEFF/, ""));
   } catch (thrown) {
     const position = /position (\d+)/.exec(String(thrown))?.[1];
@@ -161,6 +173,7 @@ class PolicyStatement implements Statement {
   readonly isPublic: boolean;
   readonly makesOperator: boolean;
   readonly isOfMinio: boolean;
+  readonly grants: readonly Grant[] | undefined;
   /** Set if it allows only what this policy allows too. */
   readonly #cap: Policy | undefined;
   readonly #partsInMinio: readonly PartOfRead[] = [];
@@ -251,6 +264,10 @@ class PolicyStatement implements Statement {
     this.text = JSON.stringify(place.value);
     const isForEverybody = effect === "Allow" && this.#principals?.items.includes("*") === true;
     this.isPublic = isForEverybody && !this.#conditions.some(({ selectsCallers }) => selectsCallers);
+    if (bucket !== undefined && effect === "Allow" && !named.isNegated && !areExcepted && !this.text.includes("${")) {
+      const [principals, actionNames] = [this.#principals?.items ?? [], listed.map(({ text }) => text)];
+      this.grants = grantsIn({ bucket, principals, actionNames, resources, conditions: this.#conditions });
+    }
     // MinIO ignores a bucket's statements for named users, so those were not written for it.
     this.#cap = isForEverybody || (effect === "Allow" && bucket === undefined) ? cap : undefined;
   }
@@ -348,11 +365,11 @@ class PolicyStatement implements Statement {
     const prefixes = isNegated
       ? [""]
       : starts.flatMap(({ prefix, isExact }) => (isExact && isName(prefix) ? storedPrefixes(prefix) : prefix));
-    const listed = this.#conditions.find(({ listPrefixes }) => listPrefixes)?.listPrefixes?.(variables);
+    const listed = this.#conditions.find(({ listPatterns }) => listPatterns)?.listPatterns;
     return {
       actions: reached,
       prefixes,
-      listPrefixes: listed ?? [""],
+      listPrefixes: listed?.flatMap((pattern) => pattern.start(variables)?.prefix ?? []) ?? [""],
       isRestricted: hasGaps || this.#conditions.length > 0,
     };
   }

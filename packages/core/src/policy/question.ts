@@ -1,6 +1,7 @@
 /** What the evaluator is asked, and the statements that answer. */
 import type { AccessRule, Right } from "../access/access-rule.js";
 import type { Action } from "./actions.js";
+import type { Grant } from "./grants.js";
 
 /** A caller with everything that it has been given. */
 export interface Identity {
@@ -107,7 +108,7 @@ export interface Origin {
   readonly authType?: string | undefined;
 }
 
-/** Follows a forwarded address whose caller uses no TLS. It looks like an address's zone, which release 0.3.0 skips. */
+/** Follows a forwarded address whose caller uses no TLS. */
 export const plaintextSuffix = "%plaintext";
 /** Between such an address and that suffix, this begins the addresses that it claims, separated by commas. */
 export const claimsPrefix = "%for=";
@@ -137,6 +138,8 @@ export interface Statement {
   readonly administers?: boolean;
   /** It has MinIO's meaning. */
   readonly isOfMinio?: boolean;
+  /** What it says in AWS's meaning, if it is in a bucket's policy and grants can say all of that. */
+  readonly grants?: readonly Grant[] | undefined;
   applies(question: Question): boolean;
   /** What it says about this caller in a bucket, whatever the request; undefined if nothing. */
   reach(identity: Identity, bucket: string): Reach | undefined;

@@ -1,6 +1,6 @@
 /**
- * The rules of keys, ACLs, and the bucket policies of release 0.2.0, as statements. They are matched directly instead
- * of being rewritten as IAM's patterns, in which the `*`, `?` and `${` of an old prefix would take on a meaning.
+ * The rules of keys, and grants, as statements. They are matched directly instead of being rewritten as IAM's patterns,
+ * in which the `*`, `?` and `${` of a prefix would take on a meaning.
  */
 import {
   type AccessRule,
@@ -10,11 +10,11 @@ import {
   isBucketVisible,
   rights,
 } from "../access/access-rule.js";
-import { type Grant, isGranted } from "../access/bucket-policy.js";
 import { mayReadSettings } from "../access/bucket-settings.js";
 import { writtenAccessRules } from "../access/written-rules.js";
 import { storedPrefixes } from "../file/path-scope.js";
 import { type Action, actionNeeds } from "./actions.js";
+import type { Grant } from "./grants.js";
 import { type ActionRequest, type Identity, type Policy, principalsOf, type Statement } from "./question.js";
 
 /** Whether the caller's rules allow the request. */
@@ -77,9 +77,14 @@ export function grantStatements(grants: readonly Grant[], source: string): Polic
     const { to, paths } = grant;
     const action: Action = `s3:${grant.action}`;
     const isFor = (identity: Identity, path: string | undefined): boolean => {
-      // A role is no key that such a policy could have named.
+      // A role is no key that a grant could name.
       const key = principalsOf(identity)[0]?.replace(/^user\//, "");
-      return isGranted([grant], { key, action: grant.action, path });
+      const isNamed = to === "everybody" || (key !== undefined && (to === "any key" || to.includes(key)));
+      // Without a path, any will do.
+      return (
+        isNamed &&
+        (path === undefined || paths.some(({ text, isPrefix }) => (isPrefix ? path.startsWith(text) : path === text)))
+      );
     };
     const prefixes = paths.map(({ text }) => text);
     const patterns = paths.map(({ text, isPrefix }) => (isPrefix ? `${text}*` : text));

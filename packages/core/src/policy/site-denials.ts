@@ -3,8 +3,8 @@
  * added. The end of their Sid tells them from the copy's own, which the source must not be able to lift.
  */
 import { isDenial, withStatements, type WrittenStatement, writtenStatements } from "./inclusion.js";
-import { minioSid, twinSid } from "./minio-meaning.js";
-import { policyLengthMax } from "./policy.js";
+import { minioSid } from "./minio-meaning.js";
+import { policyLengthMax, twinSid } from "./policy.js";
 
 const mark = "FromOtherSite";
 const denialOfAll = { Sid: `NoRoomForThose${mark}`, Effect: "Deny", Principal: "*", Action: "s3:*", Resource: "*" };

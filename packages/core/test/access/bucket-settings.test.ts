@@ -1,13 +1,19 @@
 import { describe, expect, test } from "@jest/globals";
-import { isGranted, parsePolicy, withPublicAccess } from "../../src/access/bucket-policy.js";
+import { anonymous, ask, user } from "@quorumfs/test-support/policies";
+import { isBasicPolicy, withPublicAccess } from "../../src/access/bucket-policy.js";
 import { changeSettings, checkSettingsChange, publicAccessBlock } from "../../src/access/bucket-settings.js";
+import { bucketAccessOf } from "../../src/policy/bucket-access.js";
 
 const read = { Effect: "Allow", Principal: "*", Action: "s3:GetObject", Resource: "arn:aws:s3:::site/*" };
 const list = { ...read, Action: "s3:ListBucket", Resource: "arn:aws:s3:::site" };
 const policyOf = (...Statement) => JSON.stringify({ Version: "2012-10-17", Statement });
-const allows = (policy, action, path, key?) => isGranted(parsePolicy(policy, "site"), { action, path, key });
 
-describe("a policy", () => {
+function allows(policy, action, path, name?) {
+  const bucket = bucketAccessOf({ policy }, { bucket: "site", honorsAcls: false, isPolicyForS3Only: true }).statements;
+  return ask(name ? { ...user(), name } : anonymous, `s3:${action}`, `site/${path}`, { bucket }).outcome === "allowed";
+}
+
+describe("a basic policy", () => {
   test("allows only its actions, on its paths, to its principals", () => {
     const Resource = ["arn:aws:s3:::site/a/*", "arn:aws:s3:::site/b"];
     const policy = policyOf({ ...read, Principal: { AWS: ["arn:aws:iam:::user/ada", "bob"] }, Resource });
@@ -27,25 +33,39 @@ describe("a policy", () => {
   });
 
   test.each([
-    [{ Effect: "Deny" }, "Deny"],
-    [{ NotPrincipal: "*" }, "NotPrincipal"],
-    [{ NotResource: "a" }, "NotResource"],
-    [{ Principal: undefined }, "without a Principal"],
-    [{ Principal: { Service: "logs" } }, "Service"],
-    [{ Principal: { AWS: "arn:aws:iam::123456789012:user/ada" } }, "Principal"],
-    [{ Principal: { AWS: "anonymous" } }, "Principal"],
-    [{ Action: "s3:*" }, "s3:*"],
-    [{ Action: "s3:PutBucketPolicy" }, "s3:PutBucketPolicy"],
-    [{ Action: [] }, "Action"],
-    [{ Resource: "arn:aws:s3:::site2/*" }, "Resource"],
-    [{ Resource: "arn:aws:s3:::site" }, "does not apply"],
-    [{ Resource: "arn:aws:s3:::site/*.png" }, "pattern"],
-    [{ Resource: "arn:aws:s3:::site/${aws:username}/*" }, "pattern"],
-    [{ Condition: { IpAddress: { "aws:SourceIp": "10.0.0.0/8" } } }, "IpAddress"],
-    [{ Condition: { StringLike: { "aws:Referer": "a" } } }, "aws:Referer"],
-    [{ Condition: { StringLike: { "s3:prefix": "a" } } }, "only s3:ListBucket"],
-  ])("with %j is refused", (fields, reason) => {
-    expect(() => parsePolicy(policyOf({ ...read, ...fields }), "site")).toThrow(reason);
+    { Effect: "Deny" },
+    { NotPrincipal: "*" },
+    { NotResource: "a" },
+    { Principal: undefined },
+    { Principal: { Service: "logs" } },
+    { Principal: { AWS: "arn:aws:iam::123456789012:user/ada" } },
+    { Principal: { AWS: "anonymous" } },
+    { Action: "s3:*" },
+    { Action: "s3:PutBucketPolicy" },
+    { Action: [] },
+    { Resource: "arn:aws:s3:::site2/*" },
+    { Resource: "arn:aws:s3:::site" },
+    { Resource: "arn:aws:s3:::site/*.png" },
+    { Resource: "arn:aws:s3:::site/${aws:username}/*" },
+    { Condition: { IpAddress: { "aws:SourceIp": "10.0.0.0/8" } } },
+    { Condition: { StringLike: { "aws:Referer": "a" } } },
+    { Condition: { StringLike: { "s3:prefix": "a" } } },
+    { Principal: { AWS: "arn:aws:iam:::group/staff" } },
+    { Resource: "arn:aws:s3:::site*" },
+    { Resource: undefined, NotResource: "arn:aws:s3:::site/a" },
+    { Action: undefined, NotAction: "s3:PutObject" },
+    { ...list, Condition: { StringLike: { "s3:prefix": "a*" }, StringEquals: { "s3:prefix": "ab" } } },
+  ])("cannot have %j", (fields) => {
+    expect(isBasicPolicy(policyOf(read, { ...read, ...fields }), "site")).toBe(false);
+  });
+
+  test.each([
+    ["an element twice", policyOf(read).replace('"Effect"', '"Action":"s3:PutObject","Effect"')],
+    ["any name beside a star", policyOf({ ...read, Principal: { AWS: ["arn:aws:iam::1:root", "*"] } })],
+    ["a variable in its Sid", policyOf({ ...read, Sid: "${x}" }).replace("2012", "2008")],
+    ["the Sid of a twin", policyOf({ ...read, Sid: "AsInMinIO" }, { ...list, Sid: "FromMinIO" })],
+  ])("that release 0.2.0 has stored with %s keeps its meaning", (_, policy) => {
+    expect(["GetObject", "PutObject"].filter((action) => allows(policy, action, "a"))).toEqual(["GetObject"]);
   });
 
   test("keeps its statements for named keys when public access is replaced", () => {

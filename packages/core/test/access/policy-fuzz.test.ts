@@ -1,7 +1,8 @@
 import { expect } from "@jest/globals";
 import { codeOf, editedJson, fuzz } from "@quorumfs/test-support/fuzz";
-import { parsePolicy } from "../../src/access/bucket-policy.js";
+import { grantsOfPolicy } from "../../src/access/bucket-policy.js";
 import { QuorumError } from "../../src/errors.js";
+import { compilePolicy } from "../../src/policy/policy.js";
 
 const policy = {
   Version: "2012-10-17",
@@ -22,14 +23,13 @@ fuzz("a bucket policy grants only what its text names, or is refused with a shor
   runs: 1000,
   outcomes: ["accepted", "invalid_argument"],
   run(text) {
-    let grants;
     try {
-      grants = parsePolicy(text, "b");
+      compilePolicy(text, { title: "the policy", bucket: "b" });
     } catch (thrown) {
       expect(String(thrown).length).toBeLessThan(1000);
       return codeOf(thrown, QuorumError);
     }
-    for (const { to, action } of grants) {
+    for (const { to, action } of grantsOfPolicy(text, "b") ?? []) {
       expect(text.toLowerCase()).toContain(`s3:${action.toLowerCase()}"`);
       for (const name of to === "everybody" ? ['"*"'] : to) expect(text).toContain(name);
     }
