@@ -80,6 +80,9 @@ importers:
       lmdb:
         specifier: 3.5.9
         version: 3.5.9
+      lru-cache:
+        specifier: 11.5.3
+        version: 11.5.3
       openid-client:
         specifier: 6.9.1
         version: 6.9.1
@@ -300,6 +303,9 @@ importers:
       hash-wasm:
         specifier: 4.13.0
         version: 4.13.0
+      lru-cache:
+        specifier: 11.5.3
+        version: 11.5.3
 
   packages/connectors:
     dependencies:
@@ -321,6 +327,9 @@ importers:
       aws4:
         specifier: 1.13.2
         version: 1.13.2
+      lru-cache:
+        specifier: 11.5.3
+        version: 11.5.3
     devDependencies:
       '@aws-sdk/client-s3':
         specifier: 3.1194.0
@@ -457,6 +466,9 @@ importers:
       '@quorumfs/platform':
         specifier: workspace:*
         version: link:../platform
+      lru-cache:
+        specifier: 11.5.3
+        version: 11.5.3
 
   packages/platform:
     dependencies:
@@ -537,6 +549,9 @@ importers:
       hash-wasm:
         specifier: 4.13.0
         version: 4.13.0
+      lru-cache:
+        specifier: 11.5.3
+        version: 11.5.3
     devDependencies:
       '@aws-sdk/client-s3':
         specifier: 3.1194.0
@@ -571,6 +586,9 @@ importers:
       jose:
         specifier: 6.3.1
         version: 6.3.1
+      lru-cache:
+        specifier: 11.5.3
+        version: 11.5.3
       undici:
         specifier: 7.30.4
         version: 7.30.4
@@ -724,6 +742,9 @@ importers:
       grpc-health-check:
         specifier: 2.1.0
         version: 2.1.0
+      lru-cache:
+        specifier: 11.5.3
+        version: 11.5.3
       openid-client:
         specifier: 6.9.1
         version: 6.9.1

@@ -3,6 +3,7 @@
  * directory again only if its time has changed. Storing that time would add a version and an event to every save, so
  * each mount works it out from its own calls and from the change feed.
  */
+import { LRUCache } from "lru-cache";
 
 // About 15 MiB. Beyond this, the directory that changed longest ago shows its stored time again.
 const directoriesMax = 100_000;
@@ -10,21 +11,16 @@ const directoriesMax = 100_000;
 const stepNs = 1000n;
 
 export class DirectoryTimes {
-  /** In the order of their last change. */
-  readonly #changedAtNs = new Map<string, bigint>();
+  readonly #changedAtNs = new LRUCache<string, bigint>({ max: directoriesMax });
 
   get(directory: string): bigint | undefined {
-    return this.#changedAtNs.get(directory);
+    return this.#changedAtNs.peek(directory);
   }
 
   /** The time always advances, although changes come out of order and from several clocks. */
   advance(directory: string, atNs: bigint): void {
     const lastNs = this.get(directory) ?? 0n;
-    this.forget(directory);
     this.#changedAtNs.set(directory, (atNs > lastNs ? atNs : lastNs) + stepNs);
-    if (this.#changedAtNs.size <= directoriesMax) return;
-    const [oldest = ""] = this.#changedAtNs.keys();
-    this.forget(oldest);
   }
 
   forget(directory: string): void {

@@ -4,6 +4,7 @@
  */
 import type { FileInfo } from "@quorumfs/client";
 import { type BucketEncryption, type Clock, s3AclAttribute, s3TagsAttribute } from "@quorumfs/core";
+import { LRUCache } from "lru-cache";
 import type { Edits } from "./metadata.js";
 
 /** What a new file takes over. */
@@ -21,8 +22,7 @@ const pathsMax = 10_000;
 /** The paths that a file has just left through this mount. */
 export class Predecessors {
   readonly #clock: Clock;
-  /** Oldest first. */
-  readonly #byPath = new Map<string, { readonly heritage: Heritage; readonly untilMs: number }>();
+  readonly #byPath = new LRUCache<string, { readonly heritage: Heritage; readonly untilMs: number }>({ max: pathsMax });
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -33,10 +33,6 @@ export class Predecessors {
     this.#byPath.delete(path);
     if (!heritage.encryption && !heritage.tagsOf) return;
     this.#byPath.set(path, { heritage, untilMs: this.#clock.nowMs() + lastingMs });
-    for (const oldest of this.#byPath.keys()) {
-      if (this.#byPath.size <= pathsMax) break;
-      this.#byPath.delete(oldest);
-    }
   }
 
   at(path: string): Heritage {

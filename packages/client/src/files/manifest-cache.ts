@@ -3,6 +3,7 @@
  * confirmed its tag, so the cache needs no invalidation and grants no access.
  */
 import { extentBytes, type Manifest } from "@quorumfs/core";
+import { LRUCache } from "lru-cache";
 
 /** About 25 parts. A shorter manifest costs next to nothing. */
 const entryBytesMin = 1024;
@@ -17,30 +18,18 @@ export interface TaggedManifest {
 }
 
 export class ManifestCache {
-  /** The least recently used comes first. */
-  readonly #entries = new Map<string, TaggedManifest>();
-  #totalBytes = 0;
+  readonly #entries = new LRUCache<string, TaggedManifest>({ maxSize: totalBytesMax, sizeCalculation: bytesOf });
 
   get(key: string): TaggedManifest | undefined {
     return this.#entries.get(key);
   }
 
-  /** Call it after each use, too. */
   set(key: string, entry: TaggedManifest): void {
-    this.delete(key);
-    const bytes = bytesOf(entry);
-    if (bytes < entryBytesMin || bytes > totalBytesMax) return;
-    this.#entries.set(key, entry);
-    this.#totalBytes += bytes;
-    for (const oldest of this.#entries.keys()) {
-      if (this.#totalBytes <= totalBytesMax) break;
-      this.delete(oldest);
-    }
+    if (bytesOf(entry) < entryBytesMin) this.delete(key);
+    else this.#entries.set(key, entry);
   }
 
   delete(key: string): void {
-    const entry = this.#entries.get(key);
-    if (entry) this.#totalBytes -= bytesOf(entry);
     this.#entries.delete(key);
   }
 }

@@ -19,6 +19,7 @@ import {
 } from "@quorumfs/core";
 import { isOtherAttempt, objectKeyBytes, storedMarkOf, type WriteIdentity } from "@quorumfs/platform";
 import { AccessServiceService } from "@quorumfs/proto";
+import { LRUCache } from "lru-cache";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import type { FileCalls } from "../files/file-calls.js";
@@ -73,8 +74,8 @@ const wrappingFreshMs = 1000;
 
 export class DataKeys {
   readonly #options: DataKeysOptions;
-  /** By the file's name and envelope, oldest first. */
-  readonly #cached = new Map<string, FileKey & { readonly untilMs: number }>();
+  /** By the file's name and envelope. */
+  readonly #cached = new LRUCache<string, FileKey & { readonly untilMs: number }>({ max: cachedMax });
   readonly #calls = new Semaphore({ unitsMax: callsMax });
   #encryptsByDefault = false;
 
@@ -304,10 +305,7 @@ export class DataKeys {
   }
 
   #remember(name: string, key: FileKey): FileKey {
-    const id = name + key.envelope;
-    this.#cached.delete(id);
-    if (this.#cached.size >= cachedMax) this.#cached.delete(this.#cached.keys().next().value ?? id);
-    this.#cached.set(id, { ...key, untilMs: this.#options.clock.nowMs() + cachedMs });
+    this.#cached.set(name + key.envelope, { ...key, untilMs: this.#options.clock.nowMs() + cachedMs });
     return key;
   }
 }

@@ -4,6 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { Semaphore } from "@quorumfs/core";
+import type { LRUCache } from "lru-cache";
 import { inParallel } from "../in-parallel.js";
 import { type Entry, type Extent, packBytesMax } from "./format.js";
 import { corruptError, packName, sha256 } from "./repository.js";
@@ -13,7 +14,7 @@ import { type BackupRun } from "./run.js";
 const sharedBytesMax = packBytesMax / 4;
 /** Bounds the memory of a run, whatever `parallel` is. */
 export const packsAtOnce = 4;
-const recentPacksMax = 2;
+export const recentPacksMax = 2;
 
 export class PackWriter {
   /** Bytes that this run has added to the backup. */
@@ -98,7 +99,7 @@ export interface ReadContentsOptions {
   /** Called for each pack that was read. @param bytes undefined if it is missing */
   readonly onPack?: (id: string, bytes: Buffer | undefined) => void;
   /** A cache of recently read packs, shared between consecutive calls. */
-  readonly recent?: Map<string, Buffer>;
+  readonly recent?: LRUCache<string, Buffer>;
 }
 
 /**
@@ -113,7 +114,6 @@ export async function readContents(
     run.call.signal.throwIfAborted();
     const bytes = recent?.get(id) ?? (await run.place.read(packName(id)));
     if (bytes) recent?.set(id, bytes);
-    if (recent && recent.size > recentPacksMax) recent.delete(recent.keys().next().value ?? id);
     onPack?.(id, bytes);
     return bytes;
   };

@@ -36,10 +36,11 @@ import {
   type WrittenStatement,
   writtenStatements,
 } from "@quorumfs/core";
+import { LRUCache } from "lru-cache";
 import { sseRefusal } from "../sse-refusal.js";
 import { unlessMissing, unlessDenied } from "../unless-missing.js";
 import { addPermissionAdvice, openKeys } from "./access-keys.js";
-import { readContents } from "./content.js";
+import { readContents, recentPacksMax } from "./content.js";
 import {
   type BucketSettings,
   type Entry,
@@ -601,7 +602,9 @@ class BucketRestorer {
 
   /** Writes the first version of all files in parallel, then the second, and so on. */
   async #writeInOrder(files: readonly FileWrites[], target: Target): Promise<void> {
-    const cacheOption = files.some(({ entries }) => entries.length > 1) ? { recent: new Map<string, Buffer>() } : {};
+    const cacheOption = files.some(({ entries }) => entries.length > 1)
+      ? { recent: new LRUCache<string, Buffer>({ max: recentPacksMax }) }
+      : {};
     for (let round = 0, remainingFiles = files; remainingFiles.length > 0; round += 1) {
       const filesByEntry = new Map(
         remainingFiles.flatMap((file) => file.entries.slice(round, round + 1).map((entry) => [entry, file] as const)),

@@ -4,11 +4,12 @@
  */
 import { createHmac } from "node:crypto";
 import type { AccessCredential } from "@quorumfs/core";
+import { LRUCache } from "lru-cache";
 
 // The number of keys cached per credential: enough for today and yesterday, in a few regions.
 const keysMax = 8;
 // A WeakMap, so that the keys are dropped when a credential is replaced or deleted.
-const keysOf = new WeakMap<AccessCredential, Map<string, Buffer>>();
+const keysOf = new WeakMap<AccessCredential, LRUCache<string, Buffer>>();
 
 /** @param scope `20130524/us-east-1/s3/aws4_request` */
 export function signingKeyOf(credential: AccessCredential, scope: string): Buffer {
@@ -17,12 +18,9 @@ export function signingKeyOf(credential: AccessCredential, scope: string): Buffe
 
 /** Call only after a valid signature, so that a caller without the secret can neither fill the cache nor evict keys. */
 export function cacheSigningKey(credential: AccessCredential, scope: string, key: Buffer): void {
-  const keys = keysOf.get(credential) ?? new Map<string, Buffer>();
+  const keys = keysOf.get(credential) ?? new LRUCache<string, Buffer>({ max: keysMax });
   if (keys.has(scope)) return;
-  keysOf.set(credential, keys);
-  const [oldest] = keys.keys();
-  if (keys.size >= keysMax && oldest !== undefined) keys.delete(oldest);
-  keys.set(scope, key);
+  keysOf.set(credential, keys.set(scope, key));
 }
 
 /** Chains an HMAC over each part of the scope. */

@@ -22,6 +22,7 @@ import {
   sessionRevocationName,
   trustsSubject,
 } from "@quorumfs/core";
+import { LRUCache } from "lru-cache";
 import { dayOf, signingKeyFor } from "./day-keys.js";
 
 /** The header with which a native caller sends its token. */
@@ -156,7 +157,7 @@ interface Verified {
 /** Checks sessions, and remembers those that it has found genuine. */
 export class Sessions {
   /** By access key, oldest first. */
-  readonly #verified = new Map<string, Verified>();
+  readonly #verified = new LRUCache<string, Verified>({ max: cachedMax });
 
   /** @returns undefined if the token is not genuine, or the session or its issuer is no longer valid */
   find(
@@ -171,7 +172,7 @@ export class Sessions {
       known.issuer === directory.issuer(known.issuer.accessKey, wallMs);
     const verified = isCurrent ? known : verify(directory, accessKey, sessionToken, wallMs);
     if (!verified) return undefined;
-    if (!isCurrent) this.#remember(accessKey, verified);
+    if (!isCurrent) this.#verified.set(accessKey, verified);
     const { issuer, issuedAtMs, terms, credential } = verified;
     const own = { id: accessKey, issuedAtMs };
     const isRevoked = [own, terms.first ?? own].some((first) =>
@@ -179,12 +180,6 @@ export class Sessions {
     );
     if (isRevoked || issuedAtMs > wallMs + aheadMsMax) return undefined;
     return wallMs < terms.expiresAtMs ? credential : "expired";
-  }
-
-  #remember(accessKey: string, verified: Verified): void {
-    this.#verified.set(accessKey, verified);
-    const [oldest = ""] = this.#verified.keys();
-    if (this.#verified.size > cachedMax) this.#verified.delete(oldest);
   }
 }
 

@@ -1,5 +1,6 @@
 import type { CallContext, Clock } from "@quorumfs/core";
 import type { PlaintextCaller } from "@quorumfs/proto";
+import { LRUCache } from "lru-cache";
 
 /** A longer list is rarely useful. The least recently seen caller is evicted first. */
 const callersMax = 100;
@@ -7,8 +8,8 @@ const callersMax = 100;
 /** The callers that still use plaintext, and must be moved to TLS before the cluster can require it. */
 export class PlaintextCallers {
   readonly #clock: Clock;
-  /** Keyed by address and node, least recently seen first. */
-  readonly #callers = new Map<string, PlaintextCaller>();
+  /** Keyed by address and node. */
+  readonly #callers = new LRUCache<string, PlaintextCaller>({ max: callersMax });
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -18,16 +19,12 @@ export class PlaintextCallers {
     const address = peer.slice(0, Math.max(0, peer.lastIndexOf(":")));
     // 0 stands for a client, which claims no node id.
     const node = Number(/^\d{1,9}$/.exec(identity.get("quorumfs-node") ?? "")?.[0] ?? 0);
-    const key = `${address} ${node}`;
-    this.#callers.delete(key);
     const method = path.replace(/^\/quorumfs\.v1\./, "");
-    this.#callers.set(key, { address, node, lastAtMs: this.#clock.wallMs(), method });
-    const [oldest] = this.#callers.keys();
-    if (this.#callers.size > callersMax && oldest !== undefined) this.#callers.delete(oldest);
+    this.#callers.set(`${address} ${node}`, { address, node, lastAtMs: this.#clock.wallMs(), method });
   }
 
   /** The callers, most recently seen first. */
   get all(): PlaintextCaller[] {
-    return [...this.#callers.values()].reverse();
+    return [...this.#callers.values()];
   }
 }

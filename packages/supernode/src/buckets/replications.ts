@@ -4,6 +4,7 @@
  */
 import { type Clock, dayMs, describePrincipal, invalidArgument, type Route, unaryRoute } from "@quorumfs/core";
 import { AdminServiceService, type ReplicationReport } from "@quorumfs/proto";
+import { LRUCache } from "lru-cache";
 import { checkCallersCluster } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireMayWatch } from "./settings.js";
@@ -19,7 +20,9 @@ export function replicationRoutes(options: {
   readonly clock: Clock;
 }): readonly Route[] {
   const { state, sites, clock } = options;
-  const latestReports = new Map<string, { readonly bucketId: number; readonly report: ReplicationReport }>();
+  const latestReports = new LRUCache<string, { readonly bucketId: number; readonly report: ReplicationReport }>({
+    max: replicationsMax,
+  });
   return [
     unaryRoute(AdminServiceService.reportReplication, async ({ name, report }, call) => {
       checkCallersCluster(call, state.clusterId);
@@ -29,16 +32,16 @@ export function replicationRoutes(options: {
       const bucketId = state.requireBucket(name).id;
       // The caller is part of the key, so that nobody can overwrite the report of another access key.
       const key = JSON.stringify([bucketId, report.prefix, report.target, describePrincipal(call.principal)]);
-      latestReports.delete(key);
       latestReports.set(key, { bucketId, report: { ...report, problem: undefined, reportedAtMs: clock.wallMs() } });
-      for (const oldest of [...latestReports.keys()].slice(0, -replicationsMax)) latestReports.delete(oldest);
       return {};
     }),
     unaryRoute(AdminServiceService.listReplications, async ({ name }, call) => {
       checkCallersCluster(call, state.clusterId);
       requireMayWatch(call.principal, name);
       const { id } = state.requireBucket(name);
-      const reports = [...latestReports.values()].flatMap(({ bucketId, report }) => (bucketId === id ? report : []));
+      const reports = [...latestReports.values()]
+        .reverse()
+        .flatMap(({ bucketId, report }) => (bucketId === id ? report : []));
       for (const { site, ...status } of sites.status.filter((one) => one.name === name)) {
         const target = `${site.role === "source" ? "site" : "read-only here, from site"} ${site.peer}`;
         const problem = status.problem || (status.isComplete ? undefined : "the first copy is not complete");

@@ -1,4 +1,5 @@
 import { type Disk, invalidArgument, type Log } from "@quorumfs/core";
+import { LRUCache } from "lru-cache";
 import type { ClusterState } from "./cluster-state.js";
 import type { ControlChange } from "./control-store.js";
 import { RowQueue } from "./row-queue.js";
@@ -12,13 +13,13 @@ const rowsMax = 10_000;
 export class RequestLog {
   readonly #state: ClusterState;
   readonly #rows: RowQueue;
-  /** The ids of the requests whose changes are durable, oldest first. */
-  readonly #done: Set<string>;
+  /** The ids of the requests whose changes are durable. */
+  readonly #done = new LRUCache<string, true>({ max: rowsMax });
 
   constructor(options: { readonly state: ClusterState; readonly disk: Disk; readonly log: Log }) {
     this.#state = options.state;
     this.#rows = new RowQueue({ ...options, table: "requests", rowsMax, bytesMax: rowsMax * idBytes });
-    this.#done = new Set(this.#rows.values.map(hex));
+    for (const id of this.#rows.values) this.#done.set(hex(id), true);
   }
 
   /** @throws QuorumError `invalid_argument` */
@@ -30,8 +31,6 @@ export class RequestLog {
   /** Stores the change and the id of its request in one commit. */
   async apply(change: ControlChange, requestId: Uint8Array | undefined): Promise<void> {
     await this.#state.apply(change, requestId && this.#rows.add(Buffer.from(requestId)));
-    if (requestId) this.#done.add(hex(requestId));
-    const [oldest = ""] = this.#done;
-    if (this.#done.size > rowsMax) this.#done.delete(oldest);
+    if (requestId) this.#done.set(hex(requestId), true);
   }
 }

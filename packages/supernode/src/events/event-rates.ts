@@ -3,6 +3,7 @@
  * burst, only an occasional event is written, which says how many were dropped before it. Pure: the caller supplies the
  * time.
  */
+import { LRUCache } from "lru-cache";
 
 /** Enough to show a whole series of restarts of one node. */
 const burstMax = 30;
@@ -33,7 +34,7 @@ interface TokenBucket extends Subject {
 }
 
 export class EventRates {
-  readonly #buckets = new Map<string, TokenBucket>();
+  readonly #buckets = new LRUCache<string, TokenBucket>({ max: subjectsMax });
 
   /**
    * @param hasRoom whether an event could be written at all
@@ -59,10 +60,10 @@ export class EventRates {
    * The counts of dropped events that no later event has reported, and that the rate limit now allows to be written.
    */
   due(nowMs: number): readonly DroppedEvents[] {
-    return [...this.#buckets.values()].flatMap(({ kind, node, leftOut }) => {
+    return [...this.#buckets.values()].reverse().flatMap(({ kind, node, leftOut }) => {
       if (leftOut === 0 || !this.admit({ kind, node }, nowMs).admitted) {
         // Undo the drop that `admit` has just counted.
-        const bucket = this.#buckets.get(keyOf({ kind, node }));
+        const bucket = this.#buckets.peek(keyOf({ kind, node }));
         if (bucket) bucket.leftOut = leftOut;
         return [];
       }
@@ -80,20 +81,11 @@ export class EventRates {
 
   #bucketOf(subject: Subject, nowMs: number): TokenBucket {
     const key = keyOf(subject);
-    const existing = this.#buckets.get(key);
-    const bucket = existing ?? { ...subject, tokens: burstMax, atMs: nowMs, leftOut: 0 };
-    // Re-insert, to keep the map in least-recently-used order.
-    this.#buckets.delete(key);
+    const bucket = this.#buckets.get(key) ?? { ...subject, tokens: burstMax, atMs: nowMs, leftOut: 0 };
     this.#buckets.set(key, bucket);
     bucket.tokens = Math.min(burstMax, bucket.tokens + (nowMs - bucket.atMs) / refillMs);
     bucket.atMs = nowMs;
-    if (!existing && this.#buckets.size > subjectsMax) this.#forgetOldest();
     return bucket;
-  }
-
-  #forgetOldest(): void {
-    const [oldest] = this.#buckets.keys();
-    if (oldest !== undefined) this.#buckets.delete(oldest);
   }
 }
 

@@ -5,6 +5,7 @@
  * run that claims a member's store waits until the member has been silent for long enough, and for ever if the two were
  * seen running side by side. See PROTOCOL.md, "Copies of a store".
  */
+import { LRUCache } from "lru-cache";
 import { deadAfterMsDefault } from "../config.js";
 
 /** What the leader knows of a member whose store another run claims. */
@@ -59,7 +60,7 @@ const claimsMax = 1000;
 
 /** The runs that wait for a member's place. Pure: the caller supplies the time. */
 export class Claimants {
-  readonly #runs = new Map<string, { readonly askedAtMs: number; firstBeatAtMs?: number }>();
+  readonly #runs = new LRUCache<string, { readonly askedAtMs: number; firstBeatAtMs?: number }>({ max: claimsMax });
 
   /**
    * Notes that a run has asked to join.
@@ -70,11 +71,7 @@ export class Claimants {
   note(run: string, times: { readonly nowMs: number; readonly lastBeatAtMs: number | undefined }): boolean {
     const { nowMs, lastBeatAtMs } = times;
     const claimant = this.#runs.get(run) ?? { askedAtMs: nowMs };
-    // The run that has not asked for the longest time comes first.
-    this.#runs.delete(run);
     this.#runs.set(run, claimant);
-    const [oldest] = this.#runs.keys();
-    if (oldest !== undefined && this.#runs.size > claimsMax) this.#runs.delete(oldest);
     if (lastBeatAtMs === undefined || lastBeatAtMs <= claimant.askedAtMs) return false;
     claimant.firstBeatAtMs ??= lastBeatAtMs;
     return lastBeatAtMs - claimant.firstBeatAtMs >= besideMinMs;
