@@ -3,11 +3,6 @@ import { decodeText, readSmallFileSync } from "@quorumfs/platform";
 import json5 from "json5";
 import type { Settings } from "../settings.js";
 
-// Settings need two levels: the object, and a list.
-const depthMax = 8;
-// Matches brackets, and the strings and comments in which they do not count, even if those never end.
-const tokens = /"(?:[^"\\]|\\[^])*"?|'(?:[^'\\]|\\[^])*'?|\/\/.*|\/\*[^]*?(?:\*\/|$)|[[\]{}]/g;
-
 /**
  * Reads settings from a JSON file, keyed by flag name. The file may have comments and trailing commas.
  *
@@ -25,29 +20,20 @@ export function readConfigFile(path: string, settings: Settings): Readonly<Recor
 
 /** Converts a value to the form that it would have on the command line, where numbers are strings. */
 function toFlagValue(path: string, name: string, value: unknown): unknown {
-  if (Array.isArray(value)) return value.map((item) => toFlagValue(path, name, item));
-  if (typeof value === "number") return String(value);
-  if (typeof value === "string" || typeof value === "boolean") return value;
-  throw invalidArgument(`${path}: ${name} must be a string, a number, true or false, or a list`);
+  const convert = (item: unknown): string | boolean => {
+    if (typeof item === "number") return String(item);
+    if (typeof item === "string" || typeof item === "boolean") return item;
+    throw invalidArgument(`${path}: ${name} must be a string, a number, true or false, or a list of those`);
+  };
+  return Array.isArray(value) ? value.map(convert) : convert(value);
 }
 
 function parse(path: string): unknown {
   try {
-    const text = readTextFile(path);
-    checkNesting(text);
-    return json5.parse(text);
+    return json5.parse(readTextFile(path));
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message.replace(/^JSON5: /, "") : String(cause);
     throw new QuorumError({ code: "invalid_argument", message: `cannot read --config ${path}: ${reason}`, cause });
-  }
-}
-
-function checkNesting(text: string): void {
-  let depth = 0;
-  for (const [token] of text.matchAll(tokens)) {
-    if (token === "[" || token === "{") depth += 1;
-    if (token === "]" || token === "}") depth -= 1;
-    if (depth > depthMax) throw invalidArgument("values are nested too deeply");
   }
 }
 
