@@ -111,17 +111,15 @@ function footer({ view, snapshot }: ViewState, paint: Paint): string {
 export function cutPainted(text: string, columns: number): string {
   if (plainAscii.test(text)) return text.slice(0, columns);
   let width = 0;
-  let isColourActive = false;
   let keptText = "";
   for (const [index, piece] of text.split(colourCodes).entries()) {
     if (index % 2 === 1) {
-      isColourActive = piece !== "\x1b[0m";
       keptText += piece;
       continue;
     }
     for (const { segment } of graphemes(piece)) {
       width += stringWidth(segment);
-      if (width > columns) return isColourActive ? `${keptText}\x1b[0m` : keptText;
+      if (width > columns) return index > 0 ? `${keptText}\x1b[0m` : keptText;
       keptText += segment;
     }
   }
