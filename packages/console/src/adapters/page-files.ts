@@ -1,8 +1,9 @@
 import { createHash } from "node:crypto";
 import { readdir, readFile } from "node:fs/promises";
-import { extname, join, sep } from "node:path";
+import { join, sep } from "node:path";
 import { promisify } from "node:util";
 import { brotliCompress, constants, gzip } from "node:zlib";
+import { contentTypeOfName } from "@quorumfs/platform";
 
 export interface PageFile {
   readonly type: string;
@@ -16,18 +17,6 @@ export interface PageFile {
   readonly brotli: Buffer | undefined;
 }
 
-const contentTypes: Readonly<Record<string, string>> = {
-  ".html": "text/html; charset=utf-8",
-  ".js": "text/javascript; charset=utf-8",
-  ".css": "text/css; charset=utf-8",
-  ".json": "application/json; charset=utf-8",
-  ".webmanifest": "application/manifest+json; charset=utf-8",
-  ".svg": "image/svg+xml",
-  ".png": "image/png",
-  ".ico": "image/x-icon",
-  ".woff2": "font/woff2",
-  ".txt": "text/plain; charset=utf-8",
-};
 const compressible = /^(text\/|application\/(json|manifest)|image\/svg)/;
 
 /** The page is about 300 KB in a dozen files. */
@@ -48,7 +37,7 @@ export async function readPageFiles(directory: string): Promise<ReadonlyMap<stri
   const files = new Map<string, PageFile>();
   let bytes = 0;
   for (const entry of entries.slice(0, filesMax)) {
-    const type = contentTypes[extname(entry.name)];
+    const type = contentTypeOfName(entry.name);
     if (!entry.isFile() || type === undefined) continue;
     const path = join(entry.parentPath, entry.name);
     const plain = await readFile(path);
@@ -56,7 +45,7 @@ export async function readPageFiles(directory: string): Promise<ReadonlyMap<stri
     if (bytes > bytesMax) break;
     const urlPath = path.slice(directory.length).split(sep).join("/");
     files.set(urlPath.startsWith("/") ? urlPath : `/${urlPath}`, {
-      type,
+      type: type.startsWith("text/") ? `${type}; charset=utf-8` : type,
       etag: `"${createHash("sha256").update(plain).digest("base64url").slice(0, 22)}"`,
       // The build's naming scheme for hashed assets.
       immutable: /^\/?assets\/.+-[\w-]{8,}\.\w+$/.test(urlPath),
