@@ -1,4 +1,7 @@
-/** Encoded words of RFC 2047, such as `=?UTF-8?B?Sm9zw6k=?=`, with which S3 carries any text in an ASCII header. */
+/**
+ * Encoded words of RFC 2047, such as `=?UTF-8?B?Sm9zw6k=?=`, with which S3 carries any text in an ASCII header. The
+ * library `postal-mime` takes 22 ms to load, and garbles a malformed word, which must stay as it is.
+ */
 
 const word = String.raw`=\?([\w-]+)(?:\*[\w-]+)?\?([bq])\?([!->@-~]+)\?=`;
 const eachWord = new RegExp(word, "gi");

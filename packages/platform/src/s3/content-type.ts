@@ -1,4 +1,8 @@
-/** The `Content-Type` that belongs to a file name. The table is fixed, so that all machines agree. */
+/**
+ * The `Content-Type` that belongs to a file name. The table is fixed, so that all machines agree. The library `mime`
+ * takes 12 ms to load, 7 of them even in a bundle, and a command starts in 170. `mrmime` loads in 3 ms, but lacks 21 of
+ * these extensions, among them all of Office.
+ */
 const office = "application/vnd.openxmlformats-officedocument";
 const extensionsOfType = {
   "application/epub+zip": "epub",

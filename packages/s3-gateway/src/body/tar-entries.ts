@@ -1,6 +1,7 @@
 /**
- * Reads a tar archive, plain or compressed with gzip, as a stream of entries. A library would decode extended headers
- * before we could check their limits, and would hide that a name is not UTF-8.
+ * Reads a tar archive, plain or compressed with gzip, as a stream of entries. The libraries hide that a name is not
+ * UTF-8, and are slower. A global header of 600 KB and 20 files cost `tar-stream` 1.1 s of CPU time, and us 6 ms. 3,000
+ * small files cost `modern-tar` 110 ms, and us 40.
  */
 import { isUtf8 } from "node:buffer";
 import { pipeline } from "node:stream";

@@ -1,6 +1,7 @@
 /**
- * Parses request XML, which is untrusted but uses only a few elements. Handwritten, because a thousand keys should
- * parse in a millisecond, and keys may contain any character as a reference. Every dimension is limited.
+ * Parses request XML, which is untrusted but uses only a few elements. Depth and element count are limited. A thousand
+ * keys take 0.4 ms here, 1.3 ms with `@rgrove/parse-xml` and 1.5 ms with `sax`. The former also refuses references to
+ * control characters, which keys may contain.
  */
 import { isUtf8 } from "node:buffer";
 import { S3Error } from "../s3-error.js";
