@@ -34,7 +34,7 @@ export interface BucketSite {
   readonly writableUntil?: number | undefined;
   /** The elements of S3's replication configuration as they were put at this site, in XML. */
   readonly ruleDocument?: string | undefined;
-  /** From the first promotion on: whether this site was the family's first source. Release 0.4.0 did not note it. */
+  /** From the first promotion on: whether this site was the family's first source. */
   readonly beganHere?: boolean | undefined;
   /** A source: a hash of the policy, ACL and public access block that it had when it was promoted. */
   readonly promotedAccess?: string | undefined;
@@ -216,7 +216,7 @@ export interface RestoredUsers {
   readonly disabled?: readonly string[];
   /** Further keys whose groups or policies change. */
   readonly affected?: readonly string[];
-  /** Only release 0.5.0 deletes keys. */
+  /** Always empty, since a restore only disables keys. */
   readonly deleted: readonly string[];
 }
 

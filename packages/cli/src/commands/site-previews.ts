@@ -36,8 +36,8 @@ export function plannedRestoreLines({ restored, disabled = [], affected = [] }: 
   return linesOf({ "would restore": restored, "would disable": disabled, "would affect": affected });
 }
 
-export function restoreLines({ restored, disabled = [], deleted }: RestoredUsers): string[] {
-  return linesOf({ restored, disabled, deleted });
+export function restoreLines({ restored, disabled = [] }: RestoredUsers): string[] {
+  return linesOf({ restored, disabled });
 }
 
 function linesOf(byVerb: Readonly<Record<string, readonly string[]>>): string[] {

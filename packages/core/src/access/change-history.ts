@@ -39,7 +39,7 @@ const firstId = "0";
 /** After a change of roles, a copy that is further behind on one item takes its own last change for missed. */
 const idsMax = 100;
 const idCharsMax = 16;
-/** Begins the id of a change that takes nothing away. To release 0.5.0, it is an id like any other. */
+/** Begins the id of a change that takes nothing away. */
 export const addingMark = "+";
 
 export function onlyAddsRights(id: string): boolean {

@@ -109,7 +109,7 @@ export function keyNeededError(name: string, envelope: string | undefined): Quor
   const message =
     jsonFieldsOf(envelope)["kind"] === "customer"
       ? `${name} is encrypted with a customer's key (SSE-C); use an S3 client and that key`
-      : `${name} is encrypted with a named key (SSE-KMS or SSE-S3); use a client of 0.6.0 or later, TLS, and SuperNodes that have that key, or an S3 gateway, as in: mc cp ALIAS/${name} FILE`;
+      : `${name} is encrypted with a named key (SSE-KMS or SSE-S3); use TLS and SuperNodes that have that key, or an S3 gateway, as in: mc cp ALIAS/${name} FILE`;
   return new QuorumError({ code: "permission_denied", message });
 }
 

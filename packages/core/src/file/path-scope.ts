@@ -6,8 +6,8 @@
  * - `team*` is every path that begins with `team`.
  *
  * Stored rules, S3 and the SDK have only prefixes. So `team` is stored as two rules: one for `team/`, and one for
- * `team/<file>`, a prefix that also covers the file `team`. A new field or syntax would make release 0.7.0 refuse the
- * rules, or read them as wider. It takes that prefix for a part of the folder, and so merely misses the file.
+ * `team/<file>`, a prefix that also covers the file `team`. Whatever knows only prefixes takes it for a part of the
+ * folder, and so merely misses the file.
  */
 const fileSuffix = "/<file>";
 

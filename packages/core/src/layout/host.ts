@@ -1,8 +1,8 @@
 /**
  * DataNodes on one host, such as one for each disk, fail together even if they were given no machine name.
  *
- * A host is identified by the address that its DataNodes advertise. Every release reports that, it survives a reboot,
- * and it differs between cloned virtual machines, which share their host name and machine id. `--machine` overrides it.
+ * A host is identified by the address that its DataNodes advertise. That survives a reboot, and it differs between
+ * cloned virtual machines, which share their host name and machine id. `--machine` overrides it.
  *
  * A machine name is a strict rule, but a host is a preference: a cluster with fewer hosts than replicas still works.
  */
@@ -14,7 +14,7 @@ export interface OnHost {
   /** `host:port`. */
   readonly address: string;
   readonly machine?: string | undefined;
-  /** The host that the SuperNode recorded when the node joined; undefined if an earlier release recorded the node. */
+  /** The host that the SuperNode recorded when the node joined. Without it, the other fields tell. */
   readonly host?: string | undefined;
 }
 

@@ -267,8 +267,7 @@ class Draft {
   }
 
   /**
-   * Prefers a replica that the plan already moves, which costs nothing extra. Moving one back to its old node saves a
-   * move.
+   * Prefers a replica that the plan already moves, which costs nothing extra. Moving one back saves a move.
    */
   #bestToMove(from: number, to: number, taken: ReadonlySet<number>): number | undefined {
     let best: number | undefined;

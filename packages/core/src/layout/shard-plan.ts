@@ -144,8 +144,7 @@ class Draft {
   }
 
   /**
-   * Prefers a slot that the plan already moves, which costs nothing extra. Moving one back to its old node saves a
-   * move.
+   * Prefers a slot that the plan already moves, which costs nothing extra. Moving one back saves a move.
    *
    * @param slotsInChain the slots that earlier steps in this chain of moves take. Their partitions are skipped,
    *   because the bounds are checked for only one move at a time.
