@@ -57,6 +57,17 @@ interface Acceptance {
   readonly dropUnproven: boolean;
 }
 
+interface Loss {
+  /** Of the damaged records. */
+  readonly keys: readonly Buffer[];
+  /** What those keys name. A stray's key is itself damaged, and names nothing. */
+  readonly files: readonly FileId[];
+  /** The ranges of names of which no record is left. */
+  readonly rangeCount: number;
+  /** Those that have lost a file, a version or a range. */
+  readonly buckets: readonly number[];
+}
+
 /** Each has up to 128 KiB, or rarely 1 MiB. */
 const recordsPerCommit = 64;
 
@@ -129,38 +140,60 @@ export class LostRecords {
 
   /** Makes the newest surviving version of each lost file current, and deletes the files that have none. Idempotent. */
   async accept({ by, dropUnproven }: Acceptance, signal: CancelSignal): Promise<void> {
-    const { store, replica, integrity, events, disk } = this.#options;
-    await this.#options.spare?.putBackAll(signal);
+    const loss = await this.#findLoss(signal);
+    if (loss.keys.length + loss.rangeCount === 0) return;
+
+    // Readers of the feed would repeat what follows on their copies, which may be the last ones.
+    await revokeStamps(this.#options, loss.buckets);
+
+    const restored = dropUnproven ? 0 : await this.#restoreUnproven(loss.files, signal);
+    // Older versions first, so that none that is lost is made current.
+    const olderVersions = loss.files.filter(({ bucket }) => isTwinBucketId(bucket));
+    for (const version of olderVersions) await this.#giveUp(version, signal);
+    await this.#reinstateSurvivors(signal);
+    for (const file of loss.files) await this.#giveUp(file, signal);
+
+    // Until here, a crash leaves the loss on record, so that it can be accepted again.
+    await forgetUnproven(this.#options.disk);
+    await this.#options.replica.repair.forgetLost(loss.keys);
+    // A reader that has started over meanwhile has still met the gaps.
+    await revokeStamps(this.#options, loss.buckets);
+
+    await this.#options.integrity.repairRecords();
+    this.#announce(loss, { restored, by });
+  }
+
+  /** What is still lost once the spare records are back. */
+  async #findLoss(signal: CancelSignal): Promise<Loss> {
+    const { spare, replica } = this.#options;
+    await spare?.putBackAll(signal);
     const keys: Buffer[] = [];
     for await (const key of this.#lostKeys(signal)) keys.push(key);
-    const files = keys.flatMap((key) => (replica.repair.classify(key).kind === "stray" ? [] : (fileOfKey(key) ?? [])));
-    const ranges = replica.repair.lostRanges.length;
-    if (keys.length + ranges === 0) return;
-    // Readers of the feed would repeat what follows on their copies, which may be the last ones.
-    const buckets = this.#bucketsWithLoss(files);
-    await revokeStamps(this.#options, buckets);
-    const restored = dropUnproven ? 0 : await this.#restoreUnproven(files, signal);
-    // Older versions first, so that none that is lost is made current.
-    for (const file of files) if (isTwinBucketId(file.bucket)) await this.#giveUp(file, signal);
+    const files = keys
+      .filter((key) => replica.repair.classify(key).kind !== "stray")
+      .flatMap((key) => fileOfKey(key) ?? []);
+    return { keys, files, rangeCount: replica.repair.lostRanges.length, buckets: this.#bucketsWithLoss(files) };
+  }
+
+  /** Makes the newest older version current where the current one is lost, or is unproven and so may be outdated. */
+  async #reinstateSurvivors(signal: CancelSignal): Promise<void> {
+    const { store, replica, disk } = this.#options;
     for (const bucket of store.view.buckets.values()) {
-      // An unproven head may be older than the file's other versions.
       const isAtRisk = (path: string) =>
         replica.repair.isLost({ bucket: bucket.id, path }) ||
         unprovenIn(disk, recordKey(bucket.id, path).bytes) !== undefined;
       await reinstateVersions(this.#options, { bucket, isAtRisk }, signal);
     }
-    for (const file of files) await this.#giveUp(file, signal);
-    await forgetUnproven(disk);
-    await replica.repair.forgetLost(keys);
-    // A reader that has started over meanwhile has still met the gaps.
-    await revokeStamps(this.#options, buckets);
-    await integrity.repairRecords();
-    this.#options.cluster.sendHeartbeatNow();
-    const fields = { files: keys.length - restored, ranges, restored, by: describePrincipal(by) };
+  }
+
+  #announce(loss: Loss, { restored, by }: Pick<Acceptance, "by"> & { readonly restored: number }): void {
+    const { cluster, replica, events } = this.#options;
+    cluster.sendHeartbeatNow();
+    const [files, ranges] = [loss.keys.length - restored, loss.rangeCount];
     const message = replica.repair.hasOnlyCopies
-      ? `lost files: ${fields.files}, and ranges of names: ${ranges}, were given up; unproven records brought back: ${restored}`
+      ? `lost files: ${files}, and ranges of names: ${ranges}, were given up; unproven records brought back: ${restored}`
       : `lost ranges of names: ${ranges}; they now hold what the other replicas have`;
-    events.notice("loss.accepted", message, fields);
+    events.notice("loss.accepted", message, { files, ranges, restored, by: describePrincipal(by) });
   }
 
   /** Votes drop these themselves, but a dropped partition or a store of 0.7.0 leaves some. */
