@@ -1,4 +1,14 @@
-/** Finds out what the file that a write replaces, and the source of a copy, mean for its encryption. */
+/**
+ * Chooses the named key under which a write or a copy stores its content. The first of these counts:
+ *
+ * 1. the key that the caller asks for;
+ * 2. the bucket's default, unless encrypted disks satisfy it;
+ * 3. the key of the file that is replaced, so that no overwrite leaves it plain;
+ * 4. for a copy within its bucket, the key of the source;
+ * 5. the cluster's default.
+ *
+ * If none applies, new content stays plain, and a copy stays as its source is.
+ */
 import {
   type BucketEncryption,
   encryptionOfFile,
@@ -20,14 +30,18 @@ export interface Encrypting {
   readonly encryption: BucketEncryption | undefined;
 }
 
-/** Looks the file up. @returns undefined if new content for this name is stored as it is */
+/** An encrypted source has the envelope that its copy is to get. A plain one may have to be encrypted. */
+export type CopySource = FoundFile & { readonly encrypting?: Encrypting | undefined };
+
+/** For a write that asks for no key. @returns undefined if new content for this name is stored as it is */
 export async function encryptingOf(
   context: TransferContext,
   name: string,
   options: ReplacingOptions,
 ): Promise<Encrypting | undefined> {
-  const ofFile = await replacedEncryption(context, name, options);
-  return context.dataKeys.mayEncrypt(name, ofFile) ? { encryption: ofFile && formatEncryption(ofFile) } : undefined;
+  const replaced = await replacedEncryption(context, name, options);
+  if (!context.dataKeys.mayEncrypt(name, replaced)) return undefined;
+  return { encryption: replaced && formatEncryption(replaced) };
 }
 
 /** Whether a write takes the key of the file that it replaces, if that has one. */
@@ -36,7 +50,7 @@ export function keepsKey({ dataKeys }: TransferContext, name: string, options: R
   return keepEncryption && !ifAbsent && dataKeys.concerns(name) && !dataKeys.hasDefaultKey(parseFileName(name).bucket);
 }
 
-/** For content that reaches the disks before its vote. Undefined also where it would not count. */
+/** Looks up the key of the file that a write replaces. @returns undefined if it has none, or that is not kept */
 export async function replacedEncryption(
   context: TransferContext,
   name: string,
@@ -45,10 +59,7 @@ export async function replacedEncryption(
   return keepsKey(context, name, options) ? storedEncryption(context.calls, name, options) : undefined;
 }
 
-/** An encrypted source has the envelope that its copy is to get. A plain one may have to be encrypted. */
-export type CopySource = FoundFile & { readonly encrypting?: Encrypting | undefined };
-
-/** Another named key only wraps the data key again, so DataNodes still copy the content among themselves. */
+/** Reads the record of a copy's source, and prepares it for the key of the target. */
 export async function findSource(
   context: TransferContext,
   { from, to }: Readonly<Record<"from" | "to", string>>,
@@ -57,44 +68,55 @@ export async function findSource(
   const { calls, dataKeys } = context;
   const { timeoutMs, signal, fromVersionId: versionId } = options;
   const call = { timeoutMs, versionId, ...(signal && { signal }) };
-  const asked = options.encryption && { encryption: options.encryption };
-  const asStored = async (found: FoundFile): Promise<CopySource> =>
-    hasEnvelope(found.file) ? found : { ...found, encrypting: asked ?? (await encryptingOf(context, to, options)) };
+
   const found = await calls.get(from, { ...call, ciphertext: true });
-  const wanted = asked
-    ? askedKeyFor(found.file, asked)
-    : await otherKeyFor(context, { source: found.file, to }, options);
-  if (!wanted) return asStored(found);
+  if (!hasEnvelope(found.file)) return plainSource(context, found, to, options);
+  const newKey = await newKeyForCopy(context, found.file, to, options);
+  if (!newKey) return found;
+
+  // Only the data key is wrapped again, so DataNodes still copy the content among themselves.
   dataKeys.requireUsable(to);
+  const { key, ...reread } = await findWithKey(context, from, call);
   // The source may have been replaced meanwhile.
-  const { key, ...opened } = await findWithKey(context, from, call);
-  if (!key) return asStored(opened);
-  const { envelope } = await dataKeys.wrap(to, key.dataKey, { ...call, ...wanted });
-  const { file } = opened;
-  return { ...opened, file: { ...file, attributes: { ...file.attributes, [s3EnvelopeAttribute]: envelope } } };
+  if (!key) return hasEnvelope(reread.file) ? reread : plainSource(context, reread, to, options);
+  const { envelope } = await dataKeys.wrap(to, key.dataKey, { ...call, ...newKey });
+  const attributes = { ...reread.file.attributes, [s3EnvelopeAttribute]: envelope };
+  return { ...reread, file: { ...reread.file, attributes } };
 }
 
-/** @returns undefined if the source is plain, or has that key already */
-function askedKeyFor(source: FileInfo, asked: Encrypting): Encrypting | undefined {
-  const present = encryptionOfFile(source);
-  return hasEnvelope(source) && (!present || formatEncryption(present) !== asked.encryption) ? asked : undefined;
-}
-
-/** @returns undefined if the copy can keep its source's envelope, or there is none with a named key */
-async function otherKeyFor(
+/** The copy of a plain file is encrypted like any new content. */
+async function plainSource(
   context: TransferContext,
-  { source, to }: { readonly source: FileInfo; readonly to: string },
-  options: ReplacingOptions,
+  source: FoundFile,
+  to: string,
+  options: CopyOptions,
+): Promise<CopySource> {
+  const { encryption } = options;
+  return { ...source, encrypting: encryption ? { encryption } : await encryptingOf(context, to, options) };
+}
+
+/** @returns undefined if the copy of this encrypted file keeps the envelope of its source */
+async function newKeyForCopy(
+  context: TransferContext,
+  source: FileInfo,
+  to: string,
+  options: CopyOptions,
 ): Promise<Encrypting | undefined> {
   const { dataKeys } = context;
   const present = encryptionOfFile(source);
+  const isPresent = (encryption: BucketEncryption) => present !== undefined && formatEncryption(present) === encryption;
+  if (options.encryption) return isPresent(options.encryption) ? undefined : { encryption: options.encryption };
+  // It is under a customer's key, which we do not have.
   if (!present) return undefined;
+
   const { bucket } = parseFileName(to);
   const isWithinBucket = bucket === source.bucket;
   const replaced = await replacedEncryption(context, to, options);
   const wanted = dataKeys.wantedIn(bucket, replaced ?? (isWithinBucket ? present : undefined));
-  if (!wanted || formatEncryption(wanted) === formatEncryption(present)) return undefined;
-  // A client without keys can still rename. Nor can it tell whether the source already has the default key.
-  if (dataKeys.obstacle && (isWithinBucket || wanted.key === undefined)) return undefined;
+  if (!wanted || isPresent(formatEncryption(wanted))) return undefined;
+
+  // A client that gets no keys can still rename. Nor can it tell whether an unnamed default is the source's key.
+  const isWantedUnnamed = wanted.key === undefined;
+  if (dataKeys.obstacle && (isWithinBucket || isWantedUnnamed)) return undefined;
   return { encryption: replaced && formatEncryption(replaced) };
 }
