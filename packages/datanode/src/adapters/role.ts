@@ -264,7 +264,7 @@ async function startRun(
     await Promise.all([disk.close(), content.close()]);
   };
   try {
-    // A ceiling that is damaged, or that an early release did not store, is computed from all records.
+    // A ceiling that is damaged or missing is computed from all records.
     if (host.isShared && !Ceiling.isStoredIn(disk) && isLargeStore(join(storesDirectory, mainStore)))
       throw ownProcessNeededError();
     const mended = await finishMend(disk, log);

@@ -13,7 +13,6 @@ import { SealedTable } from "@quorumfs/storage";
 import { ClusterView } from "./cluster-view.js";
 import { givenUpError, wasGivenUp } from "./given-up.js";
 import type { LocalNode } from "./local-node.js";
-import { formatWrites } from "./store-format.js";
 
 const clusterKey = new TextEncoder().encode("cluster");
 
@@ -145,7 +144,7 @@ export class ClusterStore {
   async #persist(cluster: Cluster, view: ClusterView): Promise<void> {
     const companion = this.#companion?.prepare(view);
     const row = this.#table.write(clusterKey, Cluster.encode(cluster).finish());
-    await this.#disk.commit([row, ...formatWrites(this.#disk, cluster), ...(companion?.writes ?? [])]);
+    await this.#disk.commit([row, ...(companion?.writes ?? [])]);
     companion?.onDurable();
     this.#activate(view);
   }

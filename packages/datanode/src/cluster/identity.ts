@@ -12,7 +12,7 @@ export interface Identity {
    * 16 random bytes that identify this run. Unlike the incarnation, they do not repeat after a rollback of the store.
    */
   readonly runId: Uint8Array;
-  /** Since this incarnation, only releases have run that keep the stored totals and digests up to date. */
+  /** Totals, digests and indexes that were stored before this incarnation may be outdated, as after a loss of records. */
   readonly summarizedSince: number;
   /** Where the last runs of this store began, oldest first. */
   readonly starts: readonly StorePosition[];
@@ -68,10 +68,7 @@ const keys = {
   summarized: encoder.encode("summarized"),
 };
 
-/**
- * The format of the stored totals and digests. After a run with another one, they are counted anew. Releases before
- * 0.5.0 cannot parse a row that has this number, and so do the same.
- */
+/** The format of the stored totals and digests. After a run with another one, or none, they are counted anew. */
 const summariesFormat = 2;
 
 /**

@@ -28,7 +28,7 @@ import { partitionKey } from "../store/records/floors.js";
 import type { ViewCompanion } from "./cluster-store.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { LocalNode } from "./local-node.js";
-import { isFormatKey } from "./store-format.js";
+import { isFormatKey } from "./store-migrations.js";
 
 interface LocalPartition {
   readonly state: "held" | "dropping";
@@ -116,7 +116,7 @@ export class LocalPartitions implements ViewCompanion {
   resume(view: ClusterView): void {
     this.#view = view;
     if (this.#written.size > 0 || !view.layout) return;
-    // A store that predates this table holds whatever its layout assigns to it.
+    // A store without these rows, as after a rebuild, holds whatever its layout assigns to it.
     const changes = this.#changesFor(view, { isFirst: true });
     const writes = this.#stageWrites(changes);
     for (const [partition, entry] of this.#written) this.#setDurable(partition, entry);

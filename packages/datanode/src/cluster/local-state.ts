@@ -3,7 +3,7 @@ import { ClusterStore } from "./cluster-store.js";
 import { type Identity, openIdentity } from "./identity.js";
 import { LocalNode } from "./local-node.js";
 import { LocalPartitions } from "./local-partitions.js";
-import { checkStoreFormat } from "./store-format.js";
+import { checkStoreFormat, migrateStore } from "./store-migrations.js";
 
 /** What this node knows about itself and its cluster from its own disk. */
 export interface LocalState {
@@ -28,6 +28,8 @@ export async function openLocalState(options: {
   const { disk, log, version, certificateId = "" } = options;
   checkStoreFormat(disk);
   const identity = await openIdentity(options);
+  // Within the new run: as commits of the previous one, they would make an old copy of the store look newer.
+  await migrateStore(disk);
   const { incarnation, member } = identity;
   const self = new LocalNode({ incarnation, version, member, certificateId });
   const localPartitions = new LocalPartitions({ disk, self, log });

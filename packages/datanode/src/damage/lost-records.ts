@@ -83,9 +83,7 @@ export class LostRecords {
       for await (const _ of this.#lostKeys(signal));
       return true;
     };
-    // Release 0.4.0 noted a key that is not UTF-8 as it decodes, which does not lead back to its row.
-    const hasDecodedKey = [...options.integrity.ledger.pending("record")].flat().some((key) => key.includes("\ufffd"));
-    if (options.isStoreRebuilt || hasDecodedKey)
+    if (options.isStoreRebuilt)
       options.jobs.get("damage").worker({ name: "lost-records", work: survey }).wake();
     if (options.disk.table(unprovenTable).count() > 0)
       options.jobs
@@ -196,7 +194,7 @@ export class LostRecords {
     events.notice("loss.accepted", message, { files, ranges, restored, by: describePrincipal(by) });
   }
 
-  /** Votes drop these themselves, but a dropped partition or a store of 0.7.0 leaves some. */
+  /** Votes drop these themselves, but a dropped partition leaves some. */
   async #dropReplacedUnproven(): Promise<true> {
     const { disk, replica, clock } = this.#options;
     for (const key of keysOfUnproven(disk)) {

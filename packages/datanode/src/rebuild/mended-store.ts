@@ -3,7 +3,6 @@ import { Buffer } from "node:buffer";
 import { assignmentsOf, type Disk } from "@quorumfs/core";
 import { hasLostCommits, isInRange, lostCommitsWrite, mendNotesIn, SealedTable, soleKeyOf } from "@quorumfs/storage";
 import { ClusterView } from "../cluster/cluster-view.js";
-import { mendGuardRemovals } from "../cluster/store-format.js";
 import { LostRanges } from "../damage/lost-ranges.js";
 import { clusterIn } from "../damage/spare/spare-rows.js";
 import { keysOfUnproven } from "../damage/unproven-records.js";
@@ -20,12 +19,7 @@ export function mayLose(table: string, tables: Pick<Disk, "table">): boolean {
 /** Call it before a replica is opened on the store. @returns undefined unless it has been mended since the last call */
 export async function noteMendedRecords(disk: Disk): Promise<RecordLoss | undefined> {
   const notes = mendNotesIn(disk);
-  const guardRemovals = mendGuardRemovals(disk);
-  if (notes.length === 0) {
-    // A rebuild acts on the notes, but copies the guard.
-    if (guardRemovals.length > 0) await disk.commit(guardRemovals);
-    return undefined;
-  }
+  if (notes.length === 0) return undefined;
   const cluster = clusterIn(disk);
   const view = cluster && ClusterView.of(cluster);
   const isOnlyCopy = view !== undefined && assignmentsOf(view.layout).every(({ nodes }) => nodes.length <= 1);
@@ -49,7 +43,6 @@ export async function noteMendedRecords(disk: Disk): Promise<RecordLoss | undefi
     // The digests and totals still count the lost records.
     ...(lost.length > 0 ? [new SealedTable(disk.table("node")).write(Buffer.from("summarized"), undefined)] : []),
     ...notes.map(({ removal }) => removal),
-    ...guardRemovals,
   ]);
   return { lostKeys, lostRanges, isOnlyCopy, damage: notes.map(({ damage }) => damage) };
 }

@@ -1,8 +1,7 @@
 /**
  * Decides what a DataNode's new store holds, given what is left of the damaged one (PROTOCOL.md, "Lost records").
- * Intact rows are kept. What follows from other rows is left out, and the start works it out again, as it does after a
- * release that did not keep it up to date. A lost record never becomes an absent one, and one that may be outdated is
- * kept apart (`unproven-records.ts`).
+ * Intact rows are kept. What follows from other rows is left out, and the start works it out again. A lost record
+ * never becomes an absent one, and one that may be outdated is kept apart (`unproven-records.ts`).
  */
 import { Buffer } from "node:buffer";
 import { assignmentsOf, counterJumpMax, type Disk, partitionCount, type TableWrite } from "@quorumfs/core";
@@ -17,7 +16,6 @@ import {
   soleKeyOf,
 } from "@quorumfs/storage";
 import { ClusterView } from "../cluster/cluster-view.js";
-import { formatWrite } from "../cluster/store-format.js";
 import { ownerOfRecord } from "../store/chunks/chunk-key.js";
 import { isIntact, openChunkRow, placeKey } from "../store/chunks/chunk-rows.js";
 import { distinctKeys } from "../store/chunks/row-range.js";
@@ -81,7 +79,6 @@ export function planRebuild(remains: Remains, identityCopy: IdentityCopy | undef
     ...identity,
     ...rangeWrites,
     ...boundWrites(remains, disk, isCeilingGuessed),
-    ...(hasLost("holdings") && cluster ? [formatWrite(disk, cluster)] : []),
     // No row fails its checksum as surely as an empty one.
     ...lostKeys.map((key) => ({ table: disk.table("records"), key, value: Buffer.alloc(0) })),
   ];

@@ -1,10 +1,7 @@
 import { describe, expect, it } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
-import { Bucket, Versioning } from "@quorumfs/proto";
-import { SealedTable } from "@quorumfs/storage";
 import { MemoryDisk, settle } from "@quorumfs/test-support/fakes";
 import { ClusterStore } from "../../src/cluster/cluster-store.js";
-import { checkStoreFormat } from "../../src/cluster/store-format.js";
 import { FakeSuperNode } from "../support/fake-super-node.js";
 
 const cluster = (revision: number) => ({ ...new FakeSuperNode({ replicas: 3 }).cluster, revision });
@@ -33,40 +30,11 @@ describe("cluster store", () => {
     expect(open(disk.crash()).view).toMatchObject({ revision: 4, layoutNumber: 2 });
   });
 
-  it("raises the store's format for good with each feature that needs it, and refuses a newer one", async () => {
-    const disk = new MemoryDisk();
-    const holdings = new SealedTable(disk.table("holdings"));
-    const bucket = Bucket.fromPartial({ id: 1, name: "docs", readQuorum: 2, writeQuorum: 2 });
-    await open(disk).install({ ...cluster(4), buckets: [bucket] });
-    expect(holdings.entries()).toEqual([]);
-    await open(disk).install({ ...cluster(5), buckets: [{ ...bucket, versioning: Versioning.VERSIONING_ENABLED }] });
-    await open(disk).install(cluster(6));
-    const [{ key, value }] = holdings.entries();
-    expect([...value]).toEqual([2]);
-    await open(disk).install({ ...cluster(7), buckets: [{ ...bucket, store: { afterMs: 0, classes: [] } }] });
-    await open(disk).install({ ...cluster(8), buckets: [{ ...bucket, versioning: Versioning.VERSIONING_ENABLED }] });
-    expect([...holdings.get(key)]).toEqual([3]);
-    await open(disk).install({ ...cluster(9), hasEnvelopes: true });
-    expect([...holdings.get(key)]).toEqual([4]);
-    await open(disk).install({ ...cluster(10), buckets: [Bucket.fromPartial({ ...bucket, snapshots: {} })] });
-    expect([...holdings.get(key)]).toEqual([5]);
-    checkStoreFormat(disk);
-    await disk.commit([holdings.write(key, Uint8Array.of(6))]);
-    expect(() => checkStoreFormat(disk)).toThrow("start a newer release");
-  });
-
   it("ignores an older revision", async () => {
     const store = open(new MemoryDisk());
     await store.install(cluster(4));
     await store.install(cluster(3));
     expect(store.view.revision).toBe(4);
-  });
-
-  it("keeps earlier releases from a store that knows a second site", async () => {
-    const disk = new MemoryDisk();
-    const bucket = Bucket.fromPartial({ id: 1, name: "docs", readQuorum: 2, writeQuorum: 2, site: { role: "copy" } });
-    await open(disk).install({ ...cluster(4), buckets: [bucket] });
-    expect([...new SealedTable(disk.table("holdings")).entries()[0].value]).toEqual([5]);
   });
 
   it("applies a revision only once it is durable; a second install waits for the same commit", async () => {

@@ -1,8 +1,8 @@
 /**
  * Brings a store's tables up to date with its journal, and notices a journal that is missing or not the store's own.
  *
- * Each segment begins with the store's id. Release 0.2.0 and earlier skip that block when they read, but overwrite it.
- * So the rows that say something about the journal hold the salt of the run for which it is true.
+ * Each segment begins with the store's id. Those of 0.2.0 and earlier lack it; they are replayed, and then get one. The
+ * rows that say something about the journal hold the salt of the run for which it is true.
  */
 import { randomBytes } from "node:crypto";
 import type { Log } from "@quorumfs/core";

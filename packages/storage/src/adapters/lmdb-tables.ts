@@ -23,10 +23,7 @@ import { checkLmdbTrees, fetchedFile, markDamaged, type ReadOptions } from "./lm
 import { explainOpenFailure } from "./shared-mappings.js";
 import { syncDirectory } from "./sync-directory.js";
 
-/**
- * Tables that can be open at once; each costs a slot in every transaction. The file does not record this number. But
- * 0.5.0 opens at most 32, also to shrink or rebuild a store, so one with more tables needs a format that it refuses.
- */
+/** Tables that can be open at once; each costs a slot in every transaction. The file does not record this number. */
 const tablesMax = 64;
 
 /**

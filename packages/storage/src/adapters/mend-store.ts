@@ -50,9 +50,7 @@ export interface MendOptions {
    * @param tables without the writes that are only in the journal
    */
   readonly mayLose: (table: string, tables: Pick<Disk, "table">) => boolean;
-  /** Committed with each note of a loss, to keep out the releases that would overlook the note. */
-  readonly guardWrites?: (tables: Pick<Disk, "table">, noteKey: Uint8Array) => readonly TableWrite[];
-  /** Committed with that note too, for each lost row of which the journal still has a copy. That may be outdated. */
+  /** Committed with the note of a loss, for each lost row of which the journal still has a copy. That may be outdated. */
   readonly unprovenWrite?: (tables: Pick<Disk, "table">, row: SalvagedRow) => TableWrite;
   readonly log: Log;
 }
@@ -145,8 +143,7 @@ class Mender {
     if (needed) throw new TreeDamage(`table ${needed.table} has lost rows`);
     const key = randomBytes(noteKeyBytes);
     const note = noteWrite(tables, key, { damage: this.#damage, lost });
-    const guard = lost.length > 0 ? this.#options.guardWrites?.(tables, key) : undefined;
-    const writes = [note, ...(guard ?? []), ...this.#unprovenWrites(tables, lost)];
+    const writes = [note, ...this.#unprovenWrites(tables, lost)];
     return writes.map((write) => ({ ...write, table: write.table.name }));
   }
 

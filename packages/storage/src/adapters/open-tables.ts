@@ -1,7 +1,7 @@
 /**
  * The directory layout of an encrypted store:
  *
- *     data.mdb      a text notice, so that releases without encryption do not open it as a store
+ *     data.mdb      a text notice, which shows that the store is encrypted even if encrypted/ is lost
  *     encrypted/    the store
  *     plain/        the original store, during the migration
  */
@@ -49,7 +49,7 @@ export function openTables(options: OpenOptions): Tables {
   removeUnfinishedCopy(directory);
   const plainDirectory = join(directory, "plain");
   if (!isEncrypted(directory)) setPlainAside(directory, plainDirectory);
-  // Anything longer is a store that an older release has created in place of a lost notice.
+  // Anything longer may be a store, and is never overwritten.
   else if (!hasNotice(directory) && bytesIn(directory) <= notice.length) writeNotice(directory);
   const encryptedDirectory = join(directory, "encrypted");
   mkdirSync(encryptedDirectory, { recursive: true });
@@ -74,7 +74,7 @@ export function openTables(options: OpenOptions): Tables {
 }
 
 export function isEncrypted(directory: string): boolean {
-  // Only older releases need the notice, so damage to it must not matter.
+  // Damage to the notice must not matter.
   return existsSync(join(directory, "encrypted", "data.mdb")) || hasNotice(directory);
 }
 
@@ -141,9 +141,7 @@ export function requireRoomToEncrypt(directory: string): void {
   throw new QuorumError({ code: "resource_exhausted", message });
 }
 
-/**
- * Atomically replaces `data.mdb` with a notice that older releases cannot open, after linking it under its new name.
- */
+/** Atomically replaces `data.mdb` with the notice, after linking it under its new name. */
 function setPlainAside(directory: string, plainDirectory: string): void {
   const path = join(directory, "data.mdb");
   if (existsSync(path) && statSync(path).size > 0) {

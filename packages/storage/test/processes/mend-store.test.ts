@@ -28,7 +28,6 @@ const keyOf = (index: number) => Buffer.from(String(index).padStart(5, "0").padE
 const isIntact = (key: Buffer, row: Buffer) =>
   row.length > 4 && row.readUInt32LE() === crc32(row.subarray(4), crc32(key));
 const rowChecks = { records: isIntact };
-const guardWrites = (tables: Disk) => [{ table: tables.table("guard"), key: keyOf(0), value: Buffer.of(1) }];
 const unprovenWrite = (tables: Disk, { key }) => ({ table: tables.table("unproven"), key, value: Buffer.of(1) });
 const search = { byCheck: rowChecks, byHash: {} };
 
@@ -88,7 +87,6 @@ describe.each([
       keys,
       rowChecks,
       mayLose: (table) => table === "records",
-      guardWrites,
       unprovenWrite,
       log: silentLog,
     });
@@ -151,9 +149,7 @@ describe.each([
     const disk = open();
     const noted = mendNotesIn(disk).flatMap(({ lost }) => lost);
     const rows = range(rowCount).map((index) => disk.table("records").get(keyOf(index)));
-    const isGuarded = disk.table("guard").count() > 0;
     await disk.close();
-    expect(isGuarded).toBe(noted.length > 0);
     const lost = range(rowCount).filter((index) => !rows[index] || !recordOf(index).equals(rows[index]));
     const isKnown = (index: number) =>
       rows[index]

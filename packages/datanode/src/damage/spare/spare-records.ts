@@ -315,7 +315,7 @@ export class SpareRecords implements RecordChanges {
           this.#load();
         } catch (thrown) {
           const { code } = QuorumError.from(thrown);
-          // `permission_denied`: an earlier release has replaced the key, and has not known of the spare.
+          // `permission_denied`: the key was replaced in a run that did not use the spare.
           if (code !== "corrupt" && code !== "permission_denied") throw thrown;
           this.#onSpareDamage({ mayBeNeeded: code === "corrupt" });
         }

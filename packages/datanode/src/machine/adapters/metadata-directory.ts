@@ -1,7 +1,7 @@
 /**
  * `--metadata-dir`: a node's store on another volume than its chunks. One random id ties the two directories together.
  *
- *     DATA/records              a file with the id, where the store would be; so earlier releases refuse to start
+ *     DATA/records              a file with the id, where the store would be
  *     METADATA/ID/records/      the store, beside those that were set aside
  *     METADATA/ID/data-dir      the path of DATA at the last start, to notice a disk that is not mounted
  *

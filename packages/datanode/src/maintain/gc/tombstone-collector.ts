@@ -68,7 +68,7 @@ export interface TombstoneCollectorOptions {
   readonly jobs: Jobs;
   /** The incarnation of this run. */
   readonly run: number;
-  /** No earlier release has run since this incarnation. */
+  /** See `Identity.summarizedSince`. */
   readonly summarizedSince: number;
   readonly graceMs: number;
 }
@@ -101,7 +101,6 @@ export class TombstoneCollector {
     this.#collector = this.#job.worker({ firstAfterMs: Infinity, work: (signal) => this.#passIfDue(signal) });
     this.#indexer = this.#job.worker({ name: "tombstone-index", work: (signal) => this.#completeIndex(signal) });
     this.#indexedRow = new IntegrityRow({ disk, log, name: "tombstone-index" });
-    // Earlier releases keep no index.
     const [run, state, key] = String(this.#indexedRow.read()).split(" ");
     if (Number(run) >= summarizedSince)
       this.#indexedUpTo = state === "done" ? undefined : Buffer.from(key ?? "", "hex");

@@ -21,7 +21,7 @@ export interface ChunkUpkeepOptions
   readonly uploadLeaseMs: number;
   /** The incarnation of this run. */
   readonly run: number;
-  /** No earlier release has run since this incarnation. */
+  /** See `Identity.summarizedSince`. */
   readonly summarizedSince: number;
 }
 
@@ -158,7 +158,7 @@ export class ChunkUpkeep {
     return [...groups.values()].sort((a, b) => a.spare - b.spare);
   }
 
-  /** Earlier releases do not update the digests. So they count only if a run has confirmed them since. */
+  /** The digests count only if a run has confirmed them since `summarizedSince`. */
   async #rebuild(signal: AbortSignal): Promise<boolean> {
     const { chunks, disk, run, summarizedSince, log } = this.#options;
     const lastRun = new IntegrityRow({ disk, log, name: "chunk-digests" });
@@ -166,7 +166,7 @@ export class ChunkUpkeep {
     if (!isContinued) {
       this.#sweep.restart();
       await chunks.rebuildDigests(signal);
-      // Earlier releases record no debts either, and leave the KEEPs that all holders have missed to the next start.
+      // Debts may be missing too, and with them the KEEPs that all holders have missed.
       if (!this.#areDigestsReady && run > 1) this.#checkAllOwners();
     }
     if (signal.aborted) return false;

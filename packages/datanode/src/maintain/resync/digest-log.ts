@@ -12,10 +12,6 @@
  *     1, partition  checkpoint  the digests of its sub-ranges at the start of the epoch; no row means no records
  *     2, number     changes     the epoch, then changes that were made since its checkpoint
  *     3, bucket     totals      the totals of its partitions at the start of the epoch; no row means no files
- *
- * The digests are valid only if no older release has run since they were stored: it does not update them,
- * and would silently leave them stale. Releases whose changes have 12 bytes read the 0 as the run, and rebuild. So
- * does 0.5.0 if the state has a key.
  */
 import { Buffer } from "node:buffer";
 import {
@@ -85,7 +81,7 @@ export interface DigestLogOptions {
   readonly disk: Disk;
   /** The incarnation of this run. */
   readonly run: number;
-  /** No earlier release has run since this incarnation. Default: the previous one. */
+  /** See `Identity.summarizedSince`. Default: the previous incarnation. */
   readonly summarizedSince?: number;
   /** Rows of changes between two checkpoints. */
   readonly rowsMax?: number;

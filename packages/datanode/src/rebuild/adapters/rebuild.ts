@@ -12,7 +12,6 @@ import {
   openLmdbDisk,
   rebuildStore,
 } from "@quorumfs/storage";
-import { mendGuardWrites } from "../../cluster/store-format.js";
 import { unprovenWrite } from "../../damage/unproven-records.js";
 import { describeKey } from "../../store/records/record-key.js";
 import type { EarlierEvent } from "../../observe/event-outbox.js";
@@ -72,7 +71,7 @@ export async function rebuildDamagedStore(
 export function mendDamagedStore(
   options: Pick<DamagedStoreOptions, "directory" | "keys"> & { readonly log: Log },
 ): Promise<boolean> {
-  return mendStore({ ...options, rowChecks: voteRowChecks, mayLose, guardWrites: mendGuardWrites, unprovenWrite });
+  return mendStore({ ...options, rowChecks: voteRowChecks, mayLose, unprovenWrite });
 }
 
 /** Call it before each start of the node. @returns the events to report */

@@ -89,7 +89,7 @@ export class ChunkIndex {
   readonly #summary: ChunkSummary;
   /** The totals and digests may have counted a row that is unreadable now. */
   #hasMetDamage = false;
-  /** After an earlier release, the first rebuild of the digests is expected to correct them. */
+  /** If this run began without valid totals, the first rebuild of the digests is expected to correct them. */
   #areDigestsStale: boolean;
   #isSummaryDue = false;
   #committingChange: IndexChange | undefined;

@@ -16,10 +16,6 @@
  *
  * An upload has a row in `chunk-leases` until a version references it, and in `chunk-kept` from then on. Few uploads
  * are leased at any time, so that table is quick to scan.
- *
- * Release 0.1.0 treats a lease with the extra byte as damaged, and rewrites it without. So an upload that was voted on
- * under that release is never considered abortable. Releases up to 0.4.0 do the same with the id of an abort,
- * and those up to 0.5.0 with a short lease.
  */
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";

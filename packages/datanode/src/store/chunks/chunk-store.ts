@@ -547,7 +547,7 @@ export class ChunkStore {
     return this.#index.tables.owners.get(ownerKeyBytes(owner)) !== undefined;
   }
 
-  /** Makes {@link digests} agree with the rows, after damage or a release that does not update them. */
+  /** Makes {@link digests} agree with the rows, which they may not after damage. */
   rebuildDigests(signal: CancelSignal): Promise<void> {
     return this.#index.rebuildDigests(signal);
   }

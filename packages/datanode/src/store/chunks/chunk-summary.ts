@@ -49,10 +49,9 @@ const bucketKeyBytes = 5;
 const bucketRowBytes = checksumBytes + 8 * counterNames.length;
 const offsets = { run: 4, digest: 8, totals: 16, end: 16 + 8 * totalNames.length } as const;
 
-/** Earlier releases change the rows, but not the summary. */
 export interface SummaryRuns {
   readonly incarnation: number;
-  /** No earlier release has run on the store since this incarnation. */
+  /** See `Identity.summarizedSince`. */
   readonly summarizedSince: number;
 }
 

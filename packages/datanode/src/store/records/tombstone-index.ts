@@ -3,7 +3,7 @@
  *
  * A row is only a key: the time of the delete, then the record's key. The time comes first, so that new rows share
  * the last page. Rows change in the same commit as their record. They are hints: each is checked against its record
- * before use, and a scan adds those that damage or an earlier release has left out.
+ * before use, and a scan adds those that are missing.
  */
 import { Buffer } from "node:buffer";
 import type { BucketId, Clock, Disk, Table, TableWrite } from "@quorumfs/core";
