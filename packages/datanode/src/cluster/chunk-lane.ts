@@ -46,7 +46,7 @@ interface CallOptions {
  * Sends StatChunks and KeepChunks to one peer. Every large write makes both calls, and a stream for each would be a
  * large part of the cost of a file of a few MiB. So small calls share a lane: one long-lived stream that batches them.
  * Under uploads of 280 KiB, that saves three machines a tenth of their CPU time.
- * They are sent as separate calls while the lane is down, and to peers of release 0.1.0.
+ * They are sent as separate calls while the lane is down.
  */
 export class ChunkLane {
   readonly #bulk: () => Channel;

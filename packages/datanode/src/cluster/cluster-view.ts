@@ -128,7 +128,7 @@ export class ClusterView {
   readonly clusterId: string;
   /** Grows with every change; 0 until this node has received its first view. */
   readonly revision: number;
-  /** Undefined if the view comes from a release before 0.3.0. */
+  /** Undefined if the view has no lineage. */
   readonly position: ViewPosition | undefined;
   /** Most machines know changes that this view lacks. */
   readonly isOverruled: boolean;

@@ -31,7 +31,7 @@ export function plaintextRefusal(put: PutRequest, bucket: BucketView, view: Clus
   return new QuorumError({
     code: "permission_denied",
     message:
-      `bucket ${name} takes only encrypted content; use a client of 0.6.0 or later, TLS, and SuperNodes that have the key, ` +
+      `bucket ${name} takes only encrypted content; use TLS and SuperNodes that have the key, ` +
       `or start the upload through an S3 gateway, as in: mc cp FILE ALIAS/${name}/`,
     details: { neededEncryption: formatEncryption(needed) },
   });

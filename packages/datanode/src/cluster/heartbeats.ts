@@ -30,7 +30,7 @@ export interface HeartbeatsOptions {
 
 /**
  * Reports this node's liveness and status to the SuperNode twice a second, or less often while both rest. A node whose
- * disk hangs says so once and then falls silent, which a SuperNode of an earlier release understands too.
+ * disk hangs says so once and then falls silent.
  */
 export class Heartbeats {
   readonly #options: HeartbeatsOptions;

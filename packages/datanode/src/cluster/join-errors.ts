@@ -19,13 +19,6 @@ export function foreignClusterError(cause: QuorumError, address: string): Quorum
   });
 }
 
-/** The SuperNode is too old to use the machine name, so it could put all replicas of a file on one machine. */
-export function machinesUnsupportedError(): QuorumError {
-  const message =
-    "the SuperNode's release does not support --processes, --disks or --machine; upgrade the SuperNode first";
-  return new QuorumError({ code: "precondition_failed", message });
-}
-
 /** The cluster refused this store in an earlier run. */
 export function refusedEarlierError(storeFault: FinalFault): QuorumError {
   const why =

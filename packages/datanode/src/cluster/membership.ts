@@ -23,7 +23,6 @@ import { endForgiveness, type Identity, isFinalFault, storeMember } from "./iden
 import {
   foreignClusterError,
   isFinalRefusal,
-  machinesUnsupportedError,
   refusedEarlierError,
   stoppedError,
 } from "./join-errors.js";
@@ -47,7 +46,9 @@ export interface MembershipOptions
   extends
     Pick<HeartbeatsOptions, "load" | "activity" | "synced" | "diskFault" | "peers" | "access">,
     Pick<ClusterWatchOptions, "onLoads">,
-    Pick<RefusalsOptions, "onRefused" | "onLeft" | "isForgiven" | "mayForgive" | "peersGoneBack" | "witnessWaitMs"> {
+    Pick<RefusalsOptions, "onRefused" | "onLeft" | "mayForgive" | "peersGoneBack" | "witnessWaitMs"> {
+  /** Whether this run began with a forgiven store. */
+  readonly isForgiven: boolean;
   readonly superNode: SuperNode;
   readonly store: ClusterStore;
   readonly self: LocalNode;
@@ -243,9 +244,8 @@ export class Membership {
     const { superNode, self, check } = this.#options;
     await check.confess();
     if (self.certificateId === "") return;
-    // The SuperNode lets a new store have this certificate only if it has refused the old one. An earlier release
-    // ignores `wentBack`, but not the commits.
-    const request = { ...this.#joinRequest(), wentBack: true, commits: 0 };
+    // The SuperNode lets a new store have this certificate only if it has refused the old one.
+    const request = { ...this.#joinRequest(), wentBack: true };
     await superNode.join(request, { signal: this.#stop.signal }).catch((thrown: unknown) => {
       if (!isFinalRefusal(QuorumError.from(thrown))) throw thrown;
     });
@@ -269,8 +269,6 @@ export class Membership {
         message: `this is node ${member.nodeId} of cluster ${member.clusterId}, but the SuperNode took it for node ${assigned.nodeId} of cluster ${assigned.clusterId}`,
       });
     }
-    const ownEntry = joinResult.cluster?.nodes.find(({ id }) => id === joinResult.nodeId);
-    if (settings.machine !== undefined && ownEntry?.machine === undefined) throw machinesUnsupportedError();
     await store.install(joinResult.cluster);
     if (this.#asksForgiveness) {
       settings.events.notice("node.restored", restoredMessage);

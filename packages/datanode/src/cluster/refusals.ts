@@ -42,8 +42,6 @@ export interface RefusalsOptions {
   readonly peersGoneBack: ReadonlySet<number>;
   /** `--forgive-store` */
   readonly mayForgive: boolean;
-  /** Whether this run began with a forgiven store. */
-  readonly isForgiven: boolean;
   /** How long an old store on a single machine waits for the DataNodes that could replace it. */
   readonly witnessWaitMs: number;
   /** Delay between requests to the SuperNode. */
@@ -141,9 +139,7 @@ export class Refusals {
           return refusal;
         }
         const seen = cluster.nodes.find(({ id }) => id === member.nodeId)?.incarnation ?? 0;
-        // Only a SuperNode of an earlier release refuses a forgiven store with a new incarnation, and would again.
-        const isFutile = this.#options.isForgiven && seen < self.incarnation;
-        if (isOurs && wentBack && !isFutile && this.#forgives(cluster, clock.nowMs() - sinceMs)) {
+        if (isOurs && wentBack && this.#forgives(cluster, clock.nowMs() - sinceMs)) {
           await forgiveStore(this.#options.disk, Math.max(seen, self.incarnation));
           return forgivenError(refusal);
         }

@@ -111,7 +111,7 @@ export class Revocations {
     if (before.some((one) => one.name === name && one.isOfClusterSecret)) throw machinesNeedKey(name);
     const after = before.filter((credential) => credential.name !== name);
     checkNoLockout(name, { before, after });
-    // A client of release 0.2.0 calls the SuperNode at the same time, which may have removed the secrets by now.
+    // A peer that forwards it without TLS is not known as one, and the SuperNode may have removed the secrets by now.
     if (isAccepted === undefined || after.length < before.length || this.#revokedAtMs.has(name)) return;
     throw new QuorumError({ code: "not_found", message: `there is no access key ${name} that has a secret` });
   }

@@ -46,7 +46,7 @@ export interface ListRequest {
   readonly checksEpoch?: boolean;
   /** Leaves out the files whose only records are lost, instead of failing with `corrupt`. */
   readonly skipsLost?: boolean;
-  /** The same, and is told where they lay. Unlike with `skipsLost`, a replica of release 0.6.0 still fails. */
+  /** The same, and is told where they lay. */
   readonly onGap?: ((gap: ListingGap) => void) | undefined;
   /** The listing ends with this path. */
   readonly until?: string;

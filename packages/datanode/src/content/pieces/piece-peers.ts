@@ -99,7 +99,7 @@ export class PiecePeers {
   async sources(node: NodeId, chunk: ChunkKey, signal: CancelSignal): Promise<readonly ReportedPiece[]> {
     if (mayHaveShards(this.#options.store.view, chunk))
       return (await this.find(node, [chunk], { withBlocks: true, signal })).pieces;
-    // Release 0.1.0 has no FindPieces, and no shards either.
+    // This goes on the lane, and so needs no stream of its own.
     const ranges = [{ upload: chunk.upload, first: chunk.index, count: 1 }];
     const [content] = await this.stat(node, chunk.owner, ranges, { renew: false, signal });
     return content ? [copyAt(node, content)] : [];

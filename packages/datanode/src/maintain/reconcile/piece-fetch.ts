@@ -119,7 +119,7 @@ export class PieceFetch {
     } catch (thrown) {
       const { code, message: reason } = QuorumError.from(thrown);
       log.debug("chunk.fetch-failed", { ...logFieldsOf(key), code, reason });
-      // Release 0.1.0 cannot be asked for its pieces, so only the fetch shows that it has none.
+      // `not_found`: all nodes have answered now, also those that the survey has missed.
       return code === "not_found" && step.spare === -1 ? "lost" : { failure: `cannot fetch a chunk: ${reason}` };
     }
   }

@@ -19,9 +19,9 @@ export function breakInLogs(pages: LogPages): string | undefined {
   return `the cluster has gone back to an earlier state (DataNodes that were restored, or have given up lost files: ${nodes.sort((a, b) => a - b).join(", ")})`;
 }
 
-/** Whether a node has recognized its stamp. Nodes of release 0.2.0 neither check stamps nor return them. */
+/** Whether a node has recognized its stamp. */
 export function isVouchedFor(cursor: FeedCursor, pages: LogPages): boolean {
-  return [...pages].some(([node, { stamp }]) => stamp !== undefined && cursor.stamps.has(node));
+  return [...pages.keys()].some((node) => cursor.stamps.has(node));
 }
 
 /** A node that has not answered keeps its stamp, and is checked when it returns. */

@@ -51,7 +51,7 @@ export function fileInfo(path: string, value: Value, bucket?: BucketView): FileI
     : { ...file, versionId: versionIdText(block), lock: block.lock && lockToWire(block.lock) };
 }
 
-/** Withholds encrypted content from a caller that would take it for the plaintext, as all earlier releases do. */
+/** Withholds encrypted content from a caller that would take it for the plaintext. */
 export function ciphertextRefusal(
   { bucket, path, acceptCiphertext }: Pick<GetRequest, "bucket" | "path" | "acceptCiphertext">,
   { attributes }: Pick<Value, "attributes">,

@@ -247,13 +247,13 @@ export class DiskSpace {
   }
 }
 
-/** A final refusal. The delay is for clients before 0.5.0, which retry it. */
+/** A final refusal. */
 export function storageFullError(
   message = "this DataNode's disk is nearly full and accepts no new content; delete files or add DataNodes",
 ): QuorumError {
   return new QuorumError({
     code: "resource_exhausted",
     message,
-    details: { storageFull: true, retryAfterMs, mayHaveRun: false },
+    details: { storageFull: true, mayHaveRun: false },
   });
 }

@@ -83,7 +83,7 @@ test("calls for up to 64 chunks share the lane, and larger ones are sent separat
   expect(ownCalls.count).toBe(1);
 });
 
-test("falls back to standalone calls for a node of release 0.1.0", async () => {
+test("falls back to standalone calls while the lane is down", async () => {
   const { store, lane, ownCalls } = await start({
     serves: ({ method }) => method.path !== ChunkServiceService.exchangeCalls.path,
   });
