@@ -111,8 +111,8 @@ export interface Sites {
     snapshot: string,
     options?: OperationOptions & { readonly dryRun?: boolean; readonly undo?: boolean },
   ): Promise<RestoredUsers>;
-  /** For the replicator of the cluster with this id. Undefined with release 0.4.0. */
-  userChanges(clusterId: string, options?: OperationOptions): Promise<UserChanges | undefined>;
+  /** For the replicator of the cluster with this id. */
+  userChanges(clusterId: string, options?: OperationOptions): Promise<UserChanges>;
   /** For the servers' own replicator. Fails while the leader's store may be an old copy. */
   snapshots(bucket: string, options?: OperationOptions): Promise<SourceSnapshots>;
 }
@@ -192,7 +192,9 @@ export function sitesOf(control: ControlPlane, clock: Clock): Sites {
     },
     async userChanges(usersFor, options = {}) {
       const { users } = await control.ask(SiteServiceService.listSites, { usersFor }, toCallOptions(options));
-      return users && { ...users, histories: new Map(users.histories.map(({ title, ids }) => [title, ids])) };
+      if (!users)
+        throw new QuorumError({ code: "internal", message: "the SuperNode has not listed the users' changes" });
+      return { ...users, histories: new Map(users.histories.map(({ title, ids }) => [title, ids])) };
     },
     replicate: change("replicate"),
     async schedule(bucket, schedule, options) {

@@ -26,7 +26,7 @@ export interface Extent {
   readonly length: number;
 }
 
-/** Listed in a snapshot's `requires` if it has ciphertext, which an earlier release would restore as content. */
+/** Listed in a snapshot's `requires` if it has ciphertext, which must not be restored as content. */
 export const envelopesFeature = "encrypted objects";
 
 /** Listed in a snapshot's `requires` if an entry is `sealed`. */

@@ -124,7 +124,7 @@ export class Repository {
 
   /**
    * Names the snapshot so that it sorts after its parent, whatever the clocks said. Since the order is in the names, it
-   * outlives pruned and damaged snapshots, and earlier releases follow it too.
+   * outlives pruned and damaged snapshots.
    *
    * @returns its id
    */

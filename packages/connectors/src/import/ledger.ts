@@ -13,7 +13,7 @@ import type { Evidence } from "./continuity.js";
 export const importsBucket = ".imports";
 // A save fails only because that of another import has succeeded, and each import saves a few times in a pass.
 const saveAttemptsMax = 100;
-/** The entry with MinIO's deployment id. The ledgers of 0.3.0 lack it. */
+/** The entry with MinIO's deployment id. */
 const sourceEntry = "source";
 
 type Digests = Map<string, readonly string[]>;

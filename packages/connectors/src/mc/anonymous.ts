@@ -1,4 +1,4 @@
-/** `mc anonymous`, which earlier clients call `mc policy`. It edits the bucket's policy, and keeps other statements. */
+/** `mc anonymous`, which was once `mc policy`. It edits the bucket's policy, and keeps other statements. */
 import {
   invalidArgument,
   isForEverybody,

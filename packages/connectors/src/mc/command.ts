@@ -50,7 +50,7 @@ export const flags = {
 export type Flag = keyof typeof flags;
 
 export interface McCommand {
-  /** The current name, and then those of earlier clients. */
+  /** The current name, and then those that `mc` once had. */
   readonly names: readonly string[];
   /** As the help shows them. Those in brackets are optional, and `...` allows more. */
   readonly operands: string;

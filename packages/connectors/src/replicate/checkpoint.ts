@@ -30,13 +30,13 @@ export interface Checkpoint {
   readonly target: string;
   /** The position in the source's change feed. */
   cursor: string;
-  /** A cursor from after the last read of the source. Absent in the state files of release 0.2.0. */
-  readonly seen?: string;
+  /** A cursor from after the last read of the source. */
+  readonly seen: string;
   /** Paths whose copies differ, and were left alone for lack of a proof. */
   readonly kept?: readonly string[];
   /** Where the last pass found that the source has lost records. Any path there may differ. */
   readonly gaps?: readonly ListingGap[];
-  /** Absent until the first run has begun, and in the state files of release 0.2.0. */
+  /** Absent until the first run has begun. */
   readonly downtimes?: StoredDowntimes;
   /** All changes before this time have been read from the feed. */
   readUntilMs: number;
@@ -69,7 +69,7 @@ export async function startingPoint(
   const hasCopies = await hasFiles(target);
   if (hasCopies) {
     if (stored) requireSameSource(stored, identity);
-    if (stored?.target === target.identity) return stored.seen === undefined ? withProofs(stored) : stored;
+    if (stored?.target === target.identity) return stored;
     if (deletes && !(await hasFiles(source)))
       throw refusal("the source is empty and the target is not; replicating would delete all files in the target");
     if (!overwrite)
@@ -90,16 +90,6 @@ export async function startingPoint(
     pass: { after: "", sinceMs: nowMs, proof: hasCopies ? "deleted" : "missed" },
     lastPassMs: nowMs,
     pending,
-  };
-}
-
-/** Release 0.2.0 did not record why a path is pending. */
-function withProofs(stored: Checkpoint): Checkpoint {
-  const { pass, pending } = stored;
-  return {
-    ...stored,
-    pass: pass?.sinceMs === undefined ? pass : { ...pass, proof: "missed" },
-    pending: pending.map((task) => ({ ...task, proof: "missed" })),
   };
 }
 

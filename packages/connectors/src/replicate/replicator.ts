@@ -70,7 +70,7 @@ export class Replicator {
   constructor(options: ReplicatorOptions, { pending, gaps = [], ...position }: Checkpoint) {
     this.#options = options;
     this.#position = position;
-    this.#history = new SourceHistory(options, position.seen ?? position.cursor);
+    this.#history = new SourceHistory(options, position.seen);
     this.#downtimes = new Downtimes(options.clock, position.downtimes);
     this.#kept = new Set(position.kept);
     this.#backlog = new Backlog({ ...options, signal: options.stop.signal, attempt: (entry) => this.#attempt(entry) });

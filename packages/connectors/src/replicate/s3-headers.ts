@@ -7,9 +7,8 @@ import type { S3Head, S3Headers } from "../s3/s3-client.js";
 import type { TargetFile } from "./target.js";
 
 /**
- * The metadata entry that identifies an object's source file. It holds the file's etag, a hash of its attributes and,
- * since release 0.2.0, a hash of its path. The S3 ETag cannot serve for this, because it depends on parts and
- * encryption.
+ * The metadata entry that identifies an object's source file. It holds the file's etag, a hash of its attributes and
+ * a hash of its path. The S3 ETag cannot serve for this, because it depends on parts and encryption.
  */
 export const sourceEntry = "quorumfs-source";
 export const metaPrefix = "x-amz-meta-";
@@ -43,7 +42,7 @@ export function fingerprintOf({ etag, attributes }: TargetFile): string {
   return `${etag} ${shortHash(JSON.stringify(sorted))}`;
 }
 
-/** Reads the {@link sourceEntry} of the object that was found under a path. */
+/** Reads the {@link sourceEntry} of the object that was found under a path. Those from before 0.2.0 have no hash of it. */
 export function originOf({ header }: S3Head, path: string): { fingerprint: string; isOfOtherPath: boolean } {
   const [etag, attributesHash, pathHash] = header(metaPrefix + sourceEntry).split(" ");
   return {

@@ -257,10 +257,10 @@ export function hasSameAttributes(a: Copy, b: Copy): boolean {
   return isDeepStrictEqual({ ...a.attributes, [s3FactsAttribute]: "" }, { ...b.attributes, [s3FactsAttribute]: "" });
 }
 
-/** A snapshot may go at any time, and DataNodes of release 0.4.0 take a restore with an origin for invalid. */
+/** A snapshot may go at any time. */
 function unlessRefused<Result>(call: Promise<Result>): Promise<Result | undefined> {
   return call.catch((thrown: unknown) => {
-    const refusals = ["not_found", "precondition_failed", "permission_denied", "invalid_argument", "corrupt"];
+    const refusals = ["not_found", "precondition_failed", "permission_denied", "corrupt"];
     if (refusals.includes(QuorumError.from(thrown).code)) return undefined;
     throw thrown;
   });

@@ -5,7 +5,7 @@ import { type Destination, StoredJson } from "../stored-json.js";
 export type LedgerEntry =
   /** The hashes of what was copied last, and of the buckets' roles at that time. */
   | { readonly state: "copied"; readonly hash: string; readonly roles: string }
-  /** Copied by release 0.4.0, which confined nobody. */
+  /** Copied by 0.4.0, which confined nobody, and also brought those who are operators through a policy or a group. */
   | { readonly state: "unconfined"; readonly hash: string }
   | { readonly state: "deleted" }
   /** It has become an operator at the source, and may come again. */

@@ -29,8 +29,8 @@ export interface Sides {
   /** This site's ledger, and the other's. */
   readonly stored: Ledger;
   readonly given: Ledger;
-  /** The source's; release 0.4.0 has none. */
-  readonly histories: ChangeHistories | undefined;
+  /** The source's, and this site's. */
+  readonly histories: ChangeHistories;
   readonly ownHistories: ReadonlyMap<string, ItemHistory>;
   readonly wasDeleted: (key: string, createdAtMs: number) => boolean;
   /** Until when this site could give users to the other; 0 if it has always been the copy. */
@@ -91,9 +91,9 @@ export function planUsers(sides: Sides): Plan {
   let conflict: Item | undefined;
   for (const item of offered) {
     const { title } = item;
-    const [own, ours, theirs] = [remaining.get(title), ownHistories.get(title), sides.histories?.get(title)];
+    const [own, ours, theirs] = [remaining.get(title), ownHistories.get(title), sides.histories.get(title)];
     const isOld = hasKeptRoles && mayHaveDroppedChanges(theirs) && !ours?.isRevokedHere;
-    const unseen = isOld || !sides.histories ? [] : unseenChanges(ours?.ids, theirs);
+    const unseen = isOld ? [] : unseenChanges(ours?.ids, theirs);
     const change = { title, id: lastChangeOf(ours?.ids) };
     if (refused.has(item)) {
       if (unseen.length > 0) missed.push(change);
@@ -172,10 +172,7 @@ function partialHash({ hash, rights }: Item, { served }: Sides): string {
 }
 
 export function hasOtherChanges(title: string, { histories, ownHistories }: Sides): boolean {
-  const own = ownHistories.get(title);
-  // Release 0.4.0 cannot hear of a revocation.
-  if (!histories && own?.isRevokedHere) return false;
-  return lastChangeOf(histories?.get(title)) !== lastChangeOf(own?.ids);
+  return lastChangeOf(histories.get(title)) !== lastChangeOf(ownHistories.get(title)?.ids);
 }
 
 /** The source may be an older state of itself, or may have taken over without hearing of the deletion. */
@@ -199,7 +196,7 @@ function isGone(own: Item, sides: Sides): boolean {
   const item = sides.wanted.get(own.title);
   if (item && (!item.isLocal || (item.identity === own.identity && wasMadeHere(own, sides)))) return false;
   if (isShared(own, sides)) return true;
-  // Release 0.4.0 has also brought those who are operators through a policy or a group.
+  // An `unconfined` entry may name an operator, unless its own rules made it one.
   const isByRule = !own.key || isAllowedInCluster(own.key.allow.map(parseAccessRule), "operate");
   return !isByRule && cameUnconfined(own, sides);
 }
@@ -227,7 +224,7 @@ function wasMadeHere(own: Item, sides: Sides): boolean {
   return user?.key !== undefined && !user.isConfined && !cameUnconfined(user, sides);
 }
 
-/** Release 0.4.0 has brought it, and this site has not been its home since. */
+/** It was copied without being confined, and this site has not been its home since. */
 function cameUnconfined({ title }: Item, { stored, gaveUntilMs }: Sides): boolean {
   return gaveUntilMs === 0 && stored.get(title)?.state === "unconfined";
 }

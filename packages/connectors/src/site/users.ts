@@ -62,7 +62,6 @@ export class UserCopy {
     const isSource = link.buckets().some(({ site }) => site.withUsers && site.role !== "copy");
     if (!isCopy || !isSource || !link.peer.sharesUsers) return;
     const changes = await (await there()).sites.userChanges(clusterId, call);
-    if (!changes) return;
     await link.users.acceptMissed(changes.missed);
     await link.users.revokeSessions(changes.revokedSessions);
   }
@@ -125,7 +124,7 @@ export class UserCopy {
     // The histories come before the items, so that those have every change that they name.
     const changes = await there.sites.userChanges(clusterId, call);
     const sides: Sides = {
-      histories: changes?.histories,
+      histories: changes.histories,
       stored: await file.read(),
       given: await new LedgerFile({ cluster: there, call }, clusterId).read(),
       wanted: await itemsOf({ ...common, cluster: there, sitePolicies: [this.#policy, ...theirPolicies] }),
@@ -139,7 +138,7 @@ export class UserCopy {
       replicated: ours.map(({ name }) => name),
       served,
     };
-    return { sides, file, revokedSessions: [...(changes?.revokedSessions ?? [])] };
+    return { sides, file, revokedSessions: [...changes.revokedSessions] };
   }
 
   async #apply(plan: Plan, round: { sides: Sides; done: Done; confirm: () => Promise<unknown> }): Promise<void> {
@@ -166,12 +165,11 @@ export class UserCopy {
       const { title } = arrival.item;
       const after = await this.#bring(arrival, sides);
       done.ledger.set(title, { state: "copied", hash: arrival.hash, roles: sides.roles });
-      // Also from release 0.4.0, which would seem to have missed this site's ids once it is upgraded.
-      done.adopted.set(title, { ids: sides.histories?.get(title), after, note: noteOn(arrival, this.#policy) });
+      done.adopted.set(title, { ids: sides.histories.get(title), after, note: noteOn(arrival, this.#policy) });
     }
     if (conflict) throw refusal(`each site has its own ${conflict.title}; delete one of them`);
     for (const own of deletedDocuments) await remove(own, sides, done);
-    if (isClosed) done.adopted.set(anonymousTitle, { ids: sides.histories?.get(anonymousTitle) });
+    if (isClosed) done.adopted.set(anonymousTitle, { ids: sides.histories.get(anonymousTitle) });
   }
 
   /** Fails if the item was revoked here since the plan was made. @returns `AdoptedChanges.after` */
@@ -195,7 +193,7 @@ async function remove(own: Item, { wanted, histories }: Sides, { ledger, adopted
   await unlessMissing(own.delete());
   ledger.set(title, { state: wanted.has(title) ? "withdrawn" : "deleted" });
   // The source shows no history for a deleted key, so the deletion gets an id here.
-  adopted.set(title, { ids: key && !wanted.has(title) ? [`-${key.createdAt.getTime()}`] : histories?.get(title) });
+  adopted.set(title, { ids: key && !wanted.has(title) ? [`-${key.createdAt.getTime()}`] : histories.get(title) });
 }
 
 /** Keys that get disabled come before other keys, since a restore may have given one of those its secret back. */

@@ -20,12 +20,7 @@ import { ClusterWatch, type ClusterWatchOptions } from "./cluster-watch.js";
 import { givenUpError } from "./given-up.js";
 import { heartbeatMs, Heartbeats, type HeartbeatsOptions } from "./heartbeats.js";
 import { endForgiveness, type Identity, isFinalFault, storeMember } from "./identity.js";
-import {
-  foreignClusterError,
-  isFinalRefusal,
-  refusedEarlierError,
-  stoppedError,
-} from "./join-errors.js";
+import { foreignClusterError, isFinalRefusal, refusedEarlierError, stoppedError } from "./join-errors.js";
 import type { LocalNode } from "./local-node.js";
 import { Refusals, type RefusalsOptions } from "./refusals.js";
 import { superNodeRetry, type SuperNode } from "./super-node.js";

@@ -83,8 +83,7 @@ export class LostRecords {
       for await (const _ of this.#lostKeys(signal));
       return true;
     };
-    if (options.isStoreRebuilt)
-      options.jobs.get("damage").worker({ name: "lost-records", work: survey }).wake();
+    if (options.isStoreRebuilt) options.jobs.get("damage").worker({ name: "lost-records", work: survey }).wake();
     if (options.disk.table(unprovenTable).count() > 0)
       options.jobs
         .get("damage")

@@ -6,7 +6,8 @@ import { openLocalState } from "../../src/cluster/local-state.js";
 import { CountingRandom } from "../support/small-cluster.js";
 
 const bytes = (text: string) => Buffer.from(text, "latin1");
-const open = (disk) => openLocalState({ disk, random: new CountingRandom(), log: silentLog, version: "", forgive: false });
+const open = (disk) =>
+  openLocalState({ disk, random: new CountingRandom(), log: silentLog, version: "", forgive: false });
 const keysOf = (disk: MemoryDisk, table: string) =>
   disk.table(table).rows.map(({ key }) => Buffer.from(key).toString("latin1"));
 const formatOf = (disk: MemoryDisk) => [...new SealedTable(disk.table("holdings")).get(bytes("format"))];

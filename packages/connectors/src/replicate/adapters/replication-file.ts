@@ -36,7 +36,7 @@ export class ReplicationFile {
       const text = await this.#file.read();
       if (text === undefined) return undefined;
       const stored: unknown = JSON.parse(text);
-      if (isCheckpoint(stored)) return stored;
+      if (isCheckpoint(stored)) return decode(stored);
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw localError(`cannot read ${this.path}`, error);
     }
@@ -52,7 +52,21 @@ export class ReplicationFile {
   }
 }
 
-function isCheckpoint(value: unknown): value is Checkpoint {
+type StoredCheckpoint = Omit<Checkpoint, "seen"> & { readonly seen?: string };
+
+/** A file of 0.2.0 has no `seen`, and does not say why a path is pending. */
+function decode({ seen, ...stored }: StoredCheckpoint): Checkpoint {
+  if (seen !== undefined) return { ...stored, seen };
+  const { cursor, pass, pending } = stored;
+  return {
+    ...stored,
+    seen: cursor,
+    pass: pass?.sinceMs === undefined ? pass : { ...pass, proof: "missed" },
+    pending: pending.map((task) => ({ ...task, proof: "missed" })),
+  };
+}
+
+function isCheckpoint(value: unknown): value is StoredCheckpoint {
   return (
     hasFields(value, {
       source: "string",

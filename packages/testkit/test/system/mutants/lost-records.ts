@@ -87,7 +87,11 @@ const patches: Record<
     "!isUtf8(key.subarray(bucketBytes))",
     "false",
   ],
-  "a stray stays lost, also if release 0.4.0 has noted it by name": ["datanode/src/cluster/store-migrations.ts", "[noteDamageByStoredKey, ", "["],
+  "a stray stays lost, also if release 0.4.0 has noted it by name": [
+    "datanode/src/cluster/store-migrations.ts",
+    "[noteDamageByStoredKey, ",
+    "[",
+  ],
   "a stray in bucket 0 holds up a drain until the loss is accepted": [
     `${replica}/replica-scans.ts`,
     "if (hasUnreadable)",

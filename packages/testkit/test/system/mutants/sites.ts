@@ -72,7 +72,7 @@ export const mutants = byStory({
     ["a missed change is not overwritten", plan, "if (replacesUnseen &&", "if (false &&"],
   ],
   "a restored source brings back neither old secrets nor old rights": [
-    ["ids travel with the users", users, "sides.histories?.get(title)", "undefined"],
+    ["ids travel with the users", users, "sides.histories.get(title)", "undefined"],
   ],
   "revoked sessions travel both ways, but not for the copy's own roles": [
     ["only a copied role's people are logged out", users, "role === undefined ||", "true ||"],

@@ -55,10 +55,10 @@ class Mirror {
     await this.#disaster.world.sleep(8000);
   }
 
-  /** Makes the state file look as if release 0.2.0 had written it. */
+  /** Leaves the state as it is read from a file of 0.2.0. */
   dropStamps(): void {
     const cursor = formatCursor({ ...parseCursor(this.state.cursor), stamps: new Map() });
-    this.state = { ...this.state, cursor, seen: undefined };
+    this.state = { ...this.state, cursor, seen: cursor };
   }
 
   /** Replicates once, with a full pass, and checks how that ends and what the target has then. */
