@@ -79,10 +79,7 @@ const createTablesSql = `
     error        text
   )`;
 
-/**
- * Columns that were added after the first release. Existing catalogs get them too. Older releases can still write to
- * such a catalog.
- */
+/** The migrations, in order: columns that each start adds if they are missing. */
 const laterColumns = [
   { table: "bucket", column: "scheme", sql: "text NOT NULL DEFAULT 'default'" },
   { table: "bucket", column: "cost", sql: "double precision" },

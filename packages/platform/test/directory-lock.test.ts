@@ -124,14 +124,16 @@ testOnLinux.each([
   ["this process's own id", `${process.pid} 1\n`],
   ["an earlier boot", `${process.ppid} - 6c9d5a0e-0000-4000-8000-000000000002\n`],
   ["a damaged sector", "\0".repeat(600)],
-])("a lock file of 0.3.0 is taken over when left behind by %s", (_what, line) => {
+])("a lock file without a kernel lock is taken over when left behind by %s", (_what, line) => {
   writeFileSync(path, line);
   const unlock = lockDirectory(directory);
-  expect(readFileSync(path, "utf8")).toMatch(new RegExp(`^1 - \\S+ kernel-lock ${process.pid} \\S+\n$`));
+  expect(readFileSync(path, "utf8")).toMatch(
+    new RegExp(`^${process.pid} \\d+ \\S+ kernel-lock ${process.pid} \\S+\n$`),
+  );
   unlock();
 });
 
-testOnLinux("a lock file of 0.3.0 is respected while its process runs", () => {
+testOnLinux("a lock file without a kernel lock is respected while its process runs", () => {
   const line = `${process.ppid} ${statOf(process.ppid)[19]}\n`;
   writeFileSync(path, line);
   expect(() => lockDirectory(directory)).toThrow(`is in use by process ${process.ppid}`);
@@ -140,7 +142,7 @@ testOnLinux("a lock file of 0.3.0 is respected while its process runs", () => {
   expect(() => lockDirectory(directory)).toThrow(`if it is not a QuorumFS process, delete ${path}`);
 });
 
-testOnLinux("a lock file of 0.3.0 is taken over from a zombie", async () => {
+testOnLinux("a lock file without a kernel lock is taken over from a zombie", async () => {
   // The shell execs a program that never reaps the child it started.
   const parent = spawn("sh", ["-c", "sleep 0.1 & echo $!; exec sleep 60"], { stdio: ["ignore", "pipe", "inherit"] });
   const zombie = Number(String(await once(parent.stdout, "data")));

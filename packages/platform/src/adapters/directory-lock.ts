@@ -26,7 +26,7 @@ export function lockDirectory(directory: string, options: DirectoryLockOptions =
   const path = join(directory, fileName);
   try {
     mkdirSync(directory, { recursive: true });
-    // LMDB, in every release, keeps a kernel lock on this file while the store is open.
+    // LMDB keeps a kernel lock on this file while the store is open.
     return lockFile(path, { guardsData: true, witnesses: stores.map((store) => join(store, "lock.mdb")) });
   } catch (cause) {
     throw new QuorumError({ code: "unavailable", message: refusal({ directory, path }, cause), cause });

@@ -1,7 +1,7 @@
 /**
  * A small text file that nothing else can replace, such as a private key, with a second copy beside it: `NAME.copy`.
  *
- * The file itself stays plain text, since operators and earlier releases read and replace it. So only the copy has a
+ * The file itself stays plain text, since operators read and replace it. So only the copy has a
  * checksum, and a file that differs from it counts as damaged only if nobody would have written it that way.
  */
 import { rename, rm } from "node:fs/promises";

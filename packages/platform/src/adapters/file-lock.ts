@@ -31,7 +31,7 @@ export class LockHeld extends Error {
   readonly pid: number;
   /** Such as `process 7 on minio-5d8f`. */
   readonly holder: string;
-  /** False if the holder that the file names may have ended: it ran an earlier release, or took another kind of lock. */
+  /** False if the holder that the file names may have ended: it took no kernel lock, or another kind. */
   readonly isCertain: boolean;
 
   constructor({
@@ -58,7 +58,7 @@ export interface LockOptions {
   readonly guardsData?: boolean;
   /**
    * Files that a holder keeps locked as well, and that this process does not have open. They reveal a holder whose lock
-   * file was deleted, or that runs an earlier release in another container.
+   * file was deleted.
    */
   readonly witnesses?: readonly string[];
 }
@@ -117,7 +117,7 @@ function claim(path: string, fd: number, { guardsData = false, witnesses = [] }:
   if (isHeld !== "no" || (guardsData && isOfOtherKind(line, kind)))
     throw new LockHeld({ path, ...holderOf(line), isCertain: isHeld === "yes" });
   try {
-    ftruncateSync(fd, writeSync(fd, holderLine({ kind: outcome === "locked" ? kind : undefined, guardsData }), 0));
+    ftruncateSync(fd, writeSync(fd, holderLine(outcome === "locked" ? kind : undefined), 0));
   } catch (error) {
     // A kernel lock holds without its line, for which a full volume has no room.
     if (outcome !== "locked") throw error;

@@ -1,8 +1,8 @@
 /**
  * The line in a lock file: `PID START BOOT KIND PID HOST`. It names the holder for messages.
  *
- * Releases up to 0.3.0 take no kernel lock. They write and read only the first three words: a process id, that
- * process's start time (ids are reused), and the machine's boot id. So we write those for them, and check theirs.
+ * Without a kernel lock, it has only the first three words: a process id, that process's start time (ids are reused),
+ * and the machine's boot id.
  */
 import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
@@ -17,12 +17,9 @@ export interface Holder {
 
 const unknown = "-";
 
-export function holderLine({ kind, guardsData }: { kind: LockKind | undefined; guardsData: boolean }): string {
-  // An earlier release in another container cannot see our process, and would take the lock over. It does see a
-  // process 1, and stops if it cannot tell whether that is the holder.
-  const forEarlierReleases = guardsData ? [1, unknown] : [process.pid, startTimeOf(process.pid)];
+export function holderLine(kind: LockKind | undefined): string {
   const ours = kind ? [kind, process.pid, hostname()] : [];
-  return `${[...forEarlierReleases, bootId(), ...ours].join(" ")}\n`;
+  return `${[process.pid, startTimeOf(process.pid), bootId(), ...ours].join(" ")}\n`;
 }
 
 export function holderOf(line: string): Holder {

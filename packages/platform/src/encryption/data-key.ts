@@ -63,7 +63,7 @@ export function writeMarkOf(dataKey: Uint8Array, { requestId, contentHash }: Wri
   return `${keyedHashOf(dataKey, requestId)}.${keyedHashOf(dataKey, contentHash)}`;
 }
 
-/** Undefined for a file from a gateway, or from a client of 0.6.0. */
+/** Undefined if the file has none, as one from a gateway. */
 export function storedMarkOf({ attributes }: Pick<EncryptedFile, "attributes">): string | undefined {
   const { mark } = jsonFieldsOf(attributes[s3SealedAttribute]);
   return typeof mark === "string" ? mark : undefined;
@@ -99,7 +99,7 @@ export function partsKeyOf(dataKey: Uint8Array): string {
 
 /**
  * @param sums from {@link sealChecksums}
- * @param mark from {@link writeMarkOf}. The signature leaves it out, so that earlier releases can verify that.
+ * @param mark from {@link writeMarkOf}. The signature leaves it out.
  * @throws QuorumError `invalid_argument` if the parts are too irregular
  */
 export function sealedAttributeOf(

@@ -22,7 +22,7 @@ export interface IssuedCertificate {
 /** Everything that a process needs for TLS. */
 export interface StoredCertificate extends IssuedCertificate {
   readonly privateKey: string;
-  /** The hosts named in the certificate request. Earlier releases did not store them. */
+  /** The hosts named in the certificate request. A stored certificate without them is renewed. */
   readonly hosts?: readonly string[] | undefined;
 }
 
@@ -158,7 +158,7 @@ export class CertificateKeeper implements TlsSource {
       try {
         await this.renew();
         backOff.reset();
-        // The new certificate may be due too, if an earlier release issued it or the authority is about to expire.
+        // The new certificate may be due too, if the authority is about to expire.
         await wait(checkEveryMs, signal);
       } catch (thrown) {
         const { expiresAtMs } = this;

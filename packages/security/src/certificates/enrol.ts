@@ -29,7 +29,7 @@ export interface EnrolOptions {
   readonly kind: "datanode" | "gateway";
   /** DNS names and IP addresses for clients that check them. */
   readonly hosts: readonly string[];
-  /** For a gateway: its host name and address. The key of an earlier gateway with the same value is disabled. */
+  /** For a gateway: its host name and address. The key of a former gateway with the same value is disabled. */
   readonly place?: string | undefined;
   /** For a gateway that is locked out: the id in its certificate. It has one to start with, so it tries only once. */
   readonly displacedId?: string | undefined;

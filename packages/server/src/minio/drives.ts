@@ -74,7 +74,7 @@ export function drivesOf(patterns: readonly string[], files: LocalFiles, homeDir
   const used = paths.find((path) => has(path, copyDirectoryName));
   if (used !== undefined && paths.length === 1)
     throw invalidArgument(`${used} is one of several drives; list them all`);
-  // 0.3.0 used only the first of several directories on one file system. Several machines still do.
+  // A drive that has a whole store stays the only one. Several machines use one directory of a single file system.
   const single =
     paths.find((path) => has(path, "cluster-id") || has(join(path, storeName), "cluster-id")) ??
     (paths.length === 1 || (peers.length > 0 && isOneVolume && used === undefined) ? first : undefined);
@@ -117,7 +117,7 @@ export function drivesOf(patterns: readonly string[], files: LocalFiles, homeDir
   };
 }
 
-/** Otherwise a spare drive with an old server's store would be served in place of all the others. */
+/** Otherwise a spare drive with another cluster's store would be served in place of all the others. */
 function refuseMixedDrives(store: string, others: readonly string[], files: LocalFiles): void {
   for (const path of others) {
     const copy = copyIn(path, files);

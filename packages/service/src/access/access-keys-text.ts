@@ -2,9 +2,9 @@
 import { crc32 } from "node:zlib";
 import { type AccessCredential, type AccessKeySet, formatAccessRule, parseAccessRule } from "@quorumfs/core";
 
-const formatName = "quorumfs-access-keys-1";
-/** Earlier releases ignore a file with this name, instead of serving its keys without their policies. */
-const policiesFormatName = "quorumfs-access-keys-2";
+const formatName = "quorumfs-access-keys-2";
+/** Up to 0.7.0, a file without policies had this name. */
+const plainFormatName = "quorumfs-access-keys-1";
 
 export function accessKeysText(set: AccessKeySet): string {
   const { clusterId, revision, rightsRevision, credentials, anonymousRules, documents } = set;
@@ -20,8 +20,7 @@ export function accessKeysText(set: AccessKeySet): string {
     anonymousRules: anonymousRules.map(formatAccessRule),
     documents,
   });
-  const hasPolicies = documents !== undefined || credentials.some(({ identity }) => identity);
-  return `${hasPolicies ? policiesFormatName : formatName} ${checksumOf(content)}\n${content}\n`;
+  return `${formatName} ${checksumOf(content)}\n${content}\n`;
 }
 
 /** @returns undefined if it is damaged, or was written by a version with another format */
@@ -29,7 +28,7 @@ export function parseAccessKeysText(text: string): AccessKeySet | undefined {
   const [head, content, end] = text.split("\n");
   if (content === undefined || end !== "") return undefined;
   const checksum = checksumOf(content);
-  if (head !== `${formatName} ${checksum}` && head !== `${policiesFormatName} ${checksum}`) return undefined;
+  if (head !== `${formatName} ${checksum}` && head !== `${plainFormatName} ${checksum}`) return undefined;
   // The checksum shows that `accessKeysText` wrote this, so the cast is safe.
   const set = JSON.parse(content) as StoredSet;
   return {

@@ -177,7 +177,7 @@ export class DiskSet {
     return ages.length >= Math.max(2, this.count - 1) && ages.every((age) => age < 0);
   }
 
-  /** No disk has a copy: the machine is new, is from 0.3.0, or lacks all its disks. */
+  /** No disk has a copy: the machine is new, has never written one, or lacks all its disks. */
   async #prepareUnknown(disks: readonly DiskState[], ownClusterId: string): Promise<void> {
     const { dataDirectory, disks: paths } = this.#config;
     const used = disks.find(({ isUsed }) => isUsed);
