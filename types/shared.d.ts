@@ -4667,8 +4667,8 @@ interface Sites {
       readonly undo?: boolean;
     },
   ): Promise<RestoredUsers>;
-  /** For the replicator of the cluster with this id. Undefined with release 0.4.0. */
-  userChanges(clusterId: string, options?: OperationOptions): Promise<UserChanges | undefined>;
+  /** For the replicator of the cluster with this id. */
+  userChanges(clusterId: string, options?: OperationOptions): Promise<UserChanges>;
   /** For the servers' own replicator. Fails while the leader's store may be an old copy. */
   snapshots(bucket: string, options?: OperationOptions): Promise<SourceSnapshots>;
 }
