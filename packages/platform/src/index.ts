@@ -26,7 +26,6 @@ export {
   frugalRuntime,
   installedVersion,
   serverRuntime,
-  versionOf,
 } from "./adapters/installation.js";
 export { parseKeyText, readKey, readKeyFile } from "./adapters/key-source.js";
 export { isInTheWay, isMissing, isNodeError, localError } from "./adapters/local-error.js";

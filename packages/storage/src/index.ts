@@ -12,7 +12,6 @@ export { openDiskProbe } from "./adapters/open-disk-probe.js";
 export { openEncryption } from "./adapters/open-encryption.js";
 export { isEncrypted, requireRoomToEncrypt } from "./adapters/open-tables.js";
 export { readContentFile } from "./adapters/read-content-file.js";
-export { type FileSystem, nodeFileSystem, type OpenFile } from "./adapters/released-file-system.js";
 export { isBeingRebuilt, rebuildStore, type RebuiltStore } from "./adapters/rebuild-store.js";
 export { type SetAside, type SetAsideStores, setAsideStoresIn, setStoreAside } from "./adapters/set-aside.js";
 export { syncDirectory } from "./adapters/sync-directory.js";

@@ -2,19 +2,15 @@ import { installedVersion, systemRandom } from "@quorumfs/platform";
 import { runBinary } from "@quorumfs/service/process";
 import { runComparison } from "./adapters/run-comparison.js";
 import { runWorkload, startRun } from "./adapters/run-workload.js";
-import { settings, translateLegacyArgs, workloadConfig } from "./config.js";
+import { settings, workloadConfig } from "./config.js";
 
 const version = installedVersion();
-
-process.argv.splice(2, Infinity, ...translateLegacyArgs(process.argv.slice(2)));
 
 await runBinary({
   name: "quorumfs-workload",
   description:
     "Runs reads and writes, or queries about files and nodes, against a cluster, measures it, and can check the results\n" +
     "for linearizability.\n\n" +
-    "The old form, `quorumfs-workload 0 100`, still works: 0 read-heavy, 1 write-heavy, 2 balanced, 3 state-query; then\n" +
-    "the number of operations.\n\n" +
     "State queries are 40 % stat, 25 % list, 10 % file-system state of a directory, 10 % the same for one node, 5 % the\n" +
     "under-replicated files of a directory, and 10 % node list. With --verify, 90 % of writes are plain, 6 % conditional and\n" +
     "4 % deletes. With --s3 too, half of them are conditional, and none is repeated.",

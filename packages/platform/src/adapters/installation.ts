@@ -22,12 +22,7 @@ export type CommandName = keyof typeof commands;
 
 /** The version of QuorumFS that this process runs. */
 export function installedVersion(): string {
-  return versionOf(new URL("package.json", installationRoot));
-}
-
-/** The version in a package's manifest: `versionOf(new URL("../package.json", import.meta.url))`. */
-export function versionOf(manifest: URL): string {
-  const content: unknown = JSON.parse(readFileSync(manifest, "utf8"));
+  const content: unknown = JSON.parse(readFileSync(new URL("package.json", installationRoot), "utf8"));
   const version = typeof content === "object" && content !== null && "version" in content ? content.version : undefined;
   return typeof version === "string" ? version : "unknown";
 }

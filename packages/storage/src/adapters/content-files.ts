@@ -28,7 +28,6 @@ import { encryptedFileSystem } from "../encryption/encrypted-file-system.js";
 import type { Rewritable, RewriteStep } from "../encryption/rewrite-step.js";
 import { directFileSystem } from "./direct-file-system.js";
 import { nodeFileSystem, withBlockingOpens } from "./node-file-system.js";
-import { type FileSystem as ReleasedFileSystem, storeFileSystem } from "./released-file-system.js";
 import { syncDirectory } from "./sync-directory.js";
 
 /** Keeping files open only saves time, so it gets few of the descriptors if those are scarce. */
@@ -59,7 +58,7 @@ export interface ContentFilesOptions {
   /** Whether the main thread may wait for a fast disk when it opens a file for reading; default false. */
   readonly mayBlock?: boolean;
   /** For tests: replaces the real file system. */
-  readonly fileSystem?: ReleasedFileSystem | FileSystem;
+  readonly fileSystem?: FileSystem;
   /** Encrypts everything that is written from now on. `rewriteSome` encrypts the rest. */
   readonly keys?: DataKeys | undefined;
 }
@@ -133,7 +132,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     },
   ) {
     const { directory, keys, newest, unlock } = options;
-    const plainFiles = storeFileSystem(options.fileSystem ?? realFileSystem(options));
+    const plainFiles = options.fileSystem ?? realFileSystem(options);
     const trust = this.#trust;
     const encryptedFiles =
       keys && encryptedFileSystem({ fileSystem: plainFiles, keys, newSalt: () => randomBytes(saltBytes) });

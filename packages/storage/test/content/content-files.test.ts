@@ -9,7 +9,6 @@ import { turnUntil } from "@quorumfs/test-support/fakes";
 import { testKeys } from "@quorumfs/test-support/test-keys";
 import { type ContentFilesOptions, openContentFiles } from "../../src/adapters/content-files.js";
 import { nodeFileSystem } from "../../src/adapters/node-file-system.js";
-import { nodeFileSystem as exportedFileSystem } from "../../src/adapters/released-file-system.js";
 import { FaultyFileSystem } from "./faulty-file-system.js";
 
 contentContract("directory", async () => {
@@ -26,12 +25,6 @@ contentContract("directory with tiny shelves", async () => {
 contentContract("directory whose files are opened on the main thread", async () => {
   const directory = await temporaryDirectory("quorumfs-");
   const options = { directory: directory.path, mayBlock: true, openFilesMax: 2 };
-  return { open: () => openContentFiles(options), remove: () => directory.remove() };
-});
-
-contentContract("directory behind the exported file system", async () => {
-  const directory = await temporaryDirectory("quorumfs-");
-  const options = { directory: directory.path, fileSystem: exportedFileSystem };
   return { open: () => openContentFiles(options), remove: () => directory.remove() };
 });
 

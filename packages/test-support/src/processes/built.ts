@@ -31,10 +31,11 @@ export function binary(name: "local" | "workload" | "datanode" | "supernode" | "
     case "workload":
       return `${clone}packages/workload-generator/bin/quorumfs-workload.js`;
     case "client":
-      return `${clone}packages/client/bin/quorumfs.js`;
+      return `${clone}packages/cli/bin/quorumfs.js`;
     case "datanode":
+      return `${clone}packages/datanode/bin/quorumfs-datanode.js`;
     case "supernode":
     case "server":
-      return `${clone}packages/${name}/bin/quorumfs-${name}.js`;
+      return `${clone}packages/server/bin/quorumfs-${name}.js`;
   }
 }

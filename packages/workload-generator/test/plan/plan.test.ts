@@ -1,7 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
 import { type DistributionName, fileChooser } from "../../src/plan/distribution.js";
 import { chooseKind, fileMix, type OperationKind, stateQueryMix } from "../../src/plan/mix.js";
-import { translateLegacyArgs } from "../../src/config.js";
 import { Plan } from "../../src/plan/plan.js";
 import { seededDraw } from "../../src/plan/seeded-random.js";
 import { chooseSize, parseSizeRange } from "../../src/plan/size-range.js";
@@ -122,34 +121,5 @@ describe("plan", () => {
     const take = (plan: Plan) => Array.from({ length: 100 }, () => plan.next());
     expect(take(planOf(1, Infinity))).toEqual(take(planOf(1, Infinity)));
     expect(take(planOf(1, Infinity))).not.toEqual(take(planOf(2, Infinity)));
-  });
-});
-
-describe("legacy positional arguments", () => {
-  test.each([
-    [
-      ["0", "100"],
-      ["--mode", "read-heavy", "--ops", "100"],
-    ],
-    [
-      ["1", "5", "--files", "3"],
-      ["--mode", "write-heavy", "--ops", "5", "--files", "3"],
-    ],
-    [["2"], ["--mode", "balanced"]],
-    [
-      ["3", "--seed", "1"],
-      ["--mode", "state-query", "--seed", "1"],
-    ],
-    [
-      ["4", "100"],
-      ["4", "100"],
-    ],
-    [
-      ["--ops", "100"],
-      ["--ops", "100"],
-    ],
-    [[], []],
-  ])("translates %j to %j", (legacyArgs, translatedArgs) => {
-    expect(translateLegacyArgs(legacyArgs)).toEqual(translatedArgs);
   });
 });
