@@ -681,6 +681,39 @@ declare const actionNeeds: {
   readonly "s3:ListAllMyBuckets": "never";
 };
 type Action = keyof typeof actionNeeds;
+/**
+ * The actions that a grant can allow, each with the right that includes it. Those under `list` apply to the bucket,
+ * and the others to its files.
+ */
+declare const policyActions: {
+  readonly GetObject: "read";
+  readonly GetObjectAcl: "read";
+  readonly GetObjectTagging: "read";
+  readonly PutObject: "write";
+  readonly PutObjectAcl: "write";
+  readonly PutObjectTagging: "write";
+  readonly DeleteObjectTagging: "write";
+  readonly AbortMultipartUpload: "write";
+  readonly ListMultipartUploadParts: "write";
+  readonly DeleteObject: "delete";
+  readonly ListBucket: "list";
+  readonly ListBucketVersions: "list";
+  readonly ListBucketMultipartUploads: "list";
+  readonly GetBucketLocation: "list";
+};
+type PolicyAction = keyof typeof policyActions;
+/** A path, or all paths that begin with it. */
+interface PathPattern {
+  readonly text: string;
+  readonly isPrefix: boolean;
+}
+interface Grant {
+  /** Whom the grant applies to: `everybody` (even without a key), `any key`, or the named keys. */
+  readonly to: "everybody" | "any key" | readonly string[];
+  readonly action: PolicyAction;
+  /** The paths of files, or the prefixes that may be listed. */
+  readonly paths: readonly PathPattern[];
+}
 /** A caller with everything that it has been given. */
 interface Identity {
   readonly kind: "key" | "anonymous";
@@ -807,6 +840,8 @@ interface Statement {
   readonly administers?: boolean;
   /** It has MinIO's meaning. */
   readonly isOfMinio?: boolean;
+  /** What it says in AWS's meaning, if it is in a bucket's policy and grants can say all of that. */
+  readonly grants?: readonly Grant[] | undefined;
   applies(question: Question): boolean;
   /** What it says about this caller in a bucket, whatever the request; undefined if nothing. */
   reach(identity: Identity, bucket: string): Reach | undefined;
