@@ -11,7 +11,6 @@ import {
   type NodeId,
   notAllowed,
   pause,
-  QuorumError,
   type Route,
   unaryRoute,
 } from "@quorumfs/core";
@@ -103,9 +102,8 @@ export class RightsExchange {
       try {
         theirs = (await this.#exchange(channel, {})).revision;
         if (theirs < due) theirs = (await this.#exchange(channel, { offered: this.#rights })).revision;
-      } catch (thrown) {
-        // Releases before 0.6.0 do not know the call.
-        if (QuorumError.from(thrown).code === "internal") break;
+      } catch {
+        // The offer is repeated.
       }
     }
     this.#owed.delete(node);

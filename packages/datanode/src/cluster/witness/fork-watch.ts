@@ -48,17 +48,16 @@ export class ForkWatch {
     return [...this.#unchecked];
   }
 
-  /** @param statement undefined for a peer of an earlier release, about which nothing can be learned */
-  hear(node: NodeId, statement: WitnessStatement | undefined): void {
+  hear(node: NodeId, statement: WitnessStatement): void {
     const { conflicts, events } = this.#options;
-    if (statement?.wentBack && statement.unchecked && !conflicts.forkedNodes.includes(node)) {
+    if (statement.wentBack && statement.unchecked && !conflicts.forkedNodes.includes(node)) {
       const message = `DataNode ${node} has voted with an old copy of its store; run quorumfs recover conflicts`;
       events.notice("node.forked", message, { forked_node: node });
       this.#beginFork(node);
     }
-    this.#setUnchecked(node, statement?.unchecked ?? false);
-    this.#uncheckedOf.set(node, statement?.uncheckedPeers ?? []);
-    if (!statement || (statement.position && !statement.unchecked)) this.#sound.add(node);
+    this.#setUnchecked(node, statement.unchecked);
+    this.#uncheckedOf.set(node, statement.uncheckedPeers);
+    if (statement.position && !statement.unchecked) this.#sound.add(node);
     else this.#sound.delete(node);
     this.#review();
   }

@@ -200,11 +200,17 @@ export class Witnesses {
       const request = { statement: this.#statementFor(node) };
       ({ statement } = await channel.unary(ReplicaServiceService.witness, request, { timeoutMs, signal }));
     } catch (thrown) {
-      // An earlier release lacks the method, which shows as `internal`. It has nothing to tell, and must not be waited for.
-      if (QuorumError.from(thrown).code !== "internal") {
-        this.#setReachable(node, false);
-        return this.recheck(node);
-      }
+      const { code, message: reason } = QuorumError.from(thrown);
+      if (!signal.aborted && !this.#unreachable.has(node))
+        this.#options.log[code === "unavailable" ? "debug" : "warn"]("witness.peer-failed", {
+          peer: node,
+          code,
+          reason,
+        });
+    }
+    if (!statement) {
+      this.#setReachable(node, false);
+      return this.recheck(node);
     }
     if (signal.aborted) return;
     // The peer has checked its store against our sighting, and would have sent no position if it had gone back.
@@ -238,22 +244,22 @@ export class Witnesses {
   }
 
   /** Takes in what a peer says about its own store. */
-  #believe(node: NodeId, statement: WitnessStatement | undefined): void {
-    if (statement?.position) this.#sightings.note(node, statement.position);
+  #believe(node: NodeId, statement: WitnessStatement): void {
+    if (statement.position) this.#sightings.note(node, statement.position);
     this.#options.forks.hear(node, statement);
   }
 
   /** Takes in what a peer says about this node's store. */
-  #hear(node: NodeId, statement: WitnessStatement | undefined): void {
+  #hear(node: NodeId, statement: WitnessStatement): void {
     const { local, isForgiven, onEvidence, onAnswer } = this.#options;
     const history = { starts: local.identity.starts, now: this.#position() };
     // A store that was refused earlier has not begun a run that could be judged.
-    const evidence = !local.identity.fault && statement?.seen && rollbackEvidence(history, statement.seen);
+    const evidence = !local.identity.fault && statement.seen && rollbackEvidence(history, statement.seen);
     if (evidence && !isForgiven) onEvidence(`DataNode ${node} knows that node ${local.self.id} ${evidence}`);
-    if (statement?.wentBack) this.goneBack.add(node);
-    if (statement?.position) this.#unreachableOf.set(node, statement.unreachable);
-    if (statement?.seenUnreachable.length) this.#excusedBy.set(node, statement.seenUnreachable);
-    this.#answered.set(node, statement?.seen);
+    if (statement.wentBack) this.goneBack.add(node);
+    if (statement.position) this.#unreachableOf.set(node, statement.unreachable);
+    if (statement.seenUnreachable.length) this.#excusedBy.set(node, statement.seenUnreachable);
+    this.#answered.set(node, statement.seen);
     this.#setReachable(node, true);
     onAnswer();
   }

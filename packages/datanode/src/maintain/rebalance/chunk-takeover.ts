@@ -34,7 +34,7 @@ export async function listChunks(
     try {
       if (node === options.self.id) return;
       const channel = bulkChannelTo(options.peers, node);
-      await oweListedChunks({ ...options, channel, partitions, signal }, "listed");
+      await oweListedChunks({ ...options, channel, partitions, signal });
     } catch (thrown) {
       failures.set(node, `DataNode ${node}: ${QuorumError.from(thrown).message}`);
     }

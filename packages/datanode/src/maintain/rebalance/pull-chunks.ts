@@ -3,7 +3,6 @@ import { SyncServiceService } from "@quorumfs/proto";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { chunkKeyFromWire } from "../../store/chunks/chunk-wire.js";
-import type { Cause } from "../../store/chunks/debts/owed-chunks.js";
 import { watchedStream } from "../resync/scan-stream.js";
 
 const scanTimeoutMs = 24 * 3_600_000;
@@ -17,7 +16,7 @@ export interface PullChunksOptions {
 }
 
 /** Owes each copy of some partitions that another DataNode has, and this one lacks. @throws as `pullChunksRoute` */
-export async function oweListedChunks({ channel, partitions, chunks, clock, signal }: PullChunksOptions, cause: Cause) {
+export async function oweListedChunks({ channel, partitions, chunks, clock, signal }: PullChunksOptions) {
   const request = { partitions: [...partitions] };
   const open = (callSignal: CancelSignal) =>
     channel.serverStream(SyncServiceService.pullChunks, request, { timeoutMs: scanTimeoutMs, signal: callSignal });
@@ -26,6 +25,6 @@ export async function oweListedChunks({ channel, partitions, chunks, clock, sign
       chunkKeyFromWire({ ...name, owner: { bucket, path } }),
     );
     const missing = keys.filter((key) => !chunks.has(key));
-    await chunks.owed.owe(missing, cause);
+    await chunks.owed.owe(missing, "listed");
   }
 }

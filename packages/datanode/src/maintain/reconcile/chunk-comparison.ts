@@ -7,7 +7,6 @@ import {
   type Clock,
   differingSubRanges,
   type NodeId,
-  QuorumError,
   type Route,
   shardGroups,
   subRangeCount,
@@ -32,7 +31,6 @@ import { digestBytes, groupOf } from "../../store/chunks/kept-digests.js";
 import { votingCaller } from "../../vote/replica/caller.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { malformed } from "../../vote/replica/wire-check.js";
-import { oweListedChunks } from "../rebalance/pull-chunks.js";
 import type { DigestDifference } from "../resync/compare-digests.js";
 import { SeenDifferences } from "../resync/seen-differences.js";
 import { byFile } from "./grouping.js";
@@ -103,13 +101,6 @@ export class ChunkComparison {
     if (!this.#options.isReady()) return "not-ready";
     const answer = await this.#differencesFrom(peer, signal);
     if (answer === "not-ready") return answer;
-    if (answer === "earlier-release") {
-      // A peer without digests can only list all its copies.
-      if (compared.isFirst && peer.partitions.length > 0)
-        await oweListedChunks({ ...this.#options, ...peer, signal }, "missing");
-      compared.isFirst = false;
-      return "compared";
-    }
     // What only this node has was left to the peer until now.
     if (compared.isPeerBehind && !answer.isBehind) compared.seen.forget();
     compared.isPeerBehind = answer.isBehind;
@@ -157,13 +148,7 @@ export class ChunkComparison {
     while (remainingGroups.length > 0) {
       const groups = remainingGroups.splice(0, groupsMax);
       const request = { layout, groups, digests: Buffer.concat(groups.map((group) => chunks.digests.digestOf(group))) };
-      const response = await peer.channel
-        .unary(SyncServiceService.compareChunks, request, { timeoutMs, signal })
-        .catch((thrown: unknown) => {
-          // A call that the peer does not implement fails as `internal`.
-          if (QuorumError.from(thrown).code !== "internal") throw thrown;
-        });
-      if (!response) return "earlier-release";
+      const response = await peer.channel.unary(SyncServiceService.compareChunks, request, { timeoutMs, signal });
       if (response.notReady) return "not-ready";
       isBehind = response.behind;
       for (const { group, subRanges: theirs } of response.differing) {

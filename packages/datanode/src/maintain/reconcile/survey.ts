@@ -148,8 +148,7 @@ function findingOf({ self, chunks, clock }: SurveyOptions, { task, view, local, 
     ? undefined
     : local.find(({ key, isKept }) => !key.shard && (isKept || chunks.has(key)));
   const errorOf = (node: NodeId) => [answers.get(node)].find((answer) => answer instanceof QuorumError);
-  // Release 0.1.0 does not implement the question, which fails as `internal`.
-  const haveAllAnswered = targets.copies.every(({ node }) => isInStep(node) || errorOf(node)?.code === "internal");
+  const haveAllAnswered = targets.copies.every(({ node }) => isInStep(node));
   const staysCopy = !foreign?.isKept || step.target.every(({ shard }) => !shard);
   // A takeover waits as long as all W copies of a chunk may be on nodes that are down.
   const groups = task.debt.causes.has("listed") && bucket ? chunkVoters(view, bucket, chunk).groups : [];

@@ -39,6 +39,8 @@ export class SimulatedNetwork {
   readonly links: Links;
   /** Called for every message that is received. */
   observe: Observer = () => undefined;
+  /** Whether a machine answers calls of a method with `internal`, as after a bug in its handler. */
+  hasBug: (machine: Machine, path: string) => boolean = () => false;
   readonly #world: World;
   readonly #random: Prng;
   readonly #machines = new Map<string, Machine>();
@@ -182,6 +184,10 @@ export class SimulatedNetwork {
     client.peer = end;
     if (!route) {
       end.fail(noSuchRoute(call.path));
+      return;
+    }
+    if (this.hasBug(listener.process.machine, call.path)) {
+      end.fail(new QuorumError({ code: "internal", message: "the handler has a bug" }));
       return;
     }
     if (call.timeoutMs !== undefined) {

@@ -6,6 +6,22 @@ const owedFiles = "datanode/src/store/chunks/debts/owed-files.ts";
 
 export const mutants: readonly Mutant[] = [
   {
+    rule: "a comparison that fails has compared nothing",
+    story: "ends in an internal error",
+    file: comparison,
+    find: "compareChunks, request, { timeoutMs, signal })",
+    replace: "compareChunks, request, { timeoutMs, signal }).catch(() => ({ differing: [] }))",
+    failure: /passed for agreement/,
+  },
+  {
+    rule: "a copy is handed over only when every replica has answered",
+    story: "answers with an internal error",
+    file: "datanode/src/maintain/reconcile/survey.ts",
+    find: "targets.copies.every(({ node }) => isInStep(node))",
+    replace: "targets.copies.every(({ node }) => isInStep(node) || errorOf(node))",
+    failure: /copies are gone/,
+  },
+  {
     rule: "of KEEP: it also goes to the holders of the replaced chunks",
     story: "old and new chunks",
     file: "datanode/src/serve/files/file-changes.ts",

@@ -15,6 +15,15 @@ const oldStoreCounts = /the old store/;
 
 export const mutants: readonly Mutant[] = [
   {
+    rule: "an error is no answer",
+    story: "is no testimony",
+    file: `${witness}/witnesses.ts`,
+    find: "const { code, message: reason } = QuorumError.from(thrown);",
+    replace: `const { code, message: reason } = QuorumError.from(thrown);
+      if (code === "internal") statement = { unreachable: [], seenUnreachable: [], uncheckedPeers: [] };`,
+    failure: oldStoreCounts,
+  },
+  {
     rule: "the peers that have answered must cover every write quorum",
     story: waitingStory,
     file: `${witness}/cover.ts`,

@@ -399,6 +399,38 @@ export const stories = {
       assert.equal(pieces(disaster), 3 * names.length);
     }),
 
+  "a copy that has moved away stays while a replica answers with an internal error": () =>
+    play(three, async (disaster) => {
+      await create(disaster);
+      await fill(disaster);
+      await disaster.node(1).stop();
+      await drainFirst(disaster);
+      while ((await disaster.fs.layout.show()).shares.some(({ node, partitions }) => node === 1 && partitions > 0))
+        await disaster.world.sleep(1000);
+      const mend = disaster.breakMethod("FindPieces", 4);
+      await disaster.restart(1);
+      await disaster.world.sleep(10_000);
+      assert.equal(disaster.node(1).volume.files.size, names.length, "the copies are gone");
+      assert.match((await syncOf(disaster, 1)).obstacle, /has a bug/);
+      mend();
+      await inSync(disaster);
+      assert.equal(disaster.node(1).volume.files.size, 0);
+    }),
+
+  "a comparison of chunks that ends in an internal error is reported, and puts no node in sync": () =>
+    play(three, async (disaster) => {
+      await create(disaster);
+      await disaster.kill(3);
+      const mend = disaster.breakMethod("CompareChunks", 1, 2);
+      await disaster.restart(3);
+      await disaster.world.sleep(20_000);
+      assert.notEqual((await syncOf(disaster, 3)).state, "in_sync", "the error has passed for agreement");
+      const { jobs } = await disaster.fs.jobs.list({ nodes: [3] });
+      assert.match(jobs.find(({ name }) => name === "catch-up").lastError.message, /has a bug/);
+      mend();
+      await inSync(disaster);
+    }),
+
   "a copy that has moved away stays until every replica has it, also across a restart": () =>
     play(three, async (disaster) => {
       await create(disaster);

@@ -73,6 +73,14 @@ export class Disaster {
     return () => pairs.forEach(([from, to]) => links.heal(from.machine, to.machine));
   }
 
+  /** Makes these nodes answer a method with an internal error. @returns a function that ends that */
+  breakMethod(method: string, ...ids: number[]): () => void {
+    const { network } = this.cluster;
+    network.hasBug = (machine, path) =>
+      path.endsWith(`/${method}`) && ids.some((id) => this.node(id).machine === machine);
+    return () => (network.hasBug = () => false);
+  }
+
   async recover(...lost: number[]) {
     const plan = await this.fs.recovery.plan(lost);
     await this.fs.recovery.start(plan);

@@ -344,6 +344,19 @@ export const stories = {
       await expectAppendSurvives(it);
     }),
 
+  "a peer's internal error is logged, and is no testimony": () =>
+    play(patient, async (it) => {
+      await forgetAnAppend(it);
+      const mend = it.breakMethod("Witness", 1, 2);
+      await it.restart(1, 2, 3);
+      await it.world.sleep(10_000);
+      await it.kill(2);
+      assert.doesNotMatch(await it.read(log), /first/, "the old store has voted");
+      assert(it.cluster.logs.counts.has("witness.peer-failed"));
+      mend();
+      await expectAppendSurvives(it);
+    }),
+
   "a SuperNode that was restored with the node is no witness": () =>
     play(three, async (it) => {
       await forgetAnAppend(it, { withSuperNode: true });
