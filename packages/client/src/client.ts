@@ -219,7 +219,6 @@ export class Client implements QuorumFs {
     this.#versions = new Versions(this.#calls, random);
     const dataKeys = new DataKeys({
       ...options,
-      files: this.#calls,
       control: this.#control,
       view: () => this.#clusterWatch.view ?? view(),
     });
@@ -270,7 +269,7 @@ export class Client implements QuorumFs {
       nodes,
       probePort: options.probePort,
     });
-    this.time = timeOf({ fs: this, nodes, clock });
+    this.time = timeOf({ fs: this, nodes });
     this.superNodes = superNodesOf(this.#control);
     this.workloadReports = workloadReportsOf(this.#control);
     this.audit = auditOf({ control: this.#control, nodes });

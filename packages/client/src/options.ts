@@ -56,7 +56,7 @@ export interface ReadOptions extends OperationOptions, TraceOptions, VersionOpti
 export interface StatOptions extends ReadOptions {
   /**
    * Needs the right to write in place of that to read, and gives only the current version's number, and the kind and
-   * the key's name in `s3:envelope`. DataNodes before 0.7.0 ignore this. Default: false.
+   * the key's name in `s3:envelope`. Default: false.
    */
   readonly encryptionOnly?: boolean | undefined;
 }
@@ -137,8 +137,8 @@ export type WantedAttributes =
   | ((content: StoredContent) => Readonly<Record<string, string>>);
 
 /**
- * What a version keeps from the store that it comes from. Only an operator may write one, and only once all DataNodes
- * run 0.3.0 or later. It gets exactly the `lock` that is given, and no default retention.
+ * What a version keeps from the store that it comes from. Only an operator may write one. It gets
+ * exactly the `lock` that is given, and no default retention.
  */
 export interface VersionOrigin {
   /** Lifecycle rules and `asOf` go by this time. */
@@ -160,9 +160,6 @@ export interface VersionOrigin {
 /**
  * For calls that share a random `requestId` but may overlap or send other bytes, such as the retries of an S3 client.
  * Each stores its chunks apart from the others', and cannot be resumed.
- *
- * While a DataNode runs a release before 0.6.0, this has no effect above 128 KiB, except that each call with
- * `ciphertext` is a write of its own.
  */
 export interface OwnUpload {
   /** The S3 storage class of the chunks. Default: none. */
@@ -179,8 +176,8 @@ export interface PutOptions extends MutationOptions, ProgressOptions {
   /**
    * The name of the file that this put changes or renames, and from which its `attributes` come. The new version keeps
    * that file's tags and ACL if a policy hides them from this key, and needs no right for them if they stay the same.
-   * The key must be allowed to read that file and, if it has another name, to delete it. DataNodes before 0.6.0 ignore
-   * this. Default: none, or for a copy of the current version without `attributes`, its source.
+   * The key must be allowed to read that file and, if it has another name, to delete it.
+   * Default: none, or for a copy of the current version without `attributes`, its source.
    */
   readonly keepTagsOf?: string | undefined;
   /** The content and attributes are stored as they were read with this option; see {@link GetOptions}. */
@@ -309,7 +306,7 @@ export interface SetAttributesOptions extends OperationOptions, ConditionOptions
   readonly only?: readonly string[];
   /**
    * Changes the current version in place, as S3 does for tags: the file keeps its `modifiedAt`, and so its age for
-   * lifecycle rules, and no notification is sent. This holds once all DataNodes run 0.3.0 or later. Default: false.
+   * lifecycle rules, and no notification is sent. Default: false.
    */
   readonly inPlace?: boolean;
   /**

@@ -382,12 +382,12 @@ export interface Checkup {
   /**
    * Makes this client and each machine with a DataNode try the ports of all members, with small and with large packets.
    * That takes up to 6 seconds, and needs no SuperNode. Empty for a single machine. The attempts of a machine are
-   * missing if it does not answer, runs a release before 0.6.0, or the caller lacks the `observe` right.
+   * missing if it does not answer, or the caller lacks the `observe` right.
    */
   links(options?: OperationOptions): Promise<readonly LinkInfo[]>;
   /**
    * What takes the space on each volume, and in each bucket. It comes from counters, so the number of files does not
-   * matter. Nodes that do not answer, or run a release before 0.5.0, are listed as `missing`.
+   * matter. Nodes that do not answer are listed as `missing`.
    *
    * @throws QuorumError `permission_denied` without the `observe` right; `unavailable` if no node answers
    */
@@ -397,7 +397,7 @@ export interface Checkup {
 /**
  * Controls which DataNodes hold which files. The SuperNode moves data while clients keep reading and writing. A change
  * is durable when its call resolves, and then runs unattended, across restarts of any node. Until it ends, each moving
- * partition is still held by its old nodes; no file is ever on fewer nodes than before.
+ * partition is still held by its former nodes; no file is ever on fewer nodes than before.
  *
  * @throws QuorumError `unavailable` (no SuperNode, or the cluster is forming), `invalid_argument` (no such node, or too
  * few would be left for N replicas), `unknown_outcome` from calls that change something (check with {@link
@@ -551,7 +551,7 @@ export interface Buckets {
    * the background; `status().coding` shows what is left.
    *
    * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the `admin` right;
-   *   `precondition_failed` if a scheme does not fit the cluster, or while a part of it runs an earlier release
+   *   `precondition_failed` if a scheme does not fit the cluster
    */
   setStore(name: string, change: BucketStoreChange, options?: OperationOptions): Promise<BucketInfo>;
   /**
@@ -589,8 +589,7 @@ export interface Buckets {
    * @param options.ifRevision change them only if they still have this revision
    * @throws QuorumError `invalid_argument`, `not_found`, `unknown_outcome`; `permission_denied` without the `admin`
    * right (`all` for public access, lifecycle and notifications), or if the public access block forbids it;
-   * `precondition_failed` for another revision, for a change that versioning or Object Lock rules out, or while a part
-   * of the cluster runs an earlier release
+   * `precondition_failed` for another revision, or for a change that versioning or Object Lock rules out
    */
   setSettings(
     name: string,

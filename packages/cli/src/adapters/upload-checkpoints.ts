@@ -116,8 +116,7 @@ async function read(path: string, key: UploadKey): Promise<EarlierUpload | undef
     const { requestId } = content;
     if (typeof requestId !== "string" || !/^[0-9a-f]{32}$/.test(requestId)) return undefined;
     if (!Object.entries(key).every(([name, value]) => Reflect.get(content, name) === value)) return undefined;
-    // Checkpoints from 0.1.0 lack this field, so assume that the commit may have run.
-    return { requestId, mayHaveRun: !("isCommitting" in content) || content.isCommitting !== false };
+    return { requestId, mayHaveRun: Reflect.get(content, "isCommitting") !== false };
   } catch {
     // The checkpoint is missing or unreadable, so the upload starts over.
     return undefined;

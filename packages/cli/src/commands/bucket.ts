@@ -94,7 +94,7 @@ const create = command({
         values["if-absent"] && thrown instanceof QuorumError && thrown.code === "precondition_failed";
       if (!alreadyExists) throw thrown;
       const bucket = await cluster.buckets.info(name, operationOptions(context)).catch((failure: unknown) => {
-        // The bucket was refused for another reason, such as an unfinished upgrade.
+        // The bucket was refused for another reason.
         throw QuorumError.from(failure).code === "not_found" ? thrown : failure;
       });
       requireSameFixedSettings(bucket, fixedSettings);

@@ -10,8 +10,7 @@ const list = command({
   shape: "",
   describe: "List the S3 gateways, and the URLs under which clients reach them",
   details:
-    "A gateway that has crashed is listed as down for an hour, or for as long as the DataNodes of its machine are down.\n" +
-    "Gateways of earlier releases are not listed.",
+    "A gateway that has crashed is listed as down for an hour, or for as long as the DataNodes of its machine are down.",
   options: {},
   examples: [["$0 gateway list", "The address, URL and state of each"]],
   async run(_input, context) {

@@ -65,12 +65,10 @@ function reportText(report: JobReport): string {
       .filter(({ state, lastError }) => state !== "idle" || lastError)
       .map((job) => [node, limit === undefined ? "none" : `${formatBytes(limit)}/s`, ...cellsOf(job)]),
   );
-  const oldNodes = report.nodes.filter(({ state }) => state === "unsupported");
   const parts = [
     settingText(report.rate),
     report.jobs.length > 0 && tableText(columns, report.jobs.map(cellsOf)),
     rows.length > 0 && tableText(["NODE", "LIMIT", ...columns], rows),
-    oldNodes.map(({ node }) => `node ${node} does not report jobs: it runs an earlier release`).join("\n"),
   ];
   return parts.filter(Boolean).join("\n\n");
 }

@@ -191,7 +191,6 @@ function planText(plan: RecoveryPlan, codedBuckets: readonly string[]): string {
       : ["Writes that only the lost nodes had stored are gone. That can affect:", ...risks]),
     ...codedBuckets.map((name) => `Erasure-coded files in ${name} are unreadable if too few of their shards are left.`),
     `Afterwards, each file has ${replicas === 1 ? "1 copy" : `${replicas} copies`}.`,
-    "If a quorumfs replicate older than 0.3.0 runs, stop it first: it would copy the losses to its target.",
   ].join("\n");
 }
 

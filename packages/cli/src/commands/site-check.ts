@@ -1,6 +1,5 @@
 /** Has two sites try to reach each other, and says what to open or set. */
 import type { OperationOptions, QuorumFs } from "@quorumfs/client";
-import { QuorumError } from "@quorumfs/core";
 
 interface Site {
   readonly cluster: QuorumFs;
@@ -13,11 +12,7 @@ export async function obstaclesBetween(a: Site, b: Site, call: OperationOptions)
 }
 
 async function obstaclesOf({ from, to }: Record<"from" | "to", Site>, call: OperationOptions): Promise<string[]> {
-  const unreached = await from.cluster.sites.check(to.name, call).catch((thrown: unknown) => {
-    // Release 0.4.0 lacks the call.
-    if (QuorumError.from(thrown).code === "internal") return [];
-    throw thrown;
-  });
+  const unreached = await from.cluster.sites.check(to.name, call);
   const [first] = unreached;
   if (!first) return [];
   if (first.node === undefined) {

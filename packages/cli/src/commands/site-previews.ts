@@ -4,15 +4,15 @@ import type { Context } from "../context.js";
 import { printable } from "../output/wording.js";
 
 /**
- * Prints a preview before the command acts. There is none before release 0.6.0, or if the other site does not show its
- * users, and the command must not fail for that.
+ * Prints a preview before the command acts. There is none if the other site does not show its users, and
+ * the command must not fail for that.
  */
 export async function announce({ printer }: Context, preview: Promise<readonly string[]>): Promise<void> {
   try {
     for (const line of await preview) printer.note(line);
   } catch (thrown) {
     const { code, message } = QuorumError.from(thrown);
-    if (code !== "internal" && code !== "permission_denied") throw thrown;
+    if (code !== "permission_denied") throw thrown;
     printer.note(printable(`cannot tell beforehand which keys are affected: ${message}`));
   }
 }

@@ -40,8 +40,7 @@ async function timesOf(context: Context): Promise<readonly NodeTime[]> {
   const answers = await (await context.cluster()).checkup.processes(operationOptions(context));
   return answers.map(({ node, process, error }) => {
     if (process?.time) return { node, time: process.time };
-    const message = "it goes by its own clock; upgrade it to 0.3.0";
-    return { node, error: error ?? new QuorumError({ code: "precondition_failed", message }) };
+    return { node, error: error ?? new QuorumError({ code: "internal", message: "the answer has no time" }) };
   });
 }
 

@@ -12,9 +12,6 @@ import { escapeWord, splitLine, type TypedLine } from "./shell-words.js";
 export const completionTimeoutMs = 2000;
 const candidatesMax = 1000;
 
-/** The completion scripts of release 0.1.0 pass separate words after this flag, and expect only candidates. */
-const wordsFlag = "--get-yargs-completions";
-
 export interface CompletionRequest extends TypedLine {
   /** Turns the candidates into the lines that the script expects. */
   readonly format: (candidates: Candidates) => readonly string[];
@@ -25,15 +22,6 @@ type Candidates = readonly string[] | "files";
 
 /** @returns undefined unless a completion script produced this command line */
 export function completionRequest([flag, ...rest]: readonly string[]): CompletionRequest | undefined {
-  if (flag === wordsFlag) {
-    return {
-      words: rest.slice(0, -1),
-      current: rest.at(-1) ?? "",
-      openQuote: undefined,
-      // These scripts expand the candidates, so leave out any that contain special characters.
-      format: (matches) => (matches === "files" ? [] : matches.filter((word) => escapeWord(word, undefined) === word)),
-    };
-  }
   if (flag !== completeFlag) return undefined;
   // Only bash passes `replacedText`: the end of the line, which it will replace with the chosen candidate.
   const [line = "", replacedText] = rest;

@@ -85,7 +85,7 @@ export async function planPolicy(
   { fs, options }: PlanContext,
 ): Promise<Step[]> {
   if (isSameJson(policy, existing?.policy)) return [];
-  // Fails now if the cluster is not upgraded.
+  // If the cluster would refuse it, this fails before any step has run.
   await fs.access.setPolicy(name, policy, { ...options, dryRun: true });
   const run = async (): Promise<void> => void (await fs.access.setPolicy(name, policy, options));
   return [{ action: existing ? "change" : "create", kind: "policy", name, entry, run }];

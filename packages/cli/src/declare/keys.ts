@@ -152,8 +152,7 @@ export async function planKey(
     const what = key.trust ? "a role" : key.parent ? `a service account of ${key.parent}` : "a user";
     throw entry.error(`${name} is ${what}, which cannot be changed; delete it first`, "precondition_failed");
   }
-  // Compared here, since the SuperNode would refuse groups and policies that only earlier steps create. What is equal
-  // is not sent, so that a file without any of it also fits a cluster of an earlier release.
+  // Compared here, since the SuperNode would refuse groups and policies that only earlier steps create.
   const { groups, policies: named, limit } = resultingGrants(declared, key, prune);
   // A file that is applied at both sites must not open this one's own buckets to the other's keys.
   const policies = [...new Set([...named, ...sitePolicies({ fs }).filter((one) => key.policies?.includes(one))])];

@@ -23,7 +23,7 @@ export function roleChanges(
 }
 
 /**
- * Gives each old node a successor, round robin. If the two machines have different numbers of DataNodes, the layout
+ * Gives each replaced node a successor, round robin. If the two machines have different numbers of DataNodes, the layout
  * plan evens out the partitions among the new ones.
  *
  * @throws QuorumError `invalid_argument`

@@ -26,7 +26,7 @@ describe("upload checkpoints", () => {
     expect(await begin(false)).toMatchObject({ isResumed: false, mayHaveRun: false });
   });
 
-  it("from 0.1.0 are treated as possibly committed", async () => {
+  it("that do not say how far they got are treated as possibly committed", async () => {
     await begin(false);
     const uploads = join(directory, "quorumfs", "uploads");
     const [name = ""] = await readdir(uploads);

@@ -232,9 +232,8 @@ export class MemoryCluster implements QuorumFs {
     throw new Error("not asked for");
   }
 
-  get superNodes(): QuorumFs["superNodes"] {
-    throw new Error("not asked for");
-  }
+  readonly superNodes = { list: async () => [] };
+  readonly gateways = { list: async () => [] };
 
   get workloadReports(): QuorumFs["workloadReports"] {
     throw new Error("not asked for");

@@ -114,7 +114,7 @@ test("key set replaces what it names, none clears it, and deleting a user names 
   expect(await output("key set bob --limit none")).toMatch(/^bob\n +allowed +write:docs\n +policy +read\n$/);
   expect(await output("key set bob --allow none")).toMatch(/^bob\n +policy +read\n$/);
   expect(await output("policy detach read --key bob")).toBe("access key bob no longer has policy read\n");
-  expect(await output("--get-yargs-completions quorumfs key set bob --policy re")).toBe("read\n");
+  expect(await output("--complete-line quorumfs\tkey\tset\tbob\t--policy\tre")).toBe("words\nread\n");
   expect(await output("key delete bob")).toBe("access key bob deleted, with its service accounts bob-laptop\n");
   expect(await admin("key create anonymous --allow none")).toMatchObject({ code: 2 });
 });

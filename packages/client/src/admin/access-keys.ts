@@ -1,13 +1,4 @@
-import {
-  type AccessKeySet,
-  anonymousName,
-  checkBucketName,
-  checkKeyName,
-  invalidArgument,
-  noop,
-  parseAccessRule,
-  QuorumError,
-} from "@quorumfs/core";
+import { type AccessKeySet, anonymousName, checkBucketName, checkKeyName, invalidArgument, noop } from "@quorumfs/core";
 import { AccessServiceService, type KeyIdentityChange, type NameChange, type ViewPosition } from "@quorumfs/proto";
 import { AccessKeyStream } from "@quorumfs/security";
 import { isWallDate, type WallDate } from "../adapters/wall-date.js";
@@ -27,7 +18,6 @@ import {
 import { required } from "../model/required.js";
 import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
-import { requirePolicySupport } from "./access.js";
 import {
   confirmKeys,
   listRevocations,
@@ -150,8 +140,7 @@ export interface AccessKeys {
    * Waits until all servers enforce the keys, groups and named policies as they are now, for about 14 seconds at
    * most. It brings them to the DataNodes that this client reaches and the SuperNode does not.
    *
-   * @returns the servers that have not confirmed: they are down, cut off, or DataNodes of a release before 0.6.0
-   * @throws QuorumError `precondition_failed` if the SuperNode runs such a release
+   * @returns the servers that have not confirmed: they are down, or cut off
    */
   confirm(options?: OperationOptions): Promise<UnconfirmedServers>;
   /**
@@ -233,7 +222,6 @@ export function accessKeysOf(watch: AccessKeyWatch & ListRevocationsDeps): Acces
     async import(key, options = {}) {
       const request = { key: fromExportedAccessKey(key), replaces: options.replaces };
       const title = `key import ${key.name}`;
-      if (request.key.key?.identity) await requirePolicySupport(control, options);
       await control.command(AccessServiceService.importAccessKey, request, { title, ...toCallOptions(options) });
     },
     async revoke(name, options = {}) {
@@ -253,7 +241,7 @@ const noPair = { accessKey: "", secretKey: "" };
 async function create(control: ControlPlane, name: string, options: CreateAccessKeyOptions): Promise<NewAccessKey> {
   const { allow = [], pair: { accessKey, secretKey } = noPair } = options;
   checkKeyName(name);
-  const identity = await identityChangeOf(control, options);
+  const identity = identityChangeOf(options);
   const call = { title: `key create ${name}`, ...toCallOptions(options) };
   const request = {
     name,
@@ -264,17 +252,12 @@ async function create(control: ControlPlane, name: string, options: CreateAccess
     expiresAtMs: expiryMs(options.expiresAt),
     ...identity,
   };
-  const key = toNewAccessKey(await control.command(AccessServiceService.createAccessKey, request, call));
-  if (!request.expiresAtMs || key.expiresAt) return key;
-  // A SuperNode of an earlier release ignores the expiry.
-  await control.command(AccessServiceService.deleteAccessKey, { name }, call);
-  const message = "this cluster's SuperNode does not support keys that expire; upgrade it first";
-  throw new QuorumError({ code: "precondition_failed", message });
+  return toNewAccessKey(await control.command(AccessServiceService.createAccessKey, request, call));
 }
 
 async function set(control: ControlPlane, name: string, options: SetAccessKeyOptions): Promise<ChangedAccessKey> {
   const { allow, pair: { accessKey, secretKey } = noPair, expiresAt, dryRun = false } = options;
-  const identity = await identityChangeOf(control, options);
+  const identity = identityChangeOf(options);
   if (allow?.length === 0 && !identity)
     throw invalidArgument(`access key ${name} needs a rule; to allow nothing, disable it`);
   const request = {
@@ -298,13 +281,11 @@ async function set(control: ControlPlane, name: string, options: SetAccessKeyOpt
   return { ...toAccessKeyInfo(required(response.key, "key")), changed };
 }
 
-async function identityChangeOf(
-  control: ControlPlane,
+function identityChangeOf(
   options: SetAccessKeyOptions & Pick<CreateAccessKeyOptions, "parent">,
-): Promise<{ readonly identity: KeyIdentityChange } | undefined> {
+): { readonly identity: KeyIdentityChange } | undefined {
   const { allow, groups, policies, parent, limit, trust } = options;
   if ((groups ?? policies ?? parent ?? limit ?? trust) === undefined) return undefined;
-  await requirePolicySupport(control, options);
   const names = { groups: groups && nameChangeOf(groups), policies: policies && nameChangeOf(policies) };
   return {
     identity: { ...names, parent, limit, trust: trust && fromRoleTrust(trust), clearsRules: allow?.length === 0 },
@@ -339,19 +320,7 @@ async function removeAnonymousRules(
   options: OperationOptions & { readonly dryRun?: boolean },
 ): Promise<readonly string[]> {
   const request = { bucket: checkBucketName(bucket), dryRun: options.dryRun ?? false };
-  const call = toCallOptions(options);
-  try {
-    return (await control.ask(AccessServiceService.removeAnonymousRules, request, call)).rules;
-  } catch (cause) {
-    if (QuorumError.from(cause).code !== "internal") throw cause;
-    // Release 0.2.0 does not know this call, and shows the rules only to operators.
-    const { keys } = await control.ask(AccessServiceService.listAccessKeys, {}, call).catch(() => ({ keys: [] }));
-    const anonymous = keys.find(({ name, enabled }) => name === anonymousName && enabled);
-    const rules = anonymous?.rules.filter((rule) => parseAccessRule(rule).bucket === bucket) ?? [];
-    if (request.dryRun || rules.length === 0) return rules;
-    const message = `access key anonymous still opens bucket ${bucket}; change it with \`quorumfs key set\``;
-    throw new QuorumError({ code: "precondition_failed", message, cause });
-  }
+  return (await control.ask(AccessServiceService.removeAnonymousRules, request, toCallOptions(options))).rules;
 }
 
 async function* watchKeys(

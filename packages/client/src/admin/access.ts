@@ -4,11 +4,9 @@ import {
   invalidArgument,
   isSessionRevocation,
   parseGroup,
-  QuorumError,
   sessionRevocationName,
 } from "@quorumfs/core";
-import { ControlServiceService, IdentityServiceService } from "@quorumfs/proto";
-import type { ControlPlane } from "../cluster/control-plane.js";
+import { IdentityServiceService } from "@quorumfs/proto";
 import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 import { revoke, type RevocationDeps, type RevocationResult } from "./revocation.js";
@@ -70,8 +68,7 @@ export interface BucketAccessInfo {
  * Named policies, groups and sessions; users, service accounts and roles are in `keys`. All calls need the right to
  * operate. Changes reach every node and gateway within a second, and apply to calls in progress too.
  *
- * @throws QuorumError `unavailable` if no SuperNode answers; `precondition_failed` while a process of the cluster runs a
- * release without policies
+ * @throws QuorumError `unavailable` if no SuperNode answers
  */
 export interface Access {
   /** Sorted by name. */
@@ -109,19 +106,14 @@ export interface Access {
   ): Promise<RevocationResult>;
 }
 
-/** The first store format of a SuperNode that has policies. */
-const policiesFormat = 6;
-
 export function accessOf(deps: RevocationDeps): Access {
   const { control } = deps;
   const service = IdentityServiceService;
   const list = async (kind: string, options: OperationOptions = {}) => {
-    if (!(await supportsPolicies(control, options))) return [];
     const { documents } = await control.ask(service.listAccessDocuments, {}, toCallOptions(options));
     return documents.filter((document) => document.kind === kind);
   };
   const set = async (document: { kind: string; name: string; text: string }, options: SetDocumentOptions = {}) => {
-    await requirePolicySupport(control, options);
     const request = { document, dryRun: options.dryRun ?? false };
     return (await control.ask(service.setAccessDocument, request, toCallOptions(options))).changed;
   };
@@ -137,14 +129,12 @@ export function accessOf(deps: RevocationDeps): Access {
       set({ kind: "group", name, text: JSON.stringify({ rules: allow, policies, disabled } satisfies Group) }, options),
     deleteGroup: (name, options) => set({ kind: "group", name, text: "" }, options),
     async check({ who, action, resource = "", context = {} }, options = {}) {
-      await requirePolicySupport(control, options);
       const [bucket = "", ...path] = resource.split("/");
       const request = { who, action, bucket, path: path.join("/"), context: new Map(Object.entries(context)) };
       const { allowed, reason, statement } = await control.ask(service.checkAccess, request, toCallOptions(options));
       return { allowed, reason, ...(statement !== "" && { statement }) };
     },
     async reach(bucket, options = {}) {
-      await requirePolicySupport(control, options);
       const { entries } = await control.ask(
         service.listBucketAccess,
         { bucket: checkBucketName(bucket) },
@@ -164,16 +154,4 @@ export function accessOf(deps: RevocationDeps): Access {
 export function toGroupInfo({ name, text }: { readonly name: string; readonly text: string }): GroupInfo {
   const { rules, ...rest } = parseGroup(text);
   return { name, allow: rules, ...rest };
-}
-
-async function supportsPolicies(control: ControlPlane, options: OperationOptions): Promise<boolean> {
-  const { storeFormat = 0 } = await control.ask(ControlServiceService.findLeader, {}, toCallOptions(options));
-  return storeFormat >= policiesFormat;
-}
-
-/** A SuperNode of an earlier release would create a key without its limit. @throws QuorumError `precondition_failed` */
-export async function requirePolicySupport(control: ControlPlane, options: OperationOptions): Promise<void> {
-  if (await supportsPolicies(control, options)) return;
-  const message = "this cluster's SuperNode does not support policies, groups and roles; upgrade it first";
-  throw new QuorumError({ code: "precondition_failed", message });
 }

@@ -27,7 +27,7 @@ export async function* auditEntries(
   const call = { timeoutMs, signal: controller.signal };
   const streams = [...nodes()].map(
     ([node, { channel }]) =>
-      new NodeEntries(node, channel.serverStream(AuditServiceService.listAuditEntries, request, call), query.person),
+      new NodeEntries(node, channel.serverStream(AuditServiceService.listAuditEntries, request, call)),
   );
   try {
     await Promise.all(streams.map(async (stream) => stream.advance()));
@@ -44,16 +44,14 @@ export async function* auditEntries(
 class NodeEntries {
   readonly node: number;
   readonly #messages: AsyncIterator<ListAuditEntriesResponse>;
-  readonly #person: string | undefined;
   #lines: readonly string[] = [];
   #index = 0;
   /** Undefined means that there are no more. */
   entry: AuditEntry | undefined;
   error: QuorumError | undefined;
 
-  constructor(node: number, messages: AsyncIterable<ListAuditEntriesResponse>, person: string | undefined) {
+  constructor(node: number, messages: AsyncIterable<ListAuditEntriesResponse>) {
     this.node = node;
-    this.#person = person;
     this.#messages = messages[Symbol.asyncIterator]();
   }
 
@@ -62,9 +60,7 @@ class NodeEntries {
     this.entry = undefined;
     // Skips lines that are not valid entries.
     while (!this.entry && this.#index < this.#lines.length) {
-      const entry = toAuditEntry(this.node, this.#lines[this.#index] ?? "");
-      // A DataNode of an earlier release ignores the filter's person.
-      if (!this.#person || entry?.note !== undefined || entry?.person === this.#person) this.entry = entry;
+      this.entry = toAuditEntry(this.node, this.#lines[this.#index] ?? "");
       this.#index += 1;
     }
     return this.entry ? undefined : this.#fetch();

@@ -15,7 +15,6 @@ import {
   AccessServiceService,
   AdminServiceService,
   type Bucket,
-  ControlServiceService,
   FeedServiceService,
   NodeRole,
   NodeState,
@@ -66,9 +65,6 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
       const { readQuorum, writeQuorum, durability, audit, versioning, objectLock, quotaBytes, store } = options;
       checkBucketName(name);
       const settings = JSON.stringify({ versioning, objectLock, quotaBytes });
-      // A SuperNode of an earlier release would silently ignore these settings.
-      if (settings !== "{}") await requireSettingsSupport(control, options);
-      if (store) await requireSchemeSupport(control, options);
       const request = {
         name,
         readQuorum: quorumToWire("R", readQuorum),
@@ -104,7 +100,6 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
     },
     async setStore(name, change, options = {}) {
       const request = { name: checkBucketName(name), change: fromBucketStoreChange(change) };
-      await requireSchemeSupport(control, options);
       // Idempotent, so it is safe to retry.
       await control.ask(AdminServiceService.setBucketStore, request, toCallOptions(options));
       return info(name, options);
@@ -116,12 +111,11 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
         readQuorum: quorumToWire("R", options.readQuorum),
         writeQuorum: quorumToWire("W", options.writeQuorum),
       };
-      await requireSchemeSupport(control, options);
       return toStorePlan(await control.ask(AdminServiceService.planBucketStore, request, toCallOptions(options)));
     },
     async settings(name, options = {}) {
       const { id, settingsRevision } = await info(name, options);
-      // SuperNodes of earlier releases do not offer the call below.
+      // Without settings, the caller needs no right to read them.
       if (settingsRevision === undefined) return { id, revision: 0, settings: {} };
       const { settings } = await control.ask(AdminServiceService.getBucketSettings, { name }, toCallOptions(options));
       return toBucketSettingsInfo(required(settings, "settings"));
@@ -129,16 +123,17 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
     async setSettings(name, change, options = {}) {
       checkBucketName(name);
       if (change.leadingSlash) await requireNoLeadingSlash(deps.files, name, options);
-      if (change.snapshotSchedule) await requireStoreFormat(control, { format: 9, feature: "snapshots" }, options);
       const { ifRevision, actsFor, encryptionForm } = options;
       const feedCursor = change.notifications ? await feedCursorFor(deps, { name, change }, options) : undefined;
       const request = { name, documents: JSON.stringify(change), ifRevision, feedCursor, actsFor, encryptionForm };
       const call = { title: `bucket set ${name}`, ...toCallOptions(options) };
-      const { settings, unconfirmedGateways } = await control
-        .commandWithId(AdminServiceService.setBucketSettings, request, call)
-        .catch((thrown: unknown) => rethrowWithUpgradeHint(control, QuorumError.from(thrown), options));
+      const { settings, unconfirmedGateways } = await control.commandWithId(
+        AdminServiceService.setBucketSettings,
+        request,
+        call,
+      );
       if (unconfirmedGateways.length > 0) {
-        const reason = `the settings of bucket ${name} are not confirmed by the gateway at ${unconfirmedGateways.join(", ")}, which is down, cut off, or of release 0.7.0`;
+        const reason = `the settings of bucket ${name} are not confirmed by the gateway at ${unconfirmedGateways.join(", ")}, which is down, cut off, or not upgraded yet`;
         deps.log.warn("bucket.not-confirmed", { reason });
       }
       return toBucketSettingsInfo(required(settings, "settings"));
@@ -213,51 +208,9 @@ async function feedCursorFor(
   options: OperationOptions,
 ): Promise<string | undefined> {
   checkSettingsChange(change, name);
-  await requireSettingsSupport(control, options);
   const { names } = await control.ask(AdminServiceService.listNotificationTargets, {}, toCallOptions(options));
   const allTargetsExist = change.notifications?.every(({ target }) => names.includes(target));
   return allTargetsExist ? feed.watchCursor(name, options) : undefined;
-}
-
-/**
- * Rethrows an error, or says that the SuperNode is too old if that is the cause. Such a SuperNode answers an unknown
- * call with `internal`, which would otherwise be reported as an unknown outcome.
- */
-async function rethrowWithUpgradeHint(
-  control: ControlPlane,
-  cause: QuorumError,
-  options: OperationOptions,
-): Promise<never> {
-  if (!(cause.cause instanceof QuorumError) || cause.cause.code !== "internal") throw cause;
-  await requireSettingsSupport(control, options).catch((thrown: unknown) => {
-    if (QuorumError.from(thrown).code === "precondition_failed") throw thrown;
-  });
-  throw cause;
-}
-
-export function requireSettingsSupport(control: ControlPlane, options: OperationOptions): Promise<void> {
-  return requireStoreFormat(control, { format: 4, feature: "settings" }, options);
-}
-
-function requireSchemeSupport(control: ControlPlane, options: OperationOptions): Promise<void> {
-  return requireStoreFormat(control, { format: 5, feature: "a scheme" }, options);
-}
-
-/** @param requirement the feature, and the SuperNode store format that introduced it */
-export async function requireStoreFormat(
-  control: ControlPlane,
-  requirement: { readonly format: number; readonly feature: string },
-  options: OperationOptions,
-): Promise<void> {
-  const leader = await control
-    .ask(ControlServiceService.findLeader, {}, toCallOptions(options))
-    .catch((thrown: unknown) => {
-      // Release 0.1.0 does not know this call.
-      if (QuorumError.from(thrown).code !== "internal") throw thrown;
-    });
-  if ((leader?.storeFormat ?? 0) >= requirement.format) return;
-  const message = `buckets cannot have ${requirement.feature} yet: upgrade the SuperNode, which runs an earlier release`;
-  throw new QuorumError({ code: "precondition_failed", message });
 }
 
 /** Never returns a deleted bucket: a deletion completes only after every DataNode knows that it has begun. */

@@ -1,8 +1,8 @@
-import { byClock, type Clock, majorityTime, QuorumError } from "@quorumfs/core";
+import { QuorumError } from "@quorumfs/core";
 import { MaintenanceServiceService } from "@quorumfs/proto";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
-import { type NodeProcess, type NodeTime, toTimeInfo } from "../model/process.js";
+import { type NodeTime, toTimeInfo } from "../model/process.js";
 import { required } from "../model/required.js";
 import type { OperationOptions } from "../options.js";
 import type { QuorumFs } from "../quorumfs.js";
@@ -26,9 +26,8 @@ export interface Time {
 }
 
 interface TimeDeps {
-  readonly fs: Pick<QuorumFs, "checkup" | "status">;
+  readonly fs: Pick<QuorumFs, "checkup">;
   readonly nodes: NodeChannels;
-  readonly clock: Clock;
 }
 
 const timeoutMsDefault = 3000;
@@ -37,15 +36,12 @@ export function timeOf(deps: TimeDeps): Time {
   return {
     async now(options = {}) {
       const call = { ...options, timeoutMs: options.timeoutMs ?? timeoutMsDefault };
-      const askedAtMs = deps.clock.wallMs();
       const answers = await deps.fs.checkup.processes(call);
       const [first] = answers;
       if (first?.error && answers.every(({ error }) => error)) throw first.error;
       const times = answers.flatMap(({ process }) => process?.time ?? []);
       const agreedMs = times.flatMap(({ state, at }) => (state === "agreed" ? at.getTime() : []));
       if (agreedMs.length > 0) return wallDate(Math.min(...agreedMs));
-      const aheadMs = times.length === 0 ? await majorityAheadMs(deps, answers, call) : undefined;
-      if (aheadMs !== undefined) return wallDate(askedAtMs + aheadMs);
       const message = "nothing expires while the cluster is not sure of the time; run `quorumfs doctor`";
       throw new QuorumError({ code: "unavailable", message });
     },
@@ -57,16 +53,4 @@ export function timeOf(deps: TimeDeps): Time {
       return answers.map(({ node, answer, error }) => (error ? { node, error } : { node, time: answer }));
     },
   };
-}
-
-/** DataNodes before 0.3.0 report only their own clocks, so the caller has to find the majority. */
-async function majorityAheadMs(
-  { fs }: TimeDeps,
-  answers: readonly NodeProcess[],
-  call: OperationOptions,
-): Promise<number | undefined> {
-  const aheadMs = new Map(answers.map(({ node, process }) => [node, process?.clockAheadMs]));
-  const groups = byClock((await fs.status(call)).nodes.filter(({ role }) => role !== "lost"));
-  const clocksMs = groups.flatMap((group) => group.flatMap(({ id }) => aheadMs.get(id) ?? []).slice(0, 1));
-  return majorityTime({ clocksMs, machines: groups.length });
 }

@@ -31,7 +31,7 @@ export interface GatewayInfo {
   readonly keyServiceFault?: string | undefined;
   /**
    * The settings that its clients notice, by the name of their flag, such as `allow-http`. Lists have commas, and an
-   * empty value means off. Absent for a gateway that is down, or of 0.4.0.
+   * empty value means off. Absent for a gateway that is down.
    */
   readonly settings?: Readonly<Record<string, string>> | undefined;
   /** Whether it listens on all addresses of its machine. Present together with `settings`. */
@@ -72,7 +72,7 @@ export interface GatewayKeys {
   readonly isUp: boolean;
   /** It may be running, but has not reported since the last `refresh`. */
   readonly isAwaited: boolean;
-  /** From its last report to the present leader. Gateways of 0.4.0 report none. */
+  /** From its last report to the present leader. */
   readonly keys?: HeldKeys | undefined;
 }
 
@@ -118,7 +118,7 @@ export interface Gateways {
   /**
    * Sorted by address. A gateway is left out once it has been stopped, or has been down for an hour, unless all
    * DataNodes of its machine are down too. After a SuperNode has started or taken over, the list takes up to 10 seconds
-   * to fill. Gateways of earlier releases are not listed.
+   * to fill.
    */
   list(options?: OperationOptions): Promise<readonly GatewayInfo[]>;
   /**
@@ -156,7 +156,7 @@ export interface ShareOptions extends OperationOptions {
   readonly gatewayUrl?: string | undefined;
   /**
    * If the default gateway serves only its own machine, use plain HTTP, for which nobody has to trust the cluster's
-   * certificate. The link keeps HTTPS if a policy asks for that, and before release 0.7.0.
+   * certificate. The link keeps HTTPS if a policy asks for that.
    */
   readonly prefersHttp?: boolean | undefined;
 }

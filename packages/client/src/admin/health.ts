@@ -1,10 +1,8 @@
 /** Finds out from the DataNodes themselves whether this client could read and write. */
-import { type Channel, QuorumError } from "@quorumfs/core";
 import { MaintenanceServiceService } from "@quorumfs/proto";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import type { NodeHealth, QuorumHealth } from "../model/process.js";
-import type { toCallOptions } from "../operation/call-options.js";
 import type { MaintenanceOptions, OperationOptions } from "../options.js";
 
 /** @param onAnswer called as soon as a node has answered */
@@ -14,7 +12,8 @@ export async function checkNodes(
   onAnswer?: (health: NodeHealth) => void,
 ): Promise<readonly NodeHealth[]> {
   const answers = await askNodes(nodes, options, async (channel, call, node) => {
-    const health = { node, ...(await checkNode(channel, call)) };
+    const { fault } = await channel.unary(MaintenanceServiceService.checkHealth, {}, call);
+    const health = { node, ...(fault !== "" && { fault }) };
     onAnswer?.(health);
     return health;
   });
@@ -40,16 +39,4 @@ export function checkQuorums(
     };
     checkNodes(nodes, options, onAnswer).then(verdict).then(resolve, reject);
   });
-}
-
-async function checkNode(channel: Channel, call: ReturnType<typeof toCallOptions>): Promise<Pick<NodeHealth, "fault">> {
-  try {
-    const { fault } = await channel.unary(MaintenanceServiceService.checkHealth, {}, call);
-    return fault === "" ? {} : { fault };
-  } catch (thrown) {
-    if (QuorumError.from(thrown).code !== "internal") throw thrown;
-    // Release 0.3.0 lacks the call. This one shows at least that the node answers, and accepts the caller.
-    await channel.unary(MaintenanceServiceService.describeProcess, {}, call);
-    return {};
-  }
 }

@@ -1,4 +1,4 @@
-import { featureLevels, invalidArgument } from "@quorumfs/core";
+import { invalidArgument } from "@quorumfs/core";
 import { AdminServiceService, MaintenanceServiceService, NodeRole } from "@quorumfs/proto";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
@@ -20,8 +20,7 @@ export interface Jobs {
    * what clients leave. Durable when it resolves; DataNodes that are down get it when they return.
    *
    * @param rate bytes per second, from 1 MiB to 1 TiB
-   * @throws QuorumError `invalid_argument`; `permission_denied` without the `operate` right; `precondition_failed` if a
-   *   DataNode runs a release that would ignore it
+   * @throws QuorumError `invalid_argument`; `permission_denied` without the `operate` right
    */
   setRate(rate: number | "auto", options?: OperationOptions): Promise<void>;
 }
@@ -41,8 +40,6 @@ export function jobsOf({ control, nodes }: { readonly control: ControlPlane; rea
       const reports = answers.map(({ node, answer, error }): NodeJobs => {
         const jobs = answer?.jobs.map((job) => toJobInfo(node, job)) ?? [];
         const report = { node, limitBytesPerSecond: answer?.limitBytesPerSecond, jobs };
-        const isOld = error && (members.get(node)?.fileRules ?? Infinity) < featureLevels.jobs;
-        if (isOld) return { ...report, state: "unsupported", error: undefined };
         return { ...report, state: error ? "failed" : "reported", error };
       });
       return { rate: cluster.jobBytesPerSecond ?? "auto", jobs: sumJobs(reports), nodes: reports };

@@ -33,17 +33,13 @@ export function layoutOf(options: LayoutOptions): Layout {
       if (replicas !== undefined) completeQuorum({ replicas });
       const request = { changes: changes.map(checkNodeChange), replicas };
       const { plan } = await control.ask(AdminServiceService.planLayout, request, toCallOptions(call));
-      if (replicas !== undefined && plan?.replicas !== replicas) {
-        throw new QuorumError({ code: "precondition_failed", message: "this SuperNode cannot change N; upgrade it" });
-      }
       return toLayoutPlan(required(plan, "plan"));
     },
     apply: async (changes = [], call = {}) => {
       const { baseLayout = 0, replicas } = call;
       if (!Number.isSafeInteger(baseLayout) || baseLayout < 0)
         throw invalidArgument(`${baseLayout} is not the number of a layout`);
-      // An earlier release would ignore `replicas` and apply the rest of the change.
-      if (replicas !== undefined) await layout.plan(changes, call);
+      if (replicas !== undefined) completeQuorum({ replicas });
       const request = { changes: changes.map(checkNodeChange), baseLayout, replicas };
       const { change } = await control.command(AdminServiceService.applyLayout, request, {
         title: "the layout change",

@@ -112,13 +112,11 @@ export async function confirmKeys(
   { control, nodes }: RevocationDeps,
   options: OperationOptions,
 ): Promise<UnconfirmedServers> {
-  const { rights, slowNodes, slowGateways, ...behind } = await control
-    .ask(AccessServiceService.awaitAccessKeys, {}, toCallOptions(options))
-    .catch((cause: unknown) => {
-      if (QuorumError.from(cause).code !== "internal") throw cause;
-      const message = "this cluster's SuperNode does not collect confirmations; upgrade it";
-      throw new QuorumError({ code: "precondition_failed", message, cause });
-    });
+  const { rights, slowNodes, slowGateways, ...behind } = await control.ask(
+    AccessServiceService.awaitAccessKeys,
+    {},
+    toCallOptions(options),
+  );
   const without = (confirmed: readonly number[]): UnconfirmedServers => ({
     nodes: behind.nodes.filter((node) => !confirmed.includes(node)),
     gateways: behind.gateways,

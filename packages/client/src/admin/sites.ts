@@ -35,7 +35,7 @@ export interface SitesStatus {
   readonly clusterId: string;
   readonly sites: readonly SiteInfo[];
   readonly buckets: readonly SiteBucketStatus[];
-  /** See {@link Sites.add}. Absent with release 0.4.0. */
+  /** See {@link Sites.add}. */
   readonly managesSiteKeys?: boolean | undefined;
 }
 
@@ -91,7 +91,7 @@ export interface Sites {
     bucket: string,
     options?: OperationOptions & Pick<ReplicateOptions, "peer"> & { readonly force?: boolean },
   ): Promise<void>;
-  /** What {@link follow} would do to access now. Changes nothing, and fails before release 0.6.0. */
+  /** What {@link follow} would do to access now. Changes nothing. */
   previewFollow(
     bucket: string,
     options?: OperationOptions & Pick<ReplicateOptions, "peer"> & { readonly force?: boolean },
@@ -101,7 +101,7 @@ export interface Sites {
   /**
    * After a promotion: undoes the other site's changes to keys, groups and policies since a snapshot that the copy took
    * itself. Keys get their secrets of that time back, unless they were revoked at this site. Keys that arrived later are
-   * disabled. Both options fail before release 0.6.0.
+   * disabled.
    *
    * @param options.dryRun only tell what would change
    * @param options.undo bring back what a restore of this snapshot has replaced
@@ -177,12 +177,9 @@ export function sitesOf(control: ControlPlane, clock: Clock): Sites {
     },
     async restoreUsers(bucket, snapshot, { dryRun = false, undo = false, ...options } = {}) {
       const [restore, call] = [{ bucket, snapshot, undo }, toCallOptions(options)];
-      // Release 0.5.0 would take an undo for a restore, and refuses this.
-      if (dryRun || undo) {
-        const { result } = await control.ask(SiteServiceService.previewRestoreUsers, { restore }, call);
-        if (dryRun) return required(result, "result");
-      }
-      return control.ask(SiteServiceService.restoreUsers, restore, call);
+      if (!dryRun) return control.ask(SiteServiceService.restoreUsers, restore, call);
+      const { result } = await control.ask(SiteServiceService.previewRestoreUsers, { restore }, call);
+      return required(result, "result");
     },
     previewFollow(name, { peer = "", force = false, ...options } = {}) {
       const call = toCallOptions(options);

@@ -73,10 +73,6 @@ export class FeedCalls {
           signal,
         });
         if (response.expired !== "") throw cursorExpired(bucket, response);
-        // A DataNode of release 0.2.0 drops the stamps.
-        const earlier = cursor ?? this.#options.continues;
-        if (earlier && response.cursor?.stamps.size === 0)
-          return { ...response, cursor: { ...response.cursor, stamps: earlier.stamps } };
         return response;
       } catch (thrown) {
         const error = failureOf(thrown, signal);

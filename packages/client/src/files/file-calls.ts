@@ -169,7 +169,6 @@ export class FileCalls {
         if (uploadMayBeUnused) call.onUnusedUpload?.();
         const info = toFileInfo(bucket, required(file, "file"));
         this.#recordVersion(name, bucketId, info.version);
-        if (lock && info.versionId === undefined) throw lockIgnoredError(name);
         const { acknowledged, replicas, durability } = toVoteInfo(vote);
         return { file: info, acknowledged, replicas, durability };
       },
@@ -416,11 +415,6 @@ function versionRequest(file: Omit<ReadVersionRequest, "versionId">, { versionId
   if (versionId === undefined) return undefined;
   parseVersionId(versionId);
   return { $case: "readVersion", value: { ...file, versionId } };
-}
-
-function lockIgnoredError(name: string): QuorumError {
-  const message = `${name} was stored without its lock, by a DataNode of an earlier release; upgrade all nodes`;
-  return new QuorumError({ code: "precondition_failed", message });
 }
 
 type AnswerTo<Case extends Request["$case"]> = Extract<Answer, { $case: Case }>;

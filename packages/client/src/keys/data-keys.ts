@@ -4,7 +4,6 @@ import {
   encryptionFor,
   envelopeOf,
   formatEncryption,
-  hasEnvelope,
   invalidArgument,
   isInternalBucket,
   keyRecordFile,
@@ -17,12 +16,11 @@ import {
   s3EnvelopeAttribute,
   Semaphore,
 } from "@quorumfs/core";
-import { isOtherAttempt, objectKeyBytes, storedMarkOf, type WriteIdentity } from "@quorumfs/platform";
+import { objectKeyBytes, storedMarkOf } from "@quorumfs/platform";
 import { AccessServiceService } from "@quorumfs/proto";
 import { LRUCache } from "lru-cache";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
-import type { FileCalls } from "../files/file-calls.js";
 import type { FileInfo } from "../model/file.js";
 import { backoffMs } from "../retry/backoff.js";
 import { toHex } from "../model/hex.js";
@@ -49,12 +47,9 @@ interface Attempt {
   /** Absent for parts that were described without their hashes. */
   readonly contentHash?: Uint8Array;
   readonly envelope: string;
-  /** Whether the caller has said that there may have been an earlier one. */
-  readonly mayHaveRun: boolean | undefined;
 }
 
 interface DataKeysOptions {
-  readonly files: Pick<FileCalls, "stat">;
   readonly control: ControlPlane;
   readonly view: () => ClusterView;
   readonly hasTls: boolean;
@@ -100,7 +95,7 @@ export class DataKeys {
     return this.#options.keepEncryption ?? true;
   }
 
-  /** A leader of 0.6.0 without named keys says nothing about auto-encryption, which does not turn it off. */
+  /** A leader without named keys whose store is an old copy may say nothing, which does not turn auto-encryption off. */
   get encryptsByDefault(): boolean {
     return (this.#encryptsByDefault = this.#options.view().namedKeys?.encryptsByDefault ?? this.#encryptsByDefault);
   }
@@ -210,43 +205,13 @@ export class DataKeys {
   async #differs(file: FileInfo, attempt: Attempt, call: KeyCall): Promise<boolean> {
     const { requestId, contentHash, envelope } = attempt;
     const { bucket, path, versionId } = file;
-    const isOfEarlierAttempt = file.attributes[s3EnvelopeAttribute] !== envelope;
     if (!contentHash || !storedMarkOf(file)) {
-      if (isOfEarlierAttempt) throw invalidArgument("one of them has no hash of its content");
+      if (file.attributes[s3EnvelopeAttribute] !== envelope)
+        throw invalidArgument("one of them has no hash of its content");
       return false;
     }
-    const write = { requestId, contentHash };
-    try {
-      return (await this.#ask(AccessServiceService.compareWrite, { bucket, path, versionId, ...write }, call)).differs;
-    } catch (thrown) {
-      if (QuorumError.from(thrown).code !== "internal") throw thrown;
-      // A SuperNode of 0.6.0 lacks this call, but gives the data key to a caller that may read.
-      if (isOfEarlierAttempt) return this.#compareHere(file, write, call);
-      const stored = await this.#lookUp(file, attempt, call);
-      if (!stored || !hasEnvelope(stored) || stored.attributes[s3EnvelopeAttribute] === envelope) return false;
-      return this.#compareHere(stored, write, { ...call, versionId });
-    }
-  }
-
-  async #lookUp(
-    { name, versionId }: FileInfo,
-    { mayHaveRun }: Attempt,
-    { timeoutMs, signal }: KeyCall,
-  ): Promise<FileInfo | undefined> {
-    try {
-      return (await this.#options.files.stat(name, { versionId, timeoutMs, ...(signal && { signal }) })).file;
-    } catch (thrown) {
-      const { code } = QuorumError.from(thrown);
-      // A caller that may only write must still be able to complete an upload for the first time.
-      if (code === "not_found" || (code === "permission_denied" && !mayHaveRun)) return undefined;
-      throw thrown;
-    }
-  }
-
-  async #compareHere(file: FileInfo, write: WriteIdentity, call: VersionCall): Promise<boolean> {
-    const key = storedMarkOf(file) && (await this.open(file, call));
-    if (!key) throw invalidArgument("the file has changed since");
-    return isOtherAttempt(file, key.dataKey, write);
+    const request = { bucket, path, versionId, requestId, contentHash };
+    return (await this.#ask(AccessServiceService.compareWrite, request, call)).differs;
   }
 
   /** @throws QuorumError `permission_denied` */

@@ -9,12 +9,12 @@ import { ignore, type KeyRecordOptions } from "./key-record.js";
 const reportsWaitMs = 10_000;
 const askEveryMs = 200;
 
-/** @returns undefined if the leader runs 0.4.0 or earlier, or the caller lacks the right `observe` */
+/** @returns undefined if the caller lacks the right `observe` */
 export function reportedKeys(
   cluster: QuorumFs,
   options?: OperationOptions & { readonly refresh?: boolean },
 ): Promise<readonly GatewayKeys[] | undefined> {
-  return cluster.gateways.keys(options).catch(ignore("internal", "precondition_failed", "permission_denied"));
+  return cluster.gateways.keys(options).catch(ignore("precondition_failed", "permission_denied"));
 }
 
 /** Like {@link reportedKeys}, but has the gateways look at their keys and the record again, and waits for that. */

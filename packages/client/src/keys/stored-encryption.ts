@@ -15,7 +15,7 @@ export async function storedEncryption(
     const call = { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal && { signal }) };
     return encryptionOfFile((await files.stat(name, { ...call, encryptionOnly: true })).file);
   } catch (thrown) {
-    // After a refusal, the write is refused too, unless the DataNode runs 0.6.0 and the caller may only write.
+    // After a refusal, the write is refused too.
     // A lost record has taken its envelope with it, and a put is its cure.
     if (["not_found", "permission_denied", "corrupt"].includes(QuorumError.from(thrown).code)) return undefined;
     throw thrown;

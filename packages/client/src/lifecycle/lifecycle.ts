@@ -18,7 +18,6 @@ import {
   QuorumError,
 } from "@quorumfs/core";
 import { AdminServiceService, LifecyclePass as WirePass } from "@quorumfs/proto";
-import { requireSettingsSupport } from "../admin/buckets.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { type LifecycleAction, type LifecyclePass, type LifecycleStatus, toLifecyclePass } from "../model/lifecycle.js";
 import { toCallOptions } from "../operation/call-options.js";
@@ -79,13 +78,11 @@ async function fetchRules(
   options: OperationOptions,
 ) {
   checkBucketName(request.name);
-  const response = await control
-    .ask(AdminServiceService.getLifecycle, { ...request, knowsAllVersions: true }, toCallOptions(options))
-    .catch(async (thrown: unknown) => {
-      // A SuperNode that is too old for this call answers `internal`; if that is the cause, say so.
-      if (QuorumError.from(thrown).code === "internal") await requireSettingsSupport(control, options);
-      throw thrown;
-    });
+  const response = await control.ask(
+    AdminServiceService.getLifecycle,
+    { ...request, knowsAllVersions: true },
+    toCallOptions(options),
+  );
   return { ...response, rules: JSON.parse(response.rules) as readonly LifecycleRule[] };
 }
 

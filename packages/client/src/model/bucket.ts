@@ -47,7 +47,7 @@ export interface BucketInfo {
   readonly quotaBytes?: number;
   /** With a quota: whether it has been reached, so that writes are refused. */
   readonly full?: boolean;
-  /** Its default encryption. One that 0.3.0 or earlier has saved is only in the settings. */
+  /** Its default encryption. If absent, the settings may still have one, until they are saved again. */
   readonly encryption?: BucketEncryption;
   /** How it stores its large files. Absent if they have only ever been N copies. */
   readonly store?: BucketStoreInfo;
@@ -92,7 +92,7 @@ export interface BucketSettingsInfo {
   /** Grows with every change; 0 if the bucket has never had settings. */
   readonly revision: number;
   readonly settings: BucketSettings;
-  /** Set if every door enforces its policy. One that an earlier release has saved counts only for S3. */
+  /** Set if every door enforces its policy. Otherwise it counts only for S3, until it is saved again. */
   readonly isPolicyEnforced?: true;
   /** How an S3 client has written the default encryption, so that gateways can return it in that form. */
   readonly encryptionForm?: { readonly hasKeyPrefix: boolean; readonly blocksNone: boolean };

@@ -25,7 +25,7 @@ export interface ClusterStatus {
   readonly replicas: number;
   /** `off`: anyone who can reach a port has full access. `optional`: callers without TLS have full access. */
   readonly tls: "off" | "optional" | "required";
-  /** When the cluster's certificate authority ends. Absent without TLS, and if the SuperNode runs an earlier release. */
+  /** When the cluster's certificate authority ends. Absent without TLS. */
   readonly authorityExpiresAt?: Date;
   /** Number of the layout; absent while the cluster is forming. */
   readonly layout: number | undefined;
@@ -37,7 +37,7 @@ export interface ClusterStatus {
   readonly protection?: readonly (Protection & { readonly buckets: readonly string[] })[];
   /** The sum over the DataNodes that are not down. Absent while no bucket has a scheme. */
   readonly coding?: CodingInfo;
-  /** This client's own access key. Absent without TLS, and if the SuperNode runs an earlier release. */
+  /** This client's own access key. Absent without TLS. */
   readonly key?: {
     readonly name: string;
     /** Its rules. With policies: the most that it may do, written as rules. */

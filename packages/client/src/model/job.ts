@@ -25,8 +25,8 @@ export interface JobInfo {
 
 export interface NodeJobs {
   readonly node: number;
-  /** `unsupported`: it runs a release that does not report jobs. `failed`: see `error`. Both have no jobs. */
-  readonly state: "reported" | "unsupported" | "failed";
+  /** `failed`: see `error`; there are no jobs then. */
+  readonly state: "reported" | "failed";
   /** What its jobs may use together right now; undefined if there is no limit. */
   readonly limitBytesPerSecond: number | undefined;
   readonly jobs: readonly JobInfo[];

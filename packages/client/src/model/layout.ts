@@ -74,7 +74,7 @@ export interface LayoutPlan {
   readonly estimatedMs: number;
   /** Human-readable risks and blockers. */
   readonly warnings: readonly string[];
-  /** N after the change. Undefined from a SuperNode of an earlier release. */
+  /** N after the change. */
   readonly replicas?: number | undefined;
   /**
    * Slots of the shard tables that get another DataNode; `transfers` includes their bytes. Undefined if no scheme is in

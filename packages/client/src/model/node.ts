@@ -71,7 +71,7 @@ export interface NodeInfo {
   readonly machine?: string;
   /**
    * Shared by the DataNodes that fail together: their `--machine`, or else the host of their address. The replicas of a
-   * file go to different hosts if there are enough. Absent if the node last joined a SuperNode of an earlier release.
+   * file go to different hosts if there are enough. Absent until its next join, if the cluster has not recorded it.
    */
   readonly host?: string;
   /** The path of its disk on its machine, if it was started with `--disks`. */

@@ -24,7 +24,7 @@ export interface ProcessInfo {
   readonly runtimeVersion: string | undefined;
   /** Open file descriptors and their limit; undefined if not reported. */
   readonly files: { readonly open: number; readonly max: number } | undefined;
-  /** Only DataNodes report it, from 0.3.0. */
+  /** Only DataNodes report it. */
   readonly time?: TimeInfo;
   /** Set while a DataNode waits for peers to confirm that its store is no old copy: a phrase that names them. */
   readonly awaited?: string;

@@ -71,7 +71,7 @@ export interface Recovery {
    * For `quorumfs kms rewrap`: has every DataNode obey the present record of named keys, and decide the writes that a
    * failure has left undecided. A listing then finds all objects under the versions that the record has fenced.
    *
-   * @throws QuorumError if a DataNode is down, or runs 0.4.0 or earlier
+   * @throws QuorumError if a DataNode is down
    */
   settleEncryptedWrites(options?: OperationOptions): Promise<void>;
 }

@@ -17,7 +17,7 @@ export interface Snapshots {
    * defaults to 90 s here.
    *
    * @throws QuorumError `invalid_argument`, `not_found`, `quorum_unavailable`, `unknown_outcome`;
-   *   `precondition_failed` if the name is taken, or while a part of the cluster runs an earlier release
+   *   `precondition_failed` if the name is taken
    */
   create(bucket: string, options?: CreateSnapshotOptions): Promise<SnapshotInfo>;
   /** Oldest first. @throws QuorumError `not_found` */

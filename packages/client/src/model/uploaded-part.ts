@@ -19,6 +19,6 @@ export interface UploadedPart {
   readonly proof?: string;
   /** Identifies the `dataKey` that encrypts the part. `size` and `etag` are then those of the ciphertext. */
   readonly keyCheck?: string;
-  /** With a `dataKey`: a hash of the plaintext, which tells nothing without that key. */
+  /** With a `dataKey`: a hash of the plaintext, which tells nothing without that key. Absent in parts of 0.6.0. */
   readonly hash?: string;
 }

@@ -53,7 +53,7 @@ export class SnapshotNames {
     return this.#view().bucketId(bucket) === undefined ? parseSnapshotBucket(bucket) : undefined;
   }
 
-  /** Undefined if the bucket has never had a snapshot. Its DataNodes may then be too old to know of snapshots. */
+  /** Undefined if the bucket has never had a snapshot. */
   async #exists({ bucket, snapshot }: SnapshotName): Promise<boolean | undefined> {
     const isIn = (info: BucketInfo | undefined) => info?.snapshots?.some(({ name }) => name === snapshot);
     const isInView = isIn(this.#view().buckets.find(({ name }) => name === bucket));

@@ -1,12 +1,10 @@
 import { checkBucketName, checkSnapshotName, invalidArgument } from "@quorumfs/core";
 import { type CreateSnapshotRequest, SnapshotServiceService } from "@quorumfs/proto";
 import { isWallDate } from "../adapters/wall-date.js";
-import { requireStoreFormat } from "../admin/buckets.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { required } from "../model/required.js";
 import { type Snapshots, toSnapshotInfo } from "../model/snapshot.js";
 import { toCallOptions } from "../operation/call-options.js";
-import type { OperationOptions } from "../options.js";
 import { diffSnapshot } from "./diff.js";
 import { type RestoreDeps, restoreSnapshot } from "./restore.js";
 
@@ -15,11 +13,6 @@ const slowCallMs = 90_000;
 
 export function snapshotsOf(deps: RestoreDeps & { readonly control: ControlPlane }): Snapshots {
   const { control, fs } = deps;
-  const check = async (bucket: string, snapshot: string | undefined, options: OperationOptions): Promise<void> => {
-    checkBucketName(bucket);
-    if (snapshot !== undefined) checkSnapshotName({ bucket, snapshot });
-    await requireStoreFormat(control, { format: 9, feature: "snapshots" }, options);
-  };
   return {
     async create(bucket, { name, lockedUntil, temporary, ...options } = {}) {
       const request: CreateSnapshotRequest = {
@@ -28,13 +21,13 @@ export function snapshotsOf(deps: RestoreDeps & { readonly control: ControlPlane
         lockedUntilMs: lockedUntil === undefined ? 0 : endOf(lockedUntil),
         temporary,
       };
-      await check(bucket, name, options);
+      checkNames(bucket, name);
       const call = { title: `snapshot create ${bucket}`, ...toCallOptions({ timeoutMs: slowCallMs, ...options }) };
       const { snapshot } = await control.commandWithId(SnapshotServiceService.createSnapshot, request, call);
       return toSnapshotInfo(bucket, required(snapshot, "snapshot"));
     },
     async list(bucket, { withSpace = false, ...options } = {}) {
-      // SuperNodes of earlier releases do not offer the call below.
+      // Without snapshots, the caller needs no right to see their space.
       if (!(await fs.buckets.info(bucket, options)).snapshots) return [];
       const call = toCallOptions({ timeoutMs: slowCallMs, ...options });
       const ask = (spaceAfter: string) =>
@@ -59,13 +52,13 @@ export function snapshotsOf(deps: RestoreDeps & { readonly control: ControlPlane
     },
     async lock(bucket, name, until, options = {}) {
       const request = { bucket, name, lockedUntilMs: endOf(until) };
-      await check(bucket, name, options);
+      checkNames(bucket, name);
       // Idempotent, so it is safe to retry.
       const { snapshot } = await control.ask(SnapshotServiceService.lockSnapshot, request, toCallOptions(options));
       return toSnapshotInfo(bucket, required(snapshot, "snapshot"));
     },
     async delete(bucket, name, options = {}) {
-      await check(bucket, name, options);
+      checkNames(bucket, name);
       const call = { title: `snapshot delete ${bucket} ${name}`, ...toCallOptions(options) };
       await control.commandWithId(SnapshotServiceService.deleteSnapshot, { bucket, name }, call);
     },
@@ -77,4 +70,9 @@ export function snapshotsOf(deps: RestoreDeps & { readonly control: ControlPlane
 function endOf(until: unknown): number {
   if (isWallDate(until) && until.getTime() > 0) return until.getTime();
   throw invalidArgument("the end of a snapshot's lock must be a Date in the future");
+}
+
+function checkNames(bucket: string, snapshot: string | undefined): void {
+  checkBucketName(bucket);
+  if (snapshot !== undefined) checkSnapshotName({ bucket, snapshot });
 }

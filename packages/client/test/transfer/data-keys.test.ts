@@ -6,13 +6,12 @@ import { DataKeys } from "../../src/keys/data-keys.js";
 const call = { timeoutMs: 0 };
 
 /** A client of a cluster with auto-encryption. */
-function setUp({ view = {}, hasTls = true, stat = jest.fn() } = {}) {
+function setUp({ view = {}, hasTls = true } = {}) {
   const ask = jest.fn(async () => ({ envelope: "wrapped" }));
   const nowMs = jest.fn(() => 0);
   const usual = { namedKeys: { encryptsByDefault: true }, acceptsOwnUploads: true };
   const keys = new DataKeys({
     control: { ask },
-    files: { stat },
     view: () => ({ ...usual, bucketId: () => 1, encryptionOf: () => undefined, ...view }),
     hasTls,
     useNamedKeys: true,
@@ -42,38 +41,15 @@ const mark = writeMarkOf(dataKey, attemptOf("first"));
 test.each([
   ["without a leader", "unknown_outcome", { mark, answers: ["unavailable"] }],
   ["after an attempt that has left no mark", "unknown_outcome", { answers: [{ differs: false }] }],
-  ["under a leader of 0.6.0", "ok", { mark, answers: ["internal", { dataKey }] }],
-  ["there, with other content", "invalid_argument", { mark, content: "other", answers: ["internal", { dataKey }] }],
-  ["there, by a mere writer", "unknown_outcome", { mark, answers: ["internal", "permission_denied"] }],
-])("a repeated write %s ends with %s", async (_, expected, { answers, content = "first", ...sealed }) => {
+  ["under a leader with a bug", "unknown_outcome", { mark, answers: ["internal", { dataKey }] }],
+])("a repeated write %s ends with %s", async (_, expected, { answers, ...sealed }) => {
   const { keys, ask } = setUp();
   for (const answer of answers) {
     if (typeof answer === "string") ask.mockRejectedValueOnce(new QuorumError({ code: answer, message: answer }));
     else ask.mockResolvedValueOnce(answer);
   }
   const file = fileWith("earlier", sealed);
-  const failure = await keys.requireSameContent(file, attemptOf(content), call).catch(({ code }) => code);
-  expect(failure ?? "ok").toBe(expected);
-});
-
-test.each([
-  ["has stored the file itself", "ok", { envelope: "own", content: "other" }],
-  ["follows a change", "ok", { mark }],
-  ["follows a change, with other content", "invalid_argument", { mark, content: "other" }],
-  ["follows a change that has dropped the mark", "unknown_outcome", {}],
-  ["follows a delete", "ok", { refusal: "not_found" }],
-  ["a mere writer repeats", "unknown_outcome", { refusal: "permission_denied", mayHaveRun: true }],
-  ["is a mere writer's first", "ok", { refusal: "permission_denied" }],
-])("under a leader of 0.6.0, a write that %s ends with %s", async (_, expected, given) => {
-  const { envelope = "earlier", content = "first", refusal, mayHaveRun, ...sealed } = given;
-  const stat = jest.fn(async () => ({ file: fileWith(envelope, sealed) }));
-  if (refusal) stat.mockRejectedValue(new QuorumError({ code: refusal, message: refusal }));
-  const { keys, ask } = setUp({ stat });
-  ask.mockRejectedValueOnce(new QuorumError({ code: "internal", message: "no such call" }));
-  ask.mockResolvedValueOnce({ dataKey });
-  const attempt = { ...attemptOf(content), mayHaveRun };
-  const echoed = fileWith("own", { mark: writeMarkOf(dataKey, attempt) });
-  const failure = await keys.requireSameContent(echoed, attempt, call).catch(({ code }) => code);
+  const failure = await keys.requireSameContent(file, attemptOf("first"), call).catch(({ code }) => code);
   expect(failure ?? "ok").toBe(expected);
 });
 

@@ -16,8 +16,7 @@ export interface JobsView {
 
 export interface NodeJobsView {
   readonly node: number;
-  /** `unsupported`: it runs a release that does not report jobs. */
-  readonly state: "reported" | "unsupported" | "failed";
+  readonly state: "reported" | "failed";
   readonly limitBytesPerSecond: number | null;
   readonly jobs: readonly JobView[];
 }

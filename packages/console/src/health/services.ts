@@ -1,7 +1,7 @@
 /** The processes besides the DataNodes: SuperNodes and S3 gateways. */
 import type { QuorumFs } from "@quorumfs/client";
 import { reportedKeys } from "@quorumfs/client/keys";
-import { keyVersionText, QuorumError } from "@quorumfs/core";
+import { keyVersionText } from "@quorumfs/core";
 import type { ClusterView, Condition } from "../api/index.js";
 
 export type Services = Pick<ClusterView, "superNodes" | "gateways">;
@@ -10,10 +10,7 @@ export async function fetchServices(
   client: QuorumFs,
   call: { readonly timeoutMs?: number; readonly signal: AbortSignal },
 ): Promise<Services> {
-  const [superNodes, gateways] = await Promise.all([
-    client.superNodes.list(call).catch(emptyIfUnsupported),
-    client.gateways.list(call).catch(emptyIfUnsupported),
-  ]);
+  const [superNodes, gateways] = await Promise.all([client.superNodes.list(call), client.gateways.list(call)]);
   const held = gateways.length > 0 ? await reportedKeys(client, call) : [];
   return {
     superNodes,
@@ -32,12 +29,6 @@ export async function fetchServices(
       };
     }),
   };
-}
-
-/** During an upgrade, the leader may run a release that does not know the call. */
-function emptyIfUnsupported(thrown: unknown): readonly never[] {
-  if (["internal", "precondition_failed"].includes(QuorumError.from(thrown).code)) return [];
-  throw thrown;
 }
 
 /** @param reported the SuperNodes and gateways that another message covers */

@@ -128,7 +128,7 @@ async function queryAll(options: GatherOptions): Promise<Facts> {
       track("layout", () => layoutOf(cluster, call)),
       track("partitions", () => cluster.layout.partitions(call)),
       track("clock of the SuperNode", () => cluster.checkup.superNode(call)),
-      track("other SuperNodes", () => superNodesOf(cluster, call)),
+      track("other SuperNodes", () => cluster.superNodes.list(call)),
       track("gateways", () => gatewaysOf(cluster, call)),
       track("DataNodes", () => cluster.checkup.processes(call)),
       withDisks ? track("disks", () => cluster.checkup.disks(call)) : undefined,
@@ -164,17 +164,7 @@ export async function linksOf(cluster: QuorumFs, call: GatherOptions["call"]): P
   return cluster.checkup.links({ ...call, timeoutMs: call.timeoutMs + probeWaitMs });
 }
 
-async function superNodesOf(cluster: QuorumFs, call: GatherOptions["call"]): Promise<readonly SuperNodeInfo[]> {
-  try {
-    return await cluster.superNodes.list(call);
-  } catch (thrown) {
-    // Release 0.1.0 lacks this RPC, and always has a single SuperNode.
-    if (QuorumError.from(thrown).code === "internal") return [];
-    throw thrown;
-  }
-}
-
-/** None if the SuperNode's release does not list them, or the caller may not see them. */
+/** None if the caller may not see them. */
 export async function gatewaysOf(cluster: QuorumFs, call: OperationOptions): Promise<readonly GatewayInfo[]> {
   try {
     return await cluster.gateways.list(call);
@@ -209,7 +199,7 @@ async function accessFactsOf(
 }
 
 function isNotOffered(thrown: unknown): boolean {
-  return ["internal", "precondition_failed", "permission_denied"].includes(QuorumError.from(thrown).code);
+  return ["precondition_failed", "permission_denied"].includes(QuorumError.from(thrown).code);
 }
 
 /** Returns an empty layout while the cluster is forming. */

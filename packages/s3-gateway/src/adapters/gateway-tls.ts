@@ -53,7 +53,7 @@ export async function openGatewayTls(
   const domains = [...gateway.domains, ...(gateway.websiteDomains ?? [])].flatMap((domain) => [domain, `*.${domain}`]);
   let superNodes = () => endpoints;
   // Undefined if the gateway has neither a certificate nor a join token. `place` identifies this gateway: when it
-  // joins, the cluster disables the key of an earlier gateway in the same place.
+  // joins, the cluster disables the key of its predecessor in the same place.
   const clusterCertificate = await nodeCertificate({
     files: certificateFiles(join(dataDirectory, "tls"), log, diskKey),
     join: tls.join?.reveal(),

@@ -20,7 +20,7 @@ export const policyOperations: Readonly<Record<string, AdminOperation>> = {
   },
   "POST idp/builtin/policy/attach": (call) => associate(call, "attach-policies", "policiesAttached"),
   "POST idp/builtin/policy/detach": (call) => associate(call, "detach-policies", "policiesDetached"),
-  // `mc admin policy set` of earlier clients.
+  // `mc admin policy set` of older versions of mc.
   "PUT set-user-or-group-policy": (call) =>
     call.change({
       task: "replace-policies",

@@ -44,7 +44,7 @@ export class BucketNames {
 
   /**
    * Fetches the bucket from the DataNodes, which may know of a change that has not reached this gateway. Concurrent
-   * callers share one request. Falls back to the cached view, since DataNodes of earlier releases lack this call.
+   * callers share one request. Falls back to the cached view if none answers.
    */
   latest(name: string): Promise<BucketInfo | undefined> {
     const lookup =

@@ -89,7 +89,7 @@ export async function settingsOf(call: Call): Promise<BucketSettings> {
   return (await call.context.settings.of(await call.bucketInfo())).settings;
 }
 
-/** @throws S3Error `AccessDenied`, `NoSuchBucket`; `InvalidRequest` during an upgrade, or if the condition fails */
+/** @throws S3Error `AccessDenied`, `NoSuchBucket`; `InvalidRequest` if the condition fails */
 export async function changeSettings(
   call: Call,
   change: BucketSettingsChange,
@@ -98,8 +98,7 @@ export async function changeSettings(
   const { fs, context, identity } = call;
   const bucket = await call.bucketInfo();
   try {
-    // If the bucket has never had settings, a removal is a no-op. It needs no further rights, and also works with a
-    // SuperNode of an earlier release.
+    // If the bucket has never had settings, a removal is a no-op. It needs no further rights.
     const isRemoval = Object.values(change).every((document) => document === null);
     if (isRemoval && (await fs.buckets.info(bucket.name)).settingsRevision === undefined) return;
     await checkMayChange(call, change);

@@ -48,7 +48,7 @@ export async function withStoredKeys(context: Buckets, { address, headers }: Tar
 
 /**
  * Call it before a delete whose key has lost its slash. A client that has listed a real `/a` must not remove `a`. Such
- * a path may be older than the setting, or come from a DataNode of release 0.3.0.
+ * a path may be older than the setting.
  *
  * @throws S3Error `InvalidRequest`
  */

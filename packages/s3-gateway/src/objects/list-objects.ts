@@ -160,7 +160,7 @@ async function versionPageOf(
 ): Promise<ListPage<Version>> {
   await call.bucketInfo();
   const { bucket, identity, signal, fs, context } = call;
-  // A bucket that was never versioned needs only a plain listing, which DataNodes of earlier releases support too.
+  // A bucket that was never versioned needs only a plain listing.
   if (call.access.originalOf(bucket) || !(await context.buckets.isVersioned(bucket)))
     return pageOf(call, request, after);
   // The key `anonymous` and ACLs show only what is current, and do not allow a request with a version among its facts.

@@ -1,7 +1,7 @@
 /**
  * An object's attributes have room for the checksums of few parts: 48 with SHA-256. Those of a larger object are
- * computed from its content when a client asks. So they need no place in a backup or at a second site, and objects of
- * earlier releases have them too. Clients can verify them against the object's checksum, which is always stored.
+ * computed from its content when a client asks. So they need no place in a backup or at a second site. Clients can
+ * verify them against the object's checksum, which is always stored.
  */
 import type { FileInfo } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";

@@ -121,8 +121,8 @@ export interface ChunkCopy {
 }
 
 /**
- * Adds a chunk of another file to an upload. If too few replicas can copy it themselves, because they run an older
- * release or are failing, this client downloads and uploads it, with the usual retries and errors.
+ * Adds a chunk of another file to an upload. If too few replicas can copy it themselves, this client downloads and
+ * uploads it, with the usual retries and errors.
  */
 export async function copyChunk(context: TransferContext, upload: Upload, copy: ChunkCopy): Promise<void> {
   const { lifetime, progress } = upload.options;

@@ -180,10 +180,9 @@ async function putUnderKey(
     },
   };
   const result = await putContent(context, name, ciphertext, { options: stored, lifetime });
-  const { mayHaveRun } = options.mutation;
-  const mayBeEarlier = mayHaveRun || result.file.attributes[s3EnvelopeAttribute] !== key.envelope;
+  const mayBeEarlier = options.mutation.mayHaveRun || result.file.attributes[s3EnvelopeAttribute] !== key.envelope;
   if (options.requestId !== undefined && !options.ownUpload && mayBeEarlier)
-    await dataKeys.requireSameContent(result.file, { ...write(), envelope: key.envelope, mayHaveRun }, options);
+    await dataKeys.requireSameContent(result.file, { ...write(), envelope: key.envelope }, options);
   return { ...result, file: withPlaintextSize(result.file) };
 }
 

@@ -97,7 +97,7 @@ export class PartUploads implements Uploads {
     try {
       return await this.#withScope(name, options, async (scope) => {
         const call = { mutation, attributes, lock, ciphertext, timeoutMs: scope.timeoutMs, ...(signal && { signal }) };
-        if (dataKey) return completeEncrypted(this.#context, scope, parts, { ...call, dataKey, mayHaveRun });
+        if (dataKey) return completeEncrypted(this.#context, scope, parts, { ...call, dataKey });
         return completeUpload(this.#context, scope, parts, call);
       });
     } catch (thrown) {
@@ -271,14 +271,13 @@ async function completeEncrypted(
   context: TransferContext,
   scope: UploadScope,
   parts: readonly UploadedPart[],
-  { dataKey, mayHaveRun, ...call }: CheckedPutOptions & { readonly dataKey: Uint8Array },
+  { dataKey, ...call }: CheckedPutOptions & { readonly dataKey: Uint8Array },
 ): Promise<PutResult> {
   const { dataKeys } = context;
   const replaced = await replacedEncryption(context, scope.name, call);
   const key = await dataKeys.wrap(scope.name, dataKey, { ...call, encryption: replaced && formatEncryption(replaced) });
   const sizes = parts.map(({ number, size }) => ({ number, size: plaintextBytesIn(size) }));
   const hashes = parts.map(({ hash }) => hash);
-  // Parts of 0.6.0 have none.
   const write = hashes.includes(undefined)
     ? undefined
     : { requestId: scope.upload, contentHash: createHash("sha256").update(hashes.join()).digest() };
@@ -290,7 +289,7 @@ async function completeEncrypted(
   const result = await completeUpload(context, scope, parts, { ...call, ciphertext: true, attributes });
   const { etag, attributes: stored } = result.file;
   const hasTheseParts = stored[s3EnvelopeAttribute] !== key.envelope && etag === toHex(etagOfParts(parts));
-  const attempt = { requestId: scope.upload, ...write, envelope: key.envelope, mayHaveRun };
+  const attempt = { requestId: scope.upload, ...write, envelope: key.envelope };
   if (!hasTheseParts) await dataKeys.requireSameContent(result.file, attempt, call);
   return { ...result, file: withPlaintextSize(result.file) };
 }

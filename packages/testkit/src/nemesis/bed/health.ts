@@ -17,7 +17,7 @@ const scrubBytesPerSecond = 256 * 2 ** 20;
  */
 const scrubSettleMs = 6_000;
 /**
- * The SuperNode automatically replaces a node whose disk has changed. If a bucket has R = 1, the old node alone is a
+ * The SuperNode automatically replaces a node whose disk has changed. If a bucket has R = 1, the replaced one alone is a
  * read quorum, so an operator must confirm that the old disk is gone for good. We confirm after this delay.
  */
 const replaceAfterMs = 5_000;

@@ -194,7 +194,7 @@ export async function recovery(bed: ControlBed): Promise<void> {
   await world.sleep(1000);
   await bed.attempt("change with only the old group", bed.createBucket());
   await survivor.start();
-  await bed.until("the old leader has left", () => first.hasLeft, 10_000);
+  await bed.until("the former leader has left", () => first.hasLeft, 10_000);
 
   await bed.join({ join: [superNodeAddress(survivor)] });
   await bed.join({ join: [superNodeAddress(survivor)] });

@@ -107,13 +107,13 @@ export const mutants: readonly (readonly [string, SourcePatch[], ScenarioName, R
     "a member ignores the flags of a past recovery",
     patch("reseed/reseed.ts", "group && generation <= group.generation", "false"),
     "recovery",
-    /old leader has left|left set/,
+    /former leader has left|left set/,
   ],
   [
     "a superseded SuperNode retires",
     patch("group/voter.ts", "theirs.generation > (group?.generation ?? 0)", "false"),
     "recovery",
-    /old leader has left/,
+    /former leader has left/,
   ],
   [
     "callers ignore a lower generation",

@@ -24,7 +24,7 @@ import { mutants as shardMutants } from "./shards-at-once.js";
 import { mutants as singleRules } from "./single-rules.js";
 import { mutants as sites } from "./sites.js";
 import { racingStories, slowCatchUp, mutants as snapshots } from "./snapshots.js";
-import { ownClocksOnly, mutants as time } from "./time.js";
+import { mutants as time } from "./time.js";
 import { mutants as uploads } from "./uploads.js";
 import { mutants as witness } from "./witness.js";
 
@@ -35,15 +35,12 @@ const topics = {
 const mutants = Object.entries(topics).flatMap(([topic, rows]) =>
   rows.map((row) => ({ ...row, topic, patches: row.secondPatch ? [row, row.secondPatch] : [row] })),
 );
-const harmlessChanges = [
-  ...racingStories.map((story) => ({ topic: "snapshots", story, change: "nobody catches up", patches: [slowCatchUp] })),
-  {
-    topic: "time",
-    story: "a leap of the SuperNode and most DataNodes",
-    change: "DataNodes report only their own clocks, as before 0.3.0",
-    patches: ownClocksOnly,
-  },
-];
+const harmlessChanges = racingStories.map((story) => ({
+  topic: "snapshots",
+  story,
+  change: "nobody catches up",
+  patches: [slowCatchUp],
+}));
 const controlSeedsMax = 10;
 const allRules = [];
 const load = mutantLoader("testkit/test/system/mutants/stories.ts", [

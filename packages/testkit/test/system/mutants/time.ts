@@ -88,9 +88,3 @@ export const mutants: readonly Mutant[] = [
     failure: failedAssertion,
   },
 ];
-
-/** Makes the DataNodes behave as they did before 0.3.0. */
-export const ownClocksOnly = [
-  { file: heartbeats, find: "clock.isInDoubt === false", replace: "false" },
-  { file: "datanode/src/maintain/checkup-routes.ts", find: "time.status", replace: "undefined" },
-];

@@ -109,8 +109,7 @@ function rightsEditor(key: KeyView | undefined, kind: KeyKind, all: Identities):
       if (!trust && rules.length + groups().length + policies().length === 0) {
         throw new Error(`A ${kind} needs at least one rule, group or policy.`);
       }
-      // A cluster that is still being upgraded accepts only rules.
-      const grants = (hasDocuments || policies().length > 0) && { groups: groups(), policies: policies() };
+      const grants = { groups: groups(), policies: policies() };
       return { rules, ...grants, ...(key?.limit && { limit: limit.text() }), ...(trust && { trust: trust.trust() }) };
     },
     element: () => [

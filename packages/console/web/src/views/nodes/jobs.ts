@@ -59,15 +59,9 @@ function jobList(view: JobsView, only: readonly number[] | undefined): HTMLEleme
       ? view.jobs
       : nodes.flatMap(({ node, jobs: own }) => own.map((job) => ({ ...job, name: `${job.name} on DataNode ${node}` })));
   const items = jobs.filter(({ state, lastError }) => state !== "idle" || lastError).map(jobItem);
-  const silent = (state: string, text: string) => {
-    const ids = nodes.filter((node) => node.state === state).map(({ node }) => node);
-    const title = h("strong", {}, `${ids.length === 1 ? "DataNode" : "DataNodes"} ${formatList(ids)}`);
-    return ids.length === 0 ? [] : [listItem(title, text)];
-  };
-  return itemList(
-    [...items, ...silent("unsupported", "An earlier release does not report jobs."), ...silent("failed", "No answer.")],
-    "All jobs are idle.",
-  );
+  const silent = nodes.filter(({ state }) => state === "failed").map(({ node }) => node);
+  const title = h("strong", {}, `${silent.length === 1 ? "DataNode" : "DataNodes"} ${formatList(silent)}`);
+  return itemList(silent.length === 0 ? items : [...items, listItem(title, "No answer.")], "All jobs are idle.");
 }
 
 function jobItem(job: JobView): HTMLElement {
