@@ -74,6 +74,7 @@ declare const errorCodes: readonly [
   "unknown_outcome",
   "cancelled",
   "internal",
+  "unimplemented",
 ];
 type ErrorCode = (typeof errorCodes)[number];
 /** Why one node failed. `reason` is human-readable, e.g. `connection refused`. */
@@ -1961,7 +1962,7 @@ interface UploadedPart {
   readonly proof?: string;
   /** Identifies the `dataKey` that encrypts the part. `size` and `etag` are then those of the ciphertext. */
   readonly keyCheck?: string;
-  /** With a `dataKey`: a hash of the plaintext, which tells nothing without that key. */
+  /** With a `dataKey`: a hash of the plaintext, which tells nothing without that key. Absent in parts of 0.6.0. */
   readonly hash?: string;
 }
 /** What every operation takes. */
@@ -2004,7 +2005,7 @@ interface ReadOptions extends OperationOptions, TraceOptions, VersionOptions {
 interface StatOptions extends ReadOptions {
   /**
    * Needs the right to write in place of that to read, and gives only the current version's number, and the kind and
-   * the key's name in `s3:envelope`. DataNodes before 0.7.0 ignore this. Default: false.
+   * the key's name in `s3:envelope`. Default: false.
    */
   readonly encryptionOnly?: boolean | undefined;
 }
@@ -2076,8 +2077,8 @@ type WantedAttributes =
   | Readonly<Record<string, string>>
   | ((content: StoredContent) => Readonly<Record<string, string>>);
 /**
- * What a version keeps from the store that it comes from. Only an operator may write one, and only once all DataNodes
- * run 0.3.0 or later. It gets exactly the `lock` that is given, and no default retention.
+ * What a version keeps from the store that it comes from. Only an operator may write one. It gets
+ * exactly the `lock` that is given, and no default retention.
  */
 interface VersionOrigin {
   /** Lifecycle rules and `asOf` go by this time. */
@@ -2098,9 +2099,6 @@ interface VersionOrigin {
 /**
  * For calls that share a random `requestId` but may overlap or send other bytes, such as the retries of an S3 client.
  * Each stores its chunks apart from the others', and cannot be resumed.
- *
- * While a DataNode runs a release before 0.6.0, this has no effect above 128 KiB, except that each call with
- * `ciphertext` is a write of its own.
  */
 interface OwnUpload {
   /** The S3 storage class of the chunks. Default: none. */
@@ -2116,8 +2114,8 @@ interface PutOptions extends MutationOptions, ProgressOptions {
   /**
    * The name of the file that this put changes or renames, and from which its `attributes` come. The new version keeps
    * that file's tags and ACL if a policy hides them from this key, and needs no right for them if they stay the same.
-   * The key must be allowed to read that file and, if it has another name, to delete it. DataNodes before 0.6.0 ignore
-   * this. Default: none, or for a copy of the current version without `attributes`, its source.
+   * The key must be allowed to read that file and, if it has another name, to delete it.
+   * Default: none, or for a copy of the current version without `attributes`, its source.
    */
   readonly keepTagsOf?: string | undefined;
   /** The content and attributes are stored as they were read with this option; see {@link GetOptions}. */
@@ -2238,7 +2236,7 @@ interface SetAttributesOptions extends OperationOptions, ConditionOptions {
   readonly only?: readonly string[];
   /**
    * Changes the current version in place, as S3 does for tags: the file keeps its `modifiedAt`, and so its age for
-   * lifecycle rules, and no notification is sent. This holds once all DataNodes run 0.3.0 or later. Default: false.
+   * lifecycle rules, and no notification is sent. Default: false.
    */
   readonly inPlace?: boolean;
   /**
@@ -2699,8 +2697,7 @@ interface AccessKeys {
    * Waits until all servers enforce the keys, groups and named policies as they are now, for about 14 seconds at
    * most. It brings them to the DataNodes that this client reaches and the SuperNode does not.
    *
-   * @returns the servers that have not confirmed: they are down, cut off, or DataNodes of a release before 0.6.0
-   * @throws QuorumError `precondition_failed` if the SuperNode runs such a release
+   * @returns the servers that have not confirmed: they are down, or cut off
    */
   confirm(options?: OperationOptions): Promise<UnconfirmedServers>;
   /**
@@ -2762,7 +2759,7 @@ interface Snapshots {
    * defaults to 90 s here.
    *
    * @throws QuorumError `invalid_argument`, `not_found`, `quorum_unavailable`, `unknown_outcome`;
-   *   `precondition_failed` if the name is taken, or while a part of the cluster runs an earlier release
+   *   `precondition_failed` if the name is taken
    */
   create(bucket: string, options?: CreateSnapshotOptions): Promise<SnapshotInfo>;
   /** Oldest first. @throws QuorumError `not_found` */
@@ -2909,7 +2906,7 @@ interface BucketInfo {
   readonly quotaBytes?: number;
   /** With a quota: whether it has been reached, so that writes are refused. */
   readonly full?: boolean;
-  /** Its default encryption. One that 0.3.0 or earlier has saved is only in the settings. */
+  /** Its default encryption. If absent, the settings may still have one, until they are saved again. */
   readonly encryption?: BucketEncryption;
   /** How it stores its large files. Absent if they have only ever been N copies. */
   readonly store?: BucketStoreInfo;
@@ -2950,7 +2947,7 @@ interface BucketSettingsInfo {
   /** Grows with every change; 0 if the bucket has never had settings. */
   readonly revision: number;
   readonly settings: BucketSettings;
-  /** Set if every door enforces its policy. One that an earlier release has saved counts only for S3. */
+  /** Set if every door enforces its policy. Otherwise it counts only for S3, until it is saved again. */
   readonly isPolicyEnforced?: true;
   /** How an S3 client has written the default encryption, so that gateways can return it in that form. */
   readonly encryptionForm?: {
@@ -3011,8 +3008,7 @@ interface BucketAccessInfo {
  * Named policies, groups and sessions; users, service accounts and roles are in `keys`. All calls need the right to
  * operate. Changes reach every node and gateway within a second, and apply to calls in progress too.
  *
- * @throws QuorumError `unavailable` if no SuperNode answers; `precondition_failed` while a process of the cluster runs a
- * release without policies
+ * @throws QuorumError `unavailable` if no SuperNode answers
  */
 interface Access {
   /** Sorted by name. */
@@ -3071,7 +3067,7 @@ interface GatewayInfo {
   readonly keyServiceFault?: string | undefined;
   /**
    * The settings that its clients notice, by the name of their flag, such as `allow-http`. Lists have commas, and an
-   * empty value means off. Absent for a gateway that is down, or of 0.4.0.
+   * empty value means off. Absent for a gateway that is down.
    */
   readonly settings?: Readonly<Record<string, string>> | undefined;
   /** Whether it listens on all addresses of its machine. Present together with `settings`. */
@@ -3112,7 +3108,7 @@ interface GatewayKeys {
   readonly isUp: boolean;
   /** It may be running, but has not reported since the last `refresh`. */
   readonly isAwaited: boolean;
-  /** From its last report to the present leader. Gateways of 0.4.0 report none. */
+  /** From its last report to the present leader. */
   readonly keys?: HeldKeys | undefined;
 }
 /** A call of MinIO's admin API. What is absent stays as it is. */
@@ -3154,7 +3150,7 @@ interface Gateways {
   /**
    * Sorted by address. A gateway is left out once it has been stopped, or has been down for an hour, unless all
    * DataNodes of its machine are down too. After a SuperNode has started or taken over, the list takes up to 10 seconds
-   * to fill. Gateways of earlier releases are not listed.
+   * to fill.
    */
   list(options?: OperationOptions): Promise<readonly GatewayInfo[]>;
   /**
@@ -3197,7 +3193,7 @@ interface ShareOptions extends OperationOptions {
   readonly gatewayUrl?: string | undefined;
   /**
    * If the default gateway serves only its own machine, use plain HTTP, for which nobody has to trust the cluster's
-   * certificate. The link keeps HTTPS if a policy asks for that, and before release 0.7.0.
+   * certificate. The link keeps HTTPS if a policy asks for that.
    */
   readonly prefersHttp?: boolean | undefined;
 }
@@ -3348,7 +3344,7 @@ interface LayoutPlan {
   readonly estimatedMs: number;
   /** Human-readable risks and blockers. */
   readonly warnings: readonly string[];
-  /** N after the change. Undefined from a SuperNode of an earlier release. */
+  /** N after the change. */
   readonly replicas?: number | undefined;
   /**
    * Slots of the shard tables that get another DataNode; `transfers` includes their bytes. Undefined if no scheme is in
@@ -3537,7 +3533,7 @@ interface NodeInfo {
   readonly machine?: string;
   /**
    * Shared by the DataNodes that fail together: their `--machine`, or else the host of their address. The replicas of a
-   * file go to different hosts if there are enough. Absent if the node last joined a SuperNode of an earlier release.
+   * file go to different hosts if there are enough. Absent until its next join, if the cluster has not recorded it.
    */
   readonly host?: string;
   /** The path of its disk on its machine, if it was started with `--disks`. */
@@ -3687,7 +3683,7 @@ interface ProcessInfo {
         readonly max: number;
       }
     | undefined;
-  /** Only DataNodes report it, from 0.3.0. */
+  /** Only DataNodes report it. */
   readonly time?: TimeInfo;
   /** Set while a DataNode waits for peers to confirm that its store is no old copy: a phrase that names them. */
   readonly awaited?: string;
@@ -3764,8 +3760,8 @@ interface JobInfo {
 }
 interface NodeJobs {
   readonly node: number;
-  /** `unsupported`: it runs a release that does not report jobs. `failed`: see `error`. Both have no jobs. */
-  readonly state: "reported" | "unsupported" | "failed";
+  /** `failed`: see `error`; there are no jobs then. */
+  readonly state: "reported" | "failed";
   /** What its jobs may use together right now; undefined if there is no limit. */
   readonly limitBytesPerSecond: number | undefined;
   readonly jobs: readonly JobInfo[];
@@ -3792,8 +3788,7 @@ interface Jobs {
    * what clients leave. Durable when it resolves; DataNodes that are down get it when they return.
    *
    * @param rate bytes per second, from 1 MiB to 1 TiB
-   * @throws QuorumError `invalid_argument`; `permission_denied` without the `operate` right; `precondition_failed` if a
-   *   DataNode runs a release that would ignore it
+   * @throws QuorumError `invalid_argument`; `permission_denied` without the `operate` right
    */
   setRate(rate: number | "auto", options?: OperationOptions): Promise<void>;
 }
@@ -4050,7 +4045,7 @@ interface ClusterStatus {
   readonly replicas: number;
   /** `off`: anyone who can reach a port has full access. `optional`: callers without TLS have full access. */
   readonly tls: "off" | "optional" | "required";
-  /** When the cluster's certificate authority ends. Absent without TLS, and if the SuperNode runs an earlier release. */
+  /** When the cluster's certificate authority ends. Absent without TLS. */
   readonly authorityExpiresAt?: Date;
   /** Number of the layout; absent while the cluster is forming. */
   readonly layout: number | undefined;
@@ -4064,7 +4059,7 @@ interface ClusterStatus {
   })[];
   /** The sum over the DataNodes that are not down. Absent while no bucket has a scheme. */
   readonly coding?: CodingInfo;
-  /** This client's own access key. Absent without TLS, and if the SuperNode runs an earlier release. */
+  /** This client's own access key. Absent without TLS. */
   readonly key?: {
     readonly name: string /** Its rules. With policies: the most that it may do, written as rules. */;
     readonly allow: readonly string[] /** Set for a service account: the user that it belongs to. */;
@@ -4168,7 +4163,7 @@ interface Recovery {
    * For `quorumfs kms rewrap`: has every DataNode obey the present record of named keys, and decide the writes that a
    * failure has left undecided. A listing then finds all objects under the versions that the record has fenced.
    *
-   * @throws QuorumError if a DataNode is down, or runs 0.4.0 or earlier
+   * @throws QuorumError if a DataNode is down
    */
   settleEncryptedWrites(options?: OperationOptions): Promise<void>;
 }
@@ -4604,7 +4599,7 @@ interface SitesStatus {
   readonly clusterId: string;
   readonly sites: readonly SiteInfo[];
   readonly buckets: readonly SiteBucketStatus[];
-  /** See {@link Sites.add}. Absent with release 0.4.0. */
+  /** See {@link Sites.add}. */
   readonly managesSiteKeys?: boolean | undefined;
 }
 /** What is omitted stays as it is. */
@@ -4676,7 +4671,7 @@ interface Sites {
         readonly force?: boolean;
       },
   ): Promise<void>;
-  /** What {@link follow} would do to access now. Changes nothing, and fails before release 0.6.0. */
+  /** What {@link follow} would do to access now. Changes nothing. */
   previewFollow(
     bucket: string,
     options?: OperationOptions &
@@ -4689,7 +4684,7 @@ interface Sites {
   /**
    * After a promotion: undoes the other site's changes to keys, groups and policies since a snapshot that the copy took
    * itself. Keys get their secrets of that time back, unless they were revoked at this site. Keys that arrived later are
-   * disabled. Both options fail before release 0.6.0.
+   * disabled.
    *
    * @param options.dryRun only tell what would change
    * @param options.undo bring back what a restore of this snapshot has replaced
@@ -4975,12 +4970,12 @@ interface Checkup {
   /**
    * Makes this client and each machine with a DataNode try the ports of all members, with small and with large packets.
    * That takes up to 6 seconds, and needs no SuperNode. Empty for a single machine. The attempts of a machine are
-   * missing if it does not answer, runs a release before 0.6.0, or the caller lacks the `observe` right.
+   * missing if it does not answer, or the caller lacks the `observe` right.
    */
   links(options?: OperationOptions): Promise<readonly LinkInfo[]>;
   /**
    * What takes the space on each volume, and in each bucket. It comes from counters, so the number of files does not
-   * matter. Nodes that do not answer, or run a release before 0.5.0, are listed as `missing`.
+   * matter. Nodes that do not answer are listed as `missing`.
    *
    * @throws QuorumError `permission_denied` without the `observe` right; `unavailable` if no node answers
    */
@@ -4989,7 +4984,7 @@ interface Checkup {
 /**
  * Controls which DataNodes hold which files. The SuperNode moves data while clients keep reading and writing. A change
  * is durable when its call resolves, and then runs unattended, across restarts of any node. Until it ends, each moving
- * partition is still held by its old nodes; no file is ever on fewer nodes than before.
+ * partition is still held by its former nodes; no file is ever on fewer nodes than before.
  *
  * @throws QuorumError `unavailable` (no SuperNode, or the cluster is forming), `invalid_argument` (no such node, or too
  * few would be left for N replicas), `unknown_outcome` from calls that change something (check with {@link
@@ -5126,7 +5121,7 @@ interface Buckets {
    * the background; `status().coding` shows what is left.
    *
    * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the `admin` right;
-   *   `precondition_failed` if a scheme does not fit the cluster, or while a part of it runs an earlier release
+   *   `precondition_failed` if a scheme does not fit the cluster
    */
   setStore(name: string, change: BucketStoreChange, options?: OperationOptions): Promise<BucketInfo>;
   /**
@@ -5164,8 +5159,7 @@ interface Buckets {
    * @param options.ifRevision change them only if they still have this revision
    * @throws QuorumError `invalid_argument`, `not_found`, `unknown_outcome`; `permission_denied` without the `admin`
    * right (`all` for public access, lifecycle and notifications), or if the public access block forbids it;
-   * `precondition_failed` for another revision, for a change that versioning or Object Lock rules out, or while a part
-   * of the cluster runs an earlier release
+   * `precondition_failed` for another revision, or for a change that versioning or Object Lock rules out
    */
   setSettings(
     name: string,

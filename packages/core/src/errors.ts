@@ -16,6 +16,7 @@ export const errorCodes = [
   "unknown_outcome",
   "cancelled",
   "internal",
+  "unimplemented",
 ] as const;
 
 export type ErrorCode = (typeof errorCodes)[number];
@@ -141,6 +142,7 @@ export function exitCodeOf(code: ErrorCode): number {
     case "cancelled":
       return 130;
     case "internal":
+    case "unimplemented":
       return 1;
   }
 }

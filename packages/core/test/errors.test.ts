@@ -28,6 +28,7 @@ describe("errors", () => {
       unknown_outcome: 9,
       cancelled: 130,
       internal: 1,
+      unimplemented: 1,
     });
   });
 });

@@ -4,20 +4,20 @@ import { AdminServiceService, ControlServiceService } from "@quorumfs/proto";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { LeaderChannel } from "../src/leader/leader-channel.js";
 
-const unimplemented = () =>
-  Promise.reject(new QuorumError({ code: "internal", message: "unimplemented", details: { mayHaveRun: true } }));
+const failWith = (code) => () =>
+  Promise.reject(new QuorumError({ code, message: code, details: { mayHaveRun: true } }));
 const servers = {
-  DataNode: unimplemented,
+  DataNode: failWith("unimplemented"),
+  "broken SuperNode": failWith("internal"),
   SuperNode: async () => ({ leads: true }),
-  "SuperNode of 0.1.0": async (method) => (method === ControlServiceService.findLeader ? unimplemented() : {}),
 };
 
-test.each(["SuperNode", "SuperNode of 0.1.0"])("a %s is found although a DataNode is listed first", async (leader) => {
+test.each(["DataNode", "broken SuperNode"])("the leader is found although a %s is listed first", async (first) => {
   const clock = new VirtualClock();
   const network = { connect: ({ address }) => ({ unary: servers[address], close: () => undefined }) };
-  const channel = new LeaderChannel({ addresses: ["DataNode", leader], connection: {}, network, clock });
+  const channel = new LeaderChannel({ addresses: [first, "SuperNode"], connection: {}, network, clock });
   await clock.settle(channel.unary(AdminServiceService.getStatus, {}, { timeoutMs: 1000 }));
-  expect(channel.address).toBe(leader);
+  expect(channel.address).toBe("SuperNode");
   channel.close();
 });
 

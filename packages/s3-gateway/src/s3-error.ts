@@ -186,6 +186,7 @@ function codeOf(error: QuorumError): S3ErrorCode {
       return isOverload(error) ? "SlowDown" : "InternalError";
     case "corrupt":
     case "internal":
+    case "unimplemented":
       return "InternalError";
   }
 }

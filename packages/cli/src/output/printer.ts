@@ -252,6 +252,7 @@ function requestIdSuffix({ code, message, details: { requestId } }: QuorumError)
     case "permission_denied":
     case "unknown_outcome":
     case "internal":
+    case "unimplemented":
       return ` [request ${requestId}]`;
   }
 }

@@ -105,6 +105,7 @@ export class RetryPolicy {
         return this.#onSuspectAnswer();
       case "cancelled":
       case "internal":
+      case "unimplemented":
         // The error does not show how far the attempt got.
         this.#mayHaveRun ||= this.#isMutation;
         return this.#onSuspectAnswer();

@@ -26,7 +26,7 @@ function clientWithout(...methods: readonly { readonly path: string }[]): Promis
   const real = grpcNetwork({ log: silentLog });
   const allowed = <Method extends { readonly path: string }>(method: Method): Method => {
     if (!methods.includes(method)) return method;
-    throw new QuorumError({ code: "internal", message: `${method.path} is not implemented` });
+    throw new QuorumError({ code: "unimplemented", message: `${method.path} is not implemented` });
   };
   const network: Network = {
     listen: (options) => real.listen(options),

@@ -12,13 +12,14 @@ export type ApiErrorCode =
   | "permission_denied"
   | "unknown_outcome"
   | "cancelled"
-  | "internal";
+  | "internal"
+  | "unimplemented";
 
 /**
  * How a request failed. Statuses: 400 `invalid_argument`, 401 not logged in (`permission_denied`), 403
  * `permission_denied`, 404 `not_found`, 405, 412 `precondition_failed`, 413 and 415 `invalid_argument`, 409 a workload
- * is already running (`precondition_failed`), 429 `resource_exhausted`, 499 `cancelled`, 500 `internal` and `corrupt`,
- * 503 `unavailable` and `quorum_unavailable`, 504 `unknown_outcome`.
+ * is already running (`precondition_failed`), 429 `resource_exhausted`, 499 `cancelled`, 500 `internal`,
+ * `unimplemented` and `corrupt`, 503 `unavailable` and `quorum_unavailable`, 504 `unknown_outcome`.
  */
 export interface ApiError {
   readonly code: ApiErrorCode;

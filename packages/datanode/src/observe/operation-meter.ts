@@ -111,6 +111,7 @@ export function outcomeOf(code: ErrorCode): OperationOutcome | undefined {
     case "corrupt":
     case "unknown_outcome":
     case "internal":
+    case "unimplemented":
       return "failed";
     case "cancelled":
       return undefined;

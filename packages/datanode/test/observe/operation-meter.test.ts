@@ -65,6 +65,7 @@ describe("operation meter", () => {
       unknown_outcome: "failed",
       cancelled: undefined,
       internal: "failed",
+      unimplemented: "failed",
     });
   });
 });

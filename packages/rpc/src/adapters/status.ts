@@ -20,6 +20,7 @@ const statusByCode: Readonly<Record<ErrorCode, Status>> = {
   unknown_outcome: Status.UNKNOWN,
   cancelled: Status.CANCELLED,
   internal: Status.INTERNAL,
+  unimplemented: Status.UNIMPLEMENTED,
 };
 
 // Trailers count towards the peer's header limit, so an error that names many nodes is truncated rather than lost.
@@ -136,7 +137,7 @@ function interpretStatus(
     case Status.DATA_LOSS:
       return { code: "corrupt", message };
     case Status.UNIMPLEMENTED:
-      return { code: "internal", message: `${message}; check that it is a QuorumFS server of this version` };
+      return { code: "unimplemented", message: `${message}; check that it is a QuorumFS server of this version` };
     case Status.OK:
     case Status.UNKNOWN:
       return { code: "internal", message };

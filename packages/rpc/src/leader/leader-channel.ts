@@ -21,7 +21,7 @@ import {
   pause,
   QuorumError,
 } from "@quorumfs/core";
-import { AdminServiceService, type Cluster, ControlServiceService, type FindLeaderResponse } from "@quorumfs/proto";
+import { type Cluster, ControlServiceService, type FindLeaderResponse } from "@quorumfs/proto";
 import { type FoundLeader, searchLeader } from "./leader-search.js";
 
 /** About as long as the SuperNodes take to detect that their leader has failed. */
@@ -231,8 +231,8 @@ export class LeaderChannel implements Channel {
     const answer = await channel
       .unary(ControlServiceService.findLeader, {}, { signal })
       .catch(async (thrown: unknown) => {
-        if (isUnimplemented(thrown)) await checkIsSuperNode(channel, address, signal);
-        throw thrown;
+        if (QuorumError.from(thrown).code !== "unimplemented") throw thrown;
+        throw notSentError("unavailable", `${address} is not a SuperNode`);
       });
     const { generation = 0, addresses = [] } = answer.superNodes ?? {};
     if (this.#clusterId !== "" && answer.clusterId !== this.#clusterId) {
@@ -317,17 +317,6 @@ export class LeaderChannel implements Channel {
     this.#channels.set(address, channel);
     return channel;
   }
-}
-
-/** Neither a DataNode nor a SuperNode of release 0.1.0 knows `FindLeader`. A call that all SuperNodes know tells them apart. */
-async function checkIsSuperNode(channel: Channel, address: string, signal: CancelSignal): Promise<void> {
-  await channel.unary(AdminServiceService.listBuckets, {}, { signal }).catch((thrown: unknown) => {
-    throw isUnimplemented(thrown) ? notSentError("unavailable", `${address} is not a SuperNode`) : thrown;
-  });
-}
-
-function isUnimplemented(thrown: unknown): boolean {
-  return QuorumError.from(thrown).code === "internal";
 }
 
 function notSentError(code: "cancelled" | "unavailable", message: string): QuorumError {

@@ -83,8 +83,7 @@ export async function searchLeader(options: LeaderSearchOptions): Promise<FoundL
 }
 
 function leaderIn(answer: FindLeaderResponse | QuorumError, address: string): FoundLeader | undefined {
-  // Release 0.1.0 does not implement this call, which shows as `internal`. Its only SuperNode is the leader.
-  if (answer instanceof QuorumError) return answer.code === "internal" ? { address, term: address } : undefined;
+  if (answer instanceof QuorumError) return undefined;
   const { leads, term, relayedTerm, superNodes } = answer;
   if (leads) return { address, term: `${superNodes?.generation}.${term}` };
   return relayedTerm ? { address, term: `${superNodes?.generation}.${relayedTerm}`, isRelayed: true } : undefined;

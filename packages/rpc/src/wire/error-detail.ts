@@ -13,6 +13,7 @@ const toWire: Readonly<Record<ErrorCode, WireCode>> = {
   unknown_outcome: WireCode.ERROR_CODE_UNKNOWN_OUTCOME,
   cancelled: WireCode.ERROR_CODE_CANCELLED,
   internal: WireCode.ERROR_CODE_INTERNAL,
+  unimplemented: WireCode.ERROR_CODE_UNIMPLEMENTED,
 };
 
 const fromWire = new Map<WireCode, ErrorCode>();

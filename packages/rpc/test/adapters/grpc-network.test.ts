@@ -135,10 +135,10 @@ describe("unary", () => {
     expect(error).toMatchObject({ code: "unavailable", details: { mayHaveRun: true } });
   });
 
-  test("fails with internal if the server does not offer the method", async () => {
+  test("fails with unimplemented if the server does not offer the method", async () => {
     const listener = await listen();
     const error = await failureOf(connect(listener.address).unary(echo, { text: "" }, { timeoutMs: 30_000 }));
-    expect(error.code).toBe("internal");
+    expect(error.code).toBe("unimplemented");
     expect(error.message).toContain("check that it is a QuorumFS server");
   });
 });

@@ -134,11 +134,11 @@ describe("our client calling a grpc-js server", () => {
     expect(error?.message).toContain("come back later: 50 %");
   });
 
-  test("an unknown method fails with internal", async () => {
+  test("an unknown method fails with unimplemented", async () => {
     const channel = await theirServer(() => {});
     const stream = channel.duplex({ ...exchange, path: "/quorumfs.test.Other/Method" }, {});
     const error = await new Promise<Error | undefined>((resolve) => stream.onEnd(resolve));
-    expect(error).toMatchObject({ code: "internal" });
+    expect(error).toMatchObject({ code: "unimplemented" });
     expect(error?.message).toContain("check that it is a QuorumFS server");
   });
 

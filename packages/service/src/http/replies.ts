@@ -17,6 +17,7 @@ export function httpStatusOf(code: ErrorCode): number {
     case "cancelled":
       return 499;
     case "internal":
+    case "unimplemented":
     case "corrupt":
       return 500;
     case "unavailable":

@@ -12,7 +12,8 @@ export function serveRelay(stream: RelayStream, carrier: CallContext, routes: re
     stream.write({ message: new Uint8Array(0) });
     if (!call) return stream.end();
     const route = routes.find(({ method }) => method.path === call.path);
-    if (!route) throw new QuorumError({ code: "internal", message: "the leader does not know this call; upgrade it" });
+    if (!route)
+      throw new QuorumError({ code: "unimplemented", message: "the leader does not know this call; upgrade it" });
     const context = contextOf(call, carrier);
     if (route.kind === "duplex") {
       const onMessage = (listener: (request: unknown) => void): void => {

@@ -234,7 +234,7 @@ class MemoryChannel implements Channel {
     const host = this.#network.host(this.address);
     if (!host) throw lost(this.address);
     const route = host.routes.get(path);
-    if (!route || !isKind(route, kind)) throw new QuorumError({ code: "internal", message: `no route ${path}` });
+    if (!route || !isKind(route, kind)) throw new QuorumError({ code: "unimplemented", message: `no route ${path}` });
     return route;
   }
 

@@ -95,6 +95,7 @@ export function outcomeOf(kind: "write" | "delete", error: QuorumError) {
     case "unknown_outcome":
     case "corrupt":
     case "internal":
+    case "unimplemented":
       return { kind: "unknown" as const };
   }
 }

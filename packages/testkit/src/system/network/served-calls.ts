@@ -90,5 +90,5 @@ export function serverCodec(method: Method<unknown, unknown>) {
 }
 
 export function noSuchRoute(path: string): QuorumError {
-  return new QuorumError({ code: "internal", message: `the server does not know ${path}` });
+  return new QuorumError({ code: "unimplemented", message: `the server does not know ${path}` });
 }

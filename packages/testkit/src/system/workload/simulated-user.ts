@@ -339,6 +339,7 @@ function outcomeOf(error: QuorumError, kind: "write" | "delete"): MutationOutcom
     case "unknown_outcome":
     case "corrupt":
     case "internal":
+    case "unimplemented":
       return { kind: "unknown" };
     case "precondition_failed": {
       const { currentVersion } = error.details;

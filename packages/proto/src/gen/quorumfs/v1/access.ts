@@ -33,11 +33,11 @@ export interface AccessKey {
   pairs: AccessKeyPair[];
   /** Secrets and certificates issued before this time are invalid; 0 means never revoked. */
   revokedAtMs: number;
-  /** Set only for an S3 gateway's key, unless an earlier release issued the gateway's certificate. */
+  /** Set only for an S3 gateway's key. A gateway's key may lack it, and is then known by its name. */
   gateway?:
     | GatewayRecord
     | undefined;
-  /** No pair expires later than this, so nodes that do not know the field enforce it too. Absent means never. */
+  /** No pair expires later than this. Absent means never. */
   expiresAtMs?:
     | number
     | undefined;
@@ -431,7 +431,7 @@ export interface ReportGatewayRequest {
   settings?:
     | GatewaySettings
     | undefined;
-  /** All its threads go by the buckets' settings of this revision of the view. Gateways of 0.7.0 report none. */
+  /** All its threads go by the buckets' settings of this revision of the view. Absent if it does not say. */
   viewRevision?:
     | number
     | undefined;
@@ -514,7 +514,7 @@ export interface Gateway {
   keyServiceFault?:
     | string
     | undefined;
-  /** Only for a gateway that is up. Gateways of 0.4.0 report none. */
+  /** Only for a gateway that is up. */
   settings?: GatewaySettings | undefined;
 }
 
@@ -529,10 +529,7 @@ export interface CreateLinkRequest {
   versionId: string;
   /** Empty means the URL of a running gateway. */
   gatewayUrl: string;
-  /**
-   * Without a gateway_url: use plain HTTP if the gateway serves only its own machine, and no policy asks for TLS.
-   * Ignored before 0.7.0.
-   */
+  /** Without a gateway_url: use plain HTTP if the gateway serves only its own machine, and no policy asks for TLS. */
   prefersHttp?: boolean | undefined;
 }
 

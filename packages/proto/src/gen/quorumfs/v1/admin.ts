@@ -326,7 +326,7 @@ export interface SetBucketSettingsResponse {
   settings:
     | StoredBucketSettings
     | undefined;
-  /** The addresses of the gateways that have not confirmed the change: they are down, cut off, or of release 0.7.0. */
+  /** The addresses of the gateways that have not confirmed the change: they are down, cut off, or not upgraded yet. */
   unconfirmedGateways: string[];
 }
 

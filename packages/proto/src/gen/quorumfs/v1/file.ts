@@ -81,9 +81,7 @@ export interface FileRequest {
     | //
     /** Cancels the request with this id, unless it has already taken effect. Gets no reply. */
     { $case: "cancel"; value: number }
-    | //
-    /** These are separate operations because an older node would ignore new fields in the requests above. */
-    { $case: "readVersion"; value: ReadVersionRequest }
+    | { $case: "readVersion"; value: ReadVersionRequest }
     | { $case: "changeVersion"; value: ChangeVersionRequest }
     | { $case: "listVersions"; value: ListVersionsRequest }
     | undefined;
@@ -193,15 +191,12 @@ export interface Mutation {
     | undefined;
   /**
    * For a put that changes or renames a file: that file, as `bucket/path`. The new version keeps the tags and the ACL
-   * that are hidden from the caller, and needs no right for those that stay as they are. Ignored before 0.6.0.
+   * that are hidden from the caller, and needs no right for those that stay as they are.
    */
   keepTagsOf?:
     | string
     | undefined;
-  /**
-   * A put that passes the checks of rights, quota and space fails as PRECONDITION_FAILED, without a vote. Nodes before
-   * 0.6.0 ignore this, so also send a condition that cannot hold.
-   */
+  /** A put that passes the checks of rights, quota and space fails as PRECONDITION_FAILED, without a vote. */
   dryRun?: boolean | undefined;
 }
 
@@ -378,7 +373,7 @@ export interface StatRequest {
   consistency: Consistency;
   /**
    * In a session, this needs the right to write in place of that to read. The answer has only the version, and the kind
-   * and the key's name of the attribute `s3:envelope`. Ignored before 0.7.0.
+   * and the key's name of the attribute `s3:envelope`.
    */
   encryptionOnly?: boolean | undefined;
 }

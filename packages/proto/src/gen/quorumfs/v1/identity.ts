@@ -2196,7 +2196,7 @@ export type IdentityServiceService = typeof IdentityServiceService;
 export const IdentityServiceService = {
   /**
    * Creates, replaces or deletes a policy or a group. Idempotent. Fails with `precondition_failed` if what is to be
-   * deleted is in use, or if a process of the cluster runs a release that would ignore policies.
+   * deleted is in use.
    */
   setAccessDocument: {
     path: "/quorumfs.v1.IdentityService/SetAccessDocument" as const,
@@ -2291,7 +2291,7 @@ export const IdentityServiceService = {
 export interface IdentityServiceServer extends UntypedServiceImplementation {
   /**
    * Creates, replaces or deletes a policy or a group. Idempotent. Fails with `precondition_failed` if what is to be
-   * deleted is in use, or if a process of the cluster runs a release that would ignore policies.
+   * deleted is in use.
    */
   setAccessDocument: handleUnaryCall<SetAccessDocumentRequest, SetAccessDocumentResponse>;
   /** All policies and groups, in order of name. */
@@ -2313,7 +2313,7 @@ export interface IdentityServiceServer extends UntypedServiceImplementation {
 export interface IdentityServiceClient extends Client {
   /**
    * Creates, replaces or deletes a policy or a group. Idempotent. Fails with `precondition_failed` if what is to be
-   * deleted is in use, or if a process of the cluster runs a release that would ignore policies.
+   * deleted is in use.
    */
   setAccessDocument(
     request: SetAccessDocumentRequest,

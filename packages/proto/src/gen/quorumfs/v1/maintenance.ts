@@ -268,7 +268,7 @@ export interface GetMemoryResponse {
   cluster:
     | Cluster
     | undefined;
-  /** Only with `with_keys`. Absent without TLS, and before 0.3.0. */
+  /** Only with `with_keys`. Absent without TLS. */
   keys?: RememberedKeys | undefined;
 }
 
@@ -294,10 +294,7 @@ export interface DescribeProcessRequest {
 }
 
 export interface DescribeProcessResponse {
-  process:
-    | ProcessFacts
-    | undefined;
-  /** Absent before 0.3.0. */
+  process: ProcessFacts | undefined;
   time?:
     | ClusterTime
     | undefined;

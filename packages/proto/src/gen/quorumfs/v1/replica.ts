@@ -68,10 +68,7 @@ export interface ReplicaRequest {
     | { $case: "commit"; value: CommitVote }
     | { $case: "erase"; value: EraseVote }
     | //
-    /**
-     * An ACCEPT that only a replica without a record of the file may vote for. It is not a flag of accept, because an
-     * older node would ignore the flag and vote.
-     */
+    /** An ACCEPT that only a replica without a record of the file may vote for. */
     { $case: "create"; value: AcceptVote }
     | //
     /**
@@ -395,7 +392,7 @@ export interface WitnessStatement {
   checked:
     | StorePosition
     | undefined;
-  /** Where the sender can be reached. Absent before 0.4.0. */
+  /** Where the sender can be reached. */
   address?: string | undefined;
 }
 

@@ -149,14 +149,14 @@ export interface RestoreUsersRequest {
   bucket: string;
   /** One that this site took while the bucket was a copy. */
   snapshot: string;
-  /** Bring back what a restore of that snapshot has replaced. Release 0.5.0 ignores this. */
+  /** Bring back what a restore of that snapshot has replaced. */
   undo?: boolean | undefined;
 }
 
 /** Titles, such as `key alice`. */
 export interface RestoreUsersResponse {
   restored: string[];
-  /** Only release 0.5.0 deletes keys. */
+  /** Always empty. */
   deleted: string[];
   disabled: string[];
   /** Further keys whose groups or policies change. */
@@ -2001,7 +2001,7 @@ export const SiteServiceService = {
       asBuffer(RestoreUsersResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RestoreUsersResponse => RestoreUsersResponse.decode(value),
   },
-  /** These two change nothing. They are calls of their own, since an earlier release would ignore a flag. */
+  /** These two change nothing. */
   previewRestoreUsers: {
     path: "/quorumfs.v1.SiteService/PreviewRestoreUsers" as const,
     requestStream: false as const,
@@ -2035,7 +2035,7 @@ export interface SiteServiceServer extends UntypedServiceImplementation {
   setBucketSite: handleUnaryCall<SetBucketSiteRequest, SetBucketSiteResponse>;
   /** Undoes the other site's changes to keys, groups and policies since a snapshot. Safe to repeat. */
   restoreUsers: handleUnaryCall<RestoreUsersRequest, RestoreUsersResponse>;
-  /** These two change nothing. They are calls of their own, since an earlier release would ignore a flag. */
+  /** These two change nothing. */
   previewRestoreUsers: handleUnaryCall<PreviewRestoreUsersRequest, PreviewRestoreUsersResponse>;
   previewFollow: handleUnaryCall<PreviewFollowRequest, PreviewFollowResponse>;
 }
@@ -2120,7 +2120,7 @@ export interface SiteServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RestoreUsersResponse) => void,
   ): ClientUnaryCall;
-  /** These two change nothing. They are calls of their own, since an earlier release would ignore a flag. */
+  /** These two change nothing. */
   previewRestoreUsers(
     request: PreviewRestoreUsersRequest,
     callback: (error: ServiceError | null, response: PreviewRestoreUsersResponse) => void,

@@ -96,6 +96,8 @@ export const ErrorCode = {
   ERROR_CODE_UNKNOWN_OUTCOME: 9,
   ERROR_CODE_CANCELLED: 10,
   ERROR_CODE_INTERNAL: 11,
+  /** ERROR_CODE_UNIMPLEMENTED - The server does not offer the call. A receiver takes any code that it does not know for INTERNAL. */
+  ERROR_CODE_UNIMPLEMENTED: 12,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -114,6 +116,7 @@ export namespace ErrorCode {
   export type ERROR_CODE_UNKNOWN_OUTCOME = typeof ErrorCode.ERROR_CODE_UNKNOWN_OUTCOME;
   export type ERROR_CODE_CANCELLED = typeof ErrorCode.ERROR_CODE_CANCELLED;
   export type ERROR_CODE_INTERNAL = typeof ErrorCode.ERROR_CODE_INTERNAL;
+  export type ERROR_CODE_UNIMPLEMENTED = typeof ErrorCode.ERROR_CODE_UNIMPLEMENTED;
   export type UNRECOGNIZED = typeof ErrorCode.UNRECOGNIZED;
 }
 
