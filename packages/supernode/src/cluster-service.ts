@@ -1,11 +1,7 @@
 import {
-  bucketId,
   type CallContext,
-  checkPath,
   type Clock,
   duplexRoute,
-  filePartition,
-  replicasOf,
   type Route,
   serverStreamRoute,
   unaryRoute,
@@ -19,15 +15,12 @@ import {
   type JoinResponse,
   type ListFilesOnNodeRequest,
   type ListFilesOnNodeResponse,
-  type LocateRequest,
-  type LocateResponse,
   type WatchLayoutRequest,
   type WatchLayoutResponse,
 } from "@quorumfs/proto";
 import { checkCallersCluster } from "./caller.js";
 import type { ClusterState } from "./cluster/cluster-state.js";
 import { requireConfirmed, requireFollowable } from "./cluster/confirmation.js";
-import { requireLayout } from "./cluster/forming.js";
 import { LoadReports } from "./load-reports.js";
 import type { Heartbeats } from "./membership/heartbeats.js";
 import type { Joins } from "./membership/joins.js";
@@ -40,7 +33,6 @@ export interface ClusterServiceOptions {
   readonly joins: Joins;
   readonly heartbeats: Heartbeats;
   readonly queries: StateQueries;
-  readonly initialNodes: number;
   readonly loadsEveryMs: number;
   readonly relayPort: () => number | undefined;
   readonly clock: Clock;
@@ -51,12 +43,11 @@ export interface ClusterServiceOptions {
 /** ClusterService: membership, layout and state. */
 export function clusterRoutes(options: ClusterServiceOptions): readonly Route[] {
   const service = new ClusterService(options);
-  const { join, heartbeat, watchLayout, locate, getFileSystemState, listFilesOnNode } = ClusterServiceService;
+  const { join, heartbeat, watchLayout, getFileSystemState, listFilesOnNode } = ClusterServiceService;
   return [
     unaryRoute(join, (request, call) => service.join(request, call)),
     duplexRoute(heartbeat, (stream, call) => options.heartbeats.serve(stream, call)),
     serverStreamRoute(watchLayout, (request, call) => service.watch(request, call)),
-    unaryRoute(locate, (request, call) => service.locate(request, call)),
     serverStreamRoute(getFileSystemState, (request, call) => service.state(request, call)),
     serverStreamRoute(listFilesOnNode, (request, call) => service.filesOnNode(request, call)),
   ];
@@ -93,22 +84,6 @@ class ClusterService {
       revision: request.revision,
       signals: [call.signal, stopping],
     });
-  }
-
-  async locate(request: LocateRequest, call: CallContext): Promise<LocateResponse> {
-    const { state, initialNodes } = this.#options;
-    checkCallersCluster(call, state.clusterId);
-    const path = checkPath(request.path);
-    const layout = requireLayout(state, initialNodes);
-    const bucket = state.requireBucket(request.bucket);
-    const id = bucketId(bucket.id);
-    const holders = replicasOf(layout, id, path);
-    const nodes = state.nodes;
-    return {
-      partition: filePartition(layout, id, path),
-      nodes: holders.flatMap((holder) => nodes.filter((node) => node.id === holder)),
-      layout: layout.number,
-    };
   }
 
   state(request: GetFileSystemStateRequest, call: CallContext): AsyncIterable<GetFileSystemStateResponse> {

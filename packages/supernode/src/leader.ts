@@ -331,7 +331,6 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       joins,
       heartbeats,
       queries,
-      initialNodes,
       loadsEveryMs,
       relayPort: () => (relaysTo().length > 0 ? splitAddress(address()).port : undefined),
       clock,

@@ -197,7 +197,6 @@ export const routePermissions = {
   "/quorumfs.v1.ClusterService/Heartbeat": dataNodes,
   "/quorumfs.v1.ClusterService/Join": { nodes: ["datanode"], joins: true },
   "/quorumfs.v1.ClusterService/ListFilesOnNode": stateQuery,
-  "/quorumfs.v1.ClusterService/Locate": read,
   "/quorumfs.v1.ClusterService/WatchLayout": "known",
 
   "/quorumfs.v1.ControlService/ControlVote": superNodes,

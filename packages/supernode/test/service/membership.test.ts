@@ -30,8 +30,6 @@ describe("forming", () => {
     const refused = { code: "unavailable", message: forming };
     await expect(fixture.createBucket("more")).rejects.toMatchObject(refused);
     await expect(fixture.state()).rejects.toMatchObject(refused);
-    const locate = fixture.channel.unary(ClusterServiceService.locate, { bucket: "files", path: "a" }, {});
-    await expect(locate).rejects.toMatchObject(refused);
     await expect(fixture.channel.unary(AdminServiceService.getBucket, { name: "files" }, {})).rejects.toMatchObject(
       refused,
     );
@@ -379,20 +377,7 @@ describe("watch", () => {
   });
 });
 
-describe("locate", () => {
-  test("names the DataNodes of a file, in order of preference", async () => {
-    await fixture.startNodes(3);
-    const request = { bucket: "files", path: "a/b" };
-    const located = await fixture.channel.unary(ClusterServiceService.locate, request, {});
-    const { layout } = await fixture.cluster();
-    expect(located.nodes.map(({ id }) => id)).toEqual(layout?.partitions[located.partition]?.nodes);
-    expect(located.layout).toBe(1);
-    const wrong = fixture.channel.unary(ClusterServiceService.locate, { bucket: "files", path: "a\0b" }, {});
-    await expect(wrong).rejects.toMatchObject({ code: "invalid_argument" });
-    const nowhere = fixture.channel.unary(ClusterServiceService.locate, { bucket: "nope", path: "a" }, {});
-    await expect(nowhere).rejects.toMatchObject({ code: "not_found" });
-  });
-
+describe("callers", () => {
   test("a caller from another cluster is refused", async () => {
     const identity = new Map([["quorumfs-cluster", "other"]]);
     const stranger = fixture.network.connect({ address: fixture.superNode.address, purpose: "control", identity });

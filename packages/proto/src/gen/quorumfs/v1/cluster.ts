@@ -675,17 +675,6 @@ export interface NodeLoad {
   load: Load | undefined;
 }
 
-export interface LocateRequest {
-  bucket: string;
-  path: string;
-}
-
-export interface LocateResponse {
-  partition: number;
-  nodes: Node[];
-  layout: number;
-}
-
 export interface FileState {
   bucket: string;
   path: string;
@@ -4704,152 +4693,6 @@ export const NodeLoad: MessageFns<NodeLoad> = {
   },
 };
 
-function createBaseLocateRequest(): LocateRequest {
-  return { bucket: "", path: "" };
-}
-
-export const LocateRequest: MessageFns<LocateRequest> = {
-  encode(message: LocateRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
-    if (message.bucket !== "") {
-      writer.uint32(10).string(message.bucket);
-    }
-    if (message.path !== "") {
-      writer.uint32(18).string(message.path);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): LocateRequest {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseLocateRequest();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.bucket = reader.string();
-            continue;
-          }
-          case 2: {
-            if (tag !== 18) {
-              break;
-            }
-
-            message.path = reader.string();
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  create(base?: DeepPartial<LocateRequest>): LocateRequest {
-    return LocateRequest.fromPartial(base ?? {});
-  },
-  fromPartial(object: DeepPartial<LocateRequest>): LocateRequest {
-    const message = createBaseLocateRequest();
-    message.bucket = object.bucket ?? "";
-    message.path = object.path ?? "";
-    return message;
-  },
-};
-
-function createBaseLocateResponse(): LocateResponse {
-  return { partition: 0, nodes: [], layout: 0 };
-}
-
-export const LocateResponse: MessageFns<LocateResponse> = {
-  encode(message: LocateResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
-    if (message.partition !== 0) {
-      writer.uint32(8).uint32(message.partition);
-    }
-    for (const v of message.nodes) {
-      Node.encode(v!, writer.uint32(18).fork()).join();
-    }
-    if (message.layout !== 0) {
-      writer.uint32(24).uint64(message.layout);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): LocateResponse {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseLocateResponse();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 8) {
-              break;
-            }
-
-            message.partition = reader.uint32();
-            continue;
-          }
-          case 2: {
-            if (tag !== 18) {
-              break;
-            }
-
-            message.nodes.push(Node.decode(reader, reader.uint32()));
-            continue;
-          }
-          case 3: {
-            if (tag !== 24) {
-              break;
-            }
-
-            message.layout = reader.safeUint64();
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  create(base?: DeepPartial<LocateResponse>): LocateResponse {
-    return LocateResponse.fromPartial(base ?? {});
-  },
-  fromPartial(object: DeepPartial<LocateResponse>): LocateResponse {
-    const message = createBaseLocateResponse();
-    message.partition = object.partition ?? 0;
-    message.nodes = object.nodes?.map((e) => Node.fromPartial(e)) || [];
-    message.layout = object.layout ?? 0;
-    return message;
-  },
-};
-
 function createBaseFileState(): FileState {
   return {
     bucket: "",
@@ -5771,16 +5614,6 @@ export const ClusterServiceService = {
     responseSerialize: (value: WatchLayoutResponse): Buffer => asBuffer(WatchLayoutResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): WatchLayoutResponse => WatchLayoutResponse.decode(value),
   },
-  /** Which DataNodes hold a file. */
-  locate: {
-    path: "/quorumfs.v1.ClusterService/Locate" as const,
-    requestStream: false as const,
-    responseStream: false as const,
-    requestSerialize: (value: LocateRequest): Buffer => asBuffer(LocateRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): LocateRequest => LocateRequest.decode(value),
-    responseSerialize: (value: LocateResponse): Buffer => asBuffer(LocateResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): LocateResponse => LocateResponse.decode(value),
-  },
   /** Every file with its size, version and holders, ordered by bucket and path, as the DataNodes currently report it. */
   getFileSystemState: {
     path: "/quorumfs.v1.ClusterService/GetFileSystemState" as const,
@@ -5814,8 +5647,6 @@ export interface ClusterServiceServer extends UntypedServiceImplementation {
   heartbeat: handleBidiStreamingCall<HeartbeatRequest, HeartbeatResponse>;
   /** Streams the cluster's state, at once and after each change, and node loads about once a second. */
   watchLayout: handleServerStreamingCall<WatchLayoutRequest, WatchLayoutResponse>;
-  /** Which DataNodes hold a file. */
-  locate: handleUnaryCall<LocateRequest, LocateResponse>;
   /** Every file with its size, version and holders, ordered by bucket and path, as the DataNodes currently report it. */
   getFileSystemState: handleServerStreamingCall<GetFileSystemStateRequest, GetFileSystemStateResponse>;
   /** Like GetFileSystemState, for the files that one DataNode holds. */
@@ -5850,22 +5681,6 @@ export interface ClusterServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<WatchLayoutResponse>;
-  /** Which DataNodes hold a file. */
-  locate(
-    request: LocateRequest,
-    callback: (error: ServiceError | null, response: LocateResponse) => void,
-  ): ClientUnaryCall;
-  locate(
-    request: LocateRequest,
-    metadata: Metadata,
-    callback: (error: ServiceError | null, response: LocateResponse) => void,
-  ): ClientUnaryCall;
-  locate(
-    request: LocateRequest,
-    metadata: Metadata,
-    options: Partial<CallOptions>,
-    callback: (error: ServiceError | null, response: LocateResponse) => void,
-  ): ClientUnaryCall;
   /** Every file with its size, version and holders, ordered by bucket and path, as the DataNodes currently report it. */
   getFileSystemState(
     request: GetFileSystemStateRequest,
