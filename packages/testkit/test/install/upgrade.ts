@@ -53,6 +53,7 @@ function scenario(installation: Installation): void {
   let [folder, login]: [Folder?, object?] = [];
   /** The package of the release, and later the new one. */
   let root = "";
+  let endpoints: string[];
   let client: QuorumFs;
   let hasFailed = false;
 
@@ -69,8 +70,8 @@ function scenario(installation: Installation): void {
       timeoutMs,
     );
   const assignments = Object.entries(variables).map((pair) => pair.join("="));
-  const quorumfs = (line: string) =>
-    folder.run("env", [...assignments, join(root, "packages/cli/bin/quorumfs.js"), ...line.split(" ")]);
+  const quorumfs = (line: string, from = root) =>
+    folder.run("env", [...assignments, join(from, "packages/cli/bin/quorumfs.js"), ...line.split(" ")]);
   const inSync = () => quorumfs("wait --in-sync --timeout 4m");
   const gatewayOf = ({ s3Address }: ServerMachine) => throughGateway(s3Address, login);
 
@@ -92,7 +93,8 @@ function scenario(installation: Installation): void {
     await quorumfs(`login ${hosts[0]}:${port} --secret-file secret`);
     const loginFile = join(folder.path, hosts[0], "supernode/admin-login.json");
     login = parseLogin(readFileSync(loginFile, "utf8"), loginFile);
-    client = await connect({ endpoints: hosts.map((host) => `${host}:${port}`), login, timeoutMs });
+    endpoints = hosts.map((host) => `${host}:${port}`);
+    client = await connect({ endpoints, login, timeoutMs });
     await eventually("three SuperNodes vote", async () => {
       return (await client.superNodes.list()).filter(({ role }) => role === "voter").length === 3;
     });
@@ -117,6 +119,36 @@ function scenario(installation: Installation): void {
     await load.stop();
     expect(load.failures).toEqual([]);
     expect((await client.nodes()).map(({ version }) => version)).toEqual(hosts.map(installedVersion));
+  });
+
+  step("the command line and the SDK of the release work against the new servers", async () => {
+    const oldRoot = join((await released()).path, "release");
+    const large = contentOf({ path: "large", size: 5 * 2 ** 20 });
+    writeFileSync(join(folder.path, "large"), large);
+    for (const line of [
+      "bucket create mixed --versioning on",
+      "put large mixed/by-command",
+      "cp mixed/by-command mixed/copy",
+      "get mixed/copy fetched",
+      "rm mixed/by-command",
+      "snapshot create mixed monday",
+      "key create app --allow read:mixed",
+      "key revoke app",
+      "status",
+    ])
+      await quorumfs(line, oldRoot);
+    expect(readFileSync(join(folder.path, "fetched")).equals(large)).toBe(true);
+
+    const sdk = await import(join(oldRoot, "packages/client/dist/index.js"));
+    await using old = await sdk.connect({ endpoints, login, timeoutMs });
+    await old.put("mixed/by-sdk", large, { ifAbsent: true });
+    await expect(old.put("mixed/by-sdk", "x", { ifAbsent: true })).rejects.toMatchObject({
+      code: "precondition_failed",
+    });
+    for (const reader of [old, client]) expect(large.equals((await reader.get("mixed/by-sdk")).content)).toBe(true);
+    const paths = [];
+    for await (const { path } of old.list("mixed")) paths.push(path);
+    expect(paths).toEqual(["by-sdk", "copy"]);
   });
 
   step("a machine that is 40 days behind shortens no lock, and makes no file expire", async () => {
