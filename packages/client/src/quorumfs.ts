@@ -632,8 +632,6 @@ export interface Buckets {
    * @throws QuorumError `precondition_failed` while the leading SuperNode has `--kms-auto-encryption`
    */
   endAutoEncryption(options?: OperationOptions): Promise<void>;
-  /** Whether all DataNodes can store a version with an `origin`, according to this client's cached view. */
-  acceptOrigins(): boolean;
   /** @throws QuorumError `not_found`, `precondition_failed` unless it is empty and every DataNode is up */
   delete(name: string, options?: OperationOptions & Pick<CreateBucketOptions, "actsFor">): Promise<void>;
 }

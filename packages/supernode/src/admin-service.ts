@@ -155,7 +155,6 @@ class AdminService {
       process: process(),
       caller: callerKeyOf(principal, state.buckets),
       schemes: this.#schemes(principal),
-      predatesSnapshots: state.predatesSnapshots || undefined,
       authorityExpiresAtMs: this.#options.authorityExpiresAtMs,
       failingSchedules: problems.size > 0 ? { problems } : undefined,
     };

@@ -72,7 +72,7 @@ class ClusterService {
     const { state, loadsEveryMs, clock, stopping } = this.#options;
     checkCallersCluster(call, state.clusterId);
     requireFollowable(state, request.position);
-    // Releases before 0.3.0 send no position. A new client gets the old view, because it may have come to mend it.
+    // A view without a lineage has no position. A new client gets the old view, because it may have come to mend it.
     if (state.isOutdated && !request.position && request.revision > 0) requireConfirmed(state);
     return watchCluster({
       state,

@@ -46,14 +46,12 @@ import { NotificationTargets } from "./buckets/notification-targets.js";
 import { BucketPolicies } from "./buckets/policies.js";
 import { parsedSettingsOf, settingsRoutes } from "./buckets/settings.js";
 import { replicationRoutes } from "./buckets/replications.js";
-import { prepareUpgradeCheck } from "./buckets/upgrade-gate.js";
 import { BucketUsage } from "./buckets/usage.js";
 import { clusterRoutes } from "./cluster-service.js";
 import { ClusterState } from "./cluster/cluster-state.js";
 import { conditionOf } from "./cluster/condition.js";
 import { ControlStore } from "./cluster/control-store.js";
-import { envelopeGate } from "./cluster/envelope-gate.js";
-import { policiesFormat } from "./cluster/identity.js";
+import { envelopeRecorder } from "./cluster/envelopes.js";
 import { jobRateRoute } from "./cluster/job-rate.js";
 import { RequestLog } from "./cluster/request-log.js";
 import type { SuperNodeConfig } from "./config.js";
@@ -198,7 +196,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     clock,
     log,
     times: config,
-    onEnvelopes: () => onEnvelopes(),
+    onEnvelopes: envelopeRecorder({ state, changes, log }),
   });
   const commitRecords = new CommitRecords({ state, changes, clock, log });
   const layoutChanges = new LayoutChanges({ state, changes, initialNodes, notice, instruments, clock, log });
@@ -225,14 +223,11 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const relayOf = (node: NodeId) => term.group?.members.find(({ id }) => id === heartbeats.relayOf(node))?.address;
   const dataNodes = new DataNodes({ network, state, clock, version, hasTls, relayOf });
   const queries = new StateQueries({ state, dataNodes, initialNodes, instruments, clock });
-  const preparePolicies = (): Promise<() => void> =>
-    prepareUpgradeCheck(upgradeGate, "the cluster cannot have policies, groups or roles", policiesFormat);
   const settingsOf = (bucket: Bucket) => parsedSettingsOf(bucket, { state, log });
   // A change of the keys counts as one of the view, so that the DataNodes notice a store that lacks it.
   const keys = new AccessKeys({
     disk,
-    commit: (writes, change) => state.apply(change, writes),
-    preparePolicies,
+    commit: (writes) => state.apply({}, writes),
     isBlocked: blockTestOf(state, settingsOf),
     isShared: () => state.buckets.some(({ site }) => site?.withUsers),
     newChangeId: (isRevocation) => newChangeId(state.buckets, { random, isRevocation }),
@@ -282,11 +277,8 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     log,
   });
   declareGateways(gauges, gatewayList);
-  // What is needed to refuse a new feature until every process of the cluster runs a release that supports it.
-  const upgradeGate = { state, roster, gateways, network, hasTls };
-  const onEnvelopes = envelopeGate({ ...upgradeGate, changes, clock, log });
   const buckets = new Buckets({
-    ...upgradeGate,
+    state,
     hasMinioRules: config.hasMinioRules,
     auditModes,
     changes,
@@ -299,7 +291,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const quotas = { state, changes, queries, stopping: stopping.signal, notice, clock, log };
   const usage = new BucketUsage({ ...quotas, disk });
   const policies = new BucketPolicies({ state, access: keys.state, settingsOf });
-  const documents = new Documents({ access: keys.state, changes, preparePolicies, notice, log });
+  const documents = new Documents({ access: keys.state, changes, notice, log });
   const targets = new NotificationTargets({ state, changes, settingsOf, disk, log });
   const lifecycle = { state, changes, settingsOf, dayMs: config.lifecycleDayMs, disk, instruments, notice, clock, log };
   const passes = new LifecyclePasses(lifecycle);
@@ -308,15 +300,15 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const confirmations = new KeyConfirmations({ clock, log });
   const servers = { keys, state, gatewayList, confirmations, clock };
   const settings = {
-    ...upgradeGate,
     ...quotas,
+    hasTls,
     requests,
     targets,
     policies,
     servers,
     timeoutMs: config.deletionTimeoutMs,
   };
-  const snapshotOptions = { ...upgradeGate, ...quotas, requests, dataNodes };
+  const snapshotOptions = { ...quotas, requests, dataNodes };
   const snapshots = new Snapshots(snapshotOptions);
   const sites = new Sites({ ...settings, buckets, snapshots, keys, documents, run: options.runLink, disk, random });
   declareSites(gauges, sites);
@@ -336,8 +328,8 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       clock,
       stopping: stopping.signal,
     }),
-    ...layoutRoutes({ ...upgradeGate, layoutChanges, driver, clock, stopping: stopping.signal }),
-    ...recoveryRoutes({ ...upgradeGate, layoutChanges, driver, changes, notice }),
+    ...layoutRoutes({ state, layoutChanges, driver, clock, stopping: stopping.signal }),
+    ...recoveryRoutes({ state, layoutChanges, driver, changes, notice }),
     ...adminRoutes({
       state,
       buckets,
@@ -389,7 +381,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     ...trustRoutes({ authority, tlsMode, clusterId, keys: knownKeys, storedKeys: keys, gateways, notice, clock }),
     ...activityRoutes({ history, clusterId, watchers, stopping: stopping.signal }),
     ...workloadRoutes({ disk, log }),
-    ...rosterRoutes({ roster, state, address, network, hasTls }),
+    ...rosterRoutes({ roster, address, network, hasTls }),
     reseeder.route,
     ...eventRoutes({ events, clusterId, watchers, stopping: stopping.signal }),
   ];

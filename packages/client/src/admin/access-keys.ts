@@ -1,4 +1,12 @@
-import { type AccessKeySet, anonymousName, checkBucketName, checkKeyName, invalidArgument, noop } from "@quorumfs/core";
+import {
+  type AccessKeySet,
+  anonymousName,
+  checkBucketName,
+  checkKeyName,
+  claimedAbilities,
+  invalidArgument,
+  noop,
+} from "@quorumfs/core";
 import { AccessServiceService, type KeyIdentityChange, type NameChange, type ViewPosition } from "@quorumfs/proto";
 import { AccessKeyStream } from "@quorumfs/security";
 import { isWallDate, type WallDate } from "../adapters/wall-date.js";
@@ -334,7 +342,7 @@ async function* watchKeys(
     open: (channel, options) =>
       channel.serverStream(
         AccessServiceService.watchAccessKeys,
-        { knowsBucketSettings: true, knowsPolicies: true, position: watch.position(), watcherId },
+        { ...claimedAbilities, position: watch.position(), watcherId },
         options,
       ),
   });

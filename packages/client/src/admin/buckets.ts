@@ -141,7 +141,6 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
     ...monitoringOf(control),
     infoFromDataNodes: (name, options = {}) => infoFromDataNodes(deps, checkBucketName(name), options),
     ...encryptionOf(deps),
-    acceptOrigins: () => view()?.acceptsOrigins ?? false,
     known: () => view()?.buckets ?? [],
     async delete(name, options = {}) {
       checkBucketName(name);

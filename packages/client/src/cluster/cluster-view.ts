@@ -7,9 +7,9 @@ import {
   chunkAssignmentOf,
   chunkPartition,
   type ChunkPiece,
+  clusterVersionOf,
   completeQuorum,
   distinctQuorums,
-  featureLevels,
   filePartition,
   firstQuorumsOf,
   isBucketEncryption,
@@ -26,6 +26,7 @@ import {
   type ShardPlace,
   type ShardTable,
   tableOf,
+  votesGuardKeys,
 } from "@quorumfs/core";
 import { type Bucket, type Cluster, type Node, NodeRole, type Partition, type ViewPosition } from "@quorumfs/proto";
 import { type BucketInfo, byName, toBucketInfo } from "../model/bucket.js";
@@ -59,13 +60,8 @@ export class ClusterView {
   /** By bucket id. */
   readonly #stores: ReadonlyMap<number, BucketStore | undefined>;
   readonly #shardTables: readonly ShardTable[];
-  /** The lowest feature level among the DataNodes. */
-  readonly #fileRules: number;
   /** Those of the users' buckets, each once; computed at their first use. */
   #quorums: readonly QuorumSettings[] | undefined;
-  readonly acceptsOrigins: boolean;
-  readonly acceptsEnvelopes: boolean;
-  readonly acceptsOwnUploads: boolean;
   /** Whether the vote on a put looks at the key of the file that it replaces. */
   readonly guardsKeys: boolean;
   readonly areDisksEncrypted: boolean;
@@ -88,11 +84,7 @@ export class ClusterView {
     this.#stores = new Map(cluster.buckets.map(({ id, store }) => [id, store]));
     this.#shardTables = cluster.shardTables?.tables ?? [];
     const members = cluster.nodes.filter(({ role }) => role !== NodeRole.NODE_ROLE_LOST);
-    this.#fileRules = Math.min(...members.map(({ fileRules }) => fileRules));
-    this.acceptsOrigins = this.#fileRules >= featureLevels.origins;
-    this.acceptsEnvelopes = this.#fileRules >= featureLevels.envelopes;
-    this.acceptsOwnUploads = this.#fileRules >= featureLevels.ownUploads;
-    this.guardsKeys = this.#fileRules >= featureLevels.keptEncryption;
+    this.guardsKeys = votesGuardKeys(clusterVersionOf(members));
     this.areDisksEncrypted = members.length > 0 && members.every(({ encrypts }) => encrypts);
     this.hasEnvelopes = cluster.hasEnvelopes === true;
     this.namedKeys = cluster.namedKeys;
@@ -136,7 +128,7 @@ export class ClusterView {
     const store = this.#buckets.get(bucket)?.store;
     if (!store) return undefined;
     const copies = this.chunkPlacement(bucket, chunk.upload, chunk.index).groups;
-    const cluster = { fileRules: this.#fileRules, shardTables: this.#shardTables, nodes: this.nodes };
+    const cluster = { shardTables: this.#shardTables, nodes: this.nodes };
     return placesAtOnce(cluster, { ...chunk, store, copies });
   }
 

@@ -1,7 +1,6 @@
 /** The file calls that take a single operation: validates their names and options, and converts their results. */
 import {
   checkManifest,
-  envelopesUnknownError,
   type Manifest,
   noop,
   parseFileName,
@@ -126,10 +125,7 @@ export class FileCalls {
     const { body, attributes, lock, keepModifiedAt, receipts, mutation, timeoutMs, signal, repair, tracer } = call;
     const { bucket, path } = parseFileName(name);
     const { bucketId, replicas } = this.#locate(bucket, path);
-    if (mutation.origin) this.#checkOriginsAreKnown();
     const ciphertext = attributes.has(s3EnvelopeAttribute) || undefined;
-    // A DataNode of an earlier release would store it, and hand it out as content.
-    if (ciphertext && !this.#options.view().acceptsEnvelopes) throw envelopesUnknownError();
     // The request's `size` is only set with a manifest.
     const { content, etag, manifest, size } =
       body.kind === "inline"
@@ -291,7 +287,6 @@ export class FileCalls {
     const { mutation, evenIfAbsent, timeoutMs, signal, tracer } = call;
     const { bucket, path } = parseFileName(name);
     const { bucketId, replicas } = this.#locate(bucket, path);
-    if (mutation.origin) this.#checkOriginsAreKnown();
     return this.#mutate(mutation, {
       verb: "delete",
       name,
@@ -367,14 +362,6 @@ export class FileCalls {
     const view = this.#options.view();
     const bucketId = view.bucketId(bucket);
     return { bucketId, replicas: view.replicasOf(bucketId, path) };
-  }
-
-  /** A DataNode of an earlier release would ignore the origin. */
-  #checkOriginsAreKnown(): void {
-    if (this.#options.view().acceptsOrigins) return;
-    const message =
-      "a version cannot keep its time and id yet: some DataNodes run an earlier release; upgrade them first";
-    throw new QuorumError({ code: "precondition_failed", message });
   }
 
   /** Sets `seenVersion`, unless the mutation may have run: the latest version seen could then be its own. */

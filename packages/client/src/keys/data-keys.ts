@@ -86,8 +86,7 @@ export class DataKeys {
     const { namedKeys } = view();
     if (!namedKeys || namedKeys.leaderLacksKeys)
       return "the leading SuperNode has no named keys; start it with the gateways' --kms- flags";
-    // With earlier ones, a repeated put could take effect twice.
-    return view().acceptsOwnUploads ? undefined : "some DataNodes run a release before 0.6.0";
+    return undefined;
   }
 
   /** See `ConnectOptions`. */
@@ -124,7 +123,7 @@ export class DataKeys {
     const { view, hasTls, useNamedKeys } = this.#options;
     // Such a client, as a gateway is, decides on encryption by itself.
     if (!useNamedKeys && !this.keepEncryption) return false;
-    // Snapshots also set `hasEnvelopes`. The record of named keys is a better sign, but not every key sees its bucket.
+    // Without TLS, every caller sees the record of named keys. Unlike `hasEnvelopes`, it leaves out clients' own keys.
     const mayHaveUsedKeys = hasTls ? view().hasEnvelopes : view().bucketId(keyRecordFile.bucket) !== undefined;
     const mayHaveKeys = this.encryptsByDefault || view().namedKeys !== undefined || mayHaveUsedKeys;
     return mayHaveKeys && !isInternalBucket(parseFileName(name).bucket);

@@ -9,6 +9,7 @@ import { isDeepStrictEqual } from "node:util";
 import {
   checkBucketName,
   checkLifecycleRules,
+  claimedAbilities,
   type Clock,
   gapError,
   LifecyclePolicy,
@@ -80,7 +81,7 @@ async function fetchRules(
   checkBucketName(request.name);
   const response = await control.ask(
     AdminServiceService.getLifecycle,
-    { ...request, knowsAllVersions: true },
+    { ...request, ...claimedAbilities },
     toCallOptions(options),
   );
   return { ...response, rules: JSON.parse(response.rules) as readonly LifecycleRule[] };

@@ -17,8 +17,6 @@ export interface ClusterStatus {
   readonly condition: string;
   /** Present while the SuperNode's store is known to be an old copy. `superNodes.reseed()` mends that. */
   readonly outdated?: true;
-  /** The cluster is from a release without snapshots, and its first one would end the way back to that release. */
-  readonly predatesSnapshots?: true;
   /** The buckets whose snapshot schedule has failed at its last attempt. Absent if there are none. */
   readonly failingSchedules?: readonly { readonly bucket: string; readonly problem: string }[];
   /** N: the number of replicas of each file. */
@@ -63,7 +61,6 @@ export function toClusterStatus(response: GetStatusResponse): ClusterStatus {
     ready: response.ready,
     condition: response.condition,
     ...(response.outdated === true && { outdated: true }),
-    ...(response.predatesSnapshots === true && { predatesSnapshots: true }),
     ...(response.failingSchedules && {
       failingSchedules: [...response.failingSchedules.problems].map(([bucket, problem]) => ({ bucket, problem })),
     }),

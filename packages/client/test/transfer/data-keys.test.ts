@@ -9,7 +9,7 @@ const call = { timeoutMs: 0 };
 function setUp({ view = {}, hasTls = true } = {}) {
   const ask = jest.fn(async () => ({ envelope: "wrapped" }));
   const nowMs = jest.fn(() => 0);
-  const usual = { namedKeys: { encryptsByDefault: true }, acceptsOwnUploads: true };
+  const usual = { namedKeys: { encryptsByDefault: true } };
   const keys = new DataKeys({
     control: { ask },
     view: () => ({ ...usual, bucketId: () => 1, encryptionOf: () => undefined, ...view }),

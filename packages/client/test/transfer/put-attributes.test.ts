@@ -67,8 +67,3 @@ describe("attributes computed from the stored content", () => {
     });
   });
 });
-
-it("an encrypted object is not sent while DataNodes of an earlier release would hand it out", async () => {
-  const putting = bench.fs.put("files/x", small, { attributes: { "s3:envelope": "{}" }, ciphertext: true });
-  await expect(bench.settle(putting)).rejects.toThrow("upgrade them first");
-});

@@ -6,9 +6,9 @@ import { uploadIdsOf } from "../../src/transfer/write/upload-ids.js";
 const random = seededRandom(1);
 const mutation = { requestId: random.bytes(16) };
 
-function idsOf({ acceptsOwnUploads = true, content = "a", ciphertext = false }) {
-  const options = { mutation, ciphertext, ownUpload: { storageClass: "COLD", fingerprint: () => content } };
-  const { upload, finalMutation } = uploadIdsOf({ random, view: () => ({ acceptsOwnUploads }) }, options);
+function idsOf({ content = "a" }) {
+  const options = { mutation, ownUpload: { storageClass: "COLD", fingerprint: () => content } };
+  const { upload, finalMutation } = uploadIdsOf({ random }, options);
   return { upload, requestId: finalMutation().requestId };
 }
 
@@ -22,16 +22,8 @@ test("attempts with the same content share their mutation and their storage clas
 
 test("numbered request ids are not taken for attempts of one mutation", () => {
   const ids = [0, 1, 2].map((number) => new Uint8Array(16).fill(number, 15));
-  const context = { random, view: () => ({ acceptsOwnUploads: true }) };
   for (const own of ids) {
-    const { upload } = uploadIdsOf(context, { mutation: { requestId: own }, ownUpload: {} });
+    const { upload } = uploadIdsOf({ random }, { mutation: { requestId: own }, ownUpload: {} });
     expect(ids.filter((requestId) => isOwnUpload({ upload, requestId }))).toEqual([own]);
   }
-});
-
-test("for earlier DataNodes, the upload has the request id, which attempts with ciphertext do not share", () => {
-  expect(idsOf({ acceptsOwnUploads: false })).toEqual({ ...mutation, upload: mutation.requestId });
-  const { upload, requestId } = idsOf({ acceptsOwnUploads: false, ciphertext: true });
-  expect(requestId).toEqual(upload);
-  expect(requestId).not.toEqual(mutation.requestId);
 });

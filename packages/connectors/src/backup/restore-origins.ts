@@ -79,7 +79,7 @@ export async function obstacleToOrigins(cluster: QuorumFs, call: BackupRun["call
   if (key && !key.allow.some((rule) => parseAccessRule(rule).rights.includes("operate"))) {
     return "only an operator may set them";
   }
-  return cluster.buckets.acceptOrigins() ? undefined : "some DataNodes run an earlier release";
+  return undefined;
 }
 
 /** A history keeps its times, or its ids, only as a whole. Otherwise new ones would come before old ones. */

@@ -43,7 +43,7 @@ afterEach(() => bench.close());
 
 interface RunOptions {
   readonly on?: Cluster;
-  /** False: as if a DataNode ran an earlier release. */
+  /** False: as if the key were no operator's. */
   readonly keepsTimes?: boolean;
   /** Runs before each read and put of the command. */
   readonly before?: (name: string) => unknown;
@@ -59,7 +59,8 @@ async function backup(command: string, args: readonly string[] = [], options: Ru
   const connectTo = async (): Promise<QuorumFs> => {
     const client = await on.client();
     const [read, put, remove] = [client.read.bind(client), client.put.bind(client), client.delete.bind(client)];
-    if (!keepsTimes) client.buckets.acceptOrigins = () => false;
+    const status = client.status.bind(client);
+    if (!keepsTimes) client.status = async () => ({ ...(await status()), key: { name: "app", allow: ["all:*"] } });
     return Object.assign(client, {
       read: async (...call: Parameters<typeof read>) => (await before?.(call[0]), read(...call)),
       put: async (...call: Parameters<typeof put>) => (await before?.(call[0]), put(...call)),

@@ -2,7 +2,6 @@
  * Decides whether a new chunk may be acknowledged as shards instead of copies (PROTOCOL.md, "Writing shards at once").
  * The gateway that writes, each holder that accepts and the coordinator that counts all ask this, under their own views.
  */
-import { hasFeature } from "../features.js";
 import { hostOf, type OnHost } from "../layout/host.js";
 import { type BucketStore, schemeOfChunk, shardHolders, type ShardTable, tableOf } from "./bucket-store.js";
 import type { ShardId } from "./scheme.js";
@@ -29,8 +28,6 @@ export interface NewChunk {
 }
 
 export interface ShardCluster<Node extends number> {
-  /** The lowest feature level among the DataNodes. */
-  readonly fileRules: number;
   readonly shardTables: readonly ShardTable<Node>[];
   readonly nodes: ReadonlyMap<number, Member>;
 }
@@ -49,7 +46,7 @@ export function placesAtOnce<Node extends number>(
   chunk: NewChunk,
 ): readonly ShardPlace<Node>[] | undefined {
   const { store, copies } = chunk;
-  if (store?.afterMs !== 0 || !hasFeature(cluster, "shardsAtOnce")) return undefined;
+  if (store?.afterMs !== 0) return undefined;
   const scheme = schemeOfChunk(store, chunk);
   const table = scheme && tableOf(cluster.shardTables, scheme);
   if (!table || table.crowded) return undefined;

@@ -119,9 +119,3 @@ export function strayEnvelopeError(): QuorumError {
     `the attribute ${s3EnvelopeAttribute} belongs to encrypted content; leave it out, or put that content with the option ciphertext`,
   );
 }
-
-export function envelopesUnknownError(): QuorumError {
-  return invalidArgument(
-    "objects cannot be encrypted with keys of their own yet: some DataNodes run an earlier release; upgrade them first",
-  );
-}

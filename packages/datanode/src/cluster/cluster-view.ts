@@ -9,7 +9,6 @@ import {
   type Electorate,
   filePartition,
   firstQuorumsOf,
-  hasFeature,
   hasTombstone,
   hasTwin,
   isLoopback,
@@ -139,10 +138,6 @@ export class ClusterView {
   /** The number of replicas, N; while it is being changed, the smallest that any partition has. */
   readonly replicas: number;
   readonly nodes: ReadonlyMap<NodeId, NodeView>;
-  /** Nodes of an earlier release, which cannot hold every file; see `file-rules.ts`. */
-  readonly earlierNodes: readonly number[];
-  /** The lowest feature level among the DataNodes that are not lost. */
-  readonly fileRules: number;
   /** Whether all DataNodes encrypt what they store. */
   readonly areStoresEncrypted: boolean;
   /** Auto-encryption. */
@@ -177,8 +172,6 @@ export class ClusterView {
     this.replicas = cluster.replicas;
     this.nodes = new Map(cluster.nodes.map(nodeView).map((node) => [node.id, node]));
     const members = cluster.nodes.filter(({ role }) => role !== NodeRole.NODE_ROLE_LOST);
-    this.earlierNodes = members.filter((node) => !hasFeature(node, "anyPath")).map(({ id }) => id);
-    this.fileRules = Math.min(...members.map(({ fileRules }) => fileRules));
     this.#nodeIds = new Set(this.nodes.keys());
     this.areStoresEncrypted = members.every(({ encrypts }) => encrypts);
     this.encryptsByDefault = cluster.namedKeys?.encryptsByDefault ?? false;

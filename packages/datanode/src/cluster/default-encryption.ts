@@ -4,13 +4,13 @@ import {
   encryptionIn,
   formatEncryption,
   isBucketEncryption,
+  isGatewaysPut,
   isInternalBucket,
   type KeyGuard,
   type Principal,
   QuorumError,
   s3EncryptionAttribute,
   s3EnvelopeAttribute,
-  s3FactsAttribute,
 } from "@quorumfs/core";
 import { KeepEncryption, type PutRequest } from "@quorumfs/proto";
 import { requireFileAccess } from "@quorumfs/security";
@@ -52,16 +52,12 @@ export function keyGuardOf(put: PutRequest, principal: Principal | undefined): K
     return undefined;
   if (keepEncryption === KeepEncryption.KEEP_ENCRYPTION_SAME_KEY)
     return { encryption: encryptionIn(attributes), isCondition: true };
-  if (attributes.has(s3EnvelopeAttribute) || (!keepEncryption && isFromGateway(put, principal))) return undefined;
+  if (attributes.has(s3EnvelopeAttribute) || (!keepEncryption && isGatewaysPut(attributes, principal)))
+    return undefined;
   return plaintextGuard;
 }
 
 const plaintextGuard: KeyGuard = { encryption: undefined, isCondition: false };
-
-/** A gateway of 0.7.0 does not say that it replaces anything. Without TLS, only the ETag that it stores shows it. */
-function isFromGateway({ attributes }: PutRequest, principal: Principal | undefined): boolean {
-  return principal && principal.kind !== "trusted" ? principal.kind === "gateway" : attributes.has(s3FactsAttribute);
-}
 
 /**
  * A policy may have allowed a put only for its claim that the disks provide SSE-S3.

@@ -5,10 +5,10 @@
 import {
   BackOff,
   type Clock,
-  currentFeatureLevel,
   type Disk,
   type Log,
   nodeId,
+  ownClusterVersion,
   pause,
   QuorumError,
   type Random,
@@ -230,7 +230,7 @@ export class Membership {
       epoch: store.view.position?.epoch,
       refusedEpoch: store.refusedEpoch,
       metricsAddress: settings.metricsAddress,
-      fileRules: currentFeatureLevel,
+      fileRules: ownClusterVersion,
       encrypts: settings.encrypts,
     };
   }

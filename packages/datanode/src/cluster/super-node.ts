@@ -1,4 +1,13 @@
-import { type CancelSignal, type Clock, type Duplex, type Network, QuorumError } from "@quorumfs/core";
+import {
+  type CancelSignal,
+  claimedAbilities,
+  type Clock,
+  type Duplex,
+  isReleaseTooOld,
+  type Network,
+  QuorumError,
+  tooOldError,
+} from "@quorumfs/core";
 import {
   AccessServiceService,
   AdminServiceService,
@@ -51,6 +60,7 @@ export interface SuperNodeOptions {
 export class SuperNode {
   readonly #options: SuperNodeOptions;
   #channel: LeaderChannel | undefined;
+  #hasJoined = false;
 
   constructor(options: SuperNodeOptions) {
     this.#options = options;
@@ -67,13 +77,20 @@ export class SuperNode {
     { signal, timeoutMs = callTimeoutMs }: { readonly signal: AbortSignal; readonly timeoutMs?: number },
   ): Promise<Joined> {
     const options = { timeoutMs, signal };
-    const { clusterId, nodeId, cluster, cannotVouch } = await this.#leaderChannel().unary(
+    const { clusterId, nodeId, cluster, cannotVouch, leaderVersion } = await this.#leaderChannel().unary(
       ClusterServiceService.join,
       request,
       options,
     );
     if (!cluster)
       throw new QuorumError({ code: "internal", message: "the SuperNode's answer to Join does not name the cluster" });
+    if (leaderVersion === undefined) {
+      const { version } = await this.#leaderChannel().unary(AdminServiceService.getStatus, {}, options);
+      // A node that serves already must not stop because the wrong SuperNode has won an election.
+      const code = this.#hasJoined ? "unavailable" : "precondition_failed";
+      if (isReleaseTooOld(version)) throw tooOldError("the leading SuperNode", code);
+    }
+    this.#hasJoined = true;
     return { clusterId, nodeId, cluster, vouches: !cannotVouch };
   }
 
@@ -112,7 +129,7 @@ export class SuperNode {
     const { position } = this.#options.store.view;
     return this.#leaderChannel().serverStream(
       AccessServiceService.watchAccessKeys,
-      { position, knowsPolicies: true },
+      { ...claimedAbilities, position },
       { signal },
     );
   }

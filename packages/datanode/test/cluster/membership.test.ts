@@ -20,6 +20,17 @@ describe("membership", () => {
     expect(cluster.superNode.joins[0]?.address).toBe(cluster.nodes[0]?.address);
   });
 
+  it("does not start under a SuperNode before 0.7.0, but does not stop when one takes over", async () => {
+    cluster = await SmallCluster.start();
+    cluster.superNode.release = "0.6.0";
+    cluster.network.kill("super:1");
+    await cluster.network.listen({ host: "super", port: 1, routes: cluster.superNode.routes });
+    await cluster.clock.advance(5000);
+    await cluster.files(0).put("a", "1");
+    expect(await content(1, "a")).toBe("1");
+    await expect(cluster.startNode(3, new MemoryDisk())).rejects.toThrow("stop all machines, upgrade them");
+  });
+
   it("sends a heartbeat with its load every half second", async () => {
     cluster = await SmallCluster.start();
     cluster.superNode.beats.length = 0;

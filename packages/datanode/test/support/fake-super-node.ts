@@ -37,6 +37,7 @@ export class FakeSuperNode {
   refusal: QuorumError | undefined;
   cluster: Cluster;
   readonly #watchers = new Set<() => void>();
+  release = "0.7.0";
   /** How often loads were published. */
   #loadsTold = 0;
 
@@ -67,7 +68,7 @@ export class FakeSuperNode {
       serverStreamRoute(ClusterServiceService.watchLayout, (_request, { signal }) => this.#watch(signal)),
       unaryRoute(AdminServiceService.getStatus, async () => ({
         clusterId: this.cluster.clusterId,
-        version: "0",
+        version: this.release,
         startedAtMs: 0,
         cluster: this.cluster,
         condition: "ready",

@@ -388,7 +388,7 @@ describe.each([100, segment + 1])("the SDK, with an object of %d bytes,", (size)
   });
 });
 
-test("a DataNode refuses what clients of earlier releases send, and has their nodes kept out", async () => {
+test("a DataNode refuses callers that would take ciphertext for content, and the cluster remembers it", async () => {
   await s3("PutObject", { Key: "new", Body: "abc", ...kms });
   const file = { bucket: "files", path: "new" };
   const [{ address }] = (await fs.status()).nodes;
@@ -400,7 +400,7 @@ test("a DataNode refuses what clients of earlier releases send, and has their no
   } finally {
     channel.close();
   }
-  await cluster.waitUntil("the store has format 8", () => storedFiles().some((bytes) => bytes.includes('"format":8')));
+  await cluster.waitUntil("it is stored", () => storedFiles().some((bytes) => bytes.includes('"hasEnvelopes":true')));
 });
 
 test("backup and replication carry an object to other buckets without its key, but not to an S3 store", async () => {

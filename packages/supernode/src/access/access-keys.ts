@@ -61,8 +61,6 @@ export interface AccessKeysOptions extends AccessStateOptions {
   readonly hasLogins: boolean;
   /** The pair that is derived from the cluster secret. */
   readonly machinesPair: KeyPair | undefined;
-  /** Resolves to the check that every process of the cluster enforces policies. */
-  readonly preparePolicies?: () => Promise<() => void>;
   /** Whether another site has copies of the keys, and could bring a deleted one back. */
   readonly isShared?: () => boolean;
   readonly notice: Notice;
@@ -146,11 +144,9 @@ export class AccessKeys {
     const pair = givenPair(name, request) ?? (name === anonymousName ? undefined : newKeyPair(this.#options.random));
     const { expiresAtMs = 0 } = request;
     this.#checkExpiry(name, expiresAtMs);
-    const requireSupported = await this.#prepareIdentity(request.identity);
     return this.#options.changes.run(async () => {
       this.#requireNewName(name);
       const identity = changedIdentity({ name, rules }, request.identity, { state: this.state, isNew: true });
-      requireSupported(identity);
       if (pair) this.#requireUnusedAccessKey(pair.accessKey);
       const createdAtMs = this.#timeForPair({ revokedAtMs: 0, identity });
       const pairs = pair ? [{ accessKey: pair.accessKey, createdAtMs, expiresAtMs, ...reachOf(request) }] : [];
@@ -198,14 +194,12 @@ export class AccessKeys {
     if (key.pairs.length > pairsAllowed)
       throw invalidArgument(`access key ${name} can have at most ${pairsAllowed} secrets`);
     for (const { accessKey } of key.pairs) checkKeyPair({ accessKey, secretKey: secrets.get(accessKey) ?? "" });
-    const requireSupported = await this.#prepareIdentity(key.identity);
     return this.#options.changes.run(async () => {
       const before = replaces ? this.#keys.get(name) : undefined;
       if (before?.key.createdAtMs !== key.createdAtMs) this.#requireNewName(name);
       const revokedAtMs = Math.max(key.revokedAtMs, before?.key.revokedAtMs ?? 0);
       const change = key.identity && changeTo(key.identity);
       const identity = changedIdentity({ name, rules }, change, { state: this.state, isNew: true });
-      requireSupported(identity);
       for (const { accessKey } of key.pairs)
         if (!before?.secrets.has(accessKey)) this.#requireUnusedAccessKey(accessKey);
       const wallMs = this.#options.clock.wallMs();
@@ -261,7 +255,6 @@ export class AccessKeys {
   async set(request: SetAccessKeyRequest & Labels, by: string, maker?: string): Promise<SetAccessKeyResponse> {
     const { name } = request;
     const pair = givenPair(name, request);
-    const requireSupported = await this.#prepareIdentity(request.identity);
     return this.#options.changes.run(async () => {
       const stored = this.get(name);
       if (pair && stored.key.identity?.trust) throw invalidArgument(roleHasNoSecret);
@@ -270,7 +263,6 @@ export class AccessKeys {
       const keptRules = request.identity?.clearsRules ? [] : oldRules;
       const rules = request.rules.length === 0 ? keptRules : checkRules(name, request.rules);
       const identity = changedIdentity({ ...stored.key, rules }, request.identity, { state: this.state, isNew: false });
-      requireSupported(identity);
       const identityChanged = !isDeepStrictEqual(identity, stored.key.identity);
       const rulesChanged = rules.toSorted().join("\n") !== oldRules.toSorted().join("\n");
       const expiryChanged = expiresAtMs !== oldExpiryMs;
@@ -497,12 +489,6 @@ export class AccessKeys {
   ): Promise<void> {
     const rows = rowsToLink(this.state, { maker, key: stored.key, wallMs: this.#options.clock.wallMs() });
     return this.state.commit({ keys: new Map([[stored.key.name, stored]]), rows, isRevocation });
-  }
-
-  /** Resolves to the check to run under the lock, for a key that is to have more than rules. */
-  async #prepareIdentity(isNeeded: unknown): Promise<(identity: unknown) => void> {
-    const requireUpgraded = isNeeded ? await this.#options.preparePolicies?.() : undefined;
-    return (identity) => void (identity && requireUpgraded?.());
   }
 
   #recordEvent(kind: Extract<Parameters<Notice>[0], `key.${string}`>, name: string, what: string, by: string): void {

@@ -23,7 +23,7 @@ import {
 import { checkCallersCluster } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireConfirmed, requireFollowable } from "../cluster/confirmation.js";
-import { outdatedMessage, policiesFormat, replicatedFormat, shardsFormat } from "../cluster/identity.js";
+import { outdatedMessage } from "../cluster/identity.js";
 import { Watchers } from "../watchers.js";
 import type { AccessKeys } from "./access-keys.js";
 import { type StoredKey, withoutClientSecret } from "./access-state.js";
@@ -31,7 +31,7 @@ import { type AwaitKeysOptions, awaitServers, requireEnforced } from "./await-ke
 import type { Documents } from "./documents.js";
 import type { GatewayKeys } from "./gateway-keys.js";
 import type { KeyConfirmations } from "./key-confirmations.js";
-import { watchKeys } from "./key-feed.js";
+import { shutOut, watchKeys } from "./key-feed.js";
 import { makerOf } from "./makers.js";
 
 export interface AccessRoutesOptions {
@@ -172,19 +172,16 @@ export function accessRoutes({
       }),
     ),
     serverStreamRoute(watchAccessKeys, (request, call) => {
-      const { knowsBucketSettings = false, knowsPolicies = false, position, watcherId } = request;
+      const { knowsPolicies, position, watcherId } = request;
       checkCluster(call);
       if (state.isOutdated) requireConfirmed(state);
       requireFollowable(state, position);
+      if (!knowsPolicies) return shutOut({ keys, clusterId });
       const isDataNode = call.principal?.kind === "datanode";
       if (call.principal?.kind === "gateway") gateways.markConnected(call.principal.certificateId, call.signal);
-      // While a gateway of an earlier release is connected, the SuperNode refuses the first use of what it would ignore.
-      if (!isDataNode && !knowsPolicies)
-        gateways.markOutdatedConnected(call, knowsBucketSettings ? shardsFormat : replicatedFormat);
       if (watcherId) confirmations.add(watcherId, call);
-      const isShutOut = () => !knowsPolicies && state.storeFormat >= policiesFormat;
-      const feed = { keys, clusterId, isDataNode, takesChanges: knowsPolicies, clock };
-      return watchers.track(watchKeys({ ...feed, isShutOut, signals: [call.signal, stopping] }), call.principal);
+      const feed = { keys, clusterId, isDataNode, clock, signals: [call.signal, stopping] };
+      return watchers.track(watchKeys(feed), call.principal);
     }),
   ];
 }

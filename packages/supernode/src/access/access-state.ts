@@ -33,7 +33,7 @@ const blockedPrefix = "blocked/";
 export interface AccessStateOptions {
   readonly disk: Disk;
   /** Stores a change. Default: straight to `disk`. */
-  readonly commit?: (writes: readonly TableWrite[], change: { readonly hasPolicies: boolean }) => Promise<void>;
+  readonly commit?: (writes: readonly TableWrite[]) => Promise<void>;
   /** Names a change, if another site must hear of it. */
   readonly newChangeId?: (isRevocation: boolean) => string | undefined;
   /** Whether a bucket keeps the key `anonymous` out; see `public-blocks.ts`. Default: none does. */
@@ -57,7 +57,7 @@ export class AccessState {
   #narrowedAtRevision = 0;
   #blockedBuckets: readonly string[];
 
-  /** @param normalized updates the form of a key that an earlier release has stored */
+  /** @param normalized decodes a stored key into today's form */
   constructor(options: AccessStateOptions, normalized: (key: AccessKey) => AccessKey) {
     this.#options = options;
     this.#store = new KeyStore(options);
@@ -168,7 +168,6 @@ export class AccessState {
     // The revision is based on the time, so that a rebuilt or restored store never reuses a revision for different
     // keys.
     const revision = Math.max(this.#revision + 1, clock.wallMs());
-    const hasPolicies = document ? document.kind !== "revocation" : [...keys.values()].some((one) => one?.key.identity);
     const histories = this.#historiesAfter(change);
     const blocked = this.#blockedAfter(change);
     const rows = new Map(change.rows);
@@ -177,7 +176,7 @@ export class AccessState {
       for (const bucket of blocked) rows.set(blockedPrefix + bucket, Uint8Array.of(1));
     }
     const narrows = change.isRevocation || !takesNothingAway(change, this);
-    await commit(this.#store.writesFor({ ...change, histories, rows }, revision), { hasPolicies });
+    await commit(this.#store.writesFor({ ...change, histories, rows }, revision));
     this.#blockedBuckets = blocked;
     if (narrows) this.#narrowedAtRevision = revision;
     for (const [title, history] of histories) this.#histories.set(title, history);

@@ -7,6 +7,7 @@ import {
   QuorumError,
   type Route,
   unaryRoute,
+  unconfirmedViewWaitMs,
 } from "@quorumfs/core";
 import { AccessServiceService, type AwaitAccessKeysResponse } from "@quorumfs/proto";
 import { AccessKeyStream } from "@quorumfs/security";
@@ -20,8 +21,6 @@ import { KeyFeed } from "./key-feed.js";
 
 /** By then, a gateway that had died before the change counts as down. */
 const waitMsMax = 10_000;
-/** A gateway of 0.7.0 confirms no view, but usually has one within a second. It is named after this time. */
-const untoldWaitMs = 2000;
 const checkEveryMs = 25;
 
 export interface AwaitKeysOptions {
@@ -69,7 +68,7 @@ export async function awaitServers(
     );
     const slowNodes = nodes.filter((id) => state.healthOf(id) === "up" && state.keysRevisionOf(id) !== undefined);
     const slowGateways = gateways.flatMap(({ address, caller, isSilent }) => {
-      const isGivenUp = hasKeys(caller) && hasView(address) === undefined && waitedMs >= untoldWaitMs;
+      const isGivenUp = hasKeys(caller) && hasView(address) === undefined && waitedMs >= unconfirmedViewWaitMs;
       return isSilent || isGivenUp ? [] : address;
     });
     if (slowNodes.length + slowGateways.length === 0 || waitedMs >= waitMsMax || signal?.aborted)
@@ -88,7 +87,7 @@ export function requireEnforced({ slowNodes, slowGateways }: Unconfirmed, code: 
 
 function rightsOf({ keys, state: { clusterId }, clock }: AwaitKeysOptions): KeyRights | undefined {
   const stream = new AccessKeyStream();
-  const pages = new KeyFeed({ keys, clusterId, isDataNode: false, takesChanges: true, clock }).next();
+  const pages = new KeyFeed({ keys, clusterId, isDataNode: false, clock }).next();
   const set = pages.map((page) => stream.add(page)).at(-1);
   return set && packRights(set);
 }

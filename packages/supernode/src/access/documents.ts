@@ -7,7 +7,6 @@ import {
   formatAccessRule,
   invalidArgument,
   type Log,
-  noop,
   parseAccessRule,
   parseGroup,
   QuorumError,
@@ -23,8 +22,6 @@ export interface DocumentsOptions {
   readonly access: AccessState;
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
-  /** Resolves to the check that every process of the cluster enforces policies. */
-  readonly preparePolicies: () => Promise<() => void>;
   readonly notice: Notice;
   readonly log: Log;
 }
@@ -46,17 +43,15 @@ export class Documents {
    * @throws QuorumError `invalid_argument`; `not_found`; `precondition_failed` if what is to be deleted is in use
    */
   async set({ document, dryRun }: SetAccessDocumentRequest, by: string): Promise<boolean> {
-    const { access, changes, preparePolicies, notice, log } = this.#options;
+    const { access, changes, notice, log } = this.#options;
     const { kind, name = "", text: given = "" } = document ?? {};
     if (kind !== "policy" && kind !== "group") throw invalidArgument("the document must be a policy or a group");
     checkKeyName(name, kind);
-    const requireUpgraded = given === "" ? noop : await preparePolicies();
     return changes.run(async () => {
       const before = access.documents.get(documentKeyOf({ kind, name }))?.text ?? "";
       const text = given === "" ? "" : kind === "group" ? this.#checkGroup(given, before) : checkPolicy(given);
       if (text === "") this.#requireUnused(kind, name);
       if (text === before) return false;
-      requireUpgraded();
       if (dryRun) return true;
       const isRevocation = kind === "group" && text !== "" && parseGroup(text).disabled === true;
       await access.commit({ document: { kind, name, text }, isRevocation });

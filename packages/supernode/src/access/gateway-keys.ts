@@ -3,11 +3,11 @@
  * long as the key is.
  *
  * A gateway that has lost its data directory joins as a new one, and cannot prove which key was its own. Whenever a
- * gateway joins, the key of the previous gateway at the same host and address is therefore disabled. That key is
- * deleted only when yet another gateway joins there, so that an operator can undo a wrong guess. If the previous
- * gateway returns with a token, it joins anew. Keys whose certificates have expired are deleted.
+ * gateway joins, the key of its predecessor at the same host and address is therefore disabled. That key is
+ * deleted only when yet another gateway joins there, so that an operator can undo a wrong guess. If the
+ * predecessor returns with a token, it joins anew. Keys whose certificates have expired are deleted.
  */
-import { type CallContext, type CancelSignal, QuorumError } from "@quorumfs/core";
+import { type CancelSignal, QuorumError } from "@quorumfs/core";
 import type { GatewayRecord } from "@quorumfs/proto";
 import { gatewayKeyName } from "@quorumfs/security";
 import type { AccessKeys } from "./access-keys.js";
@@ -16,8 +16,6 @@ export class GatewayKeys {
   readonly #keys: AccessKeys;
   /** The gateway's key name for each open WatchAccessKeys stream. */
   readonly #streams = new Map<CancelSignal, string>();
-  /** The open streams of gateways of earlier releases, each with the newest store format whose features it knows. */
-  readonly #outdatedStreams = new Map<CallContext, number>();
 
   constructor(keys: AccessKeys) {
     this.#keys = keys;
@@ -28,18 +26,6 @@ export class GatewayKeys {
     if (signal.aborted) return;
     this.#streams.set(signal, gatewayKeyName(certificateId));
     signal.addEventListener("abort", () => this.#streams.delete(signal), { once: true });
-  }
-
-  /** The addresses from which gateways are connected that do not know the features of this store format. */
-  peersBelow(format: number): readonly string[] {
-    return [...this.#outdatedStreams].flatMap(([{ peer }, known]) => (known < format ? peer : []));
-  }
-
-  /** Notes that a gateway of an earlier release is connected, until its call ends. */
-  markOutdatedConnected(call: CallContext, knownFormat: number): void {
-    if (call.signal.aborted) return;
-    this.#outdatedStreams.set(call, knownFormat);
-    call.signal.addEventListener("abort", () => this.#outdatedStreams.delete(call), { once: true });
   }
 
   /** Creates a new gateway's key. Idempotent. */

@@ -35,7 +35,7 @@ export class KnownKeys implements KeyLookup {
 
   constructor(options: { readonly keys: AccessKeys; readonly clusterId: string; readonly clock: Clock }) {
     this.#keys = options.keys;
-    this.#feed = new KeyFeed({ ...options, isDataNode: false, takesChanges: true });
+    this.#feed = new KeyFeed({ ...options, isDataNode: false });
     this.#clock = options.clock;
   }
 

@@ -1,5 +1,13 @@
 /** Turns the access keys into the messages of WatchAccessKeys. */
-import { type AccessDocument, anonymousName, type CancelSignal, type Clock, pause, watchForStep } from "@quorumfs/core";
+import {
+  type AccessDocument,
+  anonymousName,
+  type CancelSignal,
+  type Clock,
+  pause,
+  tooOldError,
+  watchForStep,
+} from "@quorumfs/core";
 import { AccessKeySecrets, type DayKeys, type WatchAccessKeysResponse } from "@quorumfs/proto";
 import { dayKeyOf, dayOf } from "@quorumfs/security";
 import type { AccessKeys } from "./access-keys.js";
@@ -23,8 +31,6 @@ export interface KeyFeedOptions {
   readonly clusterId: string;
   /** A DataNode gets day keys instead of secrets, and the policies of buckets. */
   readonly isDataNode: boolean;
-  /** Otherwise it gets all keys in each message. */
-  readonly takesChanges: boolean;
   readonly clock: Clock;
 }
 
@@ -48,9 +54,9 @@ export class KeyFeed {
 
   /** The messages that bring the watcher up to date. */
   next({ isWhole = false } = {}): WatchAccessKeysResponse[] {
-    const { keys, isDataNode, takesChanges } = this.#options;
+    const { keys, isDataNode } = this.#options;
     const { revision, bucketPolicies, blockedBuckets } = keys.state;
-    const sentKeys = isWhole || !takesChanges ? undefined : this.#keys;
+    const sentKeys = isWhole ? undefined : this.#keys;
     const sentDocuments = sentKeys ? this.#documents : new Map<string, AccessDocument>();
     const ofBuckets = isDataNode ? bucketPolicies.map((document) => [documentKeyOf(document), document] as const) : [];
     const documents = new Map([...keys.state.documents, ...ofBuckets]);
@@ -66,7 +72,6 @@ export class KeyFeed {
       ...[...documents].flatMap(([key, document]) => (sentDocuments.get(key) === document ? [] : document)),
       ...[...sentDocuments].flatMap(([key, document]) => (documents.has(key) ? [] : { ...document, text: "" })),
     ];
-    if (!takesChanges) return [this.#messageOf(items)];
     const deletedKeys = [...(sentKeys?.keys() ?? [])].filter((name) => !currentKeys.has(name));
     return pagesOf(items).map((page, index, pages) => ({
       ...this.#messageOf(page),
@@ -110,15 +115,13 @@ function pagesOf<Item extends StoredKey | AccessDocument>(items: readonly Item[]
 }
 
 export interface WatchKeysOptions extends KeyFeedOptions {
-  /** Whether the watcher would ignore policies that the cluster has. It then gets no keys, and so refuses everybody. */
-  readonly isShutOut: () => boolean;
   /** The watch ends when any of these signals is aborted. */
   readonly signals: readonly CancelSignal[];
 }
 
 /** Nothing is queued: a slow reader gets only the newest keys. */
 export async function* watchKeys(options: WatchKeysOptions): AsyncGenerator<WatchAccessKeysResponse> {
-  const { keys, isDataNode, isShutOut, clock, signals } = options;
+  const { keys, isDataNode, clock, signals } = options;
   const feed = new KeyFeed(options);
   const done = new AbortController();
   const end = (): void => done.abort();
@@ -135,16 +138,23 @@ export async function* watchKeys(options: WatchKeysOptions): AsyncGenerator<Watc
         continue;
       }
       if (needsDayKeys) [sentDay, dueMs] = [dayOf(clock.wallMs()), clock.nowMs() + dayKeysEveryMs];
-      for (const message of feed.next({ isWhole: needsDayKeys })) {
-        // A bucket's policy does not change the revision, and a watcher ignores a message with the one that it has.
-        yield isShutOut() ? { ...message, revision: message.revision + 1, keys: [], dayKeys: [] } : message;
-      }
+      yield* feed.next({ isWhole: needsDayKeys });
       const pauseMs = Math.floor(keys.state.keys.size * pauseMsPerKey);
       if (pauseMs > 0) await pause(clock, pauseMs, done.signal);
     }
   } finally {
     for (const signal of signals) signal.removeEventListener("abort", end);
   }
+}
+
+/** For a watcher that would ignore policies. A mere refusal would leave it serving by the keys that it has. */
+export async function* shutOut({
+  keys,
+  clusterId,
+}: Pick<KeyFeedOptions, "keys" | "clusterId">): AsyncGenerator<WatchAccessKeysResponse> {
+  // A watcher ignores a message with the revision that it has.
+  yield { clusterId, revision: keys.revision + 1, keys: [], dayKeys: [] };
+  throw tooOldError("this server", "permission_denied");
 }
 
 async function waitForChangeOrDeadline(

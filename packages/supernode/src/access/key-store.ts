@@ -1,4 +1,4 @@
-/** Stores access keys, policies and groups in separate tables, which older SuperNodes ignore. */
+/** Stores access keys, policies and groups in separate tables. */
 import {
   type AccessDocument,
   assert,

@@ -1,7 +1,7 @@
 /**
  * A bucket's public access block also overrides the rules of the key `anonymous`. The rules stay stored, so that they
  * count again without the block. They are left out of the keys that servers and other sites get, so every door
- * follows, also one of an earlier release.
+ * follows.
  */
 import {
   anonymousName,
@@ -38,7 +38,7 @@ export function withoutBlockedRules(stored: StoredKey, blockedBuckets: readonly 
 }
 
 /**
- * Catches the blocks that no change of settings has brought: those of an earlier release, of a bucket that is created
+ * Catches the blocks that no change of settings has brought: those stored without a row here, of a bucket that is created
  * or deleted, and one whose leader crashed between its two commits.
  */
 export async function followBlocks(options: {

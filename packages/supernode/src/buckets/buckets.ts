@@ -18,7 +18,6 @@ import {
   isInternalBucket,
   minioSettings,
   type Log,
-  noop,
   type Principal,
   QuorumError,
   type QuorumSettings,
@@ -29,7 +28,7 @@ import {
   type Semaphore,
 } from "@quorumfs/core";
 import {
-  AuditMode,
+  type AuditMode,
   type Bucket,
   BucketStore,
   BucketStoreChange,
@@ -43,22 +42,17 @@ import type { FormerAuditModes } from "../audit/former-modes.js";
 import { describeCaller } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireLayout } from "../cluster/forming.js";
-import { shardsFormat } from "../cluster/identity.js";
-import { nodesWithout } from "../cluster/member.js";
 import type { RequestLog } from "../cluster/request-log.js";
 import type { Notice } from "../events/event-log.js";
 import { auditModeText, checkAuditMode } from "./audit-mode.js";
 import { requireRoomForBucket } from "./limits.js";
 import { withSettings } from "./published-settings.js";
 import { defaultStore, planStore, previewStore, storeText } from "./store.js";
-import { prepareUpgradeCheck, type UpgradeGateOptions } from "./upgrade-gate.js";
-
-/** The names that DataNodes of release 0.1.0 accept: no dots. */
-const legacyNamePattern = /^[a-z0-9-]+$/;
 
 const noStoreChange = BucketStoreChange.fromPartial({});
 
-export interface BucketsOptions extends UpgradeGateOptions {
+export interface BucketsOptions {
+  readonly state: ClusterState;
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
   readonly requests: RequestLog;
@@ -81,14 +75,7 @@ export class Buckets {
    * @throws QuorumError `invalid_argument`, `precondition_failed` if it exists, `unavailable` while the cluster forms
    */
   async create(request: CreateBucketRequest, principal: Principal | undefined, site?: Bucket["site"]): Promise<Bucket> {
-    const hasSettings = request.settings !== undefined || this.#getsMinioRules(request, site);
-    const requireUpgradedCluster = hasSettings ? await prepareUpgradeCheck(this.#options) : noop;
-    const requireShards = request.store ? await this.#prepareShardsCheck() : noop;
-    return this.#options.changes.run(() => {
-      requireUpgradedCluster();
-      requireShards();
-      return this.#create(request, principal, site);
-    });
+    return this.#options.changes.run(() => this.#create(request, principal, site));
   }
 
   /**
@@ -98,14 +85,12 @@ export class Buckets {
    * @throws QuorumError `invalid_argument`, `not_found`, `precondition_failed`
    */
   async setStore({ name, change = noStoreChange }: SetBucketStoreRequest, by: string): Promise<Bucket> {
-    const requireShards = await this.#prepareShardsCheck();
     return this.#options.changes.run(async () => {
       const { state, initialNodes, notice, log } = this.#options;
       const bucket = requireChangeable(state, name);
       const { store, shardTables } = planStore(state, requireLayout(state, initialNodes), { name, change });
       const before = bucket.store ?? defaultStore;
       if (isDeepStrictEqual(BucketStore.fromPartial(before), BucketStore.fromPartial(store))) return bucket;
-      requireShards();
       await state.apply({ buckets: [{ ...bucket, store }], shardTables });
       const fields = { bucket: name, was: storeText(before), is: storeText(store), after_ms: store.afterMs, by };
       log.info("bucket.store-changed", fields);
@@ -119,7 +104,6 @@ export class Buckets {
     const { state, initialNodes } = this.#options;
     const { name, change = noStoreChange } = request;
     checkBucketName(name);
-    if (!isDeepStrictEqual(change, noStoreChange)) (await this.#prepareShardsCheck())();
     const layout = requireLayout(state, initialNodes);
     const bucket = state.bucket(name);
     const firstQuorums = bucket ? firstQuorumsOf(bucket, state.replicas) : quorumsOf(request, state.replicas);
@@ -136,7 +120,6 @@ export class Buckets {
       const { state, notice, log } = this.#options;
       const bucket = requireChangeable(state, name);
       if (checkAuditMode(bucket.audit) === audit) return bucket;
-      if (audit !== AuditMode.AUDIT_MODE_OFF) requireSupport(state, "audit log");
       const changed = { ...bucket, audit };
       await state.apply({ buckets: [changed] });
       const [was, is] = [auditModeText(bucket.audit), auditModeText(audit)];
@@ -161,7 +144,6 @@ export class Buckets {
       const bucket = requireChangeable(state, name);
       const keepMs = checkFeedKeepMs(requestedKeepMs ?? bucket.feed?.keepMs ?? feedKeepMsDefault);
       if (keepMs === bucket.feed?.keepMs) return bucket;
-      if (keepMs > 0) requireSupport(state, "change log");
       if (keepMs === 0 && state.settingsOf(bucket.id)?.notificationCursors.size) {
         const message = `the notifications of bucket ${name} need its change feed; remove their rules first`;
         throw new QuorumError({ code: "precondition_failed", message });
@@ -182,11 +164,6 @@ export class Buckets {
     });
   }
 
-  /** Resolves to a check that throws unless the whole cluster runs a release that supports erasure coding. */
-  #prepareShardsCheck(): Promise<() => void> {
-    return prepareUpgradeCheck(this.#options, "buckets cannot have a scheme", shardsFormat);
-  }
-
   #getsMinioRules({ name, ignoresMinioRules }: CreateBucketRequest, site: Bucket["site"]): boolean {
     return this.#options.hasMinioRules === true && !ignoresMinioRules && !site && !isInternalBucket(name);
   }
@@ -201,8 +178,6 @@ export class Buckets {
     const checkedDurability = checkDurability(durability);
     const auditMode = this.#options.auditModes.modeFor(request, principal);
     const layout = requireLayout(state, initialNodes);
-    if (auditMode !== AuditMode.AUDIT_MODE_OFF) requireSupport(state, "audit log");
-    if (!legacyNamePattern.test(name)) requireDottedNameSupport(state, name);
     if (state.bucket(name)) {
       throw new QuorumError({ code: "precondition_failed", message: `bucket ${name} already exists` });
     }
@@ -288,27 +263,6 @@ export function requireChangeable(state: ClusterState, name: string): Bucket {
   const bucket = state.requireBucket(name);
   if (!bucket.deleting) return bucket;
   throw new QuorumError({ code: "precondition_failed", message: `bucket ${name} is being deleted` });
-}
-
-/**
- * Requires that all DataNodes are upgraded, because older ones would serve the bucket without logging anything.
- *
- * @throws QuorumError `precondition_failed`
- */
-function requireSupport(state: ClusterState, feature: "audit log" | "change log"): void {
-  const outdatedNodes = nodesWithout(state.members, "bucketLogs");
-  if (outdatedNodes.length === 0) return;
-  const message = `DataNodes ${outdatedNodes.join(", ")} run an earlier release, which keeps no ${feature}; upgrade them first`;
-  throw new QuorumError({ code: "precondition_failed", message });
-}
-
-/** Requires that all DataNodes accept dots in bucket names. @throws QuorumError `invalid_argument` */
-function requireDottedNameSupport(state: ClusterState, name: string): void {
-  const outdatedNodes = nodesWithout(state.members, "dottedBucketNames");
-  if (outdatedNodes.length === 0) return;
-  throw invalidArgument(
-    `bucket ${name} cannot be created yet: DataNodes ${outdatedNodes.join(", ")} run an earlier release, which does not accept dots in names; upgrade them first`,
-  );
 }
 
 function checkDurability(durability: Durability): Durability {

@@ -6,20 +6,13 @@
 import { bucketsMax, isInternalBucket, mayInCluster, type Principal, QuorumError } from "@quorumfs/core";
 import type { BucketStore } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
-import { nodesWithout } from "../cluster/member.js";
 
 const classesMax = 8000;
 /** Kept for operators and for the cluster's own buckets, since any user with `s3:CreateBucket` could take all. */
 const bucketsReserved = 100;
-/** Until all DataNodes have the feature `manyBuckets`. */
-const earlierBucketsMax = 1000;
 
 /** @throws QuorumError `resource_exhausted` */
-export function requireRoomForBucket(
-  { buckets, members }: ClusterState,
-  name: string,
-  creator: Principal | undefined,
-): void {
+export function requireRoomForBucket({ buckets }: ClusterState, name: string, creator: Principal | undefined): void {
   if (buckets.length >= bucketsMax) {
     throw new QuorumError({ code: "resource_exhausted", message: `a cluster can have at most ${bucketsMax} buckets` });
   }
@@ -27,10 +20,6 @@ export function requireRoomForBucket(
     const message = `the last ${bucketsReserved} of the cluster's ${bucketsMax} buckets are kept for operators, who can use quorumfs bucket create`;
     throw new QuorumError({ code: "resource_exhausted", message });
   }
-  const outdated = nodesWithout(members, "manyBuckets");
-  if (buckets.length < earlierBucketsMax || outdated.length === 0) return;
-  const message = `a cluster can have at most ${earlierBucketsMax} buckets while DataNodes ${outdated.join(", ")} run an earlier release; upgrade them first`;
-  throw new QuorumError({ code: "resource_exhausted", message });
 }
 
 /** @param stores of all buckets. @throws QuorumError `precondition_failed` */

@@ -16,7 +16,6 @@ import {
   changeSettings,
   compilePolicy,
   copiedSettingKinds,
-  isBasicPolicy,
   isPolicyPublic,
   keepingDenialsOfSource,
   lostPolicy,
@@ -24,7 +23,6 @@ import {
   type Principal,
   publicAccessBlock,
   QuorumError,
-  removesAllVersions,
   requireAction,
   type Route,
   settingKindsIn,
@@ -40,19 +38,18 @@ import {
 } from "@quorumfs/proto";
 import { type AwaitKeysOptions, awaitServers, requireEnforced } from "../access/await-keys.js";
 import { checkCallersCluster, describeCaller } from "../caller.js";
-import { envelopesFormat, minioFormat, policiesFormat, snapshotsFormat } from "../cluster/identity.js";
 import type { RequestLog } from "../cluster/request-log.js";
 import { parseSettings, requireChangeable } from "./buckets.js";
 import type { NotificationTargets } from "./notification-targets.js";
 import type { BucketPolicies } from "./policies.js";
 import { publishedSettings, withSettings } from "./published-settings.js";
 import { applyQuota, type QuotasOptions } from "./quotas.js";
-import { prepareUpgradeCheck, type UpgradeGateOptions } from "./upgrade-gate.js";
 
 /** Room for any policy. Lifecycle rules may take megabytes. */
 const loggedLengthMax = 64 * 1024;
 
-export interface SettingsOptions extends UpgradeGateOptions, QuotasOptions {
+export interface SettingsOptions extends QuotasOptions {
+  readonly hasTls: boolean;
   readonly requests: RequestLog;
   readonly targets: NotificationTargets;
   readonly policies: BucketPolicies;
@@ -138,9 +135,6 @@ export async function setSettings(
   for (const action of needed.length > 0 ? needed : (["quorumfs:ConfigureBucket"] as const)) {
     requireAction(principal, { action, bucket: name });
   }
-  const { format, refusal } = formatFor(change);
-  const requireUpgraded = await prepareUpgradeCheck(options, refusal, format);
-  const isEnforcedByAll = change.policy ? await preparePolicy(change.policy, name, options) : undefined;
   let hadPolicy = false;
   const settings = await changes.run(async () => {
     const bucket = requireChangeable(state, name);
@@ -157,7 +151,8 @@ export async function setSettings(
     };
     const after = changeSettings(before, { ...change, ...merged }, name);
     hadPolicy = bucket.policy !== undefined;
-    const hasPolicy = after.policy !== undefined && (isEnforcedByAll?.() ?? hadPolicy);
+    // A policy that was stored for the gateways alone stays so until it is set again.
+    const hasPolicy = after.policy !== undefined && (Boolean(change.policy) || hadPolicy);
     const encryptionForm = change.encryption === undefined ? stored.encryptionForm : givenForm;
     const isSame = isDeepStrictEqual(before, after) && isDeepStrictEqual(stored.encryptionForm, encryptionForm);
     if (isSame && hasPolicy === hadPolicy) return stored;
@@ -170,7 +165,6 @@ export async function setSettings(
       throw refused(
         `bucket ${name} gets its settings from site ${bucket.site?.peer}; change them there, or promote it`,
       );
-    requireUpgraded();
     const cursors = { before: stored.notificationCursors, now: feedCursor };
     const notificationCursors = targets.cursorsFor(after.notifications ?? [], cursors);
     const next = withSettings(bucket, after, clock.wallMs());
@@ -182,7 +176,7 @@ export async function setSettings(
         {
           buckets: [changed],
           settings: { ...next.settings, notificationCursors, encryptionForm },
-          ...(format && { format }),
+          ...(change.encryption && change.encryption !== "AES256" && { hasEnvelopes: true }),
         },
         requestId,
       ),
@@ -217,36 +211,6 @@ export async function setSettings(
   const behind = await confirming;
   if (behind) requireEnforced(behind, "unknown_outcome");
   return { settings, unconfirmedGateways: behind?.gateways ?? [] };
-}
-
-/**
- * Resolves to a function that says, under the lock, whether every door will enforce a policy. During an upgrade, a basic
- * one is stored for the gateways alone, and for any other it throws `precondition_failed`.
- */
-async function preparePolicy(policy: string, bucket: string, options: SettingsOptions): Promise<() => boolean> {
-  const requireUpgraded = await prepareUpgradeCheck(options, "buckets cannot have such a policy", policiesFormat);
-  return () => {
-    try {
-      requireUpgraded();
-      return true;
-    } catch (refusal) {
-      if (isBasicPolicy(policy, bucket)) return false;
-      throw refusal;
-    }
-  };
-}
-
-/** The store format that keeps out the releases that would get this change wrong. */
-function formatFor({ encryption, lifecycle, snapshotSchedule }: BucketSettingsChange): {
-  format?: number;
-  refusal?: string;
-} {
-  if (snapshotSchedule) return { format: snapshotsFormat, refusal: "buckets cannot have snapshots" };
-  if (encryption && encryption !== "AES256")
-    return { format: envelopesFormat, refusal: "buckets cannot have named keys" };
-  return lifecycle?.some(removesAllVersions)
-    ? { format: minioFormat, refusal: "rules cannot remove all versions" }
-    : {};
 }
 
 function hasDeny(policy: string, bucket: string): boolean {

@@ -40,7 +40,7 @@ import { type Change, isUnderWay } from "../layout/change.js";
 import type { Health } from "../membership/membership.js";
 import { Notifier } from "../notifier.js";
 import type { ControlChange, ControlStore } from "./control-store.js";
-import { envelopesFormat, outdatedMessage, revisionsPerChange, snapshotsFormat } from "./identity.js";
+import { outdatedMessage, revisionsPerChange } from "./identity.js";
 import { layoutFromWire } from "./layout-wire.js";
 import { distantBucketId, mostMachines } from "./lineage.js";
 import { type FormerNode, type Member, roleToWire } from "./member.js";
@@ -219,19 +219,6 @@ export class ClusterState {
     return isUnanimous ? nextBucketId : distantBucketId(nextBucketId, lineage.epoch);
   }
 
-  get predatesSnapshots(): boolean {
-    return Math.max(this.storeFormat, this.foundingFormat) < snapshotsFormat;
-  }
-
-  /** The newest format that the cluster's founder knew; 0 if that is not recorded. */
-  get foundingFormat(): number {
-    return this.#store.identity.createdWith ?? 0;
-  }
-
-  get storeFormat(): number {
-    return this.#store.identity.format;
-  }
-
   /** Whether the store is known to be an old copy, which accepts no changes. */
   get isOutdated(): boolean {
     return this.#store.identity.isOutdated === true;
@@ -317,7 +304,7 @@ export class ClusterState {
 
   /** Whether the node follows this layout, or a later one. */
   hasLearned(id: NodeId, layout: number): boolean {
-    // A layout that an earlier leader published is part of this leader's first revision.
+    // A layout from before this term is part of this leader's first revision.
     return this.confirmedRevisionOf(id) >= (this.#layoutRevisions.get(layout) ?? this.#firstRevision);
   }
 
@@ -468,7 +455,7 @@ export class ClusterState {
       shardTables: this.#shardTables,
       lineage: this.#store.lineage,
       jobBytesPerSecond: this.#store.jobBytesPerSecond || undefined,
-      hasEnvelopes: this.storeFormat >= envelopesFormat || undefined,
+      hasEnvelopes: this.#store.identity.hasEnvelopes,
       namedKeys: this.#namedKeyOffer,
       overruled: this.#isOverruled || undefined,
       tombstones: {

@@ -23,18 +23,13 @@ import {
   type Identity,
   decodeIdentity,
   encodeIdentity,
-  identityFormat,
+  identityKey,
   outdatedMessage,
-  replicatedFormat,
   revisionsPerChange,
-  policiesFormat,
-  settingsFormat,
-  shardsFormat,
-  newestFormat,
 } from "./identity.js";
-import { joinedRanges, rangesWithout, withNewEpoch } from "./lineage.js";
+import { joinedRanges, withNewEpoch } from "./lineage.js";
 import { decodeFormer, decodeMember, encodeFormer, encodeMember, type FormerNode, type Member } from "./member.js";
-import { encodeSiteFields, withSiteFields } from "./site-fields.js";
+import { migrate, todaysFormat } from "./migrations.js";
 
 /** What was in the store when it was opened. */
 export interface StoredCluster {
@@ -72,24 +67,16 @@ export interface ControlChange {
   readonly jobBytesPerSecond?: number;
   readonly encryptsByDefault?: boolean;
   readonly settings?: StoredBucketSettings;
-  /** Set if other SuperNodes share this store from now on. */
-  readonly isReplicated?: boolean;
-  /** Set if the commit stores a policy, a group or a role. */
-  readonly hasPolicies?: boolean;
-  /** The format that the store must have at least from now on. */
-  readonly format?: number;
+  readonly hasEnvelopes?: true;
 }
 
-const identityKey = Buffer.from("identity");
 const layoutKey = Buffer.from("layout");
 const targetsKey = Buffer.from("targets");
 const shardTablesKey = Buffer.from("shard-tables");
-// These have rows of their own, which a leader of a release before 0.3.0 leaves as they are.
 const lineageKey = Buffer.from("lineage");
 const jobRateKey = Buffer.from("job-rate");
 const autoEncryptionKey = Buffer.from("auto-encryption");
 const tombstonesKey = Buffer.from("tombstones");
-const siteFieldsKey = (bucketId: number) => Buffer.from(`site-fields/${bucketId}`);
 
 export class ControlStore {
   readonly #disk: Disk;
@@ -121,14 +108,11 @@ export class ControlStore {
     const jobRate = this.#meta.get(jobRateKey);
     this.#jobBytesPerSecond = jobRate ? SetJobRateRequest.decode(jobRate).bytesPerSecond : 0;
     this.#encryptsByDefault = ControlStore.encryptsByDefaultOn(disk);
-    // A store from before 0.3.0 has no tombstones, but it has itself given out the ids up to `bucketsMade`.
-    this.#deletedBuckets = tombstones
-      ? Tombstones.decode(tombstones).buckets
-      : rangesWithout([{ first: 1, last: identity.bucketsMade }], this.read().buckets);
+    this.#deletedBuckets = tombstones ? Tombstones.decode(tombstones).buckets : [];
   }
 
   /**
-   * Opens the store, creates a cluster if there is none, and begins an epoch unless the store is outdated.
+   * Opens and migrates the store, creates a cluster if there is none, and begins an epoch unless the store is outdated.
    *
    * @param options.replicas the replica count; 0 means the stored value, or the default for a new cluster
    * @param options.encryptsByDefault turns auto-encryption on; false leaves it as it is
@@ -141,15 +125,16 @@ export class ControlStore {
     encryptsByDefault?: boolean | undefined;
   }): Promise<ControlStore> {
     const { disk, random, replicas } = options;
-    const identity: Identity = ControlStore.identityOn(disk) ?? {
-      format: identityFormat,
-      createdWith: newestFormat,
+    await migrate(disk);
+    const stored = ControlStore.identityOn(disk) ?? {
       clusterId: Buffer.from(random.bytes(16)).toString("hex"),
       replicas: replicas === 0 ? replicasDefault : replicas,
       starts: 0,
       changes: 0,
       bucketsMade: 0,
     };
+    // A later release may have counted further migrations. It has to repeat them for what this one writes.
+    const identity: Identity = { ...stored, ...todaysFormat };
     checkReplicas(identity, replicas);
     if (identity.isOutdated) return new ControlStore(disk, identity);
     const store = new ControlStore(disk, { ...identity, starts: identity.starts + 1, changes: identity.changes + 1 });
@@ -160,13 +145,11 @@ export class ControlStore {
       ...(options.encryptsByDefault ? [store.#autoEncryptionWrite(true)] : []),
       store.#lineageWrite(lineage),
       store.#tombstonesWrite(store.#deletedBuckets),
-      // Release 0.5.0 has not written these.
-      ...store.#readBuckets().flatMap((bucket) => store.#siteFieldsWrites(bucket)),
     ]);
     return store;
   }
 
-  /** Opens the store without counting a start, for reseeding. */
+  /** Opens a migrated store without counting a start, for reseeding. */
   static peek(disk: Disk, identity: Identity): ControlStore {
     return new ControlStore(disk, identity);
   }
@@ -210,7 +193,7 @@ export class ControlStore {
     return this.#durableChanges;
   }
 
-  /** Undefined if no release since 0.3.0 has led with this store. */
+  /** Undefined until an epoch has begun, which an outdated store prevents. */
   get lineage(): Lineage | undefined {
     return this.#lineage;
   }
@@ -239,7 +222,7 @@ export class ControlStore {
       targets: targets && decodeTargets(targets),
       shardTables: shardTables && ShardTables.decode(shardTables),
       changes: this.#layoutChanges.entries().map(({ value }) => decodeChange(value)),
-      buckets: this.#readBuckets(),
+      buckets: this.#buckets.entries().map(({ value }) => Bucket.decode(value)),
     };
   }
 
@@ -273,20 +256,16 @@ export class ControlStore {
    */
   async commit(change: ControlChange, extraWrites: readonly TableWrite[] = []): Promise<void> {
     if (this.#identity.isOutdated) throw new QuorumError({ code: "precondition_failed", message: outdatedMessage });
-    const { settings, shardTables, isReplicated } = change;
+    const { settings, shardTables, hasEnvelopes } = change;
     // "Resized" means that N, the number of replicas, has been changed.
     const isResized = change.layout?.resizedAt !== undefined;
-    const requiredFormat = settings || isResized ? settingsFormat : isReplicated ? replicatedFormat : 0;
-    const hasPolicies = change.hasPolicies || change.buckets?.some(({ policy }) => policy);
-    const newerFormat = hasPolicies ? policiesFormat : shardTables ? shardsFormat : 0;
-    const format = Math.max(this.#identity.format, requiredFormat, newerFormat, change.format ?? 0);
     // The counter grows by 2 here but only by 1 at a start. A SuperNode that starts from an old copy of the store,
     // without this change, therefore has a lower count, by which the DataNodes notice that its store is out of date.
     this.#identity = {
       ...this.#identity,
-      format,
       changes: this.#identity.changes + 2,
       ...(isResized && { isResized }),
+      ...(hasEnvelopes && { hasEnvelopes }),
     };
     const writes = [...extraWrites];
     for (const member of change.members ?? []) {
@@ -306,15 +285,11 @@ export class ControlStore {
       writes.push(this.#layoutChanges.write(idKey(change.droppedChange), undefined));
     }
     for (const bucket of change.buckets ?? []) {
-      writes.push(
-        this.#buckets.write(idKey(bucket.id), Bucket.encode(bucket).finish()),
-        ...this.#siteFieldsWrites(bucket),
-      );
+      writes.push(this.#buckets.write(idKey(bucket.id), Bucket.encode(bucket).finish()));
       const bucketsMade = Math.max(this.#identity.bucketsMade, bucket.id);
       this.#identity = { ...this.#identity, bucketsMade };
     }
-    for (const { id, site } of change.removedBuckets ?? []) {
-      if (site) writes.push(this.#meta.write(siteFieldsKey(id), undefined));
+    for (const { id } of change.removedBuckets ?? []) {
       writes.push(this.#buckets.write(idKey(id), undefined), this.#settings.write(idKey(id), undefined));
     }
     if (settings) {
@@ -338,15 +313,6 @@ export class ControlStore {
     if (lineage) this.#lineage = lineage;
     this.#jobBytesPerSecond = bytesPerSecond ?? this.#jobBytesPerSecond;
     this.#encryptsByDefault = change.encryptsByDefault ?? this.#encryptsByDefault;
-  }
-
-  #readBuckets(): Bucket[] {
-    const buckets = this.#buckets.entries().map(({ value }) => Bucket.decode(value));
-    return buckets.map((one) => (one.site ? withSiteFields(one, this.#meta.get(siteFieldsKey(one.id))) : one));
-  }
-
-  #siteFieldsWrites(bucket: Bucket): TableWrite[] {
-    return bucket.site ? [this.#meta.write(siteFieldsKey(bucket.id), encodeSiteFields(bucket))] : [];
   }
 
   #autoEncryptionWrite(isOn: boolean): TableWrite {

@@ -2,16 +2,18 @@ import { QuorumError } from "@quorumfs/core";
 
 /** A cluster's identity and its durable counters. */
 export interface Identity {
-  /** The format of the whole store. */
+  /** The format of the whole store. A release refuses one that is above its own. */
   readonly format: number;
-  /** The newest format that the release knew which created the cluster. Absent before 0.4.0, and after a reseed. */
-  readonly createdWith?: number;
+  /** How many of the steps in `migrations.ts` the store has had. */
+  readonly migrations: number;
   /** 16 random bytes in hex. */
   readonly clusterId: string;
   /** N when the cluster was created. */
   readonly replicas: number;
   /** Set if N has been changed since; only the layout has the current N then. */
   readonly isResized?: true;
+  /** Set once objects may have data keys. */
+  readonly hasEnvelopes?: true;
   /** How often a SuperNode has opened this store. */
   readonly starts: number;
   /**
@@ -21,10 +23,7 @@ export interface Identity {
   readonly changes: number;
   /** Bucket ids up to this one have been used. */
   readonly bucketsMade: number;
-  /**
-   * Set once a member has shown that this store is an old copy. `changes` then stands still until a reseed, because
-   * DataNodes before 0.3.0 would install the old view as soon as its revision had overtaken theirs.
-   */
+  /** Set once a member has shown that this store is an old copy. `changes` then stands still until a reseed. */
   readonly isOutdated?: true;
 }
 
@@ -36,30 +35,12 @@ export const outdatedMessage =
 /** Enough for one revision a second for two years between stored changes; 2^26 stored changes still fit below 2^53. */
 export const revisionsPerChange = 2 ** 26;
 
-/** The format of a new store, and the oldest that this release reads. */
-export const identityFormat = 2;
-/**
- * The format of a store that is replicated among SuperNodes. Earlier releases refuse it, since they would ignore the
- * other SuperNodes.
- */
-export const replicatedFormat = 3;
-/**
- * The format once a bucket has had settings, or N has changed. Earlier releases refuse it, since they would ignore
- * both.
- */
-export const settingsFormat = 4;
-/** The format once the store also has shard tables, which earlier releases would not publish. */
-export const shardsFormat = 5;
-/** The format once there has been a policy, a group or a role. Earlier releases would ignore a Deny. */
-export const policiesFormat = 6;
-/** The format once a lifecycle rule has had one of MinIO's actions. Earlier releases would ignore those actions. */
-export const minioFormat = 7;
-/** The format once an object has had a data key. Earlier DataNodes would hand out its ciphertext as content. */
-export const envelopesFormat = 8;
-/** The format once there has been a snapshot or a second site. Earlier DataNodes would let clients change either. */
-export const snapshotsFormat = 9;
-/** The newest format that this release can open. */
-export const newestFormat = 9;
+/** The format that this release writes. */
+export const storeFormat = 9;
+const firstFormat = 2;
+
+/** In the table `meta`. */
+export const identityKey = Buffer.from("identity");
 
 export function encodeIdentity(identity: Identity): Uint8Array {
   return Buffer.from(JSON.stringify(identity));
@@ -69,8 +50,8 @@ export function encodeIdentity(identity: Identity): Uint8Array {
 export function decodeIdentity(bytes: Uint8Array): Identity {
   const content = parse(Buffer.from(bytes).toString("utf8"));
   const { format, clusterId, replicas, starts, changes, bucketsMade } = content;
-  if (!isCount(format) || format < identityFormat || format > newestFormat) {
-    throw corrupt(`format ${String(format)}; this program reads formats ${identityFormat} to ${newestFormat}`);
+  if (!isCount(format) || format < firstFormat || format > storeFormat) {
+    throw corrupt(`format ${String(format)}; this program reads formats ${firstFormat} to ${storeFormat}`);
   }
   const isComplete =
     isCount(replicas) && isCount(starts) && isCount(changes) && isCount(bucketsMade) && typeof clusterId === "string";
@@ -79,12 +60,13 @@ export function decodeIdentity(bytes: Uint8Array): Identity {
   }
   return {
     format,
+    migrations: isCount(content.migrations) ? content.migrations : 0,
     clusterId,
     replicas,
     starts,
     changes,
     bucketsMade,
-    ...(isCount(content.createdWith) && { createdWith: content.createdWith }),
+    ...(content.hasEnvelopes === true && { hasEnvelopes: true }),
     ...(content.isResized === true && { isResized: true }),
     ...(content.isOutdated === true && { isOutdated: true }),
   };

@@ -3,7 +3,6 @@ import {
   describePrincipal,
   formatBytes,
   invalidArgument,
-  QuorumError,
   type Route,
   type Semaphore,
   unaryRoute,
@@ -12,7 +11,6 @@ import { AdminServiceService } from "@quorumfs/proto";
 import { checkCallersCluster } from "../caller.js";
 import type { Notice } from "../events/event-log.js";
 import type { ClusterState } from "./cluster-state.js";
-import { nodesWithout } from "./member.js";
 
 /** Below this, a chunk would wait for so long that its transfer times out. */
 const bytesPerSecondMin = 2 ** 20;
@@ -34,7 +32,6 @@ export function jobRateRoute({ state, changes, notice }: JobRateOptions): Route 
     await changes.run(async () => {
       const before = state.cluster.jobBytesPerSecond ?? 0;
       if (before === bytesPerSecond) return;
-      if (bytesPerSecond !== 0) requireSupport(state);
       await state.apply({ jobBytesPerSecond: bytesPerSecond });
       const [was, is, by] = [rateText(before), rateText(bytesPerSecond), describePrincipal(call.principal)];
       notice("jobs.rate-changed", `the rate of background jobs was changed from ${was} to ${is} by ${by}`, {
@@ -43,13 +40,6 @@ export function jobRateRoute({ state, changes, notice }: JobRateOptions): Route 
     });
     return {};
   });
-}
-
-function requireSupport({ members }: ClusterState): void {
-  const ids = nodesWithout(members, "jobs");
-  if (ids.length === 0) return;
-  const message = `DataNodes ${ids.join(", ")} run an earlier release, which would ignore the rate; upgrade them first`;
-  throw new QuorumError({ code: "precondition_failed", message });
 }
 
 function rateText(bytesPerSecond: number): string {

@@ -70,7 +70,7 @@ export function admit(view: JoinView, request: JoinRequest, certificateId = ""):
   const membersAtAddress = view.members.filter((other) => other.id !== id && isAtAddressOf(member, other));
   const runningMember = membersAtAddress.find((other) => view.healthOf(other.id) === "up");
   if (runningMember) {
-    // This refusal is temporary: a replacement may try to join before the old node is known to be down.
+    // This refusal is temporary: a replacement may try to join before its predecessor is known to be down.
     throw refuse("unavailable", `address ${request.address} is in use by node ${runningMember.id}, which is up`);
   }
   const displaced = view.members

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import { type Feature, featureLevels, hasFeature, hostOf, type NodeId, nodeId } from "@quorumfs/core";
+import { hostOf, type NodeId, nodeId, oldestClusterVersion } from "@quorumfs/core";
 import { type JoinRequest, NodeRole } from "@quorumfs/proto";
-import { envelopesFormat, policiesFormat, settingsFormat, shardsFormat, snapshotsFormat } from "./identity.js";
 import { hex, StoredRow } from "./stored-row.js";
 
 /**
@@ -12,15 +11,6 @@ import { hex, StoredRow } from "./stored-row.js";
  */
 export const roles = ["active", "draining", "leaving", "lost"] as const;
 export type Role = (typeof roles)[number];
-
-/** The minimum `JoinRequest.file_rules` that a DataNode needs in a cluster whose store has this format. */
-export function fileRulesFor(format: number): number {
-  if (format >= snapshotsFormat) return featureLevels.snapshots;
-  if (format >= envelopesFormat) return featureLevels.envelopes;
-  if (format >= policiesFormat) return featureLevels.policies;
-  if (format >= shardsFormat) return featureLevels.shards;
-  return format >= settingsFormat ? featureLevels.bucketSettings : 0;
-}
 
 /** A DataNode as of its last Join. */
 export interface Member {
@@ -53,7 +43,7 @@ export interface Member {
   readonly displacedBy: number;
   /** The host:port of its HTTP metrics; empty if it serves none. */
   readonly metricsAddress: string;
-  /** The feature level of its release; see `featureLevels`. */
+  /** The cluster version of its release. */
   readonly fileRules: number;
   /** Present if it encrypts what it stores. */
   readonly encrypts?: true;
@@ -106,7 +96,8 @@ export function decodeMember(bytes: Uint8Array): Member {
     role: row.oneOf("role", roles),
     displacedBy: row.count("displacedBy"),
     metricsAddress: row.optionalText("metricsAddress"),
-    fileRules: row.optionalCount("fileRules"),
+    // Whatever a member had when all machines were stopped, it can join again only with at least this version.
+    fileRules: Math.max(row.optionalCount("fileRules"), oldestClusterVersion),
     ...(row.optionalFlag("encrypts") && { encrypts: true }),
     certificateId: row.optionalText("certificateId"),
     ...(row.optionalFlag("isRolledBack") && { isRolledBack: true }),
@@ -174,9 +165,4 @@ export const roleToWire: Readonly<Record<Role, NodeRole>> = {
 /** Undefined for an unknown role. */
 export function roleFromWire(wire: NodeRole): Role | undefined {
   return roles.find((role) => roleToWire[role] === wire);
-}
-
-/** The DataNodes whose release lacks the feature. Lost ones do not count, since they never return. */
-export function nodesWithout(members: readonly Member[], feature: Feature): readonly number[] {
-  return members.filter((member) => !hasFeature(member, feature) && member.role !== "lost").map(({ id }) => id);
 }

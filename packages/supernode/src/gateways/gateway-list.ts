@@ -39,7 +39,7 @@ interface Report extends Identity {
   readonly isInherited: boolean;
   /** The sender, as `gatewayCallerOf` identifies it. */
   readonly caller?: string | undefined;
-  /** The revision of the view that each of its processes has confirmed, by process id. Absent for one of 0.7.0. */
+  /** The revision of the view that each of its processes has confirmed, by process id. Absent if it reports none. */
   readonly views?: ReadonlyMap<number, { readonly revision: number; readonly receivedAtMs: number }> | undefined;
 }
 
@@ -66,7 +66,7 @@ export class GatewayList {
   constructor(options: GatewayListOptions) {
     this.#options = options;
     this.#startedMs = options.clock.nowMs();
-    // So that it differs from the rounds of earlier leaders.
+    // So that it differs from the rounds of former leaders.
     this.#keysRound = Math.floor(options.clock.wallMs());
     const table = options.disk.table(tableName);
     this.#table = new SealedTable(table);

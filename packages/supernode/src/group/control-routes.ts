@@ -12,7 +12,7 @@ import { ControlServiceService, type FindLeaderResponse } from "@quorumfs/proto"
 import { Callers, type KeyLookup } from "@quorumfs/security";
 import type { TlsSetting } from "../authority/tls-setting.js";
 import { ControlStore } from "../cluster/control-store.js";
-import { newestFormat as storeFormat } from "../cluster/identity.js";
+import { storeFormat } from "../cluster/identity.js";
 import { serveRelay } from "../relay/serve-relay.js";
 import type { NodeChannels } from "../state/node-channels.js";
 import { addressesOf } from "./group.js";

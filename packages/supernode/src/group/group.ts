@@ -50,13 +50,6 @@ export function withHeld(group: Group, heldBy: (id: number) => Ballot | undefine
   return { ...group, members: group.members.map((member) => ({ ...member, held: heldBy(member.id) ?? member.held })) };
 }
 
-/** Records the format that each member has reported, if any has changed. `formatOf` is undefined for a silent one. */
-export function withFormats(group: Group, formatOf: (member: GroupMember) => number | undefined): Group | undefined {
-  const members = group.members.map((member) => ({ ...member, storeFormat: formatOf(member) ?? member.storeFormat }));
-  const isChanged = members.some(({ id, storeFormat }) => storeFormat !== memberOf(group, id)?.storeFormat);
-  return isChanged ? { ...group, members } : undefined;
-}
-
 /** Adds a member without a vote. @throws QuorumError `precondition_failed`, `resource_exhausted` */
 export function withMember(group: Group, newcomer: Newcomer): Group {
   if (group.removed.includes(newcomer.id)) {

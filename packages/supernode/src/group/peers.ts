@@ -26,7 +26,6 @@ export function peerConnection(hasTls: boolean): Omit<ConnectOptions, "address">
 export class Peers {
   readonly #options: PeersOptions;
   readonly #channels = new Map<string, Channel>();
-  readonly #storeFormats = new Map<string, number | undefined>();
   readonly #stop = new AbortController();
 
   constructor(options: PeersOptions) {
@@ -48,7 +47,6 @@ export class Peers {
       .unary(ControlServiceService.controlVote, { ...request, to: member.id }, { timeoutMs, signal })
       .catch(() => undefined);
     if (!response || signal.aborted) return undefined;
-    this.#storeFormats.set(member.address, response.storeFormat);
     const theirs = voterState(response.voter);
     // False once this SuperNode has retired or taken a new id, which may happen during any of the awaits here.
     const isSender = () => voter.state.id === request.ballot?.node && voter.state.retired === "";
@@ -56,11 +54,6 @@ export class Peers {
     if (theirs.group) await voter.checkAgainst(theirs.group);
     const isValid = theirs.id === member.id && theirs.retired === "" && isSender();
     return isValid ? { ...theirs, granted: response.granted } : undefined;
-  }
-
-  /** The newest format that the SuperNode can open, as of its last reply; undefined if that did not say. */
-  storeFormatOf(address: string): number | undefined {
-    return this.#storeFormats.get(address);
   }
 
   /** Idempotent. */
@@ -84,7 +77,6 @@ export class Peers {
       if (addresses.includes(address)) continue;
       channel.close();
       this.#channels.delete(address);
-      this.#storeFormats.delete(address);
     }
   }
 }

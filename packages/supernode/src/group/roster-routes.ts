@@ -6,19 +6,17 @@ import {
   parseEndpoint,
   QuorumError,
   type Route,
+  tooOldError,
   unaryRoute,
 } from "@quorumfs/core";
 import { type JoinGroupRequest, SuperNodeServiceService } from "@quorumfs/proto";
 import { isLoopback } from "@quorumfs/service/http";
-import type { ClusterState } from "../cluster/cluster-state.js";
-import { replicatedFormat } from "../cluster/identity.js";
-import { nodesWithout } from "../cluster/member.js";
+import { storeFormat } from "../cluster/identity.js";
 import { probe } from "./joining.js";
 import type { Roster } from "./roster.js";
 
 export interface RosterRoutesOptions {
   readonly roster: Roster;
-  readonly state: ClusterState;
   /** The address under which the others reach this SuperNode. */
   readonly address: () => string;
   readonly network: Network;
@@ -59,21 +57,12 @@ async function checkNewcomer(newcomer: JoinGroupRequest, call: CallContext, opti
         "of its own that all machines can reach",
     );
   }
-  const outdatedNodes = nodesWithout(options.state.members, "severalSuperNodes");
-  if (outdatedNodes.length > 0) {
-    const message = `DataNodes ${outdatedNodes.join(", ")} run an earlier release, which knows only one SuperNode; upgrade them first`;
-    throw new QuorumError({ code: "precondition_failed", message });
-  }
   const answer = await probe(address, options);
   if (!answer) {
     const message = `the leader cannot reach the new SuperNode at ${address}; check its --host and --advertise`;
     throw new QuorumError({ code: "unavailable", message });
   }
-  // `answer.storeFormat` is the newest format that the newcomer can open; an earlier release does not report it.
-  if ((answer.storeFormat ?? replicatedFormat) < options.state.storeFormat) {
-    const message = `the SuperNode at ${address} runs an earlier release, which cannot read this cluster's state; upgrade it first`;
-    throw new QuorumError({ code: "precondition_failed", message });
-  }
+  if ((answer.storeFormat ?? 0) < storeFormat) throw tooOldError(`the SuperNode at ${address}`, "precondition_failed");
 }
 
 function isLocal(address: string): boolean {

@@ -1,19 +1,9 @@
 /** The leader's management of the group: it lets SuperNodes in, removes them, and reports which of them are up. */
 import { type Clock, type EventKind, type Log, pause, QuorumError, type Random, type Semaphore } from "@quorumfs/core";
-import type { ChangeSuperNodesRequest, Group, GroupMember, SuperNodeStatus } from "@quorumfs/proto";
+import type { ChangeSuperNodesRequest, Group, SuperNodeStatus } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
-import { newestFormat } from "../cluster/identity.js";
 import type { EventLog } from "../events/event-log.js";
-import {
-  addressesOf,
-  changedGroup,
-  groupOfOne,
-  memberOf,
-  type Newcomer,
-  nextGroup,
-  withFormats,
-  withMember,
-} from "./group.js";
+import { addressesOf, changedGroup, groupOfOne, memberOf, type Newcomer, nextGroup, withMember } from "./group.js";
 import type { Term } from "./term.js";
 import { nextBeatMs, isolationMs } from "./timing.js";
 import { newMemberId } from "./voter-record.js";
@@ -64,17 +54,6 @@ export class Roster {
     }));
   }
 
-  /** The members, each with the newest format that it could open when it was last up. */
-  get formats(): readonly Pick<GroupMember, "address" | "storeFormat">[] {
-    return (withFormats(this.#group, this.#reportedFormat) ?? this.#group).members;
-  }
-
-  readonly #reportedFormat = ({ id, address }: GroupMember): number | undefined => {
-    const { term } = this.#options;
-    if (id === term.leaderId) return newestFormat;
-    return term.isUp(id) ? (term.peers.storeFormatOf(address) ?? 0) : undefined;
-  };
-
   /** Resolves once the new member has a copy of the state, and a vote if it should have one. */
   async admit(newcomer: Newcomer): Promise<void> {
     const { term, changes, clock } = this.#options;
@@ -110,7 +89,7 @@ export class Roster {
     return term.group ?? groupOfOne({ clusterId: state.clusterId, generation: 0, id: 0, address: address() });
   }
 
-  /** Runs a change of the group under the lock, after completing any that an earlier leader has left half done. */
+  /** Runs a change of the group under the lock, after completing any that a former leader has left half done. */
   #change(begin: () => Promise<void>): Promise<void> {
     return this.#options.changes.run(async () => {
       await this.#applyAutomaticChanges();
@@ -121,20 +100,19 @@ export class Roster {
 
   async #foundGroup(): Promise<void> {
     const { term, state, address, random } = this.#options;
-    await state.apply({ isReplicated: true });
+    // This counts as a change, so that the DataNodes notice a copy of the store from before the group.
+    await state.apply({});
     const id = newMemberId(random);
     await term.found(id, groupOfOne({ clusterId: state.clusterId, generation: 1, id, address: address() }));
     this.start();
   }
 
-  /** Takes the steps that need no operator: completes a change of voters, gives new members a vote, records formats. */
+  /** Takes the steps that need no operator: completes a change of voters, and gives new members a vote. */
   async #applyAutomaticChanges(): Promise<void> {
     const { term } = this.#options;
     for (let next = nextGroup(this.#group, term.isUp); next; next = nextGroup(this.#group, term.isUp)) {
       await this.#write(next);
     }
-    const recorded = term.group && !term.isOver && withFormats(term.group, this.#reportedFormat);
-    if (recorded) await term.setGroup(recorded);
   }
 
   async #write(group: Group, by = "the SuperNode"): Promise<void> {

@@ -99,10 +99,6 @@ export class Term {
     return this.#chosen;
   }
 
-  get peers(): Pick<Peers, "storeFormatOf"> {
-    return this.#options.peers;
-  }
-
   get isOver(): boolean {
     return this.#isOver;
   }

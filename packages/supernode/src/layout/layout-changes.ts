@@ -52,7 +52,6 @@ export interface ApplyOptions {
   readonly baseLayout: number;
   /** The new replica count; undefined if it does not change. */
   readonly replicas: number | undefined;
-  readonly requireUpgraded: () => void;
   readonly by: string;
 }
 
@@ -79,12 +78,11 @@ export class LayoutChanges {
    * Starts what {@link plan} has shown, superseding any change in progress.
    *
    * @param applyOptions.baseLayout the layout that the plan was made for; 0 accepts any layout
-   * @param applyOptions.requireUpgraded throws if a part of the cluster could not follow a change of N
    * @returns the change that is now in progress; undefined if nothing has to move
    * @throws QuorumError as `plan` does, and `precondition_failed` if the layout has changed since
    */
   apply(changes: readonly RoleChange[], applyOptions: ApplyOptions): Promise<Change | undefined> {
-    const { baseLayout, replicas, requireUpgraded, by } = applyOptions;
+    const { baseLayout, replicas, by } = applyOptions;
     return this.#options.changes.run(async () => {
       const { state } = this.#options;
       const { number } = this.requireLayout();
@@ -97,7 +95,6 @@ export class LayoutChanges {
       const request = this.#requestFor(changes, replicas);
       const plan = makePlan(this.view(), request);
       const isResize = plan.replicas !== plan.base.replicas;
-      if (isResize) requireUpgraded();
       // A partition that a recovery gave to its survivors must be taken over, even if its nodes stay the same.
       const hasMoves = plan.moves.length > 0 || assignmentsOf(plan.base).some((one) => one.survivors && !isMoving(one));
       const changesNoPlacement = !hasMoves && !plan.reorders && !this.#tablesIfChanged(plan.tables).shardTables;

@@ -3,7 +3,6 @@ import {
   describePrincipal,
   invalidArgument,
   nodeId,
-  noop,
   type Route,
   serverStreamRoute,
   unaryRoute,
@@ -21,7 +20,7 @@ import {
   type WatchLayoutChangeResponse,
 } from "@quorumfs/proto";
 import { checkCallersCluster } from "../caller.js";
-import { prepareUpgradeCheck, type UpgradeGateOptions } from "../buckets/upgrade-gate.js";
+import type { ClusterState } from "../cluster/cluster-state.js";
 import { roleFromWire } from "../cluster/member.js";
 import type { Clock } from "@quorumfs/core";
 import type { LayoutChanges } from "./layout-changes.js";
@@ -31,7 +30,8 @@ import type { RoleChange } from "./plan.js";
 import { planToWire, sharesOf } from "./planning.js";
 import { watchChange } from "./watch-change.js";
 
-export interface LayoutRoutesOptions extends UpgradeGateOptions {
+export interface LayoutRoutesOptions {
+  readonly state: ClusterState;
   readonly layoutChanges: LayoutChanges;
   readonly driver: LayoutDriver;
   readonly clock: Clock;
@@ -83,14 +83,7 @@ class LayoutService {
     checkCallersCluster(call, state.clusterId);
     const by = describePrincipal(call.principal);
     const { baseLayout, replicas } = request;
-    const requireUpgraded =
-      replicas === undefined ? noop : await prepareUpgradeCheck(this.#options, "N cannot be changed");
-    const change = await layoutChanges.apply(request.changes.map(roleChange), {
-      baseLayout,
-      replicas,
-      requireUpgraded,
-      by,
-    });
+    const change = await layoutChanges.apply(request.changes.map(roleChange), { baseLayout, replicas, by });
     driver.wake();
     return { change: change && driver.describe(change) };
   }

@@ -46,7 +46,7 @@ export type Replacement =
       readonly reason: string;
       readonly without: readonly NodeId[];
       readonly replacements: ReadonlyMap<NodeId, NodeId>;
-      /** The old nodes that leave the cluster now. */
+      /** The replaced nodes that leave the cluster now. */
       readonly lost: readonly NodeId[];
     };
 
@@ -100,7 +100,7 @@ export function replacementDue(view: ReplacementView): Replacement {
 
 /**
  * Handles swapped disks: nodes of `--disks` whose path and address now belong to another store. The new disk takes part
- * in a running rebuild, because the other disks may lack room. The old node is declared lost only after all its
+ * in a running rebuild, because the other disks may lack room. The replaced node is declared lost only after all its
  * partitions have been rebuilt, so that no vote is lost with it.
  */
 function swapDue(

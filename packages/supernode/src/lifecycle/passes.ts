@@ -10,7 +10,6 @@ import {
   invalidArgument,
   type Log,
   QuorumError,
-  removesAllVersions,
   requireAction,
   type Route,
   type Semaphore,
@@ -58,7 +57,7 @@ export class LifecyclePasses {
   get routes(): readonly Route[] {
     const { state, changes, settingsOf, dayMs, clock } = this.#options;
     return [
-      unaryRoute(AdminServiceService.getLifecycle, ({ name, toRun, knowsAllVersions }, call) => {
+      unaryRoute(AdminServiceService.getLifecycle, ({ name, toRun }, call) => {
         checkCallersCluster(call, state.clusterId);
         requireAction(call.principal, { action: "s3:GetLifecycleConfiguration", bucket: name });
         // A caller that intends to apply the rules must also have the right to report the result.
@@ -68,10 +67,6 @@ export class LifecyclePasses {
           if (toRun) requireConfirmed(state);
           const bucket = state.requireBucket(name);
           const { lifecycle = [] } = settingsOf(bucket);
-          if (toRun && !knowsAllVersions && lifecycle.some(removesAllVersions)) {
-            const message = `bucket ${name} has lifecycle rules that this client does not know; upgrade it`;
-            throw new QuorumError({ code: "precondition_failed", message });
-          }
           const rules = JSON.stringify(lifecycle);
           const nowMs = clock.wallMs();
           const agreedTimeMs = clock.isInDoubt === false ? nowMs : undefined;

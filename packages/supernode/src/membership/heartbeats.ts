@@ -46,7 +46,7 @@ export class Heartbeats {
   /** The newest stream of each node; only its end counts as a lost connection. */
   readonly #streams = new Map<NodeId, BeatStream>();
   readonly #relays = new WeakMap<BeatStream, number | undefined>();
-  /** Nodes that the previous leader reported as up, and that have not been heard from since. */
+  /** Nodes that the last leader reported as up, and that have not been heard from since. */
   readonly #presumedUp = new Set<NodeId>();
   readonly #lastBeatAtMs = new Map<NodeId, number>();
   readonly #claimants = new Claimants();
@@ -71,7 +71,7 @@ export class Heartbeats {
   }
 
   /**
-   * After a takeover, nodes keep the health that the previous leader reported, until they have had time to reconnect.
+   * After a takeover, nodes keep the health that the last leader reported, until they have had time to reconnect.
    */
   inheritHealth(): void {
     const { state, events } = this.#options;

@@ -2,27 +2,24 @@
 import {
   type Clock,
   continues,
+  isDataNodeTooOld,
   isSingleMachine,
   type Log,
   minioSettings,
   type NodeId,
+  ownClusterVersion,
   QuorumError,
   type Semaphore,
+  tooOldError,
 } from "@quorumfs/core";
 import type { JoinRequest, JoinResponse } from "@quorumfs/proto";
 import { withSettings } from "../buckets/published-settings.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { defaultBucket, layoutIfDue } from "../cluster/forming.js";
-import {
-  envelopesFormat,
-  outdatedMessage,
-  policiesFormat,
-  shardsFormat,
-  snapshotsFormat,
-} from "../cluster/identity.js";
+import { outdatedMessage } from "../cluster/identity.js";
 import { admit, senderOf } from "../cluster/joining.js";
 import { layoutToWire } from "../cluster/layout-wire.js";
-import { fileRulesFor, isUnchanged, type Member } from "../cluster/member.js";
+import { isUnchanged, type Member } from "../cluster/member.js";
 import { hex } from "../cluster/stored-row.js";
 import type { Notice } from "../events/event-log.js";
 import type { SuperNodeInstruments } from "../metrics.js";
@@ -75,6 +72,7 @@ export class Joins {
       whyTaken: (member: Member, claim: Claim) => this.#whyTaken(member, request, claim),
     };
     try {
+      if (isDataNodeTooOld(request)) throw tooOldError("this DataNode", "permission_denied");
       const sender = senderOf(view, request, certificateId);
       if (sender && isOutdated) await this.#markOutdated(sender.id, address);
       if (sender && knowsMore) state.noteDissent(sender.id);
@@ -83,18 +81,6 @@ export class Joins {
       if (sender && request.refusedEpoch !== undefined && request.refusedEpoch === storedView.lineage?.epoch) {
         await this.#markOutdated(sender.id, address);
         throw new QuorumError({ code: "unavailable", message: outdatedMessage });
-      }
-      // `fileRules` is the feature level of the DataNode's release.
-      if (member.fileRules < fileRulesFor(state.storeFormat)) {
-        const features = [
-          [snapshotsFormat, "snapshots and sites"],
-          [envelopesFormat, "encrypted objects"],
-          [policiesFormat, "policies"],
-          [shardsFormat, "erasure coding"],
-        ] as const;
-        const feature = features.find(([format]) => state.storeFormat >= format)?.[1] ?? "bucket settings";
-        const message = `this DataNode runs an earlier release, which does not know ${feature}; upgrade it`;
-        throw new QuorumError({ code: "permission_denied", message });
       }
       const before = members.find(({ id }) => id === member.id);
       // All DataNodes join a new leader at once. A commit for each would hold up every other change.
@@ -108,7 +94,7 @@ export class Joins {
       log.info("node.joined", { node: member.id, address, incarnation, zone: member.zone, version: member.version });
       await this.#formIfDue();
       const cannotVouch = !heartbeats.hasHeardFrom(member.id);
-      return { clusterId, nodeId: member.id, cluster: state.cluster, cannotVouch };
+      return { clusterId, nodeId: member.id, cluster: state.cluster, cannotVouch, leaderVersion: ownClusterVersion };
     } catch (thrown) {
       const { code, message, details } = QuorumError.from(thrown);
       if (details.storeFault === "foreign") state.foreignNodes.noteRefused(address, request.clusterId);

@@ -20,8 +20,8 @@ import {
   type StartRecoveryRequest,
   type StartRecoveryResponse,
 } from "@quorumfs/proto";
-import { prepareUpgradeCheck, type UpgradeGateOptions } from "../buckets/upgrade-gate.js";
 import { checkCallersCluster } from "../caller.js";
+import type { ClusterState } from "../cluster/cluster-state.js";
 import { layoutToWire } from "../cluster/layout-wire.js";
 import type { Notice } from "../events/event-log.js";
 import type { LayoutChanges } from "../layout/layout-changes.js";
@@ -29,7 +29,8 @@ import type { LayoutDriver } from "../layout/layout-driver.js";
 import { dataNodes } from "../layout/reason.js";
 import { planRecovery, type RecoveryPlan } from "./recovery-plan.js";
 
-export interface RecoveryRoutesOptions extends UpgradeGateOptions {
+export interface RecoveryRoutesOptions {
+  readonly state: ClusterState;
   readonly layoutChanges: LayoutChanges;
   readonly driver: LayoutDriver;
   /** The lock that serializes all changes to the cluster. */
@@ -83,7 +84,6 @@ class RecoveryService {
     const { state, layoutChanges, driver, changes, notice } = this.#options;
     checkCallersCluster(call, state.clusterId);
     const by = describePrincipal(call.principal);
-    const requireUpgraded = await prepareUpgradeCheck(this.#options, "the cluster cannot recover");
     const startedChange = await changes.run(async () => {
       const { number } = layoutChanges.requireLayout();
       if (baseLayout !== number) {
@@ -91,7 +91,6 @@ class RecoveryService {
         throw new QuorumError({ code: "precondition_failed", message });
       }
       const { lost, change } = this.#plan(lostNodes);
-      requireUpgraded(lost);
       const reason = `recovery from the loss of ${dataNodes(lost)}`;
       const started = await layoutChanges.begin(change, { reason, automatic: false, without: [], by, isNewBase: true });
       notice("layout.recovered", `${reason}, confirmed by ${by}`, { fields: { lost: lost.join(" "), by } });

@@ -59,7 +59,7 @@ export class LeaderLink {
     this.#checkAtMs = options.clock.nowMs() + firstCheckMs;
   }
 
-  /** Whether the leader has accepted the last check. One of a release before 0.6.0 never does. */
+  /** Whether the leader has accepted the last check. */
   get canRelay(): boolean {
     return this.#canRelay;
   }

@@ -14,6 +14,7 @@ import { ControlStore, type StoredCluster } from "../cluster/control-store.js";
 import { revisionsPerChange } from "../cluster/identity.js";
 import { layoutFromWire } from "../cluster/layout-wire.js";
 import { withNewEpoch } from "../cluster/lineage.js";
+import { migrate } from "../cluster/migrations.js";
 import { groupOfOne } from "../group/group.js";
 import { founderState, newMemberId, readVoter, voterWrite } from "../group/voter-record.js";
 import { type Change, isUnderWay } from "../layout/change.js";
@@ -43,8 +44,8 @@ export interface ReseedOptions {
 }
 
 /**
- * Runs before the store is opened, and makes one commit. A store that knows all that the DataNodes know is left
- * unchanged, so the flag is harmless if it stays set.
+ * Runs before the store is opened, and rebuilds it in one commit. A store that knows all that the DataNodes know is
+ * only migrated, so the flag is harmless if it stays set.
  *
  * @returns whether it was rebuilt
  * @throws QuorumError `unavailable` if a DataNode does not answer, `precondition_failed` if they contradict each other
@@ -60,6 +61,7 @@ export async function reseed(options: ReseedOptions): Promise<boolean> {
   }
   const memories = await fetchMemories(network, addresses, { version, hasTls });
   const isNewGroup = await checkGeneration({ ...options, memories, group });
+  await migrate(disk);
   const seed = planSeed(memories, { ...options, isNewGroup });
   if (!seed) {
     log.info("reseed.not-needed", { cluster: ControlStore.identityOn(disk)?.clusterId, asked: addresses });
@@ -129,7 +131,6 @@ export async function storeSeed(
       jobBytesPerSecond: seed.jobBytesPerSecond ?? before.jobBytesPerSecond,
       ...(seed.encryptsByDefault && { encryptsByDefault: true }),
       lineage: withNewEpoch(undefined, seed.identity.changes * revisionsPerChange, random),
-      isReplicated: groupWrites.length > 0,
     },
     [...groupWrites, ...withdrawals.writes],
   );

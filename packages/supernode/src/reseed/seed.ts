@@ -12,15 +12,9 @@ import { assignmentsOf, type NodeId, nodeId, QuorumError } from "@quorumfs/core"
 import type { Bucket, Cluster, IdRange, Layout, Node, ShardTables } from "@quorumfs/proto";
 import { isAnyAudited } from "../buckets/audit-mode.js";
 import type { StoredCluster } from "../cluster/control-store.js";
-import {
-  envelopesFormat,
-  type Identity,
-  identityFormat,
-  revisionsPerChange,
-  settingsFormat,
-  snapshotsFormat,
-} from "../cluster/identity.js";
+import { type Identity, revisionsPerChange } from "../cluster/identity.js";
 import { type FormerNode, type Member, roleFromWire } from "../cluster/member.js";
+import { todaysFormat } from "../cluster/migrations.js";
 import type { NodeMemory } from "./memory.js";
 import { descendsFrom, knowsAll, mergedView } from "./merge.js";
 
@@ -68,18 +62,12 @@ export function seedFrom(memories: readonly NodeMemory[], existing: ExistingStor
   const deletedBuckets = newest.tombstones?.buckets ?? [];
   const ids = memories.flatMap(({ cluster }) => cluster.buckets.map(({ id }) => id));
   const bucketsMade = Math.max(0, ...new Set(ids), ...deletedBuckets.map(({ last }) => last));
-  // Earlier releases would ignore a changed N or bucket settings, so either needs `settingsFormat`, which they refuse.
   const isResized = newest.layout?.resizedAt !== undefined;
-  const hasSettings = isResized || newest.buckets.some(({ settingsRevision }) => settingsRevision);
   return {
     identity: {
+      ...todaysFormat,
       ...(isResized && { isResized }),
-      format: Math.max(
-        identity?.format ?? 0,
-        hasSettings ? settingsFormat : identityFormat,
-        newest.hasEnvelopes ? envelopesFormat : 0,
-        newest.buckets.some(({ snapshots, site }) => snapshots ?? site) ? snapshotsFormat : 0,
-      ),
+      ...(newest.hasEnvelopes && { hasEnvelopes: true }),
       clusterId: newest.clusterId,
       replicas: newest.replicas,
       starts: identity?.starts ?? 0,

@@ -44,7 +44,7 @@ export class OfferedUsers {
       if (!offered)
         return { key: AccessKey.fromPartial({ name, createdAtMs, rules: ["operate:*"] }), secrets: new Map() };
       const { allow: rules, enabled, groups = [], parent = "" } = offered;
-      // Release 0.4.0 would copy that policy, and so confine the users at their own site.
+      // That policy confines the other site's users here, and must not do so at their own site.
       const policies = offered.policies?.filter((policy) => policy !== sitePolicyName(site)) ?? [];
       const identity = key.identity && { ...key.identity, groups, policies, parent };
       return { key: { ...key, rules, enabled, identity }, secrets };

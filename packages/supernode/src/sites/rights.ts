@@ -53,7 +53,7 @@ export class SiteRights {
     );
   }
 
-  /** Follows the buckets' roles until the leader stops. This also narrows the keys that release 0.4.0 has made. */
+  /** Follows the buckets' roles until the leader stops. */
   async run(): Promise<void> {
     const { state, clock, stopping, log } = this.#options;
     while (!stopping.aborted) {

@@ -35,9 +35,7 @@ import {
 import { parseLogin } from "@quorumfs/security";
 import { SealedTable } from "@quorumfs/storage";
 import type { StoredKey } from "../access/access-state.js";
-import { prepareUpgradeCheck } from "../buckets/upgrade-gate.js";
 import { checkCallersCluster, describeCaller } from "../caller.js";
-import { snapshotsFormat } from "../cluster/identity.js";
 import { FormerUsers } from "./former-users.js";
 import { OfferedUsers } from "./offered-users.js";
 import { noProgress, notYet, Peer } from "./peer.js";
@@ -208,16 +206,12 @@ export class Sites {
       throw invalidArgument("a site must be another cluster");
     for (const endpoint of endpoints) parseEndpoint(endpoint);
     if (login !== "") parseLogin(login, "the request");
-    const requireUpgraded = await prepareUpgradeCheck(this.#options, "there can be no second site", snapshotsFormat);
     await changes.run(async () => {
       const others = [...this.#peers.values()].filter(({ peer }) => peer.name !== name);
       const twin = others.find(({ peer }) => peer.clusterId === clusterId);
       if (twin) throw refused(`that cluster is site ${twin.peer.name} already`);
       if (others.length >= sitesMax) throw refused(`there can be at most ${sitesMax} other sites`);
-      requireUpgraded();
-      await state.apply({ format: snapshotsFormat }, [
-        this.#table.write(Buffer.from(name), Site.encode(site).finish()),
-      ]);
+      await state.apply({}, [this.#table.write(Buffer.from(name), Site.encode(site).finish())]);
       this.#serve(site);
     });
     for (const bucket of this.#peerNamed(name).buckets()) await this.#roles.repoint(bucket.name, site, by);

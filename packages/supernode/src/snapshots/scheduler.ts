@@ -16,7 +16,6 @@ import {
   type SiteBucketStatus,
 } from "@quorumfs/core";
 import type { Bucket, CopySchedule, Snapshot } from "@quorumfs/proto";
-import { snapshotsFormat } from "../cluster/identity.js";
 import type { Snapshots, SnapshotsOptions } from "./snapshots.js";
 
 interface SchedulerOptions extends SnapshotsOptions {
@@ -65,7 +64,7 @@ export class SnapshotScheduler {
     while (!stopping.aborted) {
       const changed = (state.isConfirmed ? state.changed : state.heartbeatReceived).next(stopping);
       try {
-        if (state.isConfirmed && state.storeFormat >= snapshotsFormat) await changes.run(async () => this.#update());
+        if (state.isConfirmed) await changes.run(async () => this.#update());
         await changed;
       } catch {
         // The lock's queue is full.

@@ -15,7 +15,6 @@ import { type Bucket, BucketSnapshots, type Snapshot, SnapshotServiceService } f
 import { requireChangeable } from "../buckets/buckets.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireConfirmed } from "../cluster/confirmation.js";
-import { snapshotsFormat } from "../cluster/identity.js";
 import type { RequestLog } from "../cluster/request-log.js";
 import type { DataNodes } from "../state/data-nodes.js";
 
@@ -69,7 +68,7 @@ export class SnapshotList {
       const before = this.current;
       // After a reseed, this is above the revision of a DataNode that was not asked.
       const snapshots = { ...edit(before), revision: Math.max(before.revision, state.revision) + 1 };
-      await requests.apply({ buckets: [{ ...bucket, snapshots }], format: snapshotsFormat }, requestId);
+      await requests.apply({ buckets: [{ ...bucket, snapshots }] }, requestId);
       return snapshots;
     });
   }

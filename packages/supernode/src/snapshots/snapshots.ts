@@ -29,8 +29,6 @@ import {
   type Snapshot,
   type BucketSnapshots,
 } from "@quorumfs/proto";
-import { prepareUpgradeCheck, type UpgradeGateOptions } from "../buckets/upgrade-gate.js";
-import { snapshotsFormat } from "../cluster/identity.js";
 import type { Notice } from "../events/event-log.js";
 import { notLeader } from "../group/term.js";
 import {
@@ -42,7 +40,7 @@ import {
   snapshotIdOf,
 } from "./snapshot-list.js";
 
-export interface SnapshotsOptions extends SnapshotListOptions, UpgradeGateOptions {
+export interface SnapshotsOptions extends SnapshotListOptions {
   readonly notice: Notice;
   readonly log: Log;
 }
@@ -89,7 +87,6 @@ export class Snapshots {
   async create(request: CreateRequest, by: string): Promise<Snapshot> {
     const { requests, notice, clock, stopping } = this.#options;
     const { bucket, requestId } = request;
-    const requireUpgraded = await prepareUpgradeCheck(this.#options, "buckets cannot have snapshots", snapshotsFormat);
     return this.#inTurn(bucket, async (list) => {
       // Without a name, a later snapshot may stand in for that of the earlier attempt. It keeps the same promises.
       if (requests.isDone(requestId)) {
@@ -102,7 +99,7 @@ export class Snapshots {
       for (const pauseMs of attemptPausesMs) {
         if (pauseMs > 0) await pause(clock, pauseMs, stopping);
         try {
-          const snapshot = await this.#take(list, request, { requireUpgraded, isRetry: failure !== undefined });
+          const snapshot = await this.#take(list, request, { isRetry: failure !== undefined });
           if (!request.arrival) this.record("created", { bucket, snapshot: snapshot.name, by });
           return await this.#publish(list, snapshot);
         } catch (thrown) {
@@ -180,7 +177,7 @@ export class Snapshots {
     if (refusal) throw refusal;
   }
 
-  /** Drops a snapshot that an earlier leader has begun, or that a promotion has cut short. */
+  /** Drops a snapshot that a former leader has begun, or that a promotion has cut short. */
   async tidy(bucket: string): Promise<void> {
     await this.#inTurn(bucket, async () => undefined);
   }
@@ -196,7 +193,7 @@ export class Snapshots {
   async #take(
     list: SnapshotList,
     request: CreateRequest,
-    { requireUpgraded, isRetry }: { readonly requireUpgraded: () => void; readonly isRetry: boolean },
+    { isRetry }: { readonly isRetry: boolean },
   ): Promise<Snapshot> {
     const { state, clock, stopping } = this.#options;
     const wasAbsent = (node: NodeId) => list.current.list.some(({ absent }) => absent.includes(node));
@@ -223,7 +220,6 @@ export class Snapshots {
     const candidates = isEnough(upToDate) ? upToDate : able;
 
     const { epoch: pausedEpoch } = await list.change((before) => {
-      requireUpgraded();
       if (!request.own) this.#requireWriter(request.bucket, request.arrival?.turn);
       const snapshot = this.#newSnapshot(request, state.requireBucket(request.bucket));
       requireQuorum(candidates);

@@ -20,8 +20,7 @@ export interface BucketCounts {
 const noFiles = { files: 0, bytes: 0, balanceLow: 0, balanceHigh: 0 };
 
 /**
- * @returns undefined if a partition has no voter up, or a node gives no counts: it is silent, has just started, or runs
- *   a release before 0.3.0
+ * @returns undefined if a partition has no voter up, or a node gives no counts: it is silent, or has just started
  */
 export async function countBuckets(
   buckets: readonly Bucket[],

@@ -2,7 +2,6 @@ import { describe, expect, test } from "@jest/globals";
 import { type Disk, nodeId } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { Bucket, Layout } from "@quorumfs/proto";
-import { SealedTable } from "@quorumfs/storage";
 import { MemoryDisk } from "@quorumfs/test-support/fakes";
 import { ClusterState } from "../../src/cluster/cluster-state.js";
 import { ControlStore } from "../../src/cluster/control-store.js";
@@ -24,7 +23,7 @@ const member: Member = {
   role: "leaving",
   displacedBy: 4,
   metricsAddress: "10.0.0.7:7101",
-  fileRules: 1,
+  fileRules: 10,
   certificateId: "",
 };
 
@@ -114,7 +113,7 @@ describe("control store", () => {
     expect(decodeMember(Buffer.from(JSON.stringify(earlier)))).toMatchObject({
       id: 3,
       metricsAddress: "",
-      fileRules: 1,
+      fileRules: 10,
       certificateId: "",
     });
   });
@@ -159,26 +158,4 @@ describe("control store", () => {
       await expect(open(disk)).rejects.toMatchObject({ code: "corrupt" });
     },
   );
-});
-
-test("a copy's schedule and the marks on its own snapshots outlast a release that does not know them", async () => {
-  const disk = new MemoryDisk();
-  const copy = (schedule, mark) =>
-    Bucket.fromPartial({
-      id: 1,
-      site: { role: "copy", schedule },
-      snapshots: { list: [{ epoch: 1 }, { epoch: 2, ...mark }] },
-    });
-  const afterEarlierReleaseWrote = async (bucket) => {
-    const row = new SealedTable(disk.table("buckets")).write(Uint8Array.of(0, 0, 0, 1), Bucket.encode(bucket).finish());
-    await disk.commit([row]);
-    return (await open(disk)).read().buckets[0];
-  };
-  const [whole, stripped] = [copy({ every: "6h", keep: 28 }, { own: true }), copy(undefined, { kept: true })];
-  await afterEarlierReleaseWrote(whole);
-  expect(await afterEarlierReleaseWrote(stripped)).toEqual(whole);
-
-  const unscheduled = copy(undefined, { own: true });
-  await (await open(disk)).commit({ buckets: [unscheduled] });
-  expect(await afterEarlierReleaseWrote(stripped)).toEqual(unscheduled);
 });

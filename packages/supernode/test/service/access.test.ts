@@ -54,7 +54,12 @@ const list = async () => (await fixture.channel.unary(AccessServiceService.listA
 
 /** The keys that a gateway would receive now. */
 async function watchedKeys(): Promise<WatchAccessKeysResponse> {
-  for await (const keys of fixture.channel.serverStream(AccessServiceService.watchAccessKeys, {}, {})) return keys;
+  for await (const keys of fixture.channel.serverStream(
+    AccessServiceService.watchAccessKeys,
+    { knowsPolicies: true },
+    {},
+  ))
+    return keys;
   throw new Error("the watch ended");
 }
 
@@ -146,13 +151,13 @@ test("a restart of the SuperNode keeps keys and revision", async () => {
   expect((await watchedKeys()).revision).toBeGreaterThan(before.revision);
 });
 
-test("a watch sends the keys at once, and again after each change", async () => {
+test("a watch sends the keys at once, and then those that change", async () => {
   const revisions: number[] = [];
   const names: string[] = [];
   const watch = (async () => {
     for await (const { revision, keys, clusterId } of fixture.channel.serverStream(
       AccessServiceService.watchAccessKeys,
-      {},
+      { knowsPolicies: true },
       {},
     )) {
       expect(clusterId).toBe(fixture.superNode.clusterId);
@@ -166,7 +171,7 @@ test("a watch sends the keys at once, and again after each change", async () => 
   await settle();
   await create("a");
   await watch;
-  expect(names).toEqual(["", "b", "a,b"]);
+  expect(names).toEqual(["", "b", "a"]);
   expect(revisions[0]).toBe(0);
   expect(revisions[2]).toBeGreaterThan(revisions[1] ?? 0);
 });

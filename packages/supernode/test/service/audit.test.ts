@@ -73,11 +73,6 @@ test("a bucket's audit mode can be set and changed, survives restarts, and is pu
   expect(events.map(({ message }) => message)).toEqual([
     "the audit mode of bucket builds was changed from off to writes by a caller without an access key",
   ]);
-  const node = fixture.node(3);
-  await node.join({ fileRules: 0, incarnation: (node.incarnation += 1) });
-  await expect(
-    fixture.channel.unary(admin.setBucketAudit, { name: "builds", audit: AuditMode.AUDIT_MODE_ALL }, {}),
-  ).rejects.toMatchObject({ message: expect.stringContaining("DataNodes 3 run an earlier release") });
   await expect(
     fixture.channel.unary(admin.setBucketAudit, { name: "nowhere", audit: AuditMode.AUDIT_MODE_ALL }, {}),
   ).rejects.toMatchObject({ code: "not_found" });

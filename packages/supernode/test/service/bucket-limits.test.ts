@@ -12,7 +12,7 @@ let fixture: Fixture;
 beforeEach(async () => {
   fixture = new Fixture({ partitions: 8 });
   await fixture.start();
-  for (const machine of "abc") await Object.assign(fixture.newNode(), { says: { machine, fileRules: 4 } }).start();
+  for (const machine of "abc") await Object.assign(fixture.newNode(), { says: { machine } }).start();
 });
 
 afterEach(() => fixture.stop());
@@ -84,16 +84,6 @@ test("the last MiB for the policies of buckets is kept for operators, but any po
   await expect(store(second, "gateway", 100)).rejects.toThrow("kept for operators");
   await store(second, "trusted", 100);
   await store({ ...first, policy: { revision: 2 } }, "gateway", 15.4 * 1024 * 1024);
-});
-
-test("more than 1,000 buckets are refused until all DataNodes are upgraded", async () => {
-  await restartWith({ buckets: plainBuckets(998) });
-  const node = fixture.node(3);
-  await node.join({ fileRules: 3, incarnation: (node.incarnation += 1) });
-  await fixture.createBucket("last");
-  await expect(fixture.createBucket("more")).rejects.toThrow("while DataNodes 3 run an earlier release");
-  await node.join({ fileRules: 4, incarnation: (node.incarnation += 1) });
-  await fixture.createBucket("more");
 });
 
 test("the status with the largest list of buckets leaves 512 KiB of a message for the nodes and tables", async () => {

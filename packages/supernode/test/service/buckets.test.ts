@@ -48,21 +48,6 @@ describe("create", () => {
     });
   });
 
-  test("refuses names with dots until all DataNodes of 0.1.0 are upgraded", async () => {
-    const node = fixture.node(3);
-    await node.join({ fileRules: 0, incarnation: (node.incarnation += 1) });
-    for (const name of ["a.b.c", ".internal"]) {
-      await expect(fixture.createBucket(name)).rejects.toMatchObject({
-        code: "invalid_argument",
-        message: expect.stringContaining("DataNodes 3 run an earlier release"),
-      });
-    }
-    await fixture.createBucket("more");
-    await node.join({ incarnation: (node.incarnation += 1) });
-    await fixture.createBucket("a.b.c");
-    expect(await names()).toContain("a.b.c");
-  });
-
   test("only one of several concurrent requests for a name succeeds", async () => {
     const attempts = await Promise.allSettled([1, 2, 3].map(() => fixture.createBucket("more")));
     expect(attempts.map(({ status }) => status).sort()).toEqual(["fulfilled", "rejected", "rejected"]);

@@ -33,15 +33,17 @@ test("a user that is disabled while it changes its password stays disabled", asy
   const user = { name, accessKey: name, secretKey: "first password", identity: {} };
   const request = AdministerRequest.fromPartial({ name, secretKey: "second password" });
   const outcomes = new Set<string>();
-  for (let ticks = 0; ticks < 20; ticks += 1) {
+  for (let ticks = -1; ticks < 20; ticks += 1) {
     const keys = keysOn(new MemoryDisk());
     await keys.create(CreateAccessKeyRequest.fromPartial(user), "an operator");
+    const disable = () => keys.setEnabled({ name, enabled: false }, "an operator");
+    const queuedFirst = ticks < 0 ? disable() : undefined;
     const changing = userTasks["add-user"]({ keys, request, caller: { kind: "key", name, rules: [] }, by: name }).then(
       () => "changed",
       ({ code }) => code,
     );
     for (let tick = 0; tick < ticks; tick += 1) await Promise.resolve();
-    await keys.setEnabled({ name, enabled: false }, "an operator");
+    await (queuedFirst ?? disable());
     outcomes.add(await changing);
     expect(keys.get(name).key.enabled).toBe(false);
   }

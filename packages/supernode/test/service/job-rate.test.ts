@@ -8,7 +8,7 @@ let fixture: Fixture;
 beforeEach(async () => {
   fixture = new Fixture({ partitions: 8 });
   await fixture.start();
-  for (const machine of "abc") await Object.assign(fixture.newNode(), { says: { machine, fileRules: 5 } }).start();
+  for (const machine of "abc") await Object.assign(fixture.newNode(), { says: { machine } }).start();
 });
 
 afterEach(() => fixture.stop());
@@ -29,13 +29,7 @@ test("the rate of the jobs survives a restart and the loss of the store, and so 
   expect(await published()).toBeUndefined();
 });
 
-test("a rate is refused if it is out of bounds, or a DataNode would ignore it; auto never is", async () => {
+test("a rate is refused if it is out of bounds", async () => {
   for (const wrong of [2 ** 20 - 1, 2 ** 41])
     await expect(set(wrong)).rejects.toMatchObject({ code: "invalid_argument" });
-  await set(rate);
-  const node = fixture.node(3);
-  await node.join({ fileRules: 4, incarnation: (node.incarnation += 1) });
-  await expect(set(2 * rate)).rejects.toThrow("DataNodes 3 run an earlier release");
-  await set(0);
-  expect(await published()).toBeUndefined();
 });

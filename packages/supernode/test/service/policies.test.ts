@@ -10,17 +10,14 @@ import { AccessKeyStream } from "@quorumfs/security";
 import { SealedTable } from "@quorumfs/storage";
 import { settle } from "@quorumfs/test-support/fakes";
 import { allow, arn, deny, textOf } from "@quorumfs/test-support/policies";
-import { ControlStore } from "../../src/cluster/control-store.js";
 import { Fixture } from "./fixture.js";
 
 let fixture: Fixture;
-const joinAs = (node, fileRules) => node.join({ fileRules, incarnation: (node.incarnation += 1) });
 
 beforeEach(async () => {
   fixture = new Fixture({ partitions: 24 });
   await fixture.start();
   await fixture.startNodes(3);
-  for (const node of fixture.nodes) await joinAs(node, 6);
 });
 
 afterEach(() => fixture.stop());
@@ -40,7 +37,6 @@ const check = (who, action, path = "a", context = {}) =>
     path,
     context: new Map(Object.entries(context)),
   });
-const format = () => ControlStore.identityOn(fixture.disk).format;
 const reading = textOf(allow("s3:GetObject", arn("files/*")));
 const publicRead = allow("s3:GetObject", arn("files/*"), { Principal: "*" });
 const noSecrets = deny("s3:*", arn("files/secret/*"), { Principal: "*" });
@@ -51,56 +47,6 @@ function watch(request) {
   const iterator = messages[Symbol.asyncIterator]();
   return { next: async () => (await iterator.next()).value, end: () => (gone.abort(), settle()) };
 }
-
-test("during an upgrade, only a basic bucket policy is stored, and it counts for S3 alone until it is saved again", async () => {
-  await joinAs(fixture.node(2), 3);
-  const gateway = watch({ knowsBucketSettings: true });
-  await gateway.next();
-  const refusal = /upgrade DataNode 2, .*upgrade the S3 gateway/;
-  await expect(save("policy", "p", reading)).rejects.toThrow(refusal);
-  await expect(create("job", { limit: reading }, ["all:*"])).rejects.toThrow(refusal);
-  await expect(setPolicy(textOf(publicRead, noSecrets))).rejects.toThrow(refusal);
-  expect((await setPolicy(textOf(publicRead))).settings.policyEnforced).toBeUndefined();
-  expect((await check("anonymous", "GetObject")).reason).toContain("(S3 only)");
-  expect(format()).toBe(4);
-
-  await joinAs(fixture.node(2), 6);
-  await gateway.end();
-  await call(AdminServiceService.setBucketSettings, { name: "files", documents: '{"tags":{"a":"b"}}' });
-  expect(format()).toBe(4);
-  expect((await setPolicy(textOf(publicRead))).settings.policyEnforced).toBe(true);
-  expect(format()).toBe(6);
-});
-
-test("a rule that removes all versions keeps earlier SuperNodes out, and earlier clients from applying it", async () => {
-  const documents = JSON.stringify({ lifecycle: [{ id: "a", expireDeletedDays: 1 }] });
-  await call(AdminServiceService.setBucketSettings, { name: "files", documents });
-  expect(format()).toBe(7);
-  await expect(call(AdminServiceService.getLifecycle, { name: "files", toRun: true })).rejects.toThrow("upgrade it");
-});
-
-test("once there is a policy, an earlier DataNode cannot join, and an earlier gateway gets no keys", async () => {
-  await create("app", undefined, ["all:*"]);
-  await save("policy", "p", reading);
-  await expect(joinAs(fixture.node(2), 3)).rejects.toThrow("does not know policies");
-  const gateway = watch({ knowsBucketSettings: true });
-  expect(await gateway.next()).toMatchObject({ keys: [], revision: expect.any(Number) });
-  await gateway.end();
-});
-
-test("an earlier gateway that was stopped while a Deny was saved does not keep the keys that it has", async () => {
-  await create("app", undefined, ["all:*"]);
-  const before = watch({ knowsBucketSettings: true });
-  const { revision } = await before.next();
-  await before.end();
-  await setPolicy(textOf(noSecrets));
-  const after = watch({ knowsBucketSettings: true });
-  const update = await after.next();
-  await after.end();
-  expect(update.keys).toEqual([]);
-  // It ignores a message with the revision that it has.
-  expect(update.revision).toBeGreaterThan(revision);
-});
 
 test("sessions cannot be revoked under the name of a role that does not exist", async () => {
   const revoke = (name) => call(AccessServiceService.revokeAccessKey, { name, revokedAtMs: 0 });
@@ -195,33 +141,4 @@ test("those who can reach a bucket are listed, and what everybody may do only on
     ["group/staff", "write:files/${aws:username}/"],
     ["app", "write:files/app/"],
   ]);
-});
-
-test("once a DataNode reports an encrypted object, an earlier one cannot join", async () => {
-  for (const node of fixture.nodes) await joinAs(node, 7);
-  fixture.node(1).reports = { hasEnvelopes: true };
-  await fixture.clock.advance(1000);
-  expect(format()).toBe(8);
-  expect(await fixture.cluster()).toMatchObject({ hasEnvelopes: true });
-  await expect(joinAs(fixture.node(2), 6)).rejects.toThrow("does not know encrypted objects");
-});
-
-test("a bucket gets a named key as its default only once all DataNodes are upgraded, and then keeps earlier ones out", async () => {
-  const setDefault = () =>
-    call(AdminServiceService.setBucketSettings, { name: "files", documents: '{"encryption":"aws:kms"}' });
-  for (const id of [1, 3]) await joinAs(fixture.node(id), 7);
-  await expect(setDefault()).rejects.toThrow("cannot have named keys yet: upgrade DataNode 2");
-  await joinAs(fixture.node(2), 7);
-  await Promise.all([setDefault(), fixture.clock.advance(5000)]);
-  await expect(joinAs(fixture.node(2), 6)).rejects.toThrow("does not know encrypted objects");
-});
-
-test("a bucket gets a snapshot schedule only once all DataNodes are upgraded, and then keeps earlier ones out", async () => {
-  const documents = '{"snapshotSchedule":{"every":"1h","keep":1}}';
-  const schedule = () => call(AdminServiceService.setBucketSettings, { name: "files", documents });
-  for (const id of [1, 3]) await joinAs(fixture.node(id), 8);
-  await expect(schedule()).rejects.toThrow("cannot have snapshots yet: upgrade DataNode 2");
-  await joinAs(fixture.node(2), 8);
-  await Promise.all([schedule(), fixture.clock.advance(5000)]);
-  await expect(joinAs(fixture.node(2), 7)).rejects.toThrow("does not know snapshots");
 });

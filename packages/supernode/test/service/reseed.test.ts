@@ -55,13 +55,13 @@ describe("the SuperNode's store is lost", () => {
     expect(seed?.formers).toMatchObject([{ id: 9, lostCertificateId: "n9" }]);
   });
 
-  test("reseeding remembers that there are encrypted objects, which keep earlier releases out", async () => {
+  test("reseeding remembers that there are encrypted objects", async () => {
     const cluster = { ...(await fixture.cluster()), hasEnvelopes: true };
     const memories = fixture.nodes.map(({ id, storeId }) => ({ node: id, storeId, incarnation: 1, cluster }));
-    expect(seedFrom(memories, { members: [], formers: [], leftAtMs: 0 })?.identity.format).toBe(8);
+    expect(seedFrom(memories, { members: [], formers: [], leftAtMs: 0 })?.identity.hasEnvelopes).toBe(true);
   });
 
-  test("reseeding takes a bucket's latest role between sites, and keeps earlier releases out", async () => {
+  test("reseeding takes a bucket's latest role between sites", async () => {
     const view = await fixture.cluster();
     const memories = fixture.nodes.map(({ id, storeId }) => {
       const site = id === 2 ? { role: "demoted", turn: 2 } : { role: "source", turn: 1 };
@@ -69,7 +69,7 @@ describe("the SuperNode's store is lost", () => {
       return { node: id, storeId, incarnation: 1, cluster };
     });
     const seed = seedFrom(memories, { members: [], formers: [], leftAtMs: 0 });
-    expect([seed?.identity.format, seed?.buckets[0].site.role]).toEqual([9, "demoted"]);
+    expect(seed?.buckets[0].site.role).toBe("demoted");
   });
 
   test("without reseeding, the DataNodes are refused as belonging to another cluster", async () => {

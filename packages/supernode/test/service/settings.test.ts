@@ -1,15 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
-import { publicAccessBlock, twinBucketId, unaryRoute } from "@quorumfs/core";
-import {
-  AccessServiceService,
-  AdminServiceService,
-  ControlServiceService,
-  CreateBucketRequest,
-  Durability,
-  FindLeaderResponse,
-  SuperNodeServiceService,
-  Versioning,
-} from "@quorumfs/proto";
+import { publicAccessBlock, twinBucketId } from "@quorumfs/core";
+import { AdminServiceService, CreateBucketRequest, Durability, Versioning } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { settle } from "@quorumfs/test-support/fakes";
 import { ControlStore } from "../../src/cluster/control-store.js";
@@ -21,7 +12,6 @@ beforeEach(async () => {
   fixture = new Fixture({ partitions: 24 });
   await fixture.start();
   await fixture.startNodes(3);
-  for (const node of fixture.nodes) await node.join({ fileRules: 2, incarnation: (node.incarnation += 1) });
 });
 
 afterEach(() => fixture.stop());
@@ -39,25 +29,6 @@ async function get() {
 const tags = { team: "web" };
 const rowKey = Buffer.from([0, 0, 0, 1]);
 const table = () => new SealedTable(fixture.disk.table("bucket-settings"));
-
-test("settings are refused until DataNodes and gateways are upgraded, and storing them raises the store's format", async () => {
-  const node = fixture.node(2);
-  await node.join({ fileRules: 1, incarnation: (node.incarnation += 1) });
-  const gone = new AbortController();
-  const keys = fixture.channel.serverStream(AccessServiceService.watchAccessKeys, {}, { signal: gone.signal });
-  await keys[Symbol.asyncIterator]().next();
-  await expect(set({ tags })).rejects.toThrow(/upgrade DataNode 2, .*upgrade the S3 gateway/);
-  await set({ policy: null });
-  expect(ControlStore.identityOn(fixture.disk)).toMatchObject({ format: 2 });
-
-  await node.join({ fileRules: 2, incarnation: (node.incarnation += 1) });
-  gone.abort();
-  await settle();
-  await set({ tags });
-  await fixture.restart();
-  expect(await get()).toEqual({ tags });
-  expect(ControlStore.identityOn(fixture.disk)).toMatchObject({ format: 4 });
-});
 
 test("a change leaves the other settings alone, takes effect only once, and can be conditional on a revision", async () => {
   const requestId = new Uint8Array(16);
@@ -92,15 +63,9 @@ async function setAndConfirm(change: object) {
   await Promise.all([set(change), fixture.clock.advance(1200)]);
 }
 
-test("versioning is refused until all DataNodes are upgraded; afterwards, older ones cannot join", async () => {
-  const node = fixture.node(2);
-  const joinAs = (fileRules: number) => node.join({ fileRules, incarnation: (node.incarnation += 1) });
-  await joinAs(1);
-  await expect(create("docs", { versioning: "enabled" })).rejects.toThrow("upgrade DataNode 2");
-  await joinAs(2);
+test("Object Lock turns versioning on", async () => {
   const { bucket } = await create("docs", { objectLock: {} });
   expect(bucket).toMatchObject({ versioning: Versioning.VERSIONING_ENABLED, objectLock: {} });
-  await expect(joinAs(1)).rejects.toThrow("runs an earlier release");
 });
 
 test("memory buckets and internal buckets cannot be versioned", async () => {
@@ -134,14 +99,6 @@ test("a change of versioning waits for the DataNodes that are up", async () => {
   await fixture.node(3).kill();
   await fixture.clock.advance(4000);
   await changed;
-});
-
-test("a SuperNode of an earlier release cannot join a cluster that has settings", async () => {
-  await set({ tags });
-  const routes = [unaryRoute(ControlServiceService.findLeader, async () => FindLeaderResponse.fromPartial({}))];
-  const { address } = await fixture.network.listen({ host: "127.0.0.1", port: 0, routes });
-  const joined = fixture.channel.unary(SuperNodeServiceService.joinGroup, { id: 7, address, spare: false }, {});
-  await expect(joined).rejects.toThrow("runs an earlier release");
 });
 
 test("older versions count towards the quota, and events report when a bucket fills and has room again", async () => {

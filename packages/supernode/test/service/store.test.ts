@@ -1,6 +1,5 @@
 import { afterEach, expect, test } from "@jest/globals";
 import { AdminServiceService as admin, BucketStoreChange, CreateBucketRequest, NodeRole } from "@quorumfs/proto";
-import { ControlStore } from "../../src/cluster/control-store.js";
 import { Fixture } from "./fixture.js";
 
 let fixture: Fixture;
@@ -11,7 +10,7 @@ afterEach(() => fixture.stop());
 async function begin(machines: string, config = {}) {
   fixture = new Fixture({ initialNodes: new Set(machines).size, ...config });
   await fixture.start();
-  for (const machine of machines) await Object.assign(fixture.newNode(), { says: { machine, fileRules: 3 } }).start();
+  for (const machine of machines) await Object.assign(fixture.newNode(), { says: { machine } }).start();
   await fixture.clock.advance(600);
 }
 
@@ -22,16 +21,12 @@ const preview = (change) =>
 const tables = async () => (await fixture.cluster()).shardTables?.tables;
 const holders = ({ nodes }) => [...new Set(nodes)].sort().join(" ");
 
-test("a scheme needs an upgraded cluster, is published with its shard table, and survives a reseed", async () => {
+test("a scheme is published with its shard table, and survives a reseed", async () => {
   await begin("abc");
   const node = fixture.node(2);
-  const joinAs = (fileRules) => node.join({ fileRules, incarnation: (node.incarnation += 1) });
-  await joinAs(2);
-  await expect(set({ scheme: "2+1" })).rejects.toThrow("buckets cannot have a scheme yet: upgrade DataNode 2");
   await set({ scheme: "default" });
   expect(await tables()).toBeUndefined();
 
-  await joinAs(3);
   await set({ scheme: "2+1" });
   const store = BucketStoreChange.fromPartial({ afterMs: 0, classes: new Map([["ONEZONE_IA", "2x"]]) });
   await fixture.channel.unary(admin.createBucket, CreateBucketRequest.fromPartial({ name: "more", store }), {});
@@ -47,8 +42,6 @@ test("a scheme needs an upgraded cluster, is published with its shard table, and
   await fixture.restart({ reseedFrom: fixture.nodes.map(({ address }) => address) });
   await fixture.restart();
   expect(await fixture.cluster()).toMatchObject({ buckets, shardTables });
-  expect(ControlStore.identityOn(fixture.disk)).toMatchObject({ format: 5 });
-  await expect(joinAs(2)).rejects.toThrow("does not know erasure coding");
 });
 
 test("a scheme that does not fit is refused, and the error lists those that do", async () => {

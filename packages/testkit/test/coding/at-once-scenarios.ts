@@ -87,7 +87,7 @@ const extent = { upload: chunk.upload, first: 0, checksums: [7], chunkBytes: mib
 const bucket = { id: 1, name: "box", store: { scheme, afterMs: 0, classes: [] } };
 
 /** Nodes 1 to 3 are the replicas, and nodes 4 to 6 hold the shards. */
-function viewOf({ fileRules = 5, crowded = false, holders = [4, 5, 6], fourAndFive = {} } = {}) {
+function viewOf({ crowded = false, holders = [4, 5, 6], fourAndFive = {} } = {}) {
   const nodeOf = (id) => ({
     id,
     address: `host${id}:1`,
@@ -95,7 +95,6 @@ function viewOf({ fileRules = 5, crowded = false, holders = [4, 5, 6], fourAndFi
     ...((id === 4 || id === 5) && fourAndFive),
   });
   return {
-    fileRules,
     nodes: new Map([1, 2, 3, 4, 5, 6].map((id) => [id, nodeOf(id)])),
     buckets: new Map([[1, bucket]]),
     shardTables: [{ scheme, nodes: holders, crowded }],
@@ -317,7 +316,6 @@ export const scenarios = {
     return Object.entries({
       spread: isAllowed(viewOf()),
       delayed: isAllowed(viewOf(), { afterMs: 1 }),
-      earlierRelease: isAllowed(viewOf({ fileRules: 3 })),
       crowded: isAllowed(viewOf({ crowded: true })),
       writeQuorumOfThree: isAllowed(viewOf(), { needed: 3 }),
       twoOnOneNode: isAllowed(viewOf({ holders: [4, 4, 6] })),

@@ -93,26 +93,14 @@ const rules = [
     },
   },
   {
-    name: "a SuperNode that is down, and has never reported its format, counts as no older than the founder",
-    without: {
-      file: "supernode/src/buckets/upgrade-gate.ts",
-      find: "state.foundingFormat >= format",
-      replace: "false",
-    },
-    async holds({ prepareUpgradeCheck }) {
-      const check = await prepareUpgradeCheck({
-        state: { storeFormat: 2, foundingFormat: 9, members: [] },
-        roster: { formats: [{ address: "10.0.0.13:7000" }] },
-        gateways: { peersBelow: () => [] },
-        network: { connect: () => ({ unary: () => Promise.reject(new Error("no answer")), close: noop }) },
-      });
-      return Promise.resolve()
-        .then(() => check())
-        .then(
-          () => true,
-          () => false,
-        );
-    },
+    name: "a DataNode of 0.6.0 is refused, although it reports the version of 0.7.0",
+    without: { file: "core/src/mixing.ts", find: "&& isReleaseTooOld(version)", replace: "&& false" },
+    holds: ({ isDataNodeTooOld }) => isDataNodeTooOld({ fileRules: 9, version: "0.6.0" }),
+  },
+  {
+    name: "one DataNode of 0.7.0 keeps the cluster at its version",
+    without: { file: "core/src/cluster-version.ts", find: "Math.min(", replace: "Math.max(" },
+    holds: ({ clusterVersionOf }) => clusterVersionOf([{ fileRules: 10 }, { fileRules: 9 }]) === 9,
   },
 ];
 

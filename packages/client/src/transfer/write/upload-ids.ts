@@ -12,16 +12,13 @@ interface UploadIds {
 }
 
 export function uploadIdsOf(
-  { view, random }: Pick<TransferContext, "view" | "random">,
-  { mutation, ownUpload, ciphertext }: Pick<PutOptions, "ownUpload" | "ciphertext"> & { readonly mutation: Mutation },
+  { random }: Pick<TransferContext, "random">,
+  { mutation, ownUpload }: Pick<PutOptions, "ownUpload"> & { readonly mutation: Mutation },
 ): UploadIds {
-  const shared = { upload: mutation.requestId, finalMutation: () => mutation };
-  if (!ownUpload) return shared;
+  if (!ownUpload) return { upload: mutation.requestId, finalMutation: () => mutation };
   const id = newOwnUpload(mutation.requestId, random, { isFinal: !ownUpload.fingerprint });
   const upload = ownUpload.storageClass === undefined ? id : withStorageClass(id, ownUpload.storageClass);
-  if (view().acceptsOwnUploads) return { upload, finalMutation: () => withFingerprint(mutation, ownUpload) };
-  // Each attempt has other ciphertext, which a shared upload would refuse.
-  return ciphertext ? { upload, finalMutation: () => ({ ...mutation, requestId: upload }) } : shared;
+  return { upload, finalMutation: () => withFingerprint(mutation, ownUpload) };
 }
 
 export function withFingerprint(mutation: Mutation, ownUpload: OwnUpload | undefined): Mutation {

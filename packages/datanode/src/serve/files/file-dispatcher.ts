@@ -2,8 +2,6 @@
 import {
   assert,
   type Clock,
-  envelopesUnknownError,
-  hasFeature,
   inlineBytesMax,
   invalidArgument,
   type Log,
@@ -21,7 +19,6 @@ import { checkLockable, subjectOf, type VersionCalls } from "./version-calls.js"
 import type { OperationKind } from "../admission/admission.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
-import { checkFileRules, checkOriginFits } from "../../cluster/file-rules.js";
 import { checkClaimedEncryption, keyGuardOf, plaintextRefusal } from "../../cluster/default-encryption.js";
 import { checkQuota } from "../../cluster/quota.js";
 import type { FileChanges } from "./file-changes.js";
@@ -124,25 +121,20 @@ export class FileDispatcher {
       // of an upload may be one even without `mayHaveRun`.
       if (request.manifest.byteLength === 0 && !request.mutation?.mayHaveRun) checkQuota(bucket);
       const params = parsePut(request, this.#options.random);
-      checkFileRules(this.#options.store.view, { path, attributes: params.intent.attributes });
       checkClaimedEncryption(request, call.principal, this.#options.store.view);
       if (request.attributes.has(s3EnvelopeAttribute)) {
         if (!request.ciphertext) throw strayEnvelopeError();
-        if (!hasFeature(this.#options.store.view, "envelopes")) throw envelopesUnknownError();
         this.#options.store.hasEnvelopes = true;
       }
       call.requestId = params.requestId;
       const { intent, manifest, condition, requestId, mayHaveRun, mayBeRepeated, seenVersion, origin } = params;
-      const needsVersions = origin?.versionId !== undefined && origin.versionId !== "null";
-      if (origin) checkOriginFits(this.#options.store.view, bucket, { needsVersions });
-      const keepsModifiedAt =
-        request.keepModifiedAt && (!manifest || hasFeature(this.#options.store.view, "keptManifestTime"));
+      if (origin?.versionId !== undefined && origin.versionId !== "null") requireVersioned(bucket);
       const change = {
         bucket,
         path,
         deadlineMs,
         tracer,
-        intent: keepsModifiedAt ? { ...intent, keepsModifiedAt } : intent,
+        intent: request.keepModifiedAt ? { ...intent, keepsModifiedAt: true } : intent,
         manifest,
         upload: params.upload,
         receipts: request.receipts,
@@ -185,9 +177,8 @@ export class FileDispatcher {
     checkFile(request);
     const subject = mutationSubject("delete", request);
     return this.#calls.run(subject, call, done, (bucket, finish) => {
-      checkFileRules(this.#options.store.view, request);
       const params = parseDelete(request, this.#options.random, bucket);
-      if (params.origin) checkOriginFits(this.#options.store.view, bucket, { needsVersions: !params.origin.snapshot });
+      if (params.origin && !params.origin.snapshot) requireVersioned(bucket);
       call.requestId = params.requestId;
       const intent = { kind: "delete" } as const;
       return this.#options.changes.change({ bucket, path, deadlineMs, tracer, intent, ...params }, (error, result) => {
@@ -238,7 +229,6 @@ export class FileDispatcher {
     const consistency = consistencyOf(request.consistency);
     const subject = { kind: withContent ? "get" : "stat", bucket: request.bucket, path } as const;
     return this.#calls.run(subject, call, done, (bucket, finish) => {
-      checkFileRules(this.#options.store.view, { path });
       const { coordinator } = this.#options;
       const read = { bucket, path, consistency, withContent, deadlineMs, requestId, tracer };
       const onRead: Done<ReadResult> = (error, readResult) => {
@@ -308,4 +298,12 @@ function mutationSubject(kind: "put" | "delete", { bucket, path, mutation }: Put
     siteTurn: mutation?.siteTurn,
     isDryRun: mutation?.dryRun,
   };
+}
+
+/** For a version that brings its own id, and for a delete marker that brings its own time. */
+function requireVersioned(bucket: BucketView): void {
+  if (bucket.versioning) return;
+  // Not final, since the bucket may have become versioned a moment ago.
+  const message = `only a versioned bucket keeps version ids and delete markers, and this DataNode knows ${bucket.name} as unversioned`;
+  throw new QuorumError({ code: "unavailable", message });
 }

@@ -3,7 +3,6 @@ const routes = "datanode/src/serve/chunks/chunk-routes.ts";
 const check = "datanode/src/serve/large-files/durability-check.ts";
 
 export const mutants = [
-  ["all nodes understand it", "whenAtOnce", atOnce, '!hasFeature(cluster, "shardsAtOnce")', "false"],
   ["shards survive as much as W copies", "whenAtOnce", atOnce, "return isAsSafe ?", "return true ?"],
   ["only a gateway writes shards", "whoMayWrite", routes, "if (!isGatewayCall(call)) throw", "if (false) throw"],
   ["a holder takes only its own shard", "whoMayWrite", routes, "node === self &&", ""],

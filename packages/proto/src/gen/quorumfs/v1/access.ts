@@ -312,18 +312,11 @@ export interface ImportAccessKeyResponse {
 }
 
 export interface WatchAccessKeysRequest {
-  /** The caller's release supports bucket settings. Settings are refused until all connected gateways support them. */
-  knowsBucketSettings?:
-    | boolean
-    | undefined;
   /** See WatchLayoutRequest.position. */
   position?:
     | ViewPosition
     | undefined;
-  /**
-   * The caller enforces policies, and takes WatchAccessKeysResponse.changes. Other callers get no keys at all once the
-   * cluster has policies.
-   */
+  /** The caller enforces policies, and takes WatchAccessKeysResponse.changes. Other callers get no keys at all. */
   knowsPolicies?:
     | boolean
     | undefined;
@@ -3215,14 +3208,11 @@ export const ImportAccessKeyResponse: MessageFns<ImportAccessKeyResponse> = {
 };
 
 function createBaseWatchAccessKeysRequest(): WatchAccessKeysRequest {
-  return { knowsBucketSettings: undefined, position: undefined, knowsPolicies: undefined, watcherId: undefined };
+  return { position: undefined, knowsPolicies: undefined, watcherId: undefined };
 }
 
 export const WatchAccessKeysRequest: MessageFns<WatchAccessKeysRequest> = {
   encode(message: WatchAccessKeysRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
-    if (message.knowsBucketSettings !== undefined) {
-      writer.uint32(8).bool(message.knowsBucketSettings);
-    }
     if (message.position !== undefined) {
       ViewPosition.encode(message.position, writer.uint32(322).fork()).join();
     }
@@ -3248,14 +3238,6 @@ export const WatchAccessKeysRequest: MessageFns<WatchAccessKeysRequest> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 8) {
-              break;
-            }
-
-            message.knowsBucketSettings = reader.bool();
-            continue;
-          }
           case 40: {
             if (tag !== 322) {
               break;
@@ -3297,7 +3279,6 @@ export const WatchAccessKeysRequest: MessageFns<WatchAccessKeysRequest> = {
   },
   fromPartial(object: DeepPartial<WatchAccessKeysRequest>): WatchAccessKeysRequest {
     const message = createBaseWatchAccessKeysRequest();
-    message.knowsBucketSettings = object.knowsBucketSettings ?? undefined;
     message.position = (object.position !== undefined && object.position !== null)
       ? ViewPosition.fromPartial(object.position)
       : undefined;

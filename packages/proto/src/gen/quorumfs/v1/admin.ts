@@ -334,7 +334,7 @@ export interface GetLifecycleRequest {
   name: string;
   /** The caller intends to apply the rules. The call fails unless it also has the right to report the result. */
   toRun: boolean;
-  /** The caller knows the actions that remove all versions of a file. Other callers cannot apply rules that have them. */
+  /** Always set. The caller knows the actions that remove all versions of a file. */
   knowsAllVersions?: boolean | undefined;
 }
 
@@ -449,10 +449,6 @@ export interface GetStatusResponse {
   /** Absent if there are none. */
   failingSchedules?:
     | FailingSchedules
-    | undefined;
-  /** The cluster is from a release without snapshots, and its first one would end the way back to that release. */
-  predatesSnapshots?:
-    | boolean
     | undefined;
   /** When the certificate of the cluster's authority ends. Absent while TLS is off. */
   authorityExpiresAtMs?: number | undefined;
@@ -4443,7 +4439,6 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     caller: undefined,
     outdated: undefined,
     failingSchedules: undefined,
-    predatesSnapshots: undefined,
     authorityExpiresAtMs: undefined,
   };
 }
@@ -4485,9 +4480,6 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.failingSchedules !== undefined) {
       FailingSchedules.encode(message.failingSchedules, writer.uint32(330).fork()).join();
-    }
-    if (message.predatesSnapshots !== undefined) {
-      writer.uint32(336).bool(message.predatesSnapshots);
     }
     if (message.authorityExpiresAtMs !== undefined) {
       writer.uint32(480).uint64(message.authorityExpiresAtMs);
@@ -4604,14 +4596,6 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             message.failingSchedules = FailingSchedules.decode(reader, reader.uint32());
             continue;
           }
-          case 42: {
-            if (tag !== 336) {
-              break;
-            }
-
-            message.predatesSnapshots = reader.bool();
-            continue;
-          }
           case 60: {
             if (tag !== 480) {
               break;
@@ -4661,7 +4645,6 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     message.failingSchedules = (object.failingSchedules !== undefined && object.failingSchedules !== null)
       ? FailingSchedules.fromPartial(object.failingSchedules)
       : undefined;
-    message.predatesSnapshots = object.predatesSnapshots ?? undefined;
     message.authorityExpiresAtMs = object.authorityExpiresAtMs ?? undefined;
     return message;
   },

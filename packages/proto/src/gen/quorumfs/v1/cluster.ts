@@ -177,14 +177,7 @@ export interface JoinRequest {
   revision: number;
   /** host:port of its HTTP metrics endpoint; empty means that it has none. */
   metricsAddress: string;
-  /**
-   * The feature level of the node's release. 0 (release 0.1.0): paths cannot have control characters or empty, "." or
-   * ".." segments, and a file has at most 16 attributes of 2 KiB. 1: any path, and at most 128 attributes of 16 KiB. 2:
-   * also stores Bucket.settings_revision, answers GetBucket, and supports versions, Object Lock and quotas. 3: also
-   * supports shards. 4: also understands AcceptVote.proposed_at_ms, and suits more than 1,000 buckets. 5: also
-   * accepts shards from gateways, and counts them before a vote.
-   * From 5 on, it also reports its jobs and follows Cluster.job_bytes_per_second.
-   */
+  /** The cluster version of the node's release; see PROTOCOL.md, "Releases". */
   fileRules: number;
   /** DataNodes with the same machine name never hold the same partition. Absent means that the node has none. */
   machine?:
@@ -236,7 +229,11 @@ export interface JoinResponse {
     | Cluster
     | undefined;
   /** The SuperNode has had no heartbeat from this node since it began to lead, so it cannot vouch for the store. */
-  cannotVouch?: boolean | undefined;
+  cannotVouch?:
+    | boolean
+    | undefined;
+  /** The cluster version of the SuperNode's release. If absent, GetStatus tells its release. */
+  leaderVersion?: number | undefined;
 }
 
 /** A node's current load, used for routing. */
@@ -266,7 +263,7 @@ export interface Load {
   sync:
     | SyncStatus
     | undefined;
-  /** Absent means that no bucket has a BucketStore, or the node runs an earlier release. */
+  /** Absent means that no bucket has a BucketStore. */
   coding?:
     | CodingStatus
     | undefined;
@@ -321,7 +318,7 @@ export interface CodingStatus {
   bytesPerSecond: number;
   /** Why the last failed step failed; empty if no chunk is waiting for a retry. */
   obstacle: string;
-  /** The age of the oldest chunk among converting_bytes and leaving_bytes; at least 1. Earlier releases leave it out. */
+  /** The age of the oldest chunk among converting_bytes and leaving_bytes; at least 1. */
   backlogMs?: number | undefined;
 }
 
@@ -411,7 +408,7 @@ export interface HeartbeatRequest {
   hasEnvelopes?:
     | boolean
     | undefined;
-  /** The revision of the keys that it enforces; absent without TLS, and before 0.6.0. */
+  /** The revision of the keys that it enforces; absent without TLS. */
   keysRevision?: number | undefined;
 }
 
@@ -453,7 +450,7 @@ export interface Node {
     | undefined;
   /**
    * Shared by the DataNodes that fail together: the machine name that the operator gave, or else the host of the
-   * address. Absent if an earlier release recorded the node.
+   * address. May be absent until the node has joined again.
    */
   host?:
     | string
@@ -542,7 +539,7 @@ export interface Cluster {
   shardTables?:
     | ShardTables
     | undefined;
-  /** Both are absent if the view comes from, or has passed through, a release before 0.3.0. */
+  /** A view that a DataNode has stored may lack both. */
   lineage?: Lineage | undefined;
   tombstones?:
     | Tombstones
@@ -555,7 +552,7 @@ export interface Cluster {
   jobBytesPerSecond?:
     | number
     | undefined;
-  /** Objects may have keys of their own, so earlier releases must not open a store of this cluster. */
+  /** Objects may have keys of their own. */
   hasEnvelopes?:
     | boolean
     | undefined;
@@ -566,7 +563,7 @@ export interface Cluster {
 export interface NamedKeyOffer {
   /** Auto-encryption: buckets without a default encryption count as having `aws:kms`. */
   encryptsByDefault: boolean;
-  /** The leader refuses WrapDataKey and GetDataKey. Clients of 0.6.0 call them anyway, and so store no plaintext. */
+  /** The leader refuses WrapDataKey and GetDataKey. */
   leaderLacksKeys?:
     | boolean
     | undefined;
@@ -644,10 +641,7 @@ export interface WatchLayoutRequest {
   /** Revision that the caller has; 0 means none. */
   revision: number;
   /** A SuperNode whose store may be an old copy answers UNAVAILABLE if it does not continue this view. */
-  position?:
-    | ViewPosition
-    | undefined;
-  /** Releases before 0.3.0 ignore this, and send the whole loads. */
+  position?: ViewPosition | undefined;
   loads?: LoadDetail | undefined;
 }
 
@@ -1125,7 +1119,7 @@ export const JoinRequest: MessageFns<JoinRequest> = {
 };
 
 function createBaseJoinResponse(): JoinResponse {
-  return { clusterId: "", nodeId: 0, cluster: undefined, cannotVouch: undefined };
+  return { clusterId: "", nodeId: 0, cluster: undefined, cannotVouch: undefined, leaderVersion: undefined };
 }
 
 export const JoinResponse: MessageFns<JoinResponse> = {
@@ -1141,6 +1135,9 @@ export const JoinResponse: MessageFns<JoinResponse> = {
     }
     if (message.cannotVouch !== undefined) {
       writer.uint32(400).bool(message.cannotVouch);
+    }
+    if (message.leaderVersion !== undefined) {
+      writer.uint32(408).uint32(message.leaderVersion);
     }
     return writer;
   },
@@ -1190,6 +1187,14 @@ export const JoinResponse: MessageFns<JoinResponse> = {
             message.cannotVouch = reader.bool();
             continue;
           }
+          case 51: {
+            if (tag !== 408) {
+              break;
+            }
+
+            message.leaderVersion = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1213,6 +1218,7 @@ export const JoinResponse: MessageFns<JoinResponse> = {
       ? Cluster.fromPartial(object.cluster)
       : undefined;
     message.cannotVouch = object.cannotVouch ?? undefined;
+    message.leaderVersion = object.leaderVersion ?? undefined;
     return message;
   },
 };

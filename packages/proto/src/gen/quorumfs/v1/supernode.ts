@@ -46,7 +46,7 @@ export interface FindLeaderResponse {
   leads: boolean;
   /** Grows with every change of leader within a generation. */
   term: number;
-  /** The newest format of the control state that this SuperNode's release can open. Absent means 3. */
+  /** The newest format of the control state that this SuperNode's release can open. */
   storeFormat?:
     | number
     | undefined;
@@ -125,11 +125,7 @@ export interface GroupMember {
   /** The member is removed when the current change of voters ends. */
   leaving: boolean;
   /** A ballot that it is known to have accepted. A store with a lower one is an old copy. */
-  held:
-    | Ballot
-    | undefined;
-  /** The newest format of a store that it could open when it last answered a leader; 0 if it did not say. */
-  storeFormat?: number | undefined;
+  held: Ballot | undefined;
 }
 
 /** The SuperNodes of a cluster; part of the control state. */
@@ -209,7 +205,7 @@ export interface ControlVoteResponse {
     | undefined;
   /** A majority has agreed to remove the sender. */
   senderRemoved: boolean;
-  /** The newest format of a store that this SuperNode can open; absent before 0.5.0. */
+  /** The newest format of a store that this SuperNode can open. */
   storeFormat?: number | undefined;
 }
 
@@ -1189,7 +1185,7 @@ export const RelayToDataNodeResponse: MessageFns<RelayToDataNodeResponse> = {
 };
 
 function createBaseGroupMember(): GroupMember {
-  return { id: 0, address: "", spare: false, leaving: false, held: undefined, storeFormat: undefined };
+  return { id: 0, address: "", spare: false, leaving: false, held: undefined };
 }
 
 export const GroupMember: MessageFns<GroupMember> = {
@@ -1208,9 +1204,6 @@ export const GroupMember: MessageFns<GroupMember> = {
     }
     if (message.held !== undefined) {
       Ballot.encode(message.held, writer.uint32(42).fork()).join();
-    }
-    if (message.storeFormat !== undefined) {
-      writer.uint32(48).uint32(message.storeFormat);
     }
     return writer;
   },
@@ -1268,14 +1261,6 @@ export const GroupMember: MessageFns<GroupMember> = {
             message.held = Ballot.decode(reader, reader.uint32());
             continue;
           }
-          case 6: {
-            if (tag !== 48) {
-              break;
-            }
-
-            message.storeFormat = reader.uint32();
-            continue;
-          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1298,7 +1283,6 @@ export const GroupMember: MessageFns<GroupMember> = {
     message.spare = object.spare ?? false;
     message.leaving = object.leaving ?? false;
     message.held = (object.held !== undefined && object.held !== null) ? Ballot.fromPartial(object.held) : undefined;
-    message.storeFormat = object.storeFormat ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,51 @@
+/**
+ * All that it takes to run beside servers of 0.7.0, and to keep older ones out (PROTOCOL.md, "Releases"). The next
+ * release replaces this file's content with what it takes to run beside this one.
+ */
+import type { Principal } from "./access/principal.js";
+import { s3FactsAttribute } from "./content/s3-facts.js";
+import { QuorumError } from "./errors.js";
+
+/** The cluster version of 0.7.0. */
+export const oldestClusterVersion = 9;
+
+/** Whether a release with this name is older than 0.7.0. */
+export function isReleaseTooOld(release: string): boolean {
+  return /^0\.[0-6]\./.test(release);
+}
+
+/** 0.6.0 reports the same number as 0.7.0, so its name has to tell. */
+export function isDataNodeTooOld({
+  fileRules,
+  version,
+}: {
+  readonly fileRules: number;
+  readonly version: string;
+}): boolean {
+  return fileRules < oldestClusterVersion || (fileRules === oldestClusterVersion && isReleaseTooOld(version));
+}
+
+/** @param server such as "this DataNode" */
+export function tooOldError(server: string, code: QuorumError["code"]): QuorumError {
+  const message = `${server} runs a release before 0.7.0, which cannot share a cluster with this one; stop all machines, upgrade them, and start them`;
+  return new QuorumError({ code, message });
+}
+
+/** Whether the vote on a put looks at the key of the file that it replaces. Until then, a client has to. */
+export function votesGuardKeys(clusterVersion: number): boolean {
+  return clusterVersion > oldestClusterVersion;
+}
+
+/** A SuperNode of 0.7.0 withholds keys and lifecycle rules from a caller that does not say this. */
+export const claimedAbilities = { knowsPolicies: true, knowsAllVersions: true } as const;
+
+/** A gateway of 0.7.0 confirms no view, but usually has one within a second. It is named after this time. */
+export const unconfirmedViewWaitMs = 2000;
+
+/**
+ * A gateway of 0.7.0 does not say that its puts replace any file, as S3 has it. Without TLS, only the ETag that it
+ * stores shows that a put is a gateway's.
+ */
+export function isGatewaysPut(attributes: ReadonlyMap<string, string>, principal: Principal | undefined): boolean {
+  return principal && principal.kind !== "trusted" ? principal.kind === "gateway" : attributes.has(s3FactsAttribute);
+}

@@ -1,0 +1,85 @@
+import { afterEach, beforeEach, expect, test } from "@jest/globals";
+import { unaryRoute } from "@quorumfs/core";
+import {
+  AccessServiceService,
+  AdminServiceService,
+  ControlServiceService,
+  CreateAccessKeyRequest,
+  FindLeaderResponse,
+  SuperNodeServiceService,
+} from "@quorumfs/proto";
+import { ControlStore } from "../../src/cluster/control-store.js";
+import { Fixture } from "./fixture.js";
+
+const wayForward = "stop all machines, upgrade them, and start them";
+let fixture: Fixture;
+
+beforeEach(async () => {
+  fixture = new Fixture({ partitions: 8 });
+  await fixture.start();
+  await fixture.startNodes(3);
+});
+
+afterEach(() => fixture.stop());
+
+const joinAs = (node, fileRules, version) => node.join({ fileRules, version, incarnation: (node.incarnation += 1) });
+const versions = async () => (await fixture.cluster()).nodes.map(({ fileRules }) => fileRules);
+const set = (change) =>
+  Promise.all([
+    fixture.channel.unary(
+      AdminServiceService.setBucketSettings,
+      { name: "files", documents: JSON.stringify(change) },
+      {},
+    ),
+    fixture.clock.advance(5000),
+  ]);
+
+test("a DataNode of 0.7.0 joins, and an older one is told the way forward", async () => {
+  await joinAs(fixture.node(2), 9, "0.7.0");
+  const refusal = { code: "permission_denied", message: expect.stringContaining(wayForward) };
+  await expect(joinAs(fixture.node(3), 9, "0.6.0")).rejects.toMatchObject(refusal);
+  await expect(joinAs(fixture.node(3), 0, "0.1.0")).rejects.toMatchObject(refusal);
+  expect(await versions()).toEqual([10, 9, 10]);
+});
+
+test("members that were old when all machines stopped hold nothing back", async () => {
+  const store = ControlStore.peek(fixture.disk, ControlStore.identityOn(fixture.disk));
+  await store.record(store.read().members.map((member) => ({ ...member, fileRules: 0, version: "0.1.0" })));
+  fixture.replaceDisk(fixture.backUp());
+  await fixture.restart();
+  await joinAs(fixture.node(1), 10, "0.8.0");
+  expect(await versions()).toEqual([10, 9, 9]);
+});
+
+test("a gateway that would ignore policies loses its keys, and is told the way forward", async () => {
+  const { createAccessKey, watchAccessKeys } = AccessServiceService;
+  await fixture.channel.unary(
+    createAccessKey,
+    CreateAccessKeyRequest.fromPartial({ name: "app", rules: ["all:*"] }),
+    {},
+  );
+  const watch = (request) => fixture.channel.serverStream(watchAccessKeys, request, {})[Symbol.asyncIterator]();
+  const [today, old] = [watch({ knowsPolicies: true }), watch({})];
+  const { revision } = (await today.next()).value;
+  expect((await old.next()).value).toMatchObject({ keys: [], revision: revision + 1 });
+  await expect(old.next()).rejects.toThrow(wayForward);
+  await today.return();
+});
+
+test("a SuperNode that could not open the store is told the way forward", async () => {
+  const answer = FindLeaderResponse.fromPartial({ storeFormat: 7 });
+  const routes = [unaryRoute(ControlServiceService.findLeader, async () => answer)];
+  const { address } = await fixture.network.listen({ host: "127.0.0.1", port: 0, routes });
+  const joined = fixture.channel.unary(SuperNodeServiceService.joinGroup, { id: 7, address, spare: false }, {});
+  await expect(joined).rejects.toThrow(wayForward);
+});
+
+test("the view tells of encrypted objects once a DataNode has reported one, and not after snapshots", async () => {
+  await set({ snapshotSchedule: { every: "1h", keep: 1 } });
+  expect((await fixture.cluster()).hasEnvelopes).toBeUndefined();
+  fixture.node(1).reports = { hasEnvelopes: true };
+  await fixture.clock.advance(1000);
+  fixture.node(1).reports = {};
+  await fixture.restart();
+  expect((await fixture.cluster()).hasEnvelopes).toBe(true);
+});
