@@ -52,8 +52,9 @@ describe("a partition that moves", () => {
     await expectFilled(cluster, 3);
     expect(await contentOf(cluster, 3, "in memory", "memory")).toBe("x");
     await move.until("node 1 says so", () => move.status(1)?.leavingPartitions === 0);
-    for (const table of ["promises", "contents", "floors", "holdings"])
-      expect([table, move.rows(0, table)]).toEqual([table, 0]);
+    for (const table of ["promises", "contents", "floors"]) expect([table, move.rows(0, table)]).toEqual([table, 0]);
+    // The store's format.
+    expect(move.rows(0, "holdings")).toBe(1);
   });
 
   test("accepts writes and deletes during the move, with quorums of both groups", async () => {
