@@ -23,3 +23,8 @@ export function lostSince(name: string, now: ObjectShape): readonly string[] {
   const seen = isRecorded && existsSync(pathOf(name)) ? common(recorded(name), now) : now;
   return lost(recorded(name, seen), now, name);
 }
+
+/** @param folder that of a recorded store, below `compat/` */
+export function writeRecorded(folder: string, name: string, value: unknown): void {
+  writeFileSync(join(compatDirectory, folder, name), `${JSON.stringify(value, undefined, 2)}\n`);
+}
