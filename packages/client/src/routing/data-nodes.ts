@@ -226,5 +226,5 @@ export class DataNodes {
 }
 
 function canBePinned(target: Target | undefined, nowMs: number): target is Target {
-  return target?.session.takesPinned === true && target.rank(nowMs) === 0;
+  return target?.session.up === true && target.rank(nowMs) === 0;
 }

@@ -46,7 +46,6 @@ export class Session {
   readonly #options: SessionOptions;
   #channel: Channel | undefined;
   #lane: FileLane | undefined;
-  #takesPinned = false;
 
   constructor(options: SessionOptions) {
     this.#options = options;
@@ -63,11 +62,6 @@ export class Session {
   get isFillingFrame(): boolean {
     const queued = this.#lane?.queued ?? 0;
     return this.up && queued > 0 && queued < sharedFrameMax;
-  }
-
-  /** Whether the node has said that it understands `FileRequest.pinned`. */
-  get takesPinned(): boolean {
-    return this.up && this.#takesPinned;
   }
 
   /** Requests that wait for their answer. */
@@ -97,7 +91,6 @@ export class Session {
       },
       unpack: (frame) => {
         floors.learn(frame.floors);
-        this.#takesPinned = frame.takesPinned ?? false;
         return frame.responses;
       },
       bytesOf,

@@ -47,8 +47,6 @@ export class FakeCluster {
   trace: OperationTrace | undefined;
   /** The partition floors that DataNodes report. */
   floors: number[] = [];
-  /** False: the DataNodes are of a release that does not know `FileRequest.pinned`. */
-  takesPinned = true;
   /** Nodes that answer nothing at all. */
   readonly hanging = new Set<number>();
   /** Each node's latency for no-op requests. */
@@ -161,7 +159,7 @@ export class FakeCluster {
 
   #receive(node: number, end: ServerEnd, frame: SessionRequest): void {
     const send = (responses: readonly Partial<FileResponse>[], floors: number[] = []): void =>
-      end.send({ responses, floors, takesPinned: this.takesPinned });
+      end.send({ responses, floors });
     if (frame.requests.length === 0) send([], this.floors);
     for (const request of frame.requests) {
       // The client reuses its message between attempts.

@@ -76,11 +76,6 @@ test("conditional writes and larger puts still go to their first replicas", asyn
   expect(nodesOf(await requestsOf((name) => client.delete(name, { ifVersion: 7 })))).toHaveLength(3);
 });
 
-test("writes are not pinned to a node of an older release", async () => {
-  cluster.takesPinned = false;
-  expect(nodesOf(await keepBusy())).toHaveLength(3);
-});
-
 test("a pinned put that is declined goes to its first replica as a fresh attempt, and so do later puts", async () => {
   const firstReplicas = routesOf(await putAll());
   await keepBusy();
