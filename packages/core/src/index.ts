@@ -1,30 +1,165 @@
 export { assert, AssertionError, unreachable } from "./assert.js";
-export * from "./errors.js";
-export * from "./errors/condition-failed.js";
-export * from "./errors/invalid-argument.js";
-export * from "./cluster-version.js";
-export * from "./mixing.js";
-export * from "./ids.js";
-export * from "./observe/damage-counts.js";
-export * from "./observe/event-kinds.js";
-export * from "./observe/latency-buckets.js";
+export {
+  type ErrorCode,
+  errorCodes,
+  type ErrorDetails,
+  exitCodeOf,
+  type NodeFailure,
+  QuorumError,
+  type StoreFault,
+} from "./errors.js";
+export { conditionFailed, type FailedCondition } from "./errors/condition-failed.js";
+export { invalidArgument } from "./errors/invalid-argument.js";
+export { clusterVersionOf, ownClusterVersion } from "./cluster-version.js";
+export {
+  claimedAbilities,
+  isDataNodeTooOld,
+  isGatewaysPut,
+  isReleaseTooOld,
+  oldestClusterVersion,
+  tooOldError,
+  unconfirmedViewWaitMs,
+  votesGuardKeys,
+} from "./mixing.js";
+export { bucketId, type BucketId, nodeId, type NodeId, partitionId, type PartitionId } from "./ids.js";
+export { damagedCount, repairedCount, unrepairedCount } from "./observe/damage-counts.js";
+export { type EventKind, eventKinds, type EventSeverity } from "./observe/event-kinds.js";
+export {
+  addLatencies,
+  latencyBoundMs,
+  latencyBucketOf,
+  latencyBuckets,
+  latencyPercentile,
+} from "./observe/latency-buckets.js";
 export { silentLog } from "./observe/silent-log.js";
-export * from "./observe/tracer.js";
-export type * from "./ports/clock.js";
-export type * from "./ports/content-files.js";
-export type * from "./ports/disk.js";
-export type * from "./ports/log.js";
-export * from "./ports/network.js";
-export type * from "./ports/random.js";
-export type * from "./ports/tls.js";
-export * from "./access/access-key.js";
-export type * from "./access/access-key-set.js";
-export * from "./access/access-keys.js";
-export * from "./access/access-rule.js";
-export * from "./access/bucket-policy.js";
-export * from "./access/bucket-settings.js";
-export * from "./access/key-record.js";
-export * from "./access/named-keys.js";
+export {
+  noTracer,
+  type RootSpanOptions,
+  type Span,
+  type SpanAttributes,
+  type SpanOptions,
+  type SpanRole,
+  type Tracer,
+} from "./observe/tracer.js";
+export type { CancelTimer, Clock } from "./ports/clock.js";
+export type { ContentDraft, ContentFiles, ContentShelves } from "./ports/content-files.js";
+export type { Disk, Prefetcher, Table, TableRange, TableWrite } from "./ports/disk.js";
+export type { Log, LogFields } from "./ports/log.js";
+export {
+  type CallContext,
+  type CallOptions,
+  type CancelSignal,
+  type Channel,
+  type ConnectOptions,
+  type Duplex,
+  duplexRoute,
+  type LinkState,
+  linkStates,
+  type Listener,
+  type ListenOptions,
+  localPeer,
+  type Method,
+  type Network,
+  type PortProbe,
+  type Route,
+  type ServedDuplex,
+  serverStreamRoute,
+  unaryRoute,
+} from "./ports/network.js";
+export type { Random } from "./ports/random.js";
+export type { ExpectedServer, OwnCertificate, ProvedCaller, TlsSource } from "./ports/tls.js";
+export {
+  accessBytesMax,
+  anonymousName,
+  attachedNamesMax,
+  checkAnonymousRules,
+  checkKeyName,
+  checkKeyPair,
+  isKeyName,
+  isOfClusterSecret,
+  isSessionRevocation,
+  isStandIn,
+  type KeyPair,
+  lastingAccountsText,
+  newKeyPair,
+  roleOfRevocation,
+  sessionRevocationName,
+  type SigningKey,
+  standInName,
+} from "./access/access-key.js";
+export type {
+  AccessCredential,
+  AccessDocument,
+  AccessKeySet,
+  KeyIdentity,
+  KeyRights,
+  RoleTrust,
+} from "./access/access-key-set.js";
+export { AccessKeys, type Directory } from "./access/access-keys.js";
+export {
+  type AccessRequest,
+  type AccessRule,
+  type ClusterRight,
+  clusterRights,
+  everyBucket,
+  formatAccessRule,
+  isAllowed,
+  isAllowedInCluster,
+  isBucketVisible,
+  parseAccessRule,
+  type Right,
+  rights,
+} from "./access/access-rule.js";
+export { isBasicPolicy, withPublicAccess } from "./access/bucket-policy.js";
+export {
+  actionsToChange,
+  actionsToRead,
+  type BucketSettings,
+  type BucketSettingsChange,
+  changeSettings,
+  checkSettingsChange,
+  type CorsRule,
+  grantsOf,
+  isPolicyPublic,
+  isPublicAcl,
+  isSlashDropped,
+  publicAccessBlock,
+  type PublicAccessBlock,
+  type PublicAcl,
+  publicAcls,
+  rightsToChange,
+  type SettingKind,
+  type SettingKindIn,
+  settingKindsIn,
+  settingTable,
+} from "./access/bucket-settings.js";
+export {
+  findVersion,
+  keyRecordFile,
+  keyRecordText,
+  parseKeyRecord,
+  type RecordedKeys,
+  type RecordedVersion,
+  versionIn,
+} from "./access/key-record.js";
+export {
+  type BucketEncryption,
+  isBucketEncryption,
+  isKmsKeyName,
+  keyNameOfDefault,
+  type KeyService,
+  keySourceOf,
+  type KeyUse,
+  type KeyVersion,
+  keyVersionOf,
+  keyVersionText,
+  kmsKeyPrefix,
+  type KmsSettings,
+  type NamedEncryption,
+  parseKeyName,
+  type SecretSource,
+  withoutKeyPrefix,
+} from "./access/named-keys.js";
 export {
   encryptionFor,
   encryptionIn,
@@ -44,12 +179,43 @@ export {
 } from "./access/public-folders.js";
 export { storedAllow, withWrittenAllow, writtenAccessRules, writtenAllow } from "./access/written-rules.js";
 export { authorityEnding } from "./access/authority-ending.js";
-export * from "./access/certificate-name.js";
+export {
+  certificateLeewayMs,
+  type CertificateName,
+  type CertificateRole,
+  certificateTickMs,
+  formatCertificateName,
+  parseCertificateName,
+} from "./access/certificate-name.js";
 export { isRecord } from "./access/document-checks.js";
-export * from "./access/identities.js";
-export * from "./access/lockout.js";
+export {
+  type BucketPolicyDocument,
+  compileBucketDocument,
+  type Group,
+  groupsOfClaim,
+  Identities,
+  isOpenToAnonymous,
+  parseGroup,
+  trustsSubject,
+} from "./access/identities.js";
+export { checkNoLockout, machinesNeedKey, operableUntilMs } from "./access/lockout.js";
 export { isLoopbackAddress, loopbackOnlyText } from "./access/loopback-only.js";
-export * from "./access/principal.js";
+export {
+  auditNameOf,
+  decideFor,
+  describeAuditName,
+  describePrincipal,
+  isUnderPolicies,
+  may,
+  mayInCluster,
+  maySee,
+  notAllowed,
+  parseAuditName,
+  type Principal,
+  requireAction,
+  sharerOf,
+  type Surroundings,
+} from "./access/principal.js";
 export {
   type Action,
   actionNamed,
@@ -61,49 +227,194 @@ export {
   type AdminAction,
 } from "./policy/actions.js";
 export { parseIsoTime } from "./policy/adapters/iso-time.js";
-export * from "./policy/bucket-access.js";
+export { bucketAccessOf, enforcedPolicy, objectAclPolicy } from "./policy/bucket-access.js";
 export { jwtClaims, principalArn, userIdOf } from "./policy/condition-keys.js";
-export * from "./policy/decide.js";
+export {
+  decide,
+  type Decision,
+  describeDecision,
+  hasBusinessIn,
+  isUserOfMinio,
+  listedBuckets,
+  noPolicy,
+  reachIn,
+} from "./policy/decide.js";
 export { dependsOnTags, withExistingTags } from "./policy/existing-tags.js";
-export * from "./policy/closed-copy.js";
+export { closingStatements, isClosedCopy, openedCopy } from "./policy/closed-copy.js";
 export { type Grant, isPublicGrant, type PolicyAction, policyActions } from "./policy/grants.js";
-export * from "./policy/inclusion.js";
-export * from "./policy/site-denials.js";
-export * from "./policy/ip-range.js";
-export * from "./access/admin-task.js";
-export * from "./policy/minio-bucket-policy.js";
-export * from "./policy/minio-policies.js";
+export {
+  allowsNoMore,
+  elementOf,
+  isCovered,
+  isDenial,
+  withStatements,
+  type WrittenStatement,
+  writtenStatements,
+} from "./policy/inclusion.js";
+export { keepingDenialsOfSource, lostPolicy, withDenialsOfSource } from "./policy/site-denials.js";
+export { ipAddressIn, type IpRange, isInRange, isLocalAddress, parseIpRange } from "./policy/ip-range.js";
+export { type AdminObstacle, adminObstacles, type AdminTask } from "./access/admin-task.js";
+export {
+  denialsOfKeys,
+  fromMinioBucketPolicy,
+  minioAdvice,
+  minioSettings,
+  onlyWithoutKey,
+  takesMinioPolicy,
+  toMinioBucketPolicy,
+} from "./policy/minio-bucket-policy.js";
+export {
+  cappedBucketPolicy,
+  fromMinioPolicy,
+  mayLackMinioMeaning,
+  minioPolicies,
+  toMinioPolicy,
+  uncappedBucketPolicy,
+} from "./policy/minio-policies.js";
 export { compilePolicy, compileStoredPolicy } from "./policy/policy.js";
-export * from "./policy/question.js";
+export {
+  type ActionRequest,
+  claimsMax,
+  claimsPrefix,
+  type Identity,
+  type Origin,
+  type PartOfRead,
+  plaintextSuffix,
+  type Policy,
+  principalsOf,
+  type Question,
+  type RequestFacts,
+  type Statement,
+} from "./policy/question.js";
 export { bucketsMax, notificationTargetsMax } from "./bucket-rules/cluster-limits.js";
-export * from "./bucket-rules/lifecycle.js";
-export * from "./bucket-rules/notifications.js";
-export * from "./bucket-rules/snapshot-schedule.js";
-export * from "./bucket-rules/website.js";
-export * from "./coding/at-once.js";
-export * from "./coding/bucket-store.js";
-export * from "./coding/next-step.js";
-export * from "./coding/scheme.js";
-export * from "./coding/schemes-in-use.js";
-export * from "./content/chunk-partition.js";
+export {
+  checkLifecycleRules,
+  dayMs,
+  type Expiry,
+  LifecyclePolicy,
+  type LifecycleRule,
+  removesAllVersions,
+} from "./bucket-rules/lifecycle.js";
+export {
+  checkTargetName,
+  type NotificationEvent,
+  type NotificationRule,
+  parseTargetArn,
+  ruleForChange,
+  targetArn,
+} from "./bucket-rules/notifications.js";
+export { checkSnapshotSchedule, type SnapshotSchedule } from "./bucket-rules/snapshot-schedule.js";
+export { checkWebsite, type WebsiteRedirect, type WebsiteSettings } from "./bucket-rules/website.js";
+export { placesAtOnce, type ShardPlace } from "./coding/at-once.js";
+export {
+  type BucketStore,
+  schemeOfChunk,
+  shardHolders,
+  type ShardTable,
+  tableOf,
+  withStorageClass,
+} from "./coding/bucket-store.js";
+export {
+  type CodingStep,
+  includesPiece,
+  nextCodingStep,
+  type PiecePlace,
+  sameShard,
+  shardsByScheme,
+} from "./coding/next-step.js";
+export {
+  checkScheme,
+  dataShardSpan,
+  parseScheme,
+  sameScheme,
+  type Scheme,
+  schemeName,
+  shardBytes,
+  type ShardId,
+  sizeOfShard,
+  widthOf,
+} from "./coding/scheme.js";
+export { costOf, groupsLackingShards, schemesOf, shardGroups, tablesInUse } from "./coding/schemes-in-use.js";
+export { partitionOfChunk } from "./content/chunk-partition.js";
 export { isContentHash, partsEtagPrefixBytes } from "./content/content-hash.js";
 export { checksumOfBlocks, combineCrc32c } from "./content/crc-combine.js";
-export * from "./content/disk-encryption.js";
-export * from "./content/envelope.js";
-export * from "./content/manifest.js";
-export * from "./content/own-upload.js";
-export * from "./content/retention.js";
-export * from "./content/s3-facts.js";
-export type * from "./explain/trace.js";
-export * from "./explain/verdict.js";
-export * from "./explain/words.js";
-export * from "./file/attributes.js";
+export { reliesOnDisks } from "./content/disk-encryption.js";
+export {
+  attributeOfEnvelope,
+  type Envelope,
+  envelopeOf,
+  hasEnvelope,
+  keepingEnvelope,
+  keyNeededError,
+  plaintextSizeOf,
+  s3EnvelopeAttribute,
+  s3SealedAttribute,
+  strayEnvelopeError,
+  withAddedWrapping,
+  withPlaintextSize,
+} from "./content/envelope.js";
+export {
+  blockBytes,
+  bulkPieceBytesMax,
+  checkManifest,
+  chunkBytesMax,
+  type ChunkPiece,
+  type ChunkRange,
+  chunkRangesOf,
+  chunksOf,
+  type Extent,
+  extentBytes,
+  extentsBytes,
+  fileBytesMax,
+  firstPageIndex,
+  type Manifest,
+  manifestBytesMax,
+  pieceBytesMax,
+} from "./content/manifest.js";
+export { isOwnUpload, newOwnUpload, requestStemBytes } from "./content/own-upload.js";
+export {
+  fateOf,
+  hasEnded,
+  isAbortable,
+  isAborted,
+  isLeaseOver,
+  isNews,
+  isRevivable,
+  reliedOn,
+  renewed,
+  type UploadEnd,
+  type UploadStanding,
+} from "./content/retention.js";
+export {
+  isS3Token,
+  jsonFieldsOf,
+  parseS3Tags,
+  s3AclAttribute,
+  s3ClassAttribute,
+  s3ClassPattern,
+  s3EncryptionAttribute,
+  s3FactsAttribute,
+  s3FactsBoundDigits,
+  s3FactsOf,
+  s3RedirectAttribute,
+  s3TagsAttribute,
+} from "./content/s3-facts.js";
+export type { OperationTrace, TraceStep, TraceStepKind } from "./explain/trace.js";
+export { judge, type Judgement, type Testimony } from "./explain/verdict.js";
+export { type Explained, readNeeds, reasonsOf, writeNeeds } from "./explain/words.js";
+export {
+  attributesBytesMax,
+  attributesMax,
+  attributesMessageBytes,
+  attributesMessageBytesMax,
+  checkAttributes,
+} from "./file/attributes.js";
 export { attributesAfter } from "./file/content-attributes.js";
-export * from "./file/posix-mode.js";
-export * from "./file/bucket-name.js";
-export * from "./file/feed-retention.js";
-export * from "./file/path.js";
-export * from "./file/path-column.js";
+export { fileTypeBits, parsePosixMode } from "./file/posix-mode.js";
+export { checkBucketName, isInternalBucket } from "./file/bucket-name.js";
+export { checkFeedKeepMs, feedKeepMsDefault } from "./file/feed-retention.js";
+export { checkPath, checkPrefix, comparePaths, formatFileName, parseFileName, pathBytesMax } from "./file/path.js";
+export { joinPaths, splitPaths } from "./file/path-column.js";
 export {
   fileOfPrefix,
   prefixCovers,
@@ -111,84 +422,312 @@ export {
   storedPrefixes,
   storedSettings,
   writtenBucketRules,
-  writtenPrefix,
   writtenSettings,
 } from "./file/path-scope.js";
-export * from "./file/s3-upload-records.js";
+export { s3UploadRecords, type S3UploadTarget } from "./file/s3-upload-records.js";
 export { abridged, quoteJson } from "./file/quote.js";
-export * from "./flow/back-off.js";
-export * from "./flow/cancel-source.js";
-export * from "./flow/generation-cache.js";
-export * from "./flow/keyed-queue.js";
-export * from "./flow/latency-estimate.js";
-export * from "./flow/noop.js";
-export * from "./flow/pace.js";
-export * from "./flow/pause.js";
-export * from "./flow/rate-limiter.js";
-export * from "./flow/semaphore.js";
-export * from "./flow/shares.js";
-export * from "./flow/transient-map.js";
+export { BackOff, backOffMs } from "./flow/back-off.js";
+export { CancelSource } from "./flow/cancel-source.js";
+export { GenerationCache } from "./flow/generation-cache.js";
+export { KeyedQueue, type Turn } from "./flow/keyed-queue.js";
+export { LatencyEstimate } from "./flow/latency-estimate.js";
+export { noop } from "./flow/noop.js";
+export { alignedMs, Pace, restAfterMs, restTickMs, routineOf } from "./flow/pace.js";
+export { pause } from "./flow/pause.js";
+export { RateLimiter } from "./flow/rate-limiter.js";
+export { Semaphore, type SemaphoreOptions } from "./flow/semaphore.js";
+export { type ShareCounts, type Sharer, Shares, strangerAt } from "./flow/shares.js";
+export { TransientMap } from "./flow/transient-map.js";
 export { mix32 } from "./layout/hash.js";
-export * from "./layout/layout.js";
-export * from "./layout/dead-host.js";
-export * from "./layout/host.js";
-export * from "./layout/lineage.js";
-export * from "./layout/machine.js";
-export * from "./layout/partition.js";
-export * from "./layout/placement.js";
-export * from "./layout/plan.js";
-export * from "./layout/recovery.js";
-export * from "./layout/shard-plan.js";
+export {
+  firstLayout,
+  holderGroup,
+  holdings,
+  type Layout,
+  type PartitionAssignment,
+  voterGroup,
+  votersOf,
+} from "./layout/layout.js";
+export { deadHosts, listensOn } from "./layout/dead-host.js";
+export { crowdedPartitions, hostOf, hostsOf } from "./layout/host.js";
+export {
+  continues,
+  forgottenBuckets,
+  hasOlderSettings,
+  hasTombstone,
+  isSameBucket,
+  positionOf,
+} from "./layout/lineage.js";
+export {
+  byMachine,
+  checkMachineName,
+  displacedAddress,
+  isDisplaced,
+  isSingleMachine,
+  machineOf,
+} from "./layout/machine.js";
+export { partitionCount, partitionOf, partitionOfUtf8 } from "./layout/partition.js";
+export { type PlacementNode, placePartition } from "./layout/placement.js";
+export { planLayout, type PlanOptions, type Targets } from "./layout/plan.js";
+export { type GroupLoss, isRecovering, partitionsAtRisk, type Recovery } from "./layout/recovery.js";
+export { planShardTable } from "./layout/shard-plan.js";
 export { shardSpread } from "./layout/shard-spread.js";
-export * from "./layout/shares.js";
+export { idealShares, unevenness, zoneSpread } from "./layout/shares.js";
 export { gapError, gapOfFile, gapsOverlap, gapText, gapWithin, type ListingGap, ListingGaps } from "./listing/gaps.js";
-export * from "./listing/list-assembly.js";
-export * from "./listing/range-merge.js";
-export * from "./placement/placement.js";
-export * from "./quorum/electorate.js";
-export * from "./quorum/quorum.js";
-export * from "./quorum/tally.js";
-export * from "./register/ballot.js";
-export * from "./register/ceiling.js";
-export * from "./register/collection.js";
-export * from "./register/condition.js";
-export type * from "./register/effects.js";
-export * from "./register/known.js";
-export * from "./register/mark-history.js";
-export * from "./register/messages.js";
-export * from "./register/mutation.js";
-export * from "./register/reading.js";
-export * from "./register/replica.js";
-export * from "./register/request-ring.js";
-export * from "./register/store-history.js";
-export * from "./register/takeover.js";
-export type * from "./register/update.js";
-export * from "./register/value.js";
-export * from "./sync/digest-table.js";
-export * from "./sync/record-hash.js";
-export * from "./sync/sub-range-set.js";
-export * from "./time/clock-step.js";
-export * from "./time/cluster-clock.js";
-export * from "./time/cluster-time.js";
-export * from "./units/address.js";
-export * from "./units/bytes.js";
-export * from "./units/count.js";
-export * from "./units/duration.js";
-export * from "./units/percentage.js";
-export * from "./snapshots/access.js";
-export * from "./snapshots/graft.js";
-export * from "./snapshots/preservation.js";
-export * from "./snapshots/snapshot-name.js";
-export * from "./site.js";
-export * from "./access/change-history.js";
-export * from "./access/permissions.js";
-export * from "./access/site-users.js";
-export * from "./versions/block.js";
-export * from "./versions/bucket-versioning.js";
-export * from "./versions/change.js";
-export * from "./versions/entry.js";
-export * from "./versions/origin.js";
-export * from "./versions/sharing.js";
-export * from "./versions/twin.js";
-export * from "./versions/version-listing.js";
+export {
+  behindPrefix,
+  commonPrefixOf,
+  ListAssembly,
+  type ListedFile,
+  type ListQuery,
+} from "./listing/list-assembly.js";
+export {
+  type MergedEntry,
+  type MergedRange,
+  mergeRange,
+  type RangeEntry,
+  type RangePage,
+} from "./listing/range-merge.js";
+export {
+  assignmentAt,
+  assignmentOf,
+  assignmentsOf,
+  bucketAssignmentAt,
+  chunkAssignmentOf,
+  chunkPartition,
+  destinationOf,
+  destinations,
+  filePartition,
+  holdersOf,
+  holds,
+  isMoving,
+  layoutNumberAt,
+  membersOf,
+  partitionCountOf,
+  type PartitionTable,
+  replicasOf,
+  replicasThere,
+  roleAt,
+} from "./placement/placement.js";
+export {
+  cautiousVoters,
+  electorate,
+  type Electorate,
+  hasQuorum,
+  isJoint,
+  type QuorumKind,
+  quorumShortfall,
+  quorumSize,
+  repairVoters,
+  transferVoters,
+  type VoterGroup,
+} from "./quorum/electorate.js";
+export {
+  checkQuorum,
+  completeQuorum,
+  distinctQuorums,
+  firstQuorumsOf,
+  type QuorumSettings,
+  quorumsFor,
+  replicasMax,
+} from "./quorum/quorum.js";
+export { Tally } from "./quorum/tally.js";
+export {
+  type Ballot,
+  compareBallots,
+  counterJumpMax,
+  formatBallot,
+  isZeroBallot,
+  maxBallot,
+  sameBallot,
+  zeroBallot,
+} from "./register/ballot.js";
+export { ceilingFor, ceilingStride, highestUnder } from "./register/ceiling.js";
+export { Collection, type CollectionOutcome } from "./register/collection.js";
+export { type Condition, conditionHolds, sameBytes } from "./register/condition.js";
+export type { Effects, Kept, RegisterOperation } from "./register/effects.js";
+export { highestAccepted, isKnown, isNewest } from "./register/known.js";
+export { type KnownMarks, MarkHistory, withEarlier } from "./register/mark-history.js";
+export { reasonOf, type ReplicaReply, type ReplicaRequest, type ReplicaState } from "./register/messages.js";
+export { type Intent, Mutation, type MutationOutcome, type MutationRequest } from "./register/mutation.js";
+export { Reading, type ReadingOutcome, type ReadingRequest } from "./register/reading.js";
+export { answer, type Forgotten, type Register, type ReplicaStep, type ReplicaView } from "./register/replica.js";
+export { findMark, isRefusal, mayBeForgotten, refusalOf, withMark } from "./register/request-ring.js";
+export { rollbackEvidence, witnessAdvice } from "./register/store-history.js";
+export { type HeldState, type Takeover, takeoverOf } from "./register/takeover.js";
+export type { Update } from "./register/update.js";
+export {
+  type Content,
+  hasContent,
+  inlineBytesMax,
+  type RequestMark,
+  ringSizeMax,
+  tombstoneAt,
+  type Value,
+  withContent,
+  withoutContent,
+} from "./register/value.js";
+export { type DigestChange, DigestTable, subRangeDigestsBytes } from "./sync/digest-table.js";
+export {
+  type FileHash,
+  fileHashOf,
+  recordHashHigh,
+  recordHashLow,
+  subRangeCount,
+  subRangeOf,
+} from "./sync/record-hash.js";
+export { differingSubRanges, SubRangeSet } from "./sync/sub-range-set.js";
+export { watchForStep } from "./time/clock-step.js";
+export { ClusterClock } from "./time/cluster-clock.js";
+export {
+  byClock,
+  type ClockRound,
+  clockToleranceMs,
+  expiryTimeMs,
+  judgeTime,
+  majorityTime,
+  memoryAfterRestart,
+  type TimeMemory,
+  type TimeState,
+  type TimeVerdict,
+} from "./time/cluster-time.js";
+export { addressOf, isLoopback, parseEndpoint, splitAddress } from "./units/address.js";
+export { formatBytes, parseBytes } from "./units/bytes.js";
+export { countText } from "./units/count.js";
+export { durationText, parseDuration } from "./units/duration.js";
+export { parsePercentage } from "./units/percentage.js";
+export { decideInSnapshot } from "./snapshots/access.js";
+export { claimOf, planGraft } from "./snapshots/graft.js";
+export {
+  isPreservedId,
+  isReleased,
+  isWithin,
+  preservedId,
+  releaseOf,
+  shownBy,
+  withPreservation,
+} from "./snapshots/preservation.js";
+export {
+  checkSnapshotName,
+  fitsBucketName,
+  parseSnapshotBucket,
+  snapshotBucketName,
+  type SnapshotName,
+} from "./snapshots/snapshot-name.js";
+export {
+  accessSettingKinds,
+  actionsReservedAtCopy,
+  type AdoptedChanges,
+  bucketsFromOtherSites,
+  type BucketSite,
+  copiedSettingKinds,
+  type CopiedSnapshots,
+  type CopyProgress,
+  type FollowPreview,
+  isReadOnlyHere,
+  mayCopy,
+  policyAtSite,
+  type RestoredUsers,
+  roleBeside,
+  type SiteBucketStatus,
+  type SiteLink,
+  siteOf,
+  siteRoleText,
+  type SiteUsers,
+  siteWriteRefusal,
+  type SourceSnapshot,
+  type SourceSnapshots,
+  type UnreachedNode,
+} from "./site.js";
+export {
+  addingMark,
+  type ChangeHistories,
+  hasSeenChange,
+  type ItemHistory,
+  lastChangeOf,
+  mayHaveDroppedChanges,
+  type MissedChange,
+  onlyAddsRights,
+  unseenChanges,
+  type UserChanges,
+  withChanges,
+} from "./access/change-history.js";
+export {
+  flattened,
+  leavesDeniedGroup,
+  noLimit,
+  noPermissions,
+  type Permissions,
+  type PermissionsByTitle,
+  permitsNoMore,
+  rulesAllowNoMore,
+} from "./access/permissions.js";
+export {
+  groupsOfUser,
+  isSiteKeyName,
+  sharedUsers,
+  siteKeyName,
+  siteLedgerName,
+  sitePolicyName,
+} from "./access/site-users.js";
+export {
+  blockOf,
+  checkStoredAttributes,
+  hasBlock,
+  hasVersions,
+  isDeleteMarker,
+  parseVersionId,
+  type Retention,
+  revisionOf,
+  type VersionBlock,
+  versionIdText,
+  type VersionLock,
+  withBlock,
+  withoutBlock,
+} from "./versions/block.js";
+export {
+  type BucketVersioning,
+  checkObjectLock,
+  checkRetentionEnd,
+  type DefaultRetention,
+  type ObjectLockSettings,
+  retentionMsMax,
+} from "./versions/bucket-versioning.js";
+export {
+  type ChangePlan,
+  type ChangeRefusal,
+  clearPending,
+  lastRemovalOf,
+  planChange,
+  type VersionChange,
+  versionIdOf,
+  type VersionName,
+} from "./versions/change.js";
+export {
+  entryIdOf,
+  entryPath,
+  entryPrefix,
+  entryRemoval,
+  entrySuffixBytes,
+  entryWrite,
+  parseEntryPath,
+  visibleEntry,
+} from "./versions/entry.js";
+export {
+  canKeepVersionId,
+  checkOrigin,
+  counterOfVersionId,
+  numberOfVersionId,
+  reservedIdsMax,
+  siteVersionId,
+  type VersionOrigin,
+} from "./versions/origin.js";
+export { sharedBytesOf, withSharing } from "./versions/sharing.js";
+export { bucketOfTwin, hasTwin, isTwinBucketId, twinBucketId } from "./versions/twin.js";
+export {
+  type ListedVersion,
+  mergeVersions,
+  type VersionPage,
+  type VersionPosition,
+} from "./versions/version-listing.js";
 export { groupBy } from "./group-by.js";

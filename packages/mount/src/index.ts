@@ -1,2 +1,2 @@
 export { MountPoint } from "./adapters/mount-point.js";
-export { type Mount, type MountOptions, startMount } from "./mount.js";
+export { startMount } from "./mount.js";

@@ -6,11 +6,7 @@ export {
   pageBytes,
   plainBuffers,
 } from "./adapters/buffer-pool.js";
-export {
-  certificateFromFiles,
-  type CertificateFromFiles,
-  type CertificateFromFilesOptions,
-} from "./adapters/certificate-from-files.js";
+export { certificateFromFiles, type CertificateFromFiles } from "./adapters/certificate-from-files.js";
 export { closeDataDirectory, closeDirectory, closeEntries, closeNewFiles } from "./adapters/closed-directory.js";
 export { isFromOwner } from "./adapters/connection-owner.js";
 export { decodeText } from "./adapters/decode-text.js";
@@ -58,7 +54,7 @@ export { processClock, systemClock } from "./adapters/system-clock.js";
 export { openFilesMax, usableCores, withinFileLimit } from "./adapters/system-limits.js";
 export { systemRandom } from "./adapters/system-random.js";
 export { checkCaller, provedBy, TlsContexts } from "./adapters/tls-contexts.js";
-export { onFirstByte, provedOf, TlsPort, type TlsPortOptions } from "./adapters/tls-port.js";
+export { onFirstByte, provedOf, TlsPort } from "./adapters/tls-port.js";
 export { volumeSpace, type VolumeSpace, watchRoomForLogs } from "./adapters/volume-space.js";
 export { crc32, crc32c } from "./crc.js";
 export { decodeWords, encodeWord } from "./encoded-words.js";
@@ -77,7 +73,6 @@ export {
   unwrapWithNamedKey,
   wrapForCustomer,
   encryptedPartsMax,
-  type WriteIdentity,
   writeMarkOf,
 } from "./encryption/data-key.js";
 export {

@@ -1,8 +1,8 @@
-export { grpcNetwork, type GrpcNetworkOptions } from "./adapters/grpc-network.js";
+export { grpcNetwork } from "./adapters/grpc-network.js";
 export { connectPlainly } from "./adapters/host-lookup.js";
 export { callOtherThread, linksForNewThread, serveOtherThread } from "./adapters/in-process/other-thread.js";
 export { probePort } from "./adapters/probe-port.js";
-export { type CallDone, type CancelCall, Lane, type LaneMessage, type LaneOptions } from "./lane/lane.js";
+export { type CancelCall, Lane, type LaneOptions } from "./lane/lane.js";
 export { type LaneCaller, serveLane, type ServedLane, type ServeLaneOptions } from "./lane/serve-lane.js";
 export { LeaderChannel, relayHeader } from "./leader/leader-channel.js";
 export { errorFromDetail, errorToDetail } from "./wire/error-detail.js";

@@ -13,34 +13,17 @@ export { RefusalAudit } from "./audit/refusal-audit.js";
 export { RefusalLimit } from "./audit/refusal-limit.js";
 export { validityOf } from "./adapters/validity.js";
 export { certificateFiles } from "./adapters/certificate-files.js";
-export { answerProof, proveAuthority, type ProvedAuthority } from "./certificates/authority-proof.js";
+export { answerProof, proveAuthority } from "./certificates/authority-proof.js";
 export {
   CertificateKeeper,
-  type CertificateKeeperOptions,
   type IssuedCertificate,
   type StoredCertificate,
 } from "./certificates/certificate-keeper.js";
-export {
-  enrol,
-  type EnrolOptions,
-  fetchSharedAuthority,
-  firstAnswer,
-  knownAuthority,
-  type NetworkFor,
-  renewCertificate,
-  withSuperNode,
-} from "./certificates/enrol.js";
+export { enrol, fetchSharedAuthority, firstAnswer, knownAuthority, withSuperNode } from "./certificates/enrol.js";
 export { certificateHosts, isContainerId, checkHosts, parseTlsNames } from "./certificates/hosts.js";
 export { nodeCertificate, type NodeCertificateOptions } from "./certificates/node-certificate.js";
-export {
-  checkJoinToken,
-  type JoinToken,
-  makeJoinToken,
-  parseJoin,
-  readJoinToken,
-  type TokenKind,
-} from "./certificates/join-token.js";
-export { type CertificateKeys, fingerprintOf, newCertificateKeys } from "./certificates/key-pair.js";
+export { checkJoinToken, makeJoinToken, parseJoin, readJoinToken, type TokenKind } from "./certificates/join-token.js";
+export { fingerprintOf, newCertificateKeys } from "./certificates/key-pair.js";
 export { fetchFromIssuer, reasonOf } from "./adapters/fetch-json.js";
 export { fetchAuthorities } from "./adapters/fetch-authorities.js";
 export {
@@ -52,7 +35,7 @@ export {
 } from "./credentials/access-key-set.js";
 export { accessHeader, proveAccess } from "./credentials/access-proof.js";
 export { ClusterSecret } from "./credentials/cluster-secret.js";
-export { dayKeyOf, dayOf, signingKeyFor } from "./credentials/day-keys.js";
+export { dayKeyOf, dayOf } from "./credentials/day-keys.js";
 export { formatLogin, type Login, type LoginSession, parseLogin } from "./credentials/login.js";
 export {
   type IssuedSession,
@@ -78,7 +61,6 @@ export {
 } from "./credentials/web-identity.js";
 export {
   Callers,
-  type CallersOptions,
   forwardedForHeader,
   originsOf,
   requireReach,

@@ -1,23 +1,22 @@
 export { lockDirectory } from "@quorumfs/platform";
-export { type ContentFilesOptions, openContentFiles } from "./adapters/content-files.js";
+export { openContentFiles } from "./adapters/content-files.js";
 export {
   type DamagedStore,
   type DamagedStoreOptions,
   readDamagedStore,
   type RowSearch,
 } from "./adapters/damaged-store.js";
-export { type CommittedGroup, openLmdbDisk } from "./adapters/lmdb-disk.js";
+export { openLmdbDisk } from "./adapters/lmdb-disk.js";
 export { hasDataKeys, KeyRing, readDataKeys } from "./adapters/key-ring.js";
 export { openDiskProbe } from "./adapters/open-disk-probe.js";
 export { openEncryption } from "./adapters/open-encryption.js";
 export { isEncrypted, requireRoomToEncrypt } from "./adapters/open-tables.js";
 export { readContentFile } from "./adapters/read-content-file.js";
 export { isBeingRebuilt, rebuildStore, type RebuiltStore } from "./adapters/rebuild-store.js";
-export { type SetAside, type SetAsideStores, setAsideStoresIn, setStoreAside } from "./adapters/set-aside.js";
+export { type SetAsideStores, setAsideStoresIn, setStoreAside } from "./adapters/set-aside.js";
 export { syncDirectory } from "./adapters/sync-directory.js";
 export { openVolumeProbe, type VolumeProbe } from "./adapters/volume-probe.js";
 export type { DiskProbe } from "./content/disk-probe.js";
-export type { OpenDirectory } from "./content/file-system.js";
 export type { Rewritable } from "./encryption/rewrite-step.js";
 export { hasLostCommits, hasLostJournal, lostCommitsWrite } from "./journal/lost-commits.js";
 export { mendStore } from "./adapters/mend-store.js";

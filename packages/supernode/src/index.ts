@@ -9,4 +9,4 @@ export {
   declareSites,
   superNodeInstruments,
 } from "./metrics.js";
-export { startSuperNode, type SuperNode, type SuperNodeOptions } from "./supernode.js";
+export { startSuperNode, type SuperNode } from "./supernode.js";

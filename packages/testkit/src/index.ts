@@ -18,11 +18,9 @@ export {
 } from "./simulation/plan-profiles.js";
 export type { PlanProfile } from "./simulation/plan-profiles.js";
 export { drawPlan } from "./simulation/plan.js";
-export type { HistoryPlan, PlanRanges } from "./simulation/plan.js";
-export { protocol } from "./simulation/protocol.js";
-export type { Protocol } from "./simulation/protocol.js";
+export type { HistoryPlan } from "./simulation/plan.js";
 export { runHistory } from "./simulation/run-history.js";
-export type { HistoryResult, SimulationOptions } from "./simulation/run-history.js";
+export type { SimulationOptions } from "./simulation/run-history.js";
 export { shrinkPlan } from "./simulation/shrink-plan.js";
 export { coordinatorRules } from "./simulation/simulated-coordinator.js";
 export { replicaRules } from "./simulation/simulated-replica.js";

@@ -1,12 +1,21 @@
-export { checkLinearizable, type Verdict } from "./history/check.js";
-export type * from "./history/operation.js";
+export { checkLinearizable } from "./history/check.js";
+export type {
+  DeleteOperation,
+  MutationOperation,
+  MutationOutcome,
+  Operation,
+  OperationCondition,
+  ReadOperation,
+  ReadOutcome,
+  WriteOperation,
+} from "./history/operation.js";
 export { formatTimeline } from "./history/timeline.js";
 export { UniqueContent } from "./content/unique-content.js";
 export { type LatencySummary, latencyHistogram, recordLatency, summarize } from "./measure/latency.js";
 export { machineClock } from "./adapters/machine-clock.js";
 export { seededDraw } from "./plan/seeded-random.js";
-export { type Drive, drive, type DriveOptions } from "./run/drive.js";
-export { workloadMetrics, type WorkloadSources } from "./metrics.js";
+export { drive } from "./run/drive.js";
+export { workloadMetrics } from "./metrics.js";
 export { Series } from "./measure/series.js";
 export { outcomeOf } from "./run/recorder.js";
 export { plotLibrary } from "./adapters/write-page.js";

@@ -5,7 +5,7 @@ import type { Sharer } from "../flow/shares.js";
 import { type Action, actionNeeds } from "../policy/actions.js";
 import { decide, type Decision, describeDecision, hasBusinessIn, noPolicy } from "../policy/decide.js";
 import { type ActionRequest, type Identity, type Origin, type Policy, principalsOf } from "../policy/question.js";
-import type { AccessRequest, ClusterRight, Right } from "./access-rule.js";
+import type { ClusterRight } from "./access-rule.js";
 
 /**
  * - `datanode`, `supernode`, `gateway`: proved by a certificate.
@@ -116,27 +116,6 @@ export function isUnderPolicies(principal: Principal | undefined, bucket: string
   if (principal?.kind !== "key" && principal?.kind !== "anonymous") return false;
   const { policies = [], limits = [], surroundings = unknownSurroundings } = principal;
   return policies.length + limits.length + surroundings.bucketPolicy(bucket).length > 0;
-}
-
-/** The action that each right is mainly about. */
-export const actionOfRight = {
-  read: "s3:GetObject",
-  write: "s3:PutObject",
-  delete: "s3:DeleteObject",
-  list: "s3:ListBucket",
-  admin: "s3:DeleteBucket",
-  purge: "s3:DeleteObjectVersion",
-  bypass: "s3:BypassGovernanceRetention",
-} as const satisfies Record<Right, Action>;
-
-/** Like {@link may}, for the main action of a right. */
-export function mayAccess(principal: Principal | undefined, { right, ...file }: AccessRequest): boolean {
-  return may(principal, { action: actionOfRight[right], ...file });
-}
-
-/** Like {@link requireAction}, for the main action of a right. */
-export function requireAccess(principal: Principal | undefined, { right, ...file }: AccessRequest): void {
-  requireAction(principal, { action: actionOfRight[right], ...file });
 }
 
 const verbs: Readonly<Record<string, string>> = {

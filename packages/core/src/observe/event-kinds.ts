@@ -166,7 +166,3 @@ export const eventKinds = {
 } as const satisfies Readonly<Record<string, EventMeaning>>;
 
 export type EventKind = keyof typeof eventKinds;
-
-export function isEventKind(text: string): text is EventKind {
-  return Object.hasOwn(eventKinds, text);
-}

@@ -2,7 +2,6 @@ import { describe, expect, test } from "@jest/globals";
 import fc from "fast-check";
 import { allow, anonymous, arn, ask, bucketPolicy, deny, policy, textOf, user } from "@quorumfs/test-support/policies";
 import {
-  actionOfRight,
   bucketAccessOf,
   describeDecision,
   formatAccessRule,
@@ -13,6 +12,17 @@ import {
   reachIn,
   withPublicAccess,
 } from "../../src/index.js";
+
+/** The action that each right is mainly about. */
+const actionOfRight = {
+  read: "s3:GetObject",
+  write: "s3:PutObject",
+  delete: "s3:DeleteObject",
+  list: "s3:ListBucket",
+  admin: "s3:DeleteBucket",
+  purge: "s3:DeleteObjectVersion",
+  bypass: "s3:BypassGovernanceRetention",
+};
 
 const outcome = (...question) => ask(...question).outcome;
 const everything = policy(allow("s3:*", arn("*")));

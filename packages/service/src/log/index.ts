@@ -1,2 +1,2 @@
-export { createLog, type ProcessLog, type ProcessLogOptions } from "./adapters/process-log.js";
+export { createLog, type ProcessLog } from "./adapters/process-log.js";
 export { type LogLevel, logLevels } from "./log-flags.js";

@@ -1,14 +1,13 @@
-export { type Child, describeExit, errorCodeOfExit, errorOfExit, type Exit, startChild } from "./adapters/child.js";
+export { type Child, describeExit, errorOfExit, type Exit, startChild } from "./adapters/child.js";
 export { keepHeapHeadroom } from "./adapters/heap-headroom.js";
 export { type ProcessFacts, processFacts } from "./adapters/process-facts.js";
-export { type ProcessProbe, processProbe, type ProcessSample } from "./adapters/process-probe.js";
+export { type ProcessProbe, processProbe } from "./adapters/process-probe.js";
 export { type Binary, type Host, printError, runBinary, type Running } from "./adapters/run-binary.js";
 export { startOrFail, type Supervised, Supervisor } from "./supervisor.js";
 export { keepBallast, releaseBallastIfFull } from "./adapters/ballast.js";
 export { measureVolumes, volumeIdOf, type VolumeMeasurement } from "./adapters/measure-volumes.js";
 export { followParent, hasParent } from "./adapters/parent.js";
-export { hostHere, type SharedStart, startInProcess } from "./adapters/shared-process.js";
-export { shrinkWhenIdle } from "./adapters/idle-memory.js";
+export { hostHere, startInProcess } from "./adapters/shared-process.js";
 export { claimMemoryLimit, onlyDataNodeEnvironment, shareMemoryLimit } from "./adapters/prompt-collection.js";
 export { conserveMemory } from "./adapters/thread-memory.js";
 export { carrierOf, hostedEnvironment, letStopByItself, spawnHosted } from "./adapters/child.js";

@@ -1,4 +1,4 @@
-export { type ParseOptions, type Parsed, parseSettings } from "./adapters/parse-settings.js";
+export { parseSettings } from "./adapters/parse-settings.js";
 export { readConfigFile, readTextFile } from "./adapters/read-config-file.js";
 export { environmentName, environmentPrefix, type Settings, settingsFromEnvironment } from "./settings.js";
 export { Secret } from "./secret.js";

@@ -1,1 +1,1 @@
-export { openTracing, type Tracing, type TracingOptions } from "./adapters/open-tracing.js";
+export { openTracing, type Tracing } from "./adapters/open-tracing.js";
