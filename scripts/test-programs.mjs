@@ -33,7 +33,8 @@ const debian = {
   s3cmd: "s3cmd",
   sqlite3: "sqlite3",
   strace: "strace",
-  "systemd-sysusers": "systemd-standalone-sysusers",
+  "systemd-analyze": "systemd",
+  "systemd-sysusers": "systemd",
   zsh: "zsh",
 };
 /** Installed apart from the others, because older systems lack some of them. */
@@ -46,7 +47,7 @@ const debianContainers = {
   podman: "podman",
   runc: "runc",
 };
-/** Only the soak suite starts a Kubernetes node, the recipes' applications, further proxies and stores, and NATS. */
+/** Only the soak suite starts a Kubernetes node, the recipes' applications, further proxies and stores, NATS and Vim. */
 const debianSoak = {
   caddy: "caddy",
   conntrack: "conntrack",
@@ -56,6 +57,7 @@ const debianSoak = {
   haproxy: "haproxy",
   "host-local": "containernetworking-plugins",
   "nats-server": "nats-server",
+  vim: "vim",
 };
 const condaForge = {
   actionlint: "actionlint",
