@@ -1,7 +1,7 @@
 /** Packs QuorumFS and installs it globally, once for all tests. It follows the README, in a fresh clone. */
 import { execFileSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync } from "node:fs";
+import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { buildOnce, programsNodeVersion } from "@quorumfs/test-support";
@@ -127,16 +127,16 @@ export class Installation {
 }
 
 /**
- * Gives a copy of the sources the repository's libraries, as hard links, which is far cheaper than pnpm.
+ * Gives a copy of the sources the repository's libraries, which is far cheaper than pnpm. They are hard links, or
+ * copies if the two lie on different mounts. Equal device numbers do not rule that out.
  *
  * @returns false if it has to install its own
  */
 export async function linkLibraries(sources: string): Promise<boolean> {
   const lockOf = (root: string) => readFileSync(join(root, "pnpm-lock.yaml"), "utf8");
-  const canLink = process.platform === "linux" && statSync(sources).dev === statSync(repository).dev;
-  if (!canLink || lockOf(sources) !== lockOf(repository)) return false;
+  if (process.platform !== "linux" || lockOf(sources) !== lockOf(repository)) return false;
   const script = `
-    cp -a --parents --link node_modules/.pnpm "$0"
+    cp -a --parents --link node_modules/.pnpm "$0" 2> /dev/null || cp -a --parents node_modules/.pnpm "$0"
     cp -a --parents node_modules/{.bin,*} {packages/*,scripts}/node_modules "$0"`;
   await new Job("bash", ["-ec", script, sources], { cwd: repository }).succeed();
   return true;
