@@ -19,7 +19,8 @@ jobs:
     # The tests install Debian's packages, mount volumes and make network namespaces. Without that right, CI fails.
     container:
       image: node:20-bookworm
-      options: --privileged --init --volume /dev:/dev --volume /tmp
+      # Podman can limit memory only if it sees the root of the cgroups, and cannot keep images on the container's overlay.
+      options: --privileged --init --cgroupns=host --volume /dev:/dev --volume /tmp
     steps:
       # The tests of upgrades build earlier releases.
       - uses: actions/checkout@v7
