@@ -2,7 +2,7 @@
 import { QuorumError } from "../errors.js";
 import { isInternalBucket } from "../file/bucket-name.js";
 import type { Sharer } from "../flow/shares.js";
-import { type Action, actionNeeds } from "../policy/actions.js";
+import { actionNeeds } from "../policy/actions.js";
 import { decide, type Decision, describeDecision, hasBusinessIn, noPolicy } from "../policy/decide.js";
 import { type ActionRequest, type Identity, type Origin, type Policy, principalsOf } from "../policy/question.js";
 import type { ClusterRight } from "./access-rule.js";
