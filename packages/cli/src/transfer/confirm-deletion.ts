@@ -58,10 +58,11 @@ export async function confirmPatterns(
 
 /** For `sync --delete`. @throws QuorumError if a place may lack its path, unless the user confirms it on a terminal */
 export async function confirmPlaces(context: Context, { from, to }: { from: string; to: string }): Promise<void> {
-  const suspicious = [to, from].find((place) => place === "/" || mayLackPath(place));
+  // `./$DIR/` leaves two slashes, which mean the same to the system as one.
+  const suspicious = [to, from].find((place) => /^[^/]*\/+$/.test(place));
   if (suspicious === undefined || (await confirm(context, `Delete all files in ${to} that are not in ${from}?`)))
     return;
-  const whole = suspicious === "/" ? "/." : suspicious.slice(0, -1);
+  const whole = suspicious.replace(/\/+$/, "") || "/.";
   throw invalidArgument(`${suspicious} has no path; if --delete is meant for all of it, write ${whole} or add --yes`);
 }
 

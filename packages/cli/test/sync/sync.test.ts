@@ -212,6 +212,8 @@ describe("sync to a bucket", () => {
       [site, "files/"],
       ["files/", site],
       ["./", "files/www"],
+      [".//", "files/www"],
+      ["files", ".//"],
     ]) {
       const refusal = { code: 2, err: expect.stringMatching(/has no path.*add --yes/) };
       expect(await bench.run(["sync", ...places, "--delete", "--include", "z"])).toMatchObject(refusal);
