@@ -1,7 +1,8 @@
 /** Downloads to a file system that ignores case. */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join, relative } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { afterEach, beforeEach, expect } from "@jest/globals";
+import { NameGuard } from "@quorumfs/platform";
 import { CliBench } from "@quorumfs/test-support/cli";
 import { testOnUsbStick, usbStick } from "@quorumfs/test-support/disks";
 import { MemoryCluster } from "../fakes/memory-cluster.js";
@@ -47,6 +48,21 @@ testOnUsbStick("sync --delete does not download into a folder of another case, a
     code: 9,
     err: expect.stringContaining("cannot tell the two names apart"),
   });
+});
+
+testOnUsbStick("a slow download is not overwritten because a quicker one has created its folder", async () => {
+  using _stick = usbStick(bench.path("usb"));
+  const guard = new NameGuard(bench.path("usb"));
+  const write = async (path) => {
+    mkdirSync(dirname(bench.path(`usb/${path}`)), { recursive: true });
+    writeFileSync(bench.path(`usb/${path}`), path);
+  };
+  await guard.write("Docs/x", async () => {
+    await guard.write("docs/a", () => write("docs/a")).catch(() => undefined);
+    await write("Docs/x");
+  });
+  await expect(guard.write("docs/x", () => write("docs/x"))).rejects.toThrow("Docs is already there");
+  expect(filesIn(bench.path("usb"))).toEqual({ "Docs/x": "Docs/x" });
 });
 
 testOnUsbStick("a download replaces its own earlier files", async () => {

@@ -3,9 +3,9 @@
  * or the two Unicode forms of `é`, or `a.` and `a`. Only a directory's listing tells how an entry is really spelled:
  * `realpath` repeats the spelling that it is given, and inode numbers differ between spellings under FUSE.
  */
-import { lstat, readdir } from "node:fs/promises";
-import { join } from "node:path";
-import { invalidArgument, KeyedQueue } from "@quorumfs/core";
+import { lstat, mkdir, readdir } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { invalidArgument, KeyedQueue, noop, Semaphore } from "@quorumfs/core";
 import { isMissing, localError } from "./local-error.js";
 
 /** Files come in the order of their paths, so few directories are in use at a time. */
@@ -15,6 +15,8 @@ export class NameGuard {
   readonly #root: string;
   /** Paths that may be the same are written one at a time, so that each write sees the previous one. */
   readonly #queue = new KeyedQueue();
+  /** Otherwise another spelling of a directory could appear between a check and its write. */
+  readonly #claims = new Semaphore({ unitsMax: 1 });
   /** The names that are known to be spelled so on the disk, by directory. */
   readonly #names = new Map<string, Set<string>>();
 
@@ -29,11 +31,21 @@ export class NameGuard {
   write<T>(relative: string, write: () => Promise<T>): Promise<T> {
     const segments = relative.split("/").filter((name) => name !== "" && name !== ".");
     return this.#queue.run(segments.map(folded).join("/"), async () => {
-      await this.#check(segments).catch((error: unknown) => {
-        if (!isMissing(error)) throw localError(`cannot write ${join(this.#root, relative)}`, error);
-      });
+      await this.#claims.run(() => this.#claim(segments));
       return write();
     });
+  }
+
+  /** Checks the path, and creates the directories that it lacks. */
+  async #claim(segments: readonly string[]): Promise<void> {
+    const path = join(this.#root, ...segments);
+    try {
+      await this.#check(segments);
+    } catch (error) {
+      if (!isMissing(error)) throw localError(`cannot write ${path}`, error);
+      // The write meets the same obstacle, and reports it.
+      await mkdir(dirname(path), { recursive: true }).catch(noop);
+    }
   }
 
   /** Ends with the system's error at the first segment that does not exist yet. */
