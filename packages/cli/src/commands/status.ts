@@ -40,8 +40,14 @@ export const status = command({
     const cluster = await context.cluster();
     const state = await cluster.status(operationOptions(context));
     const gateways = await gatewaysOf(cluster, operationOptions(context));
+    const waiting = await waitingNodes(cluster, state.nodes, operationOptions(context));
     const faults = [
-      ...state.nodes.flatMap(({ id, fault }) => (fault === undefined ? [] : `DataNode ${id} is down: ${fault}`)),
+      ...state.nodes.flatMap(({ id, fault }) => {
+        // To the SuperNode, a node that waits looks like one that hangs.
+        const awaited = waiting.get(id);
+        if (awaited) return `DataNode ${id} ${waitingText(awaited)}; ${witnessAdvice(id)}`;
+        return fault === undefined ? [] : `DataNode ${id} is down: ${fault}`;
+      }),
       ...gateways.flatMap(({ address, fault }) =>
         fault === undefined ? [] : `the S3 gateway at ${address} cannot serve: ${fault}`,
       ),
@@ -50,9 +56,7 @@ export const status = command({
       state === "down" ? `the S3 gateway at ${address} is down` : [],
     );
     const sites = await siteBucketsOf(cluster, state, operationOptions(context));
-    const waiting = [...(await waitingNodes(cluster, state.nodes, operationOptions(context)))];
-    const waits = waiting.map(([id, awaited]) => `DataNode ${id} ${waitingText(awaited)}; ${witnessAdvice(id)}`);
-    const problems = [...faults, ...waits, ...downGateways, ...sites.map(siteBucketText)]
+    const problems = [...faults, ...downGateways, ...sites.map(siteBucketText)]
       .map((line) => `${printable(line)}\n`)
       .join("");
     const { condition, clusterId, version, startedAt, replicas, layout, change, nodes, buckets } = state;
@@ -79,7 +83,7 @@ export const status = command({
         ...state,
         gateways,
         ...(sites.length > 0 && { sites }),
-        ...(waiting.length > 0 && { waiting: waiting.map(([node, awaited]) => ({ node, awaited })) }),
+        ...(waiting.size > 0 && { waiting: [...waiting].map(([node, awaited]) => ({ node, awaited })) }),
       },
       `${condition}\n${problems}${disks ? `${disks}\n` : ""}${facts}\n${superNode}${changeLine}\n\n${nodeTable(nodes)}${[...lossLines, ...quarantineLines].join("")}\n\n${bucketTable(buckets.filter(({ name }) => !isInternalBucket(name)))}${protection ? `\n\n${protection}` : ""}`,
     );

@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
+import { afterEach, beforeEach, describe, expect, it, jest } from "@jest/globals";
 import { CliBench } from "@quorumfs/test-support/cli";
 import { MemoryCluster } from "../fakes/memory-cluster.js";
 
@@ -41,5 +41,33 @@ describe("status", () => {
     const { out } = await bench.run(["status"]);
     expect(out).toContain("quorumfs recover finish gets them back");
     expect(out).not.toContain("recover report");
+  });
+});
+
+describe("a DataNode that waits for a witness", () => {
+  beforeEach(() => {
+    const processes = async ({ nodes }) =>
+      nodes.map((node) => ({ node, process: { awaited: node === 3 ? "DataNode 4 at d:1" : undefined } }));
+    Object.defineProperty(cluster, "checkup", { value: { processes } });
+  });
+
+  it("is shown as waiting, not as hanging", async () => {
+    const status = await cluster.status();
+    const nodes = status.nodes.map((node) => (node.id === 3 ? { ...node, fault: "its disk hangs" } : node));
+    cluster.status = async () => ({ ...status, nodes });
+    const { code, out } = await bench.run(["status"]);
+    expect(code).toBe(1);
+    expect(out).toMatch(/DataNode 3 waits for DataNode 4 at d:1 .* quorumfs node trust 3/);
+    expect(out).not.toContain("hangs");
+  });
+
+  it("is trusted only after a confirmation, and no other node is", async () => {
+    const trustStore = jest.fn();
+    Object.defineProperty(cluster, "recovery", { value: { trustStore } });
+    expect((await bench.run(["node", "trust", "3"])).err).toContain("add --yes");
+    expect((await bench.run(["node", "trust", "1", "--yes"])).err).toContain("no DataNode named 1 runs and waits");
+    expect(trustStore).not.toHaveBeenCalled();
+    expect(await bench.run(["node", "trust", "1", "3", "--yes"])).toMatchObject({ code: 0 });
+    expect(trustStore.mock.calls).toEqual([[3, expect.anything()]]);
   });
 });
