@@ -69,7 +69,10 @@ export class FakeCluster {
       this.startNode(node.id);
     }
     this.network.servers.set(superNodeAddress, {
-      unary: async (path) => (path.endsWith("/ListBuckets") ? { buckets: this.cluster.buckets } : undefined),
+      unary: async (path) => {
+        if (path.endsWith("/FindLeader")) return { clusterId: this.cluster.clusterId, leads: true, term: 1 };
+        return path.endsWith("/ListBuckets") ? { buckets: this.cluster.buckets } : undefined;
+      },
       serverStream: (_path, _request, { signal }) => this.#watch(signal),
     });
   }

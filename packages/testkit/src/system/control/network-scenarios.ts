@@ -131,23 +131,6 @@ export async function lostAnswer(bed: ControlBed): Promise<void> {
   assert(outcome === "unknown_outcome", `a change whose answer was lost ended as ${outcome}`);
 }
 
-/** The first use of a feature, under a leader that has never heard from one member. */
-export async function absentee(bed: ControlBed): Promise<void> {
-  const { cluster } = bed;
-  const founder = await bed.start(1);
-  // A store that was rebuilt does not know its founder's release.
-  bed.kill(founder, "killed");
-  founder.volume.lose();
-  cluster.flags.set(founder.machine, {
-    reseedFrom: cluster.dataNodes.flatMap(({ running }) => running?.address ?? []),
-  });
-  await founder.start();
-  cluster.flags.delete(founder.machine);
-  for (let count = 0; count < 2; count += 1) await bed.join({ join: [superNodeAddress(founder)] });
-  bed.kill(founder);
-  await bed.client.buckets.setSettings(await bed.createBucket(), { versioning: "enabled" });
-}
-
 /** A host falls silent: first its DataNode, and then the leader, before that has found the DataNode down. */
 export async function suspectAtTakeover(bed: ControlBed): Promise<void> {
   const [leader] = await bed.startThree();

@@ -1,7 +1,7 @@
 import type { SystemResult } from "../run-system.js";
 import { World } from "../world/world.js";
 import { ControlBed } from "./control-bed.js";
-import { absentee, closedPort, cutLink, lostAnswer, sickHost, suspectAtTakeover } from "./network-scenarios.js";
+import { closedPort, cutLink, lostAnswer, sickHost, suspectAtTakeover } from "./network-scenarios.js";
 import { chaos, takeovers } from "./random-scenarios.js";
 import {
   backup,
@@ -37,7 +37,6 @@ const scenarios = {
   cutLink,
   closedPort,
   lostAnswer,
-  absentee,
   suspectAtTakeover,
 };
 

@@ -1,6 +1,7 @@
 /** Restores of SuperNodes. Each story ends with a cluster that has to work. */
 import assert from "node:assert/strict";
 import { noop } from "@quorumfs/core";
+import { SealedTable } from "@quorumfs/storage";
 import { World } from "../../../src/system/world/world.js";
 import { Bed } from "./bed.js";
 
@@ -254,7 +255,11 @@ const restores = {
     await bed.client.buckets.create("gone");
     await bed.client.buckets.delete("gone");
     await superNode.stop();
-    for (const row of ["lineage", "tombstones"]) superNode.volume.rows("meta").set(row, undefined);
+    const [meta, key] = [superNode.volume.rows("meta"), Buffer.from("identity")];
+    for (const row of ["lineage", "tombstones"]) meta.set(row, undefined);
+    const sealed = new SealedTable(meta);
+    const identity = { ...JSON.parse(Buffer.from(sealed.get(key)).toString()), migrations: undefined };
+    meta.set("identity", sealed.write(key, Buffer.from(JSON.stringify(identity))).value);
     const restore = bed.snapshot(superNode);
     await bed.boot(superNode);
     await fillVault(bed);

@@ -122,12 +122,6 @@ export const mutants: readonly (readonly [string, SourcePatch[], ScenarioName, R
     /lost|twice/,
   ],
   [
-    "the group remembers each member's format",
-    patch("group/roster.ts", "if (recorded) await", "if (false) await"),
-    "absentee",
-    /release is unknown/,
-  ],
-  [
     "a new leader knows that a suspect DataNode was running",
     patch("membership/heartbeats.ts", 'if (health === "suspect") this.#running.add(id);', ""),
     "suspectAtTakeover",

@@ -48,7 +48,7 @@ const confirmationRows = [
   [
     "a gateway that confirms no view gets time",
     "supernode/src/access/await-keys.ts",
-    " && waitedMs >= untoldWaitMs",
+    " && waitedMs >= unconfirmedViewWaitMs",
     "",
     /gets no time/,
   ],

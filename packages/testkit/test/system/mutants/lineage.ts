@@ -69,7 +69,7 @@ export const mutants = withHarms([
     "a change of keys counts as a change of the view",
     "a key",
     "supernode/src/leader.ts",
-    "state.apply(change, writes)",
+    "state.apply({}, writes)",
     "disk.commit(writes)",
     /old keys/,
   ],

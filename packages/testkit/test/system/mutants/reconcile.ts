@@ -159,7 +159,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     rule: "8: a copy goes only when every replica has it",
-    story: "moved away stays",
+    story: "moved away stays until",
     file: "datanode/src/maintain/reconcile/reconciler.ts",
     find: "receivers.length > 0",
     replace: "false",

@@ -36,8 +36,8 @@ export const mutants: readonly SystemMutant[] = [
       },
     ],
     plan: replacements,
-    seedsMax: 20,
-    knownSeed: 10,
+    seedsMax: 100,
+    knownSeed: 21,
   },
   {
     rule: "a move ends only when all the new nodes have taken over",
