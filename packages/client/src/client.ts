@@ -3,6 +3,7 @@ import {
   checkBucketName,
   checkPrefix,
   type Clock,
+  ignore,
   invalidArgument,
   type Log,
   type Network,
@@ -298,9 +299,7 @@ export class Client implements QuorumFs {
     // No content has this hash, so a DataNode that knows no dry runs stores nothing either.
     const dryRun = { ...options, ifMatch: "f".repeat(64), dryRun: true };
     // Not empty, since a bucket that demands encryption accepts empty files.
-    await this.put(name, new Uint8Array(1), dryRun).catch((thrown: unknown) => {
-      if (QuorumError.from(thrown).code !== "precondition_failed") throw thrown;
-    });
+    await this.put(name, new Uint8Array(1), dryRun).catch(ignore("precondition_failed"));
   }
 
   #checkPut(name: string, options: PutOptions): CheckedPutOptions {

@@ -1,5 +1,5 @@
 import type { QuorumFs } from "@quorumfs/client";
-import { parseFileName, QuorumError, Semaphore } from "@quorumfs/core";
+import { ignore, parseFileName, Semaphore } from "@quorumfs/core";
 import { unlessMissing } from "./unless-missing.js";
 
 export interface Destination {
@@ -39,8 +39,6 @@ export class StoredJson<State> {
 
 export async function ensureBucket({ cluster, call }: Destination, name: string): Promise<void> {
   if (await unlessMissing(cluster.buckets.info(name, call))) return;
-  await cluster.buckets.create(name, call).catch((thrown: unknown) => {
-    // Another process has just created it.
-    if (QuorumError.from(thrown).code !== "precondition_failed") throw thrown;
-  });
+  // Another process may have just created it.
+  await cluster.buckets.create(name, call).catch(ignore("precondition_failed"));
 }

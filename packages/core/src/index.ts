@@ -9,6 +9,7 @@ export {
   type StoreFault,
 } from "./errors.js";
 export { conditionFailed, type FailedCondition } from "./errors/condition-failed.js";
+export { ignore } from "./errors/ignore.js";
 export { invalidArgument } from "./errors/invalid-argument.js";
 export { clusterVersionOf, ownClusterVersion } from "./cluster-version.js";
 export {

@@ -62,11 +62,3 @@ export function refusalOf(thrown: unknown): Errno | undefined {
   const errno = errnoOf(thrown);
   return errno === "EACCES" || errno === "EDQUOT" || errno === "ENOSPC" ? errno : undefined;
 }
-
-/** For `catch`: turns one kind of error into `undefined`. */
-export function ignore(code: ErrorCode): (thrown: unknown) => undefined {
-  return (thrown) => {
-    if (thrown instanceof QuorumError && thrown.code === code) return undefined;
-    throw thrown;
-  };
-}

@@ -5,12 +5,12 @@
  * file below it. A file hides a directory of the same name.
  */
 import type { FileHandle, FileInfo } from "@quorumfs/client";
-import { comparePaths, formatEncryption, type Log } from "@quorumfs/core";
+import { comparePaths, formatEncryption, ignore, type Log } from "@quorumfs/core";
 import { watchChanges } from "./change-watch.js";
 import { contentTypeOf } from "./content-type.js";
 import { DirectoryTimes } from "./directory-times.js";
 import type { Scratch } from "./draft.js";
-import { ignore, SystemError } from "./errno.js";
+import { SystemError } from "./errno.js";
 import { FileKeys, keyOf } from "./file-keys.js";
 import { type Found, InodeTable } from "./inode-table.js";
 import { directoryPrefix, type Inode, type InodeContext, isWithin } from "./inode.js";

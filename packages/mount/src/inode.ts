@@ -11,6 +11,7 @@ import {
   attributesAfter,
   chunkBytesMax,
   type Clock,
+  ignore,
   inlineBytesMax,
   keepingEnvelope,
   type Log,
@@ -24,7 +25,7 @@ import {
 import { conflictPathOf } from "./conflict-path.js";
 import type { DirectoryTimes } from "./directory-times.js";
 import { Draft, type ReadBase, type Scratch } from "./draft.js";
-import { type Errno, errnoOf, ignore, SystemError } from "./errno.js";
+import { type Errno, errnoOf, SystemError } from "./errno.js";
 import { type FileKeys, keyOf } from "./file-keys.js";
 import {
   type Attributes,

@@ -8,13 +8,14 @@ import {
   backOffMs,
   type Clock,
   hasEnvelope,
+  ignore,
   pathBytesMax,
   pause,
   plaintextSizeOf,
   QuorumError,
   type Random,
 } from "@quorumfs/core";
-import { type Errno, ignore, refusalOf, SystemError } from "./errno.js";
+import { type Errno, refusalOf, SystemError } from "./errno.js";
 import { type Attributes, edited, type Edits, editsOf, kindOfFile, nanoseconds } from "./metadata.js";
 import { type Heritage, tagsFrom } from "./predecessors.js";
 

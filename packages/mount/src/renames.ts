@@ -3,9 +3,9 @@
  * stops, every file has at least one of its names. A version that another machine writes in between keeps the old one.
  */
 import type { FileInfo } from "@quorumfs/client";
-import { hasEnvelope, Semaphore } from "@quorumfs/core";
+import { hasEnvelope, ignore, Semaphore } from "@quorumfs/core";
 import { contentTypeAfterRename } from "./content-type.js";
-import { type Errno, errnoOf, ignore, SystemError } from "./errno.js";
+import { type Errno, errnoOf, SystemError } from "./errno.js";
 import { keyOf } from "./file-keys.js";
 import type { InodeTable } from "./inode-table.js";
 import { directoryPrefix, type Inode, type InodeContext, isWithin, splitPath } from "./inode.js";

@@ -3,7 +3,7 @@
  * come first, each on the condition that the target is unchanged since it was listed. Deletions come last, on the same
  * condition, and only if nothing failed before.
  */
-import { parseFileName, QuorumError } from "@quorumfs/core";
+import { ignore, parseFileName, QuorumError } from "@quorumfs/core";
 import { isInTheWay, NameGuard } from "@quorumfs/platform";
 import { isDirectory } from "../adapters/find-local.js";
 import { LinkGuard } from "../adapters/link-guard.js";
@@ -274,12 +274,8 @@ async function remove(context: Context, options: Mirror, file: TreeFile): Promis
 
 async function removeRemote(context: Context, { name, version }: RemoteTreeFile): Promise<void> {
   const cluster = await context.cluster();
-  try {
-    await cluster.delete(name, { ...operationOptions(context), ifVersion: version });
-  } catch (thrown) {
-    // Another client has already deleted it.
-    if (!(thrown instanceof QuorumError && thrown.code === "not_found")) throw thrown;
-  }
+  // Another client may have deleted it already.
+  await cluster.delete(name, { ...operationOptions(context), ifVersion: version }).catch(ignore("not_found"));
 }
 
 /** The condition that nobody has touched the target since it was listed. */

@@ -1,5 +1,5 @@
 /** A dry run makes the same checks as the real command, and prints what it would do. */
-import { conditionFailed, QuorumError } from "@quorumfs/core";
+import { conditionFailed, ignore } from "@quorumfs/core";
 import type { FileInfo, PutOptions } from "@quorumfs/client";
 import type { Settings } from "@quorumfs/service/settings";
 import { type Context, readOptions } from "../context.js";
@@ -37,12 +37,8 @@ export async function checkTarget(
 }
 
 async function find(context: Context, name: string): Promise<FileInfo | undefined> {
-  try {
-    return (await (await context.cluster()).stat(name, readOptions(context))).file;
-  } catch (thrown) {
-    if (thrown instanceof QuorumError && thrown.code === "not_found") return undefined;
-    throw thrown;
-  }
+  const cluster = await context.cluster();
+  return (await cluster.stat(name, readOptions(context)).catch(ignore("not_found")))?.file;
 }
 
 /** A write to a bucket that does not exist would fail. @throws QuorumError `not_found` */

@@ -1,4 +1,4 @@
-import { formatBytes, QuorumError, withPlaintextSize } from "@quorumfs/core";
+import { formatBytes, ignore, QuorumError, withPlaintextSize } from "@quorumfs/core";
 import { type Context, operationOptions } from "../context.js";
 
 /**
@@ -24,15 +24,9 @@ export async function pipedInput(
 }
 
 async function requireEmpty(context: Context, name: string): Promise<void> {
-  let size = 0;
-  let version = 0;
-  try {
-    ({ size, version } = withPlaintextSize(
-      (await (await context.cluster()).stat(name, operationOptions(context))).file,
-    ));
-  } catch (thrown) {
-    if (!(thrown instanceof QuorumError) || thrown.code !== "not_found") throw thrown;
-  }
+  const found = await (await context.cluster()).stat(name, operationOptions(context)).catch(ignore("not_found"));
+  if (!found) return;
+  const { size, version } = withPlaintextSize(found.file);
   if (size === 0) return;
   const message =
     `nothing came through the pipe, and ${name} has ${formatBytes(size)} (version ${version}); ` +

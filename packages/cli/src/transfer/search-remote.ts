@@ -1,5 +1,5 @@
 import type { FileInfo } from "@quorumfs/client";
-import { gapWithin, ListingGaps, QuorumError } from "@quorumfs/core";
+import { gapWithin, ignore, ListingGaps, QuorumError } from "@quorumfs/core";
 import { type Context, operationOptions } from "../context.js";
 import {
   directoryOf,
@@ -66,13 +66,9 @@ export async function fileNamed(context: Context, bucket: string, path: string):
     }
   } catch (thrown) {
     if (QuorumError.from(thrown).code !== "permission_denied") throw thrown;
-    return cluster.stat(`${bucket}/${path}`, operationOptions(context)).then(
-      ({ file }) => file,
-      (error: unknown) => {
-        if (["not_found", "permission_denied"].includes(QuorumError.from(error).code)) return undefined;
-        throw error;
-      },
-    );
+    return cluster
+      .stat(`${bucket}/${path}`, operationOptions(context))
+      .then(({ file }) => file, ignore("not_found", "permission_denied"));
   }
   // A gap that reaches into the directory of this name is reported after its files.
   if (gaps.mayHide(path) && !gaps.all.some((gap) => gapWithin(gap, `${path}/`))) gaps.requireNone(bucket);

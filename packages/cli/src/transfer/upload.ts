@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { parseFileName, QuorumError } from "@quorumfs/core";
+import { ignore, parseFileName, QuorumError } from "@quorumfs/core";
 import type { PutOptions, PutResult, QuorumFs } from "@quorumfs/client";
 import { LocalFileReader } from "../adapters/read-local.js";
 import { type Context, operationOptions } from "../context.js";
@@ -101,13 +101,8 @@ export function encrypts({ buckets }: QuorumFs, name: string, options: Upload["o
 }
 
 async function hasChanged(context: Context, { file: { name, version } }: PutResult): Promise<boolean> {
-  try {
-    const { file } = await (await context.cluster()).stat(name, operationOptions(context));
-    return file.version !== version;
-  } catch (thrown) {
-    if (thrown instanceof QuorumError && thrown.code === "not_found") return true;
-    throw thrown;
-  }
+  const found = await (await context.cluster()).stat(name, operationOptions(context)).catch(ignore("not_found"));
+  return found?.file.version !== version;
 }
 
 async function beginCheckpoint(

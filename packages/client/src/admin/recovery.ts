@@ -2,6 +2,7 @@ import {
   assignmentsOf,
   type Channel,
   firstQuorumsOf,
+  ignore,
   invalidArgument,
   isInternalBucket,
   isRecovering,
@@ -159,9 +160,7 @@ export class ClusterRecovery implements Recovery {
     const cluster = await this.#fetchCluster(options);
     for (const { name: bucket } of cluster.buckets) {
       await this.#askEveryNode(cluster, (node) =>
-        node.unary(settleBucket, { bucket }, call).catch((thrown: unknown) => {
-          if (QuorumError.from(thrown).code !== "not_found") throw thrown;
-        }),
+        node.unary(settleBucket, { bucket }, call).catch(ignore("not_found")),
       );
     }
   }

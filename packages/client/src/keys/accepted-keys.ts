@@ -2,6 +2,7 @@
 import {
   type Envelope,
   findVersion,
+  ignore,
   type KeyService,
   keySourceOf,
   type KeyUse,
@@ -16,7 +17,7 @@ import {
   versionIn,
 } from "@quorumfs/core";
 import { gatewaysBehind } from "./holders.js";
-import { checkOf, ignore, isNeeded, type KeyRecord, withVersion } from "./key-record.js";
+import { checkOf, isNeeded, type KeyRecord, withVersion } from "./key-record.js";
 import { completeRecord } from "./wrapped-objects.js";
 
 /** For how long Vault's answer about a version holds. */

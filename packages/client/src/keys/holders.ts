@@ -1,9 +1,9 @@
 /** Which gateways hold which versions of named keys, by their own reports. */
-import { findVersion, keySourceOf, type KeyVersion, keyVersionText, pause } from "@quorumfs/core";
+import { findVersion, ignore, keySourceOf, type KeyVersion, keyVersionText, pause } from "@quorumfs/core";
 import type { GatewayKeys } from "../admin/gateways.js";
 import type { OperationOptions } from "../options.js";
 import type { QuorumFs } from "../quorumfs.js";
-import { ignore, type KeyRecordOptions } from "./key-record.js";
+import type { KeyRecordOptions } from "./key-record.js";
 
 /** After this, a gateway that has not reported counts as down. */
 const reportsWaitMs = 10_000;

@@ -6,6 +6,7 @@ import {
   type Clock,
   type Envelope,
   findVersion,
+  ignore,
   keyRecordFile,
   keyRecordText,
   keySourceOf,
@@ -151,11 +152,4 @@ export function withVersion(keys: RecordedKeys, wanted: RecordedVersion): Record
 
 export function checkOf({ wrapped, context = "" }: Pick<Envelope, "wrapped" | "context">): RecordedVersion["check"] {
   return keySourceOf(keyVersionOf(wrapped)) === "vault" ? { wrapped, context } : undefined;
-}
-
-/** For `catch`: turns errors with these codes into undefined. */
-export function ignore(...codes: readonly QuorumError["code"][]): (thrown: unknown) => undefined {
-  return (thrown) => {
-    if (!codes.includes(QuorumError.from(thrown).code)) throw thrown;
-  };
 }

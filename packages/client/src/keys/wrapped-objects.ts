@@ -3,6 +3,7 @@ import {
   attributeOfEnvelope,
   type Envelope,
   envelopeOf,
+  ignore,
   isReadOnlyHere,
   QuorumError,
   s3EnvelopeAttribute,
@@ -12,7 +13,7 @@ import {
 import type { FileInfo } from "../model/file.js";
 import type { OperationOptions } from "../options.js";
 import type { QuorumFs } from "../quorumfs.js";
-import { ignore, type KeyRecord } from "./key-record.js";
+import type { KeyRecord } from "./key-record.js";
 
 export interface WrappedObject {
   /** It has a `versionId` only in a versioned bucket. */

@@ -6,6 +6,7 @@
 import {
   fitsBucketName,
   gapOfFile,
+  ignore,
   ListingGaps,
   QuorumError,
   siteWriteRefusal,
@@ -116,10 +117,5 @@ async function revert(
 }
 
 async function currentVersion(fs: QuorumFs, name: string, call: OperationOptions): Promise<number | undefined> {
-  try {
-    return (await fs.stat(name, call)).file.version;
-  } catch (thrown) {
-    if (QuorumError.from(thrown).code === "not_found") return undefined;
-    throw thrown;
-  }
+  return (await fs.stat(name, call).catch(ignore("not_found")))?.file.version;
 }

@@ -1,6 +1,6 @@
 /** `mc cp` and `mc mirror`, between local files and buckets, or between buckets. */
 import { basename, join, resolve } from "node:path";
-import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { ignore, invalidArgument, QuorumError } from "@quorumfs/core";
 import { contentTypeOfName, metaPrefix, NameGuard, standardHeaderSet } from "@quorumfs/platform";
 import type { S3Headers } from "../s3/s3-client.js";
 import { type Entry, print, readLocal, removeLocal, statLocal, walkLocal, writeLocal } from "./adapters/local.js";
@@ -33,7 +33,8 @@ export const copyCommands: readonly McCommand[] = [
       const to = operands.at(-1) ?? "";
       const target = await placeOf(to, mc);
       // A key that may only write cannot list.
-      const isIntoFolder = mc.has("recursive") || to.endsWith("/") || (await target.isFolder().catch(unlessDenied));
+      const isIntoFolder =
+        mc.has("recursive") || to.endsWith("/") || (await target.isFolder().catch(ignore("permission_denied")));
       if (operands.length > 2 && !isIntoFolder) throw invalidArgument("for several sources, end the target with /");
       for (const operand of operands.slice(0, -1)) {
         const source = await sourceOf(operand, target, mc);
@@ -168,11 +169,6 @@ function remotePlace(remote: Remote): Place {
     write: (path, content, headers, size) => remote.upload(keyOf(path), content, headers, size),
     remove: (path) => objects.delete(keyOf(path)),
   };
-}
-
-function unlessDenied(thrown: unknown): false {
-  if (QuorumError.from(thrown).code === "permission_denied") return false;
-  throw thrown;
 }
 
 function nested(inner: string, outer: string): QuorumError {

@@ -6,6 +6,7 @@ import type { KeyRecord } from "@quorumfs/client/keys";
 import {
   canKeepVersionId,
   envelopeOf,
+  ignore,
   isContentHash,
   ListingGaps,
   numberOfVersionId,
@@ -259,11 +260,7 @@ export function hasSameAttributes(a: Copy, b: Copy): boolean {
 
 /** A snapshot may go at any time. */
 function unlessRefused<Result>(call: Promise<Result>): Promise<Result | undefined> {
-  return call.catch((thrown: unknown) => {
-    const refusals = ["not_found", "precondition_failed", "permission_denied", "corrupt"];
-    if (refusals.includes(QuorumError.from(thrown).code)) return undefined;
-    throw thrown;
-  });
+  return call.catch(ignore("not_found", "precondition_failed", "permission_denied", "corrupt"));
 }
 
 function storedAs(version: Copy) {

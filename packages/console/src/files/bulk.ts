@@ -1,6 +1,6 @@
 /** Changes many files. A failure does not stop the others. */
 import type { QuorumFs } from "@quorumfs/client";
-import { QuorumError, Semaphore } from "@quorumfs/core";
+import { ignore, QuorumError, Semaphore } from "@quorumfs/core";
 import type { BulkReport, DeleteRequest, MoveRequest, RestoreRequest } from "../api/index.js";
 
 /** Enough for the SDK to batch small changes well, but not enough to crowd out other clients. */
@@ -11,9 +11,7 @@ const copiesAtOnce = 8;
 /** Deletes each file that still has the given version. */
 export function deleteFiles(client: QuorumFs, request: DeleteRequest, signal: AbortSignal): Promise<BulkReport> {
   return changeEach(request.files, changesAtOnce, ({ path, version }) =>
-    client.delete(`${request.bucket}/${path}`, { ifVersion: version, signal }).catch((thrown: unknown) => {
-      if (QuorumError.from(thrown).code !== "not_found") throw thrown;
-    }),
+    client.delete(`${request.bucket}/${path}`, { ifVersion: version, signal }).catch(ignore("not_found")),
   );
 }
 

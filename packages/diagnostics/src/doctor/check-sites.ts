@@ -1,5 +1,5 @@
 import type { ClusterStatus, OperationOptions, QuorumFs, SiteBucketStatus } from "@quorumfs/client";
-import { durationText, QuorumError, siteRoleText, countText } from "@quorumfs/core";
+import { durationText, ignore, siteRoleText, countText } from "@quorumfs/core";
 import { type CheckResult, error, ok, warning } from "./finding.js";
 
 const lagWarningMs = 5 * 60_000;
@@ -10,12 +10,8 @@ export async function siteBucketsOf(
   { buckets }: ClusterStatus,
   call: OperationOptions,
 ): Promise<readonly SiteBucketStatus[]> {
-  try {
-    return buckets.some(({ site }) => site) ? (await cluster.sites.status(call)).buckets : [];
-  } catch (thrown) {
-    if (QuorumError.from(thrown).code === "permission_denied") return [];
-    throw thrown;
-  }
+  if (!buckets.some(({ site }) => site)) return [];
+  return (await cluster.sites.status(call).catch(ignore("permission_denied")))?.buckets ?? [];
 }
 
 export function siteBucketText({

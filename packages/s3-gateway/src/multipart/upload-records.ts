@@ -2,7 +2,7 @@
  * Records open multipart uploads and their parts as small files in an internal bucket. So any gateway can continue an
  * upload that another one started, and nothing is lost when a gateway dies.
  */
-import { noop, QuorumError, s3EnvelopeAttribute, s3UploadRecords, type S3UploadTarget } from "@quorumfs/core";
+import { ignore, noop, QuorumError, s3EnvelopeAttribute, s3UploadRecords, type S3UploadTarget } from "@quorumfs/core";
 import type { FileInfo, GetResult, ListEntry, QuorumFs, UploadedPart } from "@quorumfs/client";
 import type { Checksum, ChecksumAlgorithm } from "@quorumfs/platform";
 import { isoDateOf } from "../http/adapters/http-date.js";
@@ -100,12 +100,7 @@ export class UploadRecords {
   }
 
   async #read(name: string): Promise<GetResult | undefined> {
-    try {
-      return await this.#fs.get(name, { ciphertext: true });
-    } catch (thrown) {
-      if (QuorumError.from(thrown).code === "not_found") return undefined;
-      throw thrown;
-    }
+    return this.#fs.get(name, { ciphertext: true }).catch(ignore("not_found"));
   }
 
   async putPart(uploadId: string, part: Omit<StoredPart, "modifiedAt">): Promise<FileInfo["modifiedAt"]> {
@@ -176,11 +171,7 @@ export class UploadRecords {
   }
 
   async #remove(name: string): Promise<void> {
-    try {
-      await this.#fs.delete(name);
-    } catch (thrown) {
-      if (QuorumError.from(thrown).code !== "not_found") throw thrown;
-    }
+    await this.#fs.delete(name).catch(ignore("not_found"));
   }
 
   /** The first upload ever creates the bucket. Each gateway process checks for it once. */
@@ -194,12 +185,8 @@ export class UploadRecords {
 
   async #createBucket(): Promise<void> {
     if (this.#fs.buckets.known().some(({ name }) => name === uploadsBucket)) return;
-    try {
-      await this.#fs.buckets.create(uploadsBucket);
-    } catch (thrown) {
-      // Another gateway may have just created it.
-      if (QuorumError.from(thrown).code !== "precondition_failed") throw thrown;
-    }
+    // Another gateway may have just created it.
+    await this.#fs.buckets.create(uploadsBucket).catch(ignore("precondition_failed"));
   }
 }
 

@@ -1,5 +1,5 @@
 /** GET and HEAD of an object. */
-import { plaintextSizeOf, QuorumError } from "@quorumfs/core";
+import { ignore, plaintextSizeOf, QuorumError } from "@quorumfs/core";
 import type { FileInfo, ReadResult } from "@quorumfs/client";
 import { type ContentFacts, factsOf } from "@quorumfs/platform";
 import { settingsOf } from "../buckets/settings-operations.js";
@@ -101,11 +101,8 @@ async function readRangeAfterStat(call: Call, version: ObjectVersion): Promise<A
     const facts = key?.factsOf(file) ?? factsOf(file);
     const partOrRange = await requestedRangeWithChecksum(call, { version, file, facts });
     if (!partOrRange) return readWholeObject(call, version);
-    const found = await read(call, version, partOrRange).catch((thrown: unknown) => {
-      // The SDK refuses an offset past the end, so the object has been replaced by a smaller one since the stat.
-      if (QuorumError.from(thrown).code === "invalid_argument") return undefined;
-      throw thrown;
-    });
+    // The SDK refuses an offset past the end, so the object has been replaced by a smaller one since the stat.
+    const found = await read(call, version, partOrRange).catch(ignore("invalid_argument"));
     if (found?.download.file.version === file.version) return rangeAnswer(call, found.download, partOrRange);
     if (found) await cancelDownload(found.download);
     if (attempt === attemptsMax) throw new S3Error("SlowDown", "The object changes too fast to be read.");

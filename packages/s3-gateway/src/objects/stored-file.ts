@@ -1,14 +1,9 @@
 /** What both the operations and the checks of access ask about a stored object. */
 import type { FileInfo, QuorumFs } from "@quorumfs/client";
-import { isPublicAcl, type PublicAcl, QuorumError, s3AclAttribute } from "@quorumfs/core";
+import { ignore, isPublicAcl, type PublicAcl, s3AclAttribute } from "@quorumfs/core";
 
 export async function currentFile(fs: Pick<QuorumFs, "stat">, name: string): Promise<FileInfo | undefined> {
-  try {
-    return (await fs.stat(name)).file;
-  } catch (thrown) {
-    if (QuorumError.from(thrown).code === "not_found") return undefined;
-    throw thrown;
-  }
+  return (await fs.stat(name).catch(ignore("not_found")))?.file;
 }
 
 /** @returns undefined if the object is private */
@@ -23,13 +18,9 @@ export async function storedAttributes(
   name: string,
   versionId: string | undefined,
 ): Promise<FileInfo["attributes"] | undefined> {
-  try {
-    return (await fs.stat(name, versionId ? { versionId } : {})).file.attributes;
-  } catch (thrown) {
-    // The operation reports a malformed name or id, if the caller gets that far.
-    if (["not_found", "invalid_argument"].includes(QuorumError.from(thrown).code)) return undefined;
-    throw thrown;
-  }
+  // The operation reports a malformed name or id, if the caller gets that far.
+  const found = await fs.stat(name, versionId ? { versionId } : {}).catch(ignore("not_found", "invalid_argument"));
+  return found?.file.attributes;
 }
 
 /**
@@ -41,10 +32,5 @@ export async function storedAttributes(
 export async function storedVersion(fs: Pick<QuorumFs, "stat">, written: FileInfo): Promise<FileInfo> {
   const { name, versionId } = written;
   if (versionId === undefined || versionId === "null") return written;
-  try {
-    return (await fs.stat(name, { versionId })).file;
-  } catch (thrown) {
-    if (QuorumError.from(thrown).code === "not_found") return written;
-    throw thrown;
-  }
+  return (await fs.stat(name, { versionId }).catch(ignore("not_found")))?.file ?? written;
 }

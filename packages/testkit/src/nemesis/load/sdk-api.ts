@@ -1,6 +1,6 @@
 /** Sends load through QuorumFS's SDK. The SDK retries under one request id, so each call counts as one attempt. */
 import type { QuorumFs } from "@quorumfs/client";
-import { QuorumError } from "@quorumfs/core";
+import { ignore, QuorumError } from "@quorumfs/core";
 import { outcomeOf } from "@quorumfs/workload-generator";
 import {
   type MutationResult,
@@ -36,13 +36,8 @@ export class SdkApi implements FileApi {
   }
 
   async get(file: string, timeoutMs: number): Promise<SeenFile | undefined> {
-    try {
-      const { content, file: info } = await this.#client.get(file, { timeoutMs });
-      return seenFileOf(valueOf(content), info.version);
-    } catch (thrown) {
-      if (QuorumError.from(thrown).code === "not_found") return undefined;
-      throw thrown;
-    }
+    const found = await this.#client.get(file, { timeoutMs }).catch(ignore("not_found"));
+    return found && seenFileOf(valueOf(found.content), found.file.version);
   }
 
   async list(directory: string, timeoutMs: number): Promise<ReadonlyMap<string, SeenFile>> {

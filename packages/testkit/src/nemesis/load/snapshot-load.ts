@@ -1,6 +1,6 @@
 /** Takes snapshots of a bucket while its files change, and checks that each is one moment and never changes. */
 import type { QuorumFs } from "@quorumfs/client";
-import { type Clock, inlineBytesMax, noop, pause, QuorumError } from "@quorumfs/core";
+import { type Clock, ignore, inlineBytesMax, noop, pause } from "@quorumfs/core";
 import { absent, findMomentViolation, type Write } from "../../system/snapshots/moment.js";
 import { valueOf } from "./file-api.js";
 
@@ -131,9 +131,7 @@ export class SnapshotLoad {
     for await (const entry of client.list(readAs, options)) if (entry.kind === "file") listed.add(entry.path);
     const states = new Map<string, string>();
     for (const path of paths) {
-      const found = await client.get(`${readAs}/${path}`, options).catch((thrown: unknown) => {
-        if (QuorumError.from(thrown).code !== "not_found") throw thrown;
-      });
+      const found = await client.get(`${readAs}/${path}`, options).catch(ignore("not_found"));
       const state = found ? valueOf(found.content) : absent;
       const first = snapshot.states?.get(path) ?? state;
       if (state !== first) onViolation(`${name} has changed: ${path} was ${first}, and is ${state}`);
