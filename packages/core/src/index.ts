@@ -731,4 +731,5 @@ export {
   type VersionPage,
   type VersionPosition,
 } from "./versions/version-listing.js";
+export { bisect } from "./bisect.js";
 export { groupBy } from "./group-by.js";

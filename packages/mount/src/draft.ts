@@ -2,6 +2,7 @@
  * The unsaved changes to a file's content: the written ranges, in a sparse scratch file, on top of the stored version.
  * So opening a large file for writing downloads nothing, and scratch space is used only for what was written.
  */
+import { bisect } from "@quorumfs/core";
 
 /** Local space for unsaved changes. */
 export interface Scratch {
@@ -115,13 +116,7 @@ export class Draft {
 
   /** The index of the first range that ends at `offset` or later. */
   #firstEndingAtOrAfter(offset: number): number {
-    let [low, high] = [0, this.#written.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#written[middle]?.end ?? Infinity) < offset) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return bisect(this.#written.length, (at) => (this.#written[at]?.end ?? Infinity) < offset);
   }
 }
 

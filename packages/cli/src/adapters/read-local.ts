@@ -1,8 +1,7 @@
-import { createHash } from "node:crypto";
 import type { Stats } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
-import { localError } from "@quorumfs/platform";
+import { hashStream, localError } from "@quorumfs/platform";
 
 // Large enough to keep the cost per byte low, and small enough that parallel reads use little memory: with 8 files in
 // parallel, 1 MiB reads used 25 MiB more.
@@ -127,9 +126,7 @@ async function hasHiddenSize(handle: FileHandle): Promise<boolean> {
 export async function hashLocal(path: string): Promise<string> {
   const reader = await LocalFileReader.open(path);
   try {
-    const hash = createHash("sha256");
-    for await (const bytes of reader.bytes()) hash.update(bytes);
-    return hash.digest("hex");
+    return await hashStream(reader.bytes());
   } finally {
     await reader.close();
   }

@@ -3,6 +3,7 @@ import type { AccessKeyInfo, GroupInfo, KeyGrants, NamedPolicy } from "@quorumfs
 import {
   anonymousName,
   compilePolicy,
+  groupsOfUser,
   isAllowedInCluster,
   isSiteKeyName,
   parseAccessRule,
@@ -21,10 +22,6 @@ export interface CurrentAccess {
 
 type Holder = KeyGrants & { readonly name: string; readonly entry?: Entry };
 
-function groupsOf({ groups = [], trust }: KeyGrants): readonly string[] {
-  return [...groups, ...Object.values(trust?.groupByClaim ?? {})];
-}
-
 /**
  * @param after all that the cluster will have; what the file declares has its `entry`
  * @throws QuorumError `not_found` if the file names what will not exist; `precondition_failed` if something else does
@@ -35,7 +32,7 @@ export function checkReferences(after: Readonly<Record<keyof CurrentAccess, read
   const known = { policy: namesOf(after.policies), group: namesOf(after.groups), user: namesOf(users) };
   for (const holder of [...after.groups, ...after.keys]) {
     const { name, entry, policies = [], parent } = holder;
-    const named = { policy: policies, group: groupsOf(holder), user: parent ? [parent] : [] };
+    const named = { policy: policies, group: groupsOfUser(holder), user: parent ? [parent] : [] };
     for (const kind of ["policy", "group", "user"] as const) {
       const missing = named[kind].find((other) => !known[kind].has(other));
       if (missing === undefined) continue;
@@ -56,7 +53,7 @@ export function withoutOtherSites(
 ): CurrentAccess {
   const marks = sources.map(sitePolicyName);
   const users = keys.filter((key) => key.policies?.some((name) => marks.includes(name)));
-  const [userNames, groupNames] = [new Set(users.map(({ name }) => name)), new Set(users.flatMap(groupsOf))];
+  const [userNames, groupNames] = [new Set(users.map(({ name }) => name)), new Set(users.flatMap(groupsOfUser))];
   const holders = [...users, ...groups.filter(({ name }) => groupNames.has(name))];
   const policyNames = new Set(holders.flatMap((holder) => holder.policies ?? []));
   return {
@@ -69,7 +66,7 @@ export function withoutOtherSites(
 /** Whether a key, or a session of it, might operate the cluster. Conditions, limits and Deny statements are ignored. */
 export function mightOperate(key: AccessKeyInfo, current: CurrentAccess): boolean {
   const owner = key.parent === undefined ? key : (current.keys.find(({ name }) => name === key.parent) ?? key);
-  const holders = [owner, ...current.groups.filter(({ name }) => groupsOf(owner).includes(name))];
+  const holders = [owner, ...current.groups.filter(({ name }) => groupsOfUser(owner).includes(name))];
   if (isAllowedInCluster(holders.flatMap(({ allow }) => allow).map(parseAccessRule), "operate")) return true;
   const names = holders.flatMap(({ policies = [] }) => policies);
   return current.policies.some(({ name, policy }) => names.includes(name) && allowsOperating(policy));

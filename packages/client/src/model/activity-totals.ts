@@ -2,7 +2,7 @@
  * Counts, rates and latency histograms add up across nodes. Percentiles do not, so they are recomputed from the merged
  * histogram. Over time, counts add up and rates are averaged.
  */
-import { addLatencies, assert, latencyPercentile } from "@quorumfs/core";
+import { addLatencies, assert, groupBy, latencyPercentile } from "@quorumfs/core";
 import type {
   ActivityFigures,
   ActivitySample,
@@ -84,15 +84,8 @@ export function latencyOf(counts: readonly number[]): LatencyFigures | undefined
 export function addBuckets(
   sources: readonly { readonly buckets: readonly BucketActivity[]; readonly weight: number }[],
 ): readonly BucketActivity[] {
-  const byName = new Map<string, Weighted<BucketActivity>[]>();
-  for (const { buckets, weight } of sources) {
-    for (const figures of buckets) {
-      const parts = byName.get(figures.bucket) ?? [];
-      byName.set(figures.bucket, parts);
-      parts.push({ figures, weight });
-    }
-  }
-  return [...byName]
+  const weighted = sources.flatMap(({ buckets, weight }) => buckets.map((figures) => ({ figures, weight })));
+  return [...groupBy(weighted, ({ figures }) => [figures.bucket])]
     .map(([bucket, parts]) => ({
       bucket,
       reads: total(parts, ({ reads }) => reads),

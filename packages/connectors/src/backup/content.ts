@@ -3,7 +3,7 @@
  * is split into packs of its own, so identical large files are stored once.
  */
 import { createHash } from "node:crypto";
-import { Semaphore } from "@quorumfs/core";
+import { groupBy, Semaphore } from "@quorumfs/core";
 import type { LRUCache } from "lru-cache";
 import { inParallel } from "../in-parallel.js";
 import { type Entry, type Extent, packBytesMax } from "./format.js";
@@ -129,12 +129,7 @@ export async function readContents(
     if (hash.digest("hex") !== (entry.sealed ?? entry).sha256)
       throw corruptError("its bytes in the backup are damaged");
   }
-  const byFirstPack = new Map<string | undefined, Entry[]>();
-  for (const entry of entries) {
-    const group = byFirstPack.get(entry.content[0]?.pack) ?? [];
-    byFirstPack.set(entry.content[0]?.pack, group);
-    group.push(entry);
-  }
+  const byFirstPack = groupBy(entries, ({ content }) => [content[0]?.pack]);
   const limit = new Semaphore({ unitsMax: run.parallel });
   await inParallel(byFirstPack, { ...run, parallel: Math.min(packsAtOnce, run.parallel) }, async ([pack, group]) => {
     const firstPack = pack === undefined ? undefined : await load(pack);

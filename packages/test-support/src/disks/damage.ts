@@ -37,7 +37,7 @@ export async function chunkFiles(nodeDirectory: string): Promise<string[]> {
 }
 
 /** Flips a bit in each value of one table, and returns the number of rows. The store must be closed. */
-export async function damageTable(nodeDirectory: string, name: string, rowsMax = Infinity): Promise<number> {
+export async function damageTable(nodeDirectory: string, name: string): Promise<number> {
   const disk = openLmdbDisk({ directory: join(nodeDirectory, "records") });
   try {
     const table = disk.table(name);
@@ -45,10 +45,9 @@ export async function damageTable(nodeDirectory: string, name: string, rowsMax =
     for (const { key, value } of table.range({ start: new Uint8Array([0]) })) {
       if (value.length > 0) rows.push({ key: Uint8Array.from(key), value: Uint8Array.from(value) });
     }
-    const hit = rows.slice(0, rowsMax);
-    for (const { value } of hit) value[value.length >> 1] = (value[value.length >> 1] ?? 0) ^ 4;
-    await disk.commit(hit.map(({ key, value }) => ({ table, key, value })));
-    return hit.length;
+    for (const { value } of rows) value[value.length >> 1] = (value[value.length >> 1] ?? 0) ^ 4;
+    await disk.commit(rows.map(({ key, value }) => ({ table, key, value })));
+    return rows.length;
   } finally {
     await disk.close();
   }

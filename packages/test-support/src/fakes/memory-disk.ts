@@ -1,4 +1,4 @@
-import { type Disk, QuorumError, type Table, type TableRange, type TableWrite } from "@quorumfs/core";
+import { bisect, type Disk, QuorumError, type Table, type TableRange, type TableWrite } from "@quorumfs/core";
 
 interface Row {
   readonly key: Buffer;
@@ -48,15 +48,7 @@ class MemoryTable implements Table {
 
   /** Index of the first row whose key is not below this one. */
   #from(key: Uint8Array): number {
-    let low = 0;
-    let high = this.rows.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const row = this.rows[middle];
-      if (row && Buffer.compare(row.key, key) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return bisect(this.rows.length, (at) => Buffer.compare(this.rows[at]?.key ?? key, key) < 0);
   }
 }
 

@@ -1,4 +1,4 @@
-import type { CancelTimer, Clock } from "@quorumfs/core";
+import { bisect, type CancelTimer, type Clock } from "@quorumfs/core";
 
 interface Timer {
   readonly atMs: number;
@@ -38,13 +38,8 @@ export class VirtualClock implements Clock {
 
   after(delayMs: number, action: () => void): CancelTimer {
     const timer: Timer = { atMs: this.#nowMs + Math.max(0, delayMs), action };
-    let [low, high] = [0, this.#timers.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#timers[middle]?.atMs ?? Infinity) <= timer.atMs) low = middle + 1;
-      else high = middle;
-    }
-    this.#timers.splice(low, 0, timer);
+    const index = bisect(this.#timers.length, (at) => (this.#timers[at]?.atMs ?? Infinity) <= timer.atMs);
+    this.#timers.splice(index, 0, timer);
     return () => void (timer.action = undefined);
   }
 

@@ -8,6 +8,7 @@
  * A `create` is a put, a delete (which creates a delete marker), or a restore of the version `source`. A `purge`
  * deletes one version for good. An `amend` sets an attribute of one version, its label, to a unique value.
  */
+import { groupBy } from "@quorumfs/core";
 import type { SeenVersion, VersionOperation } from "./history.js";
 
 export interface VersionViolation {
@@ -32,9 +33,9 @@ interface Lifetime {
 const perFileMax = 3;
 
 export function findVersionViolations(history: readonly VersionOperation[]): readonly VersionViolation[] {
-  return [...groupBy(history, ({ file }) => file).values()].flatMap((operations) => {
+  return [...groupBy(history, ({ file }) => [file]).values()].flatMap((operations) => {
     const violations = new FileCheck(operations).violations;
-    return [...groupBy(violations, ({ kind }) => kind).values()].flatMap((ofKind) => ofKind.slice(0, perFileMax));
+    return [...groupBy(violations, ({ kind }) => [kind]).values()].flatMap((ofKind) => ofKind.slice(0, perFileMax));
   });
 }
 
@@ -52,7 +53,7 @@ class FileCheck {
     const changes = this.#operations.filter(
       (operation) => mayHaveChanged(operation) && operation.request.kind !== "create",
     );
-    this.#changes = groupBy(changes, targetIdOf);
+    this.#changes = groupBy(changes, (change) => [targetIdOf(change)]);
     for (const operation of operations.filter(isDone).sort((a, b) => a.endedAt - b.endedAt))
       this.#recordEvidence(operation);
     this.#checkOrigins();
@@ -243,14 +244,4 @@ function showsAbsenceOf(operation: VersionOperation, id: number): boolean {
 
 function describe({ client, request, startedAt, endedAt }: VersionOperation): string {
   return `${client}'s ${request.kind} (${startedAt.toFixed(1)} to ${endedAt.toFixed(1)} ms)`;
-}
-
-function groupBy<Item, Key>(items: readonly Item[], keyOf: (item: Item) => Key): Map<Key, Item[]> {
-  const groups = new Map<Key, Item[]>();
-  for (const item of items) {
-    const group = groups.get(keyOf(item));
-    if (group) group.push(item);
-    else groups.set(keyOf(item), [item]);
-  }
-  return groups;
 }

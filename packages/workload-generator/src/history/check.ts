@@ -1,4 +1,4 @@
-import { QuorumError } from "@quorumfs/core";
+import { groupBy, QuorumError } from "@quorumfs/core";
 import type { Operation } from "./operation.js";
 import { makeProblem } from "./problem.js";
 import { hasLinearization } from "./search.js";
@@ -29,7 +29,7 @@ export type Verdict =
  *   are too many orders to try
  */
 export function checkLinearizable(history: readonly Operation[]): Verdict {
-  for (const [file, operations] of groupByFile(history)) {
+  for (const [file, operations] of groupBy(history, ({ file }) => [file])) {
     if (!isLinearizable(operations, memoryMax))
       return { ok: false, file, minimal: shrink(operations, violationFinder()) };
   }
@@ -63,14 +63,4 @@ function violationFinder(): (operations: readonly Operation[]) => boolean {
       return false;
     }
   };
-}
-
-function groupByFile(history: readonly Operation[]): Map<string, Operation[]> {
-  const files = new Map<string, Operation[]>();
-  for (const operation of history) {
-    const operations = files.get(operation.file);
-    if (operations) operations.push(operation);
-    else files.set(operation.file, [operation]);
-  }
-  return files;
 }

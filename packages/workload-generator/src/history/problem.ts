@@ -2,6 +2,7 @@
  * Prepares one file's history for the search: numbers the values, drops operations that carry no information, and fills
  * in what can be deduced without searching.
  */
+import { groupBy } from "@quorumfs/core";
 import { type MutationOperation, type Operation, type ReadOperation, type WriteOperation } from "./operation.js";
 import { type Change, type Observed, type Test, absent } from "./register-state.js";
 
@@ -46,12 +47,7 @@ export interface Problem {
 /** Undefined if the operations contradict each other in a way that needs no search. */
 export function makeProblem(operations: readonly Operation[]): Problem | undefined {
   const writes = operations.filter((operation): operation is WriteOperation => mayWrite(operation));
-  const writesByValue = new Map<string, WriteOperation[]>();
-  for (const write of writes) {
-    const writers = writesByValue.get(write.value);
-    if (writers) writers.push(write);
-    else writesByValue.set(write.value, [write]);
-  }
+  const writesByValue = groupBy(writes, ({ value }) => [value]);
   const versions = versionsRead(operations, writesByValue);
   if (!versions) return undefined;
 

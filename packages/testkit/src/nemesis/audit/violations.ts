@@ -3,6 +3,7 @@
  * guarantee that was broken. Most rely on versions: they grow with each mutation of a file, and a read after an
  * acknowledgement must see that version or a newer one. S3 exposes no versions, so the other rules rely on time alone.
  */
+import { bisect, groupBy } from "@quorumfs/core";
 import type { DeleteOperation, Operation, ReadOperation } from "@quorumfs/workload-generator";
 
 export const violationKinds = [
@@ -50,13 +51,7 @@ interface KnownState {
 
 /** @param finalFrom reads that start at or after this time see the healed cluster, so anything they miss is lost */
 export function findViolations(history: readonly Operation[], finalFrom: number): readonly Violation[] {
-  const files = new Map<string, Operation[]>();
-  for (const operation of history) {
-    const fileOperations = files.get(operation.file);
-    if (fileOperations) fileOperations.push(operation);
-    else files.set(operation.file, [operation]);
-  }
-  return [...files].flatMap(([file, operations]) => {
+  return [...groupBy(history, ({ file }) => [file])].flatMap(([file, operations]) => {
     const all = [
       ...findCorruptReads(file, operations),
       ...findOutdatedReads(file, operations, finalFrom),
@@ -154,13 +149,7 @@ function prefixMaxima(
 
 /** Index of the last entry strictly before a time; -1 if there is none. */
 function lastIndexBefore(knownStates: readonly KnownState[], atMs: number): number {
-  let [low, high] = [0, knownStates.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if ((knownStates[middle]?.atMs ?? Infinity) < atMs) low = middle + 1;
-    else high = middle;
-  }
-  return low - 1;
+  return bisect(knownStates.length, (at) => (knownStates[at]?.atMs ?? Infinity) < atMs) - 1;
 }
 
 /** Whether a delete may have taken effect after the state `before`, and by `untilMs`. */

@@ -1,3 +1,4 @@
+import { bisect } from "@quorumfs/core";
 import { type Plot, plotsOf, Series } from "@quorumfs/workload-generator";
 import type { ClientSample } from "./messages.js";
 
@@ -107,11 +108,5 @@ function timesBetween(sorted: readonly number[], fromMs: number, toMs: number): 
 }
 
 function firstAtLeast(sorted: readonly number[], bound: number): number {
-  let [low, high] = [0, sorted.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if ((sorted[middle] ?? Infinity) < bound) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return bisect(sorted.length, (at) => (sorted[at] ?? Infinity) < bound);
 }

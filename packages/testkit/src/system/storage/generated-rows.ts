@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { assert, type TableRange } from "@quorumfs/core";
+import { assert, bisect, type TableRange } from "@quorumfs/core";
 import { Rows } from "./rows.js";
 
 /** Rows that are computed from their number, in the order of their keys. */
@@ -51,12 +51,6 @@ export class GeneratedRows extends Rows {
   }
 
   #firstFrom(key: Uint8Array): number {
-    let [low, high] = [0, this.#generated.count];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#generated.keyAt(middle).compare(key) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return bisect(this.#generated.count, (at) => this.#generated.keyAt(at).compare(key) < 0);
   }
 }

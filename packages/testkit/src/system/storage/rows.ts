@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import type { TableRange } from "@quorumfs/core";
+import { bisect, type TableRange } from "@quorumfs/core";
 
 /** The rows of a table, sorted by key. Keys are strings with one character per byte, so they sort in byte order. */
 export class Rows {
@@ -69,15 +69,7 @@ export class Rows {
 
   /** The index of the first key that is not less than `key`. */
   #lowerBound(key: string): number {
-    let low = 0;
-    let high = this.#keys.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const middleKey = this.#keys[middle];
-      if (middleKey !== undefined && middleKey < key) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return bisect(this.#keys.length, (at) => (this.#keys[at] ?? key) < key);
   }
 }
 

@@ -1,6 +1,6 @@
 import type { PutOptions, PutResult, QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import type { MutationOutcome } from "@quorumfs/workload-generator";
+import { outcomeOf } from "@quorumfs/workload-generator";
 import type { Prng } from "../../simulation/prng.js";
 import type { Coverage } from "../../simulation/coverage.js";
 import type { World } from "../world/world.js";
@@ -249,7 +249,7 @@ export class SimulatedUser {
           retryOptions = { requestId, mayHaveRun: true };
           continue;
         }
-        const outcome = outcomeOf(error, "write");
+        const outcome = outcomeOf("write", error);
         // A retry that had no effect says nothing about the earlier attempts.
         history.endMutation(attempt, retryOptions && outcome.kind === "failed" ? { kind: "unknown" } : outcome);
         return error;
@@ -288,7 +288,7 @@ export class SimulatedUser {
       this.#count("append", error.code);
       // The SDK must handle an append's internal condition itself.
       if (error.code === "precondition_failed") throw error;
-      history.endAppend(attempt, { kind: outcomeOf(error, "write").kind === "failed" ? "failed" : "unknown" });
+      history.endAppend(attempt, { kind: outcomeOf("write", error).kind === "failed" ? "failed" : "unknown" });
     }
   }
 
@@ -308,7 +308,7 @@ export class SimulatedUser {
     } catch (thrown) {
       const error = this.#requireExpectedError(thrown);
       this.#count("delete", error.code);
-      history.endMutation(attempt, outcomeOf(error, "delete"));
+      history.endMutation(attempt, outcomeOf("delete", error));
     }
   }
 
@@ -331,28 +331,4 @@ function conditionOf(kind: Kind, lastSeen: SeenFile | undefined) {
   if (kind === "put if match" && lastSeen?.value !== undefined)
     return { kind: "value", value: lastSeen.value } as const;
   return undefined;
-}
-
-/** Derives a mutation's outcome from its error, using the SDK's guarantee for each code. */
-function outcomeOf(error: QuorumError, kind: "write" | "delete"): MutationOutcome {
-  switch (error.code) {
-    case "unknown_outcome":
-    case "corrupt":
-    case "internal":
-    case "unimplemented":
-      return { kind: "unknown" };
-    case "precondition_failed": {
-      const { currentVersion } = error.details;
-      return { kind: "condition_failed", ...(currentVersion === undefined ? {} : { currentVersion }) };
-    }
-    case "not_found":
-      return kind === "delete" ? { kind: "condition_failed", currentVersion: 0 } : { kind: "failed" };
-    case "unavailable":
-    case "resource_exhausted":
-    case "quorum_unavailable":
-    case "cancelled":
-    case "invalid_argument":
-    case "permission_denied":
-      return { kind: "failed" };
-  }
 }
