@@ -1,4 +1,4 @@
-import { invalidArgument, parseDuration } from "@quorumfs/core";
+import { invalidArgument, parseDuration, requireWholeNumber } from "@quorumfs/core";
 import type { Settings } from "@quorumfs/service/settings";
 import type { InferredOptionTypes } from "yargs";
 
@@ -90,9 +90,7 @@ export function commonConfigOf(values: InferredOptionTypes<typeof commonSettings
       throw invalidArgument(`give --${flag} once`);
   }
   const { endpoint, timeout, output, consistency, parallel, quiet, verbose } = values;
-  if (!Number.isInteger(parallel) || parallel < 1 || parallel > parallelMax) {
-    throw invalidArgument(`--parallel must be a whole number from 1 to ${parallelMax}`);
-  }
+  requireWholeNumber("--parallel", parallel, { max: parallelMax });
   const endpoints = endpoint.flatMap((text) => text.split(",")).map((text) => text.trim());
   return { endpoints, timeoutMs: parseDuration(timeout), output, consistency, parallel, quiet, verbose };
 }

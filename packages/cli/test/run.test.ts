@@ -48,7 +48,7 @@ describe("command line", () => {
     [["bucket", "creat", "x"], 'unknown command "creat"; did you mean create? see quorumfs bucket --help'],
     [["put", "--foo", "a", "b"], "unknown argument: foo; see quorumfs put --help"],
     [["ls", "--timeout", "soon"], '"soon" is not a duration; write it as 500ms, 30s, 5m or 1h30m'],
-    [["ls", "--parallel", "0"], "--parallel must be a whole number from 1 to 256"],
+    [["ls", "--parallel", "0"], "--parallel must be a whole number from 1 to 256, got 0"],
   ])("rejects %j", async (args, message) => {
     await expect(parse(args)).rejects.toMatchObject({ code: "invalid_argument", message });
   });

@@ -1,4 +1,4 @@
-import { invalidArgument } from "@quorumfs/core";
+import { invalidArgument, requireWholeNumber } from "@quorumfs/core";
 import { isLoopback } from "@quorumfs/service/http";
 import { checkToken } from "./server/token-authentication.js";
 
@@ -34,9 +34,7 @@ export interface CheckedConsoleConfig {
  */
 export function checkConsoleConfig(config: ConsoleConfig, { needsKey = false } = {}): CheckedConsoleConfig {
   const { host = "127.0.0.1", port, token, names = [] } = config;
-  if (!Number.isInteger(port) || port < 0 || port > 65_535) {
-    throw invalidArgument(`the console port must be a whole number from 0 to 65535, got ${port}`);
-  }
+  requireWholeNumber("the console port", port, { min: 0, max: 65_535 });
   if (token === undefined && !needsKey && !isLoopback(host)) {
     throw invalidArgument(
       `the console on ${host} can be reached from other machines, which gives anyone full access to the files: ` +

@@ -1,6 +1,13 @@
 import { resolve } from "node:path";
 import type { ChunkCacheOptions } from "@quorumfs/client";
-import { invalidArgument, type KmsSettings, parseBytes, parseDuration, parseIpRange } from "@quorumfs/core";
+import {
+  invalidArgument,
+  type KmsSettings,
+  parseBytes,
+  parseDuration,
+  parseIpRange,
+  requireWholeNumber,
+} from "@quorumfs/core";
 import { canTransferSockets, type EncryptionSettings } from "@quorumfs/platform";
 import { parseJoin, parseTlsNames } from "@quorumfs/security";
 import {
@@ -81,9 +88,7 @@ export function s3GatewayConfig(given: Partial<S3GatewayConfig> = {}): S3Gateway
   if (!Number.isInteger(transfersMax) || transfersMax < 1) {
     throw invalidArgument(`--max-transfers must be a whole number above 0, got ${transfersMax}`);
   }
-  if (!Number.isInteger(port) || port < 0 || port > 65_535) {
-    throw invalidArgument(`the port must be a whole number from 0 to 65535, got ${port}`);
-  }
+  requireWholeNumber("the port", port, { min: 0, max: 65_535 });
   if (config.region !== undefined && !/^[\w-]{1,64}$/.test(config.region)) {
     throw invalidArgument(`region ${JSON.stringify(config.region)} is not valid; write it like eu-west-1`);
   }
@@ -291,9 +296,7 @@ export interface BinaryConfig extends LogConfig {
 /** @throws QuorumError `invalid_argument` */
 export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
   const { processes } = values;
-  if (!Number.isInteger(processes) || processes < 1 || processes > processesMax) {
-    throw invalidArgument(`--processes must be a whole number from 1 to ${processesMax}, got ${processes}`);
-  }
+  requireWholeNumber("--processes", processes, { max: processesMax });
   const anyPortDoes = values["metrics-port"] === "";
   const metricsPort = anyPortDoes ? metricsPortDefault : parsePortOrOff("--metrics-port", values["metrics-port"]);
   const websitePort = parsePortOrOff("--website-port", values["website-port"]);

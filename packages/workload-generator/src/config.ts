@@ -1,4 +1,4 @@
-import { checkBucketName, inlineBytesMax, invalidArgument, parseDuration } from "@quorumfs/core";
+import { checkBucketName, inlineBytesMax, invalidArgument, parseDuration, requireWholeNumber } from "@quorumfs/core";
 import { parsePortOrOff } from "@quorumfs/service/http";
 import { stampBytesMax } from "./content/unique-content.js";
 import { type DistributionName, distributionNames } from "./plan/distribution.js";
@@ -205,8 +205,8 @@ export function workloadConfig(values: SettingValues, randomSeed: number): Workl
   if (mode === "state-query" && values.s3 !== undefined)
     throw invalidArgument("--s3 cannot be used with --mode state-query, which asks about DataNodes");
   if (ratio !== undefined && !(ratio >= 0 && ratio <= 1)) throw invalidArgument("--read-ratio must be from 0 to 1");
-  const processes = requireInteger("--processes", values.processes, processesMax);
-  const concurrency = requireInteger("--concurrency", values.concurrency, concurrencyMax);
+  const processes = requireWholeNumber("--processes", values.processes, { max: processesMax });
+  const concurrency = requireWholeNumber("--concurrency", values.concurrency, { max: concurrencyMax });
   if (concurrency < processes) throw invalidArgument("--concurrency must be at least --processes");
   for (const flag of ["conditions", "deletes"] as const) {
     if (values[flag] === false && !(verify && values.s3 !== undefined))
@@ -226,14 +226,17 @@ export function workloadConfig(values: SettingValues, randomSeed: number): Workl
     operations:
       operations === undefined
         ? undefined
-        : requireInteger(verify ? "with --verify, --ops" : "--ops", operations, operationsLimit),
+        : requireWholeNumber(verify ? "with --verify, --ops" : "--ops", operations, { max: operationsLimit }),
     durationMs: values.duration === undefined ? undefined : requireDuration("--duration", values.duration),
     concurrency,
-    files: requireInteger("--files", values.files, filesMax),
+    files: requireWholeNumber("--files", values.files, { max: filesMax }),
     size: checkSize(parseSizeRange(values.size), verify),
     distribution: values.distribution,
     ratePerSecond: values.rate === undefined ? undefined : requireRate(values.rate),
-    seed: values.seed === undefined ? randomSeed : requireSeed(values.seed),
+    seed:
+      values.seed === undefined
+        ? randomSeed
+        : requireWholeNumber("--seed", values.seed, { min: 0, max: Number.MAX_SAFE_INTEGER }),
     processes,
     timeoutMs: requireDuration("--timeout", values.timeout),
     stopGraceMs: requireDuration("--stop-grace", values["stop-grace"]),
@@ -274,16 +277,6 @@ function checkSize(size: SizeRange, verify: boolean): SizeRange {
 function metricsAddressOf(values: SettingValues): WorkloadConfig["metrics"] {
   const port = parsePortOrOff("--metrics-port", values["metrics-port"]);
   return port === undefined ? undefined : { host: values["metrics-host"], port };
-}
-
-function requireInteger(flag: string, value: number, max: number): number {
-  if (Number.isInteger(value) && value >= 1 && value <= max) return value;
-  throw invalidArgument(`${flag} must be a whole number from 1 to ${max}`);
-}
-
-function requireSeed(value: number): number {
-  if (Number.isSafeInteger(value) && value >= 0) return value;
-  throw invalidArgument(`--seed must be a whole number from 0 to ${Number.MAX_SAFE_INTEGER}`);
 }
 
 function requireRate(value: number): number {

@@ -1,5 +1,5 @@
 import type { AcceptedAuditFinding, AuditCheck, AuditEntry, AuditFinding, AuditQuery } from "@quorumfs/client";
-import { errorCodes, formatBytes, invalidArgument, QuorumError } from "@quorumfs/core";
+import { errorCodes, formatBytes, invalidArgument, QuorumError, requireWholeNumber } from "@quorumfs/core";
 import { command, group } from "../command.js";
 import type { Context } from "../context.js";
 import { parseMoment } from "../options/moment.js";
@@ -94,8 +94,7 @@ const partialAnswerExitCode = 9;
 /** How many of the newest entries to show; undefined for all. */
 function countOf(limit: number | undefined, since: string | undefined): number | undefined {
   if (limit === undefined) return since === undefined ? countDefault : undefined;
-  if (Number.isInteger(limit) && limit >= 1 && limit <= countMax) return limit;
-  throw invalidArgument(`--limit must be a whole number from 1 to ${countMax}`);
+  return requireWholeNumber("--limit", limit, { max: countMax });
 }
 
 /** Formats an entry like `2026-11-20 16:43:36Z  ci               put     builds/app.tar  ok  version 3, 1.2 MiB`. */

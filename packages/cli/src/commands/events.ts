@@ -1,5 +1,5 @@
 import type { ClusterEvent, EventFilterOptions } from "@quorumfs/client";
-import { eventKinds, invalidArgument } from "@quorumfs/core";
+import { eventKinds, invalidArgument, requireWholeNumber } from "@quorumfs/core";
 import { command } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { eventLine } from "../events/event-text.js";
@@ -137,8 +137,7 @@ function checkNode(node: number): number {
 
 function countOf(limit: number | undefined, since: string | undefined): number {
   if (limit === undefined) return since === undefined ? countDefault : countMax;
-  if (Number.isInteger(limit) && limit >= 1 && limit <= countMax) return limit;
-  throw invalidArgument(`--limit must be a whole number from 1 to ${countMax}`);
+  return requireWholeNumber("--limit", limit, { max: countMax });
 }
 
 /** `node.joined, suspected, down; repair.started, completed` */

@@ -1,4 +1,4 @@
-import { type CallOptions, type Channel, invalidArgument } from "@quorumfs/core";
+import { type CallOptions, type Channel, invalidArgument, requireWholeNumber } from "@quorumfs/core";
 import { AdminServiceService, type EventFilter, Severity, type WatchEventsResponse } from "@quorumfs/proto";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { resumedStream, type ResumedStreamOptions } from "../cluster/resumed-stream.js";
@@ -15,9 +15,7 @@ const listTimeoutMs = 10_000;
 /** @throws QuorumError `invalid_argument` */
 export async function listEvents(control: ControlPlane, options: ListEventsOptions): Promise<EventPage> {
   const { limit = limitDefault, before } = options;
-  if (!Number.isInteger(limit) || limit < 1 || limit > limitMax) {
-    throw invalidArgument(`limit must be a whole number from 1 to ${limitMax}, got ${limit}`);
-  }
+  requireWholeNumber("limit", limit, { max: limitMax });
   const request = { filter: toFilter(options), beforeId: checkId("before", before), limit };
   const { events, more } = await control.ask(AdminServiceService.listEvents, request, toCallOptions(options));
   return { events: events.map(toEvent), more };

@@ -1,5 +1,5 @@
 /** Validates callers' options and converts them to protocol messages. */
-import { checkAttributes, checkOrigin, invalidArgument, type Random } from "@quorumfs/core";
+import { checkAttributes, checkOrigin, invalidArgument, type Random, requireWholeNumber } from "@quorumfs/core";
 import {
   type Condition,
   type Mutation,
@@ -109,6 +109,5 @@ export function attributesOf(attributes: Readonly<Record<string, string>> | unde
 
 /** @throws QuorumError `invalid_argument` */
 export function checkPageSize(pageSize: number = pageSizeDefault): number {
-  if (Number.isInteger(pageSize) && pageSize >= 1 && pageSize <= pageSizeMax) return pageSize;
-  throw invalidArgument(`pageSize must be a whole number from 1 to ${pageSizeMax}, got ${pageSize}`);
+  return requireWholeNumber("pageSize", pageSize, { max: pageSizeMax });
 }

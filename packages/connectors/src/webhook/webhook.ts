@@ -1,6 +1,6 @@
 /** Posts changes to a URL, in order. A request is retried until it is accepted: the feed itself is the queue. */
 import { createHmac } from "node:crypto";
-import { BackOff, type Clock, invalidArgument, pause, QuorumError } from "@quorumfs/core";
+import { BackOff, type Clock, invalidArgument, pause, QuorumError, requireWholeNumber } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { minioEvent, type Notification, s3Event } from "@quorumfs/s3-gateway/documents";
 import type { Reporter } from "../reporter.js";
@@ -38,9 +38,7 @@ export class Webhook {
     const { url, recordsMax } = options;
     if (!/^https?:\/\//.test(url) || !URL.canParse(url))
       throw invalidArgument("--webhook must be an http:// or https:// URL");
-    if (!Number.isInteger(recordsMax) || recordsMax < 1 || recordsMax > recordsLimit) {
-      throw invalidArgument(`--webhook-batch must be a whole number from 1 to ${recordsLimit}`);
-    }
+    requireWholeNumber("--webhook-batch", recordsMax, { max: recordsLimit });
     if (options.format === "minio" && recordsMax > 1) {
       throw invalidArgument("MinIO's form has one record in each request; leave out --webhook-batch");
     }

@@ -1,4 +1,5 @@
 import { invalidArgument } from "../errors/invalid-argument.js";
+import { requireWholeNumber } from "../units/whole-number.js";
 
 /** How many of a file's replicas must answer a read, and how many must store a write. */
 export interface QuorumSettings {
@@ -65,9 +66,9 @@ export function firstQuorumsOf(
  */
 export function checkQuorum(settings: QuorumSettings): QuorumSettings {
   const { replicas, read, write } = settings;
-  requireWholeNumber({ name: "N", value: replicas, max: replicasMax });
-  requireWholeNumber({ name: "R", value: read, max: replicas });
-  requireWholeNumber({ name: "W", value: write, max: replicas });
+  requireWholeNumber("N", replicas, { max: replicasMax });
+  requireWholeNumber("R", read, { max: replicas });
+  requireWholeNumber("W", write, { max: replicas });
   if (read + write <= replicas) {
     throw invalidArgument(
       `R + W must be greater than N, or a read could miss the newest write: ` +
@@ -75,12 +76,6 @@ export function checkQuorum(settings: QuorumSettings): QuorumSettings {
     );
   }
   return { replicas, read, write };
-}
-
-function requireWholeNumber(options: { name: string; value: number; max: number }): void {
-  const { name, value, max } = options;
-  if (Number.isInteger(value) && value >= 1 && value <= max) return;
-  throw invalidArgument(`${name} must be a whole number from 1 to ${max}, got ${value}`);
 }
 
 /** Drops repeats: thousands of buckets share a few settings. */

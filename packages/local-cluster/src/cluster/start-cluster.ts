@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { runLifecycle, runSite } from "@quorumfs/connectors";
 import { startConsole } from "@quorumfs/console";
-import { invalidArgument, type Log, replicasMax, silentLog, type Tracer } from "@quorumfs/core";
+import { type Log, replicasMax, requireWholeNumber, silentLog, type Tracer } from "@quorumfs/core";
 import { closeDataDirectory, systemClock, systemRandom, installedVersion } from "@quorumfs/platform";
 import { Metrics } from "@quorumfs/service/metrics";
 import { measureVolumes, processFacts } from "@quorumfs/service/process";
@@ -83,9 +83,9 @@ const nodesMax = 50;
 export async function startCluster(options: StartClusterOptions = {}): Promise<LocalCluster> {
   const { nodes = 3, superNodes: superNodeCount = 1, initiallyStopped = [], timeoutMs = 20_000 } = options;
   const replicas = options.replicas ?? Math.min(3, nodes);
-  requireCount({ name: "nodes", value: nodes, max: nodesMax });
+  requireWholeNumber("nodes", nodes, { max: nodesMax });
   checkSuperNodeCount(superNodeCount, options.dataDir);
-  requireCount({ name: "replicas", value: replicas, max: Math.min(nodes, replicasMax) });
+  requireWholeNumber("replicas", replicas, { max: Math.min(nodes, replicasMax) });
 
   const random = systemRandom();
   const seed = options.seed ?? Math.floor(random.fraction() * 2 ** 32);
@@ -241,10 +241,4 @@ function dataNodeMember(options: {
         config: dataNodeConfig({ ...settings, host, port, nodeId: id, supernode: superNode }),
       }),
   });
-}
-
-function requireCount(options: { name: string; value: number; max: number }): void {
-  const { name, value, max } = options;
-  if (Number.isInteger(value) && value >= 1 && value <= max) return;
-  throw invalidArgument(`${name} must be a whole number from 1 to ${max}, got ${value}`);
 }

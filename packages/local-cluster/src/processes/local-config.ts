@@ -1,4 +1,4 @@
-import { checkQuorum, completeQuorum, invalidArgument, isLoopback } from "@quorumfs/core";
+import { checkQuorum, completeQuorum, invalidArgument, isLoopback, requireWholeNumber } from "@quorumfs/core";
 import type { LogLevel } from "@quorumfs/service/log";
 
 /** The validated configuration of `quorumfs-local`. */
@@ -60,9 +60,9 @@ export const defaultDataDir = "data";
 /** @throws QuorumError `invalid_argument` */
 export function checkLocalSettings(settings: LocalSettings): LocalConfig {
   const { nodes, supernodes: superNodes = 1, host, port, dataDir, ephemeral, logLevel } = settings;
-  requireInteger({ flag: "--nodes", value: nodes, min: 1, max: nodesMax });
+  requireWholeNumber("--nodes", nodes, { max: nodesMax });
   // Leave room above --port for the other members. Extra SuperNodes listen between the DataNodes and the console.
-  requireInteger({ flag: "--port", value: port, min: 1, max: portMax - (superNodes > 1 ? consolePortOffset : nodes) });
+  requireWholeNumber("--port", port, { max: portMax - (superNodes > 1 ? consolePortOffset : nodes) });
   if (!isLoopback(host) && settings.insecure !== true) {
     throw invalidArgument(
       `a local cluster has no TLS, so everybody who reaches ${host} could read and change all files; ` +
@@ -104,10 +104,4 @@ function portOf(flag: string, text: string | undefined, defaultPort: number): nu
   const value = Number(text);
   if (/^\d+$/.test(text) && value <= portMax) return value;
   throw invalidArgument(`${flag} must be a number up to ${portMax}, or off`);
-}
-
-function requireInteger(options: { flag: string; value: number; min: number; max: number }): void {
-  const { flag, value, min, max } = options;
-  if (Number.isInteger(value) && value >= min && value <= max) return;
-  throw invalidArgument(`${flag} must be a whole number from ${min} to ${max}`);
 }

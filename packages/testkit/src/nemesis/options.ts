@@ -1,4 +1,4 @@
-import { invalidArgument } from "@quorumfs/core";
+import { invalidArgument, requireWholeNumber } from "@quorumfs/core";
 
 /** A run with one of these faults also keeps an archive, with locks and lifecycle rules. */
 export const accidentNames = ["restore", "lose-directory", "clock"] as const;
@@ -165,7 +165,7 @@ export function nemesisConfig(values: SettingValues, randomSeed: number): Nemesi
   const impossible = faults.find((name) => !possible.includes(name));
   if (impossible) throw invalidArgument(`with --servers, the faults are ${possible.join(", ")}, and not ${impossible}`);
   if (gateways === 0 && faults.includes("gateway")) throw invalidArgument("the fault gateway needs --gateways");
-  const leaderKills = requireInteger("--leader-kills", values["leader-kills"], { min: 0, max: 10_000 });
+  const leaderKills = requireWholeNumber("--leader-kills", values["leader-kills"], { min: 0, max: 10_000 });
   if (![1, 3, 5].includes(values.supernodes)) throw invalidArgument("--supernodes must be 1, 3 or 5");
   if (values.minutes > 45 && accidentNames.some((name) => faults.includes(name))) {
     throw invalidArgument(`with ${accidentNames.join(", ")}, --minutes is at most 45: the files expire after an hour`);
@@ -182,9 +182,10 @@ export function nemesisConfig(values: SettingValues, randomSeed: number): Nemesi
     ...size,
     encrypt: values.encrypt,
     leaderKills,
-    seed: values.seed === undefined ? randomSeed : requireInteger("--seed", values.seed, { min: 0, max: 2 ** 32 - 1 }),
+    seed:
+      values.seed === undefined ? randomSeed : requireWholeNumber("--seed", values.seed, { min: 0, max: 2 ** 32 - 1 }),
     zones: parseList(values.zones),
-    clients: requireInteger("--clients", values.clients, { min: 1, max: 16 }),
+    clients: requireWholeNumber("--clients", values.clients, { min: 1, max: 16 }),
     operationsPerSecond: values["ops-rate"],
     reportDir: values.report,
     markdown: values.markdown,
@@ -198,9 +199,9 @@ type Size = Pick<NemesisConfig, "nodes" | "replicas" | "gateways" | "tls">;
 
 function sizeOfProcesses({ nodes, replicas, gateways, tls }: SettingValues): Size {
   return {
-    nodes: requireInteger("--nodes", nodes, { min: replicas, max: 12 }),
-    replicas: requireInteger("--replicas", replicas, { min: 3, max: 7 }),
-    gateways: requireInteger("--gateways", gateways, { min: 0, max: 8 }),
+    nodes: requireWholeNumber("--nodes", nodes, { min: replicas, max: 12 }),
+    replicas: requireWholeNumber("--replicas", replicas, { min: 3, max: 7 }),
+    gateways: requireWholeNumber("--gateways", gateways, { min: 0, max: 8 }),
     tls,
   };
 }
@@ -233,13 +234,4 @@ export function parseList(text: string): readonly string[] {
     .split(",")
     .map((part) => part.trim())
     .filter((part) => part !== "");
-}
-
-export function requireInteger(
-  flag: string,
-  value: number,
-  range: { readonly min: number; readonly max: number },
-): number {
-  if (Number.isInteger(value) && value >= range.min && value <= range.max) return value;
-  throw invalidArgument(`${flag} must be a whole number from ${range.min} to ${range.max}`);
 }

@@ -1,9 +1,9 @@
 /** `npm run nemesis -- daily`. */
-import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { invalidArgument, QuorumError, requireWholeNumber } from "@quorumfs/core";
 import { installedVersion, systemRandom } from "@quorumfs/platform";
 import { runBinary, type Running } from "@quorumfs/service/process";
 import { thisMachine } from "../adapters/machine.js";
-import { parseList, requireInteger, settings as faultSettings } from "../options.js";
+import { parseList, settings as faultSettings } from "../options.js";
 import { type Operation, operations, siteOperations } from "./operations/operations.js";
 import { type DailyConfig, runDaily } from "./run.js";
 
@@ -51,9 +51,9 @@ export function runDailyCommand(): Promise<void> {
         minutes,
         hasSecondSite: values["second-site"],
         isBrief: values.brief,
-        seed: requireInteger("--seed", seed, { min: 0, max: 2 ** 32 - 1 }),
+        seed: requireWholeNumber("--seed", seed, { min: 0, max: 2 ** 32 - 1 }),
         operations: operationsWithout(parseList(values.without ?? ""), values["second-site"]),
-        operationsPerSecond: requireInteger("--ops-rate", values["ops-rate"], { min: 1, max: 1000 }),
+        operationsPerSecond: requireWholeNumber("--ops-rate", values["ops-rate"], { min: 1, max: 1000 }),
       };
     },
     start: async (config) => start(config),

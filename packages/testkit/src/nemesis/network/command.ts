@@ -1,8 +1,8 @@
 /** `npm run nemesis -- network`. */
-import { invalidArgument } from "@quorumfs/core";
+import { invalidArgument, requireWholeNumber } from "@quorumfs/core";
 import { installedVersion, systemRandom } from "@quorumfs/platform";
 import { runBinary } from "@quorumfs/service/process";
-import { parseList, requireInteger, settings as faultSettings } from "../options.js";
+import { parseList, settings as faultSettings } from "../options.js";
 import { runIsolated } from "./adapters/isolate.js";
 import { faults } from "./faults.js";
 import type { NetworkConfig } from "./run.js";
@@ -52,12 +52,12 @@ export function runNetworkCommand(): Promise<void> {
       const chosen = parseList(values.faults);
       if (chosen.length === 0 || chosen.some((name) => !names.includes(name)))
         throw invalidArgument(`--faults takes one or more of ${names.join(", ")}`);
-      const machines = requireInteger("--on-release", values["on-release"], { min: 1, max: servers });
+      const machines = requireWholeNumber("--on-release", values["on-release"], { min: 1, max: servers });
       return {
         servers,
         faults: chosen,
-        faultMs: 1000 * requireInteger("--seconds", values.seconds, { min: 20, max: 3600 }),
-        seed: requireInteger("--seed", seed, { min: 0, max: 2 ** 32 - 1 }),
+        faultMs: 1000 * requireWholeNumber("--seconds", values.seconds, { min: 20, max: 3600 }),
+        seed: requireWholeNumber("--seed", seed, { min: 0, max: 2 ** 32 - 1 }),
         isBrief: values.brief,
         ...(release !== undefined && { release: { directory: release, machines } }),
       };
