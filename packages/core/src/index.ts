@@ -666,6 +666,7 @@ export {
 } from "./access/permissions.js";
 export {
   groupsOfUser,
+  isGatewayKeyName,
   isSiteKeyName,
   sharedUsers,
   siteKeyName,

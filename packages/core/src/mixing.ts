@@ -1,6 +1,8 @@
 /**
  * All that it takes to run beside servers of 0.7.0, and to keep older ones out (PROTOCOL.md, "Releases"). The next
  * release replaces this file's content with what it takes to run beside this one.
+ *
+ * One rule has no code here: a DataNode of 0.7.0 ignores `only` in `setAttributes`, so callers pass all attributes.
  */
 import type { Principal } from "./access/principal.js";
 import { s3FactsAttribute } from "./content/s3-facts.js";

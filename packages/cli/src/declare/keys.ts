@@ -9,6 +9,7 @@ import {
   checkAnonymousRules,
   checkKeyName,
   checkKeyPair,
+  isGatewayKeyName,
   parseAccessRule,
   sitePolicyName,
   writtenAllow,
@@ -199,8 +200,7 @@ export async function planAnonymousRules(
 
 /** The cluster manages these keys itself. */
 export function isInternalKey({ name, isGateway }: AccessKeyInfo): boolean {
-  // Keys of gateways that joined with an earlier release are not marked.
-  return isGateway === true || /^gateway-[\da-f]{16}$/.test(name) || name === "share-links";
+  return isGateway === true || isGatewayKeyName(name) || name === "share-links";
 }
 
 /** The inverse of {@link readKey} and {@link readRole}, without secrets. */

@@ -45,7 +45,6 @@ export interface ChunkReaders {
 export class ClusterView {
   readonly clusterId: string;
   readonly revision: number;
-  /** Undefined if the view comes from a release before 0.3.0. */
   readonly position: ViewPosition | undefined;
   /** 0 while the cluster is forming. */
   readonly layout: number;

@@ -1,7 +1,7 @@
 /** The access keys in a snapshot. Encrypted ones are a compact JWE (RFC 7516), which any JOSE library can open. */
 import { createCipheriv, createDecipheriv } from "node:crypto";
 import type { ExportedAccessKey, QuorumFs } from "@quorumfs/client";
-import { invalidArgument, QuorumError, type Random } from "@quorumfs/core";
+import { invalidArgument, isGatewayKeyName, QuorumError, type Random } from "@quorumfs/core";
 import type { SavedKeys, Snapshot } from "./format.js";
 import type { BackupRun } from "./run.js";
 
@@ -9,9 +9,6 @@ import type { BackupRun } from "./run.js";
 export type Secrets = "omitted" | "plain" | Uint8Array;
 
 const jweHeader = Buffer.from(JSON.stringify({ alg: "dir", enc: "A256GCM" })).toString("base64url");
-
-/** Gateway keys are not backed up: each is tied to a certificate that no other cluster accepts. */
-const gatewayKey = /^gateway-[\da-f]{16}$/;
 
 type SavedAccess = Pick<Snapshot, "keys" | "policies" | "groups">;
 
@@ -31,7 +28,8 @@ export async function saveKeys(
   // Read after the keys, so that they include those that were created for one of the keys a moment ago.
   const groups = await cluster.access.groups(run.call);
   const policies = await cluster.access.policies(run.call);
-  const list = allKeys.filter(({ name }) => !gatewayKey.test(name));
+  // Gateway keys are not backed up: each is tied to a certificate that no other cluster accepts.
+  const list = allKeys.filter(({ name }) => !isGatewayKeyName(name));
   if (secrets === "omitted" && list.length > 0) {
     run.reporter.note("the secrets of the access keys are not backed up; add --secrets-key FILE to keep them");
   }

@@ -126,7 +126,7 @@ async function countAndRetire(
 function rethrowUnsettled(cause: unknown): never {
   const error = QuorumError.from(cause);
   if (error.code === "cancelled") throw error;
-  const message = `keep the old keys, and repeat this later: to call one unneeded, all DataNodes must be running and upgraded, and confirm it (${error.message})`;
+  const message = `keep the old keys, and repeat this later: to call one unneeded, all DataNodes must be running, and confirm it (${error.message})`;
   throw new QuorumError({ code: "unavailable", message, cause });
 }
 
@@ -165,9 +165,9 @@ async function requireHeldByAll(record: KeyRecord, targets: readonly KeyVersion[
   const refusal = (reason: string) =>
     new QuorumError({ code: "precondition_failed", message: `nothing was rewrapped, because ${reason}` });
   const gateways = await freshlyReportedKeys(record.options);
-  if (!gateways) throw refusal("the SuperNode does not say which keys the gateways hold; finish the upgrade first");
+  if (!gateways) throw refusal("the SuperNode does not say which keys the gateways hold; that needs the right observe");
   const silent = gateways.find(({ isUp, keys }) => isUp && !keys);
-  if (silent) throw refusal(`the gateway at ${silent.address} does not report its keys; upgrade it, or see its log`);
+  if (silent) throw refusal(`the gateway at ${silent.address} does not report its keys; see its log`);
   for (const target of targets) {
     const [name, [behind]] = [keyVersionText(target), gatewaysBehind(gateways, target)];
     if (behind?.isUp) throw refusal(`the gateway at ${behind.address} lacks ${name}; give it to all gateways first`);

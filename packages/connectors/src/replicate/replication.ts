@@ -182,9 +182,7 @@ export class Replication {
     return saved;
   }
 
-  /**
-   * Reports the lag to the source cluster. Ignores failures, since its SuperNode may be down or too old for this call.
-   */
+  /** Reports the lag to the source cluster. Ignores failures, since its SuperNode may be down. */
   async #publish(): Promise<void> {
     const { from, targetUrl: target } = this.#options;
     const { lagSeconds, pending, failing, kept } = this.status;

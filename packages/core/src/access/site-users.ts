@@ -11,6 +11,11 @@ export function siteKeyName(clusterId: string): string {
   return `site-${clusterId.slice(0, 16)}`;
 }
 
+/** The name tells even where the key's record has no mark. */
+export function isGatewayKeyName(name: string): boolean {
+  return /^gateway-[\da-f]{16}$/.test(name);
+}
+
 export function isSiteKeyName(name: string): boolean {
   return /^site-[\da-f]{16}$/.test(name);
 }
@@ -100,7 +105,7 @@ function inBucketsOnly(text: string): readonly string[] {
 }
 
 function isOfMachine({ name, isGateway }: User): boolean {
-  return isGateway === true || isSiteKeyName(name) || /^gateway-[\da-f]{16}$/.test(name);
+  return isGateway === true || isSiteKeyName(name) || isGatewayKeyName(name);
 }
 
 function administers(policy: string): boolean {

@@ -6,6 +6,6 @@ import { type CheckResult, warning } from "./finding.js";
 export function checkPolicies({ policies = [] }: Facts): readonly CheckResult[] {
   const titles = policies.filter(({ text }) => mayLackMinioMeaning(text)).map(({ title }) => title);
   if (titles.length === 0) return [];
-  const advice = "if release 0.3.0 got one from mc or an import, save it again with mc; one written for AWS can stay";
+  const advice = "if one came from mc or an import, save it again with mc; one written for AWS can stay";
   return [warning(`these allow more here than they would in MinIO: ${titles.join(", ")}`, advice)];
 }
