@@ -86,8 +86,8 @@ export function recordsIn(bytes: Buffer): Table {
 }
 
 /** Keys that were written but that `get` reports as absent. */
-export function absentKeys(table: Table, written = keys): readonly string[] {
-  return written.filter((key) => table.get(key) === undefined).map((key) => key.toString("latin1", 0, 6));
+export function absentKeys(table: Table): readonly string[] {
+  return keys.filter((key) => table.get(key) === undefined).map((key) => key.toString("latin1", 0, 6));
 }
 
 /**

@@ -16,10 +16,6 @@ export class EventQueue {
     return this.#nowMs;
   }
 
-  get isEmpty(): boolean {
-    return this.#heap.length === 0;
-  }
-
   after(delayMs: number, action: () => void): void {
     assert(delayMs >= 0, "nothing happens in the past");
     const heap = this.#heap;

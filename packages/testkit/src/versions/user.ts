@@ -253,7 +253,7 @@ function outcomeOf({ code }: QuorumError): VersionOutcome {
 }
 
 /** Returns an error that a fault can explain. @throws anything else, since that is a bug */
-function requireExpectedError(thrown: unknown): QuorumError {
+export function requireExpectedError(thrown: unknown): QuorumError {
   const bugCodes = ["internal", "invalid_argument", "permission_denied"];
   if (!(thrown instanceof QuorumError) || bugCodes.includes(thrown.code)) throw thrown;
   return thrown;

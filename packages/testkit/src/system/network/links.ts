@@ -45,10 +45,6 @@ export class Links {
     else onTransmit(this.#latencyMs(link, from, to));
   }
 
-  isBlocked(from: Machine, to: Machine): boolean {
-    return this.#linkBetween(from, to).blocked;
-  }
-
   block(from: Machine, to: Machine): void {
     const link = this.#linkBetween(from, to);
     if (link.blocked) return;

@@ -3,6 +3,7 @@ import { QuorumError } from "@quorumfs/core";
 import { outcomeOf } from "@quorumfs/workload-generator";
 import type { Prng } from "../../simulation/prng.js";
 import type { Coverage } from "../../simulation/coverage.js";
+import { requireExpectedError } from "../../versions/user.js";
 import type { World } from "../world/world.js";
 import { nameOfEtag } from "./appends.js";
 import { Contents } from "./contents.js";
@@ -153,7 +154,7 @@ export class SimulatedUser {
       history.endRead(attempt, { kind: "found", value, version: file.version });
       return undefined;
     } catch (thrown) {
-      const error = this.#requireExpectedError(thrown);
+      const error = requireExpectedError(thrown);
       this.#count("get", error.code);
       history.endRead(attempt, error.code === "not_found" ? { kind: "absent" } : { kind: "failed" });
       if (error.code === "not_found") this.#lastSeen.delete(name);
@@ -171,7 +172,7 @@ export class SimulatedUser {
       this.#count("stat", "done");
       history.endRead(attempt, { kind: "found", value, version: file.version });
     } catch (thrown) {
-      const error = this.#requireExpectedError(thrown);
+      const error = requireExpectedError(thrown);
       this.#count("stat", error.code);
       history.endRead(attempt, error.code === "not_found" ? { kind: "absent" } : { kind: "failed" });
     }
@@ -194,7 +195,7 @@ export class SimulatedUser {
         listedFiles.set(entry.name, { version: entry.version, value });
       }
     } catch (thrown) {
-      this.#count("list", this.#requireExpectedError(thrown).code);
+      this.#count("list", requireExpectedError(thrown).code);
       return;
     }
     this.#count("list", "done");
@@ -241,7 +242,7 @@ export class SimulatedUser {
         history.endMutation(attempt, { kind: "done", version: file.version });
         return undefined;
       } catch (thrown) {
-        const error = this.#requireExpectedError(thrown);
+        const error = requireExpectedError(thrown);
         this.#count(retryOptions ? `${coverageName} again` : coverageName, error.code);
         const { requestId } = error.details;
         // Half of the unknown outcomes are retried under the same request id, which must not apply the put twice.
@@ -284,7 +285,7 @@ export class SimulatedUser {
       this.#count("append", "done");
       history.endAppend(attempt, { kind: "done", version: file.version, etag: file.etag });
     } catch (thrown) {
-      const error = this.#requireExpectedError(thrown);
+      const error = requireExpectedError(thrown);
       this.#count("append", error.code);
       // The SDK must handle an append's internal condition itself.
       if (error.code === "precondition_failed") throw error;
@@ -306,7 +307,7 @@ export class SimulatedUser {
       this.#count("delete", "done");
       history.endMutation(attempt, { kind: "done", version });
     } catch (thrown) {
-      const error = this.#requireExpectedError(thrown);
+      const error = requireExpectedError(thrown);
       this.#count("delete", error.code);
       history.endMutation(attempt, outcomeOf("delete", error));
     }
@@ -314,14 +315,6 @@ export class SimulatedUser {
 
   #count(kind: string, outcome: string): void {
     this.#options.coverage.count(`operation: ${kind}: ${outcome}`);
-  }
-
-  /** Returns an error that the SDK is allowed to fail with. @throws anything else, since that is a bug */
-  #requireExpectedError(thrown: unknown): QuorumError {
-    if (!(thrown instanceof QuorumError)) throw thrown;
-    if (thrown.code === "internal" || thrown.code === "invalid_argument" || thrown.code === "permission_denied")
-      throw thrown;
-    return thrown;
   }
 }
 

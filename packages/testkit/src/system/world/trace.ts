@@ -14,10 +14,6 @@ export class Trace {
     this.#lines = options.readable ? [] : undefined;
   }
 
-  get isReadable(): boolean {
-    return this.#lines !== undefined;
-  }
-
   get lines(): readonly string[] {
     return this.#lines ?? [];
   }
