@@ -2231,7 +2231,7 @@ interface SetAttributesOptions extends OperationOptions, ConditionOptions {
   readonly versionId?: string;
   /**
    * With `versionId`: sets or removes only the attributes of these names. No condition protects an older version, so
-   * this keeps what others change meanwhile. A DataNode of 0.7.0 replaces all, so pass the others too.
+   * this keeps what others change meanwhile. Pass the others too: during a rolling upgrade, all may be replaced.
    */
   readonly only?: readonly string[];
   /**
