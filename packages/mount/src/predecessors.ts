@@ -3,7 +3,13 @@
  * editor knows of them, so the mount passes them on.
  */
 import type { FileInfo } from "@quorumfs/client";
-import { type BucketEncryption, type Clock, s3AclAttribute, s3TagsAttribute } from "@quorumfs/core";
+import {
+  type BucketEncryption,
+  type Clock,
+  s3AclAttribute,
+  s3EncryptionAttribute,
+  s3TagsAttribute,
+} from "@quorumfs/core";
 import { LRUCache } from "lru-cache";
 import type { Edits } from "./metadata.js";
 
@@ -41,8 +47,11 @@ export class Predecessors {
   }
 }
 
-/** The edits that give a file those of the tags and the ACL of `source` that the key can see. */
+/** The third says that encrypted disks provide SSE-S3, so that backups and replicas encrypt the file too. */
+const passedOn = [s3TagsAttribute, s3AclAttribute, s3EncryptionAttribute];
+
+/** The edits that give a file those of the tags and the ACL of `source` that the key can see, and its mark of SSE-S3. */
 export function tagsFrom(source: FileInfo | undefined): Edits {
   const entries = Object.entries(source?.attributes ?? {});
-  return Object.fromEntries(entries.filter(([name]) => name === s3TagsAttribute || name === s3AclAttribute));
+  return Object.fromEntries(entries.filter(([name]) => passedOn.includes(name)));
 }

@@ -695,6 +695,17 @@ describe("metadata", () => {
     expect((await client.stat(`${folder}f`)).file.attributes["s3:tags"]).toBe(tags);
   });
 
+  test("a file that has SSE-S3 from the disks keeps it when an editor replaces it", async () => {
+    const { a, folder } = share();
+    for (const name of "fg") await client.put(folder + name, "old", { attributes: { "s3:encryption": "AES256" } });
+    for (const name of "fg") await a.inode(name);
+    await a.writeFile("t", "new");
+    await a.rename("t", "f");
+    await a.rename("g", "g~");
+    await a.writeFile("g", "new");
+    for (const name of "fg") expect((await client.stat(folder + name)).file.attributes["s3:encryption"]).toBe("AES256");
+  });
+
   test("a log that another machine has rotated returns with its mode and owner", async () => {
     const { a, b } = share();
     const log = await a.open("log", "a");
