@@ -612,8 +612,8 @@ export interface Buckets {
   replications(name: string, options?: OperationOptions): Promise<readonly ReplicationInfo[]>;
   /** For programs that replicate a bucket. Needs the `read` right for the report's prefix. */
   reportReplication(name: string, report: ReplicationReport, options?: OperationOptions): Promise<void>;
-  /** Whether all DataNodes encrypt what they store, according to this client's cached view. */
-  areEncrypted(): boolean;
+  /** Whether all DataNodes, or `some`, encrypt what they store, according to this client's cached view. */
+  areEncrypted(nodes?: "all" | "some"): boolean;
   /** Whether the cluster has named keys and this client can use them, according to its cached view. */
   canEncrypt(): boolean;
   /**

@@ -4,7 +4,7 @@ import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSyn
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
 import { systemClock } from "@quorumfs/platform";
-import { startCluster } from "@quorumfs/test-support";
+import { binary, Program, startCluster } from "@quorumfs/test-support";
 import { CliBench } from "@quorumfs/test-support/cli";
 import { send, startInProcessGateway } from "@quorumfs/test-support/s3";
 
@@ -141,4 +141,28 @@ test("a second site with plain disks gets only the other files, and says why", a
   });
   expect((await contentOf(plain, "mixed/open")).toString()).toContain(open);
   await expect(plain.fs.stat("mixed/small")).rejects.toMatchObject({ code: "not_found" });
+});
+
+test("a file keeps the AES256 of its bucket's default when it is copied to another bucket", async () => {
+  const { run, bench, fs } = encrypted;
+  await fs.buckets.create("other");
+  for (const from of ["vault/a", "mixed/open"]) expect(await run(`cp ${from} other/`)).toMatchObject({ code: 0 });
+  const place = bench.path("copied");
+  expect(await run(`backup create ${place} other --secrets-key ${keyFile("copy")}`)).toMatchObject({ code: 0 });
+  expect(linesIn(place)).toEqual([open]);
+});
+
+test("a DataNode that joins without encryption makes no copy plain text", async () => {
+  const { run, bench, cluster, fs } = encrypted;
+  const flags = `--supernode ${cluster.endpoints} --port 0 --metrics-port off --data-dir ${bench.path("node")}`;
+  await using node = new Program(binary("datanode"), flags.split(" "));
+  await node.said(/^ready /m);
+  await cluster.waitUntil("not all disks are encrypted", async () => !fs.buckets.areEncrypted());
+
+  const place = bench.path("joined");
+  expect(await run(`backup create ${place} mixed vault --secrets-key ${keyFile("last")}`)).toMatchObject({ code: 0 });
+  expect(linesIn(place)).toEqual([open]);
+  await plain.fs.buckets.create("later");
+  const replicate = `replicate vault quorumfs://${plain.site.endpoints}/later --once --state-file ${place}.json`;
+  expect(await run(replicate)).toMatchObject({ code: 9, err: expect.stringContaining("--allow-plaintext") });
 });

@@ -160,7 +160,7 @@ function encryptionOf({
   "areEncrypted" | "canEncrypt" | "encryptionOf" | "autoEncryption" | "endAutoEncryption"
 > {
   return {
-    areEncrypted: () => view()?.areDisksEncrypted ?? false,
+    areEncrypted: (nodes) => (nodes === "some" ? view()?.isAnyDiskEncrypted : view()?.areDisksEncrypted) ?? false,
     canEncrypt: () => view() !== undefined && dataKeys.obstacle === undefined,
     encryptionOf(name) {
       if (!dataKeys.wantedIn(name)) return undefined;

@@ -64,6 +64,7 @@ export class ClusterView {
   /** Whether the vote on a put looks at the key of the file that it replaces. */
   readonly guardsKeys: boolean;
   readonly areDisksEncrypted: boolean;
+  readonly isAnyDiskEncrypted: boolean;
   readonly hasEnvelopes: boolean;
   readonly namedKeys: Cluster["namedKeys"];
   /** Sorted by name. */
@@ -85,6 +86,7 @@ export class ClusterView {
     const members = cluster.nodes.filter(({ role }) => role !== NodeRole.NODE_ROLE_LOST);
     this.guardsKeys = votesGuardKeys(clusterVersionOf(members));
     this.areDisksEncrypted = members.length > 0 && members.every(({ encrypts }) => encrypts);
+    this.isAnyDiskEncrypted = members.some(({ encrypts }) => encrypts);
     this.hasEnvelopes = cluster.hasEnvelopes === true;
     this.namedKeys = cluster.namedKeys;
     this.buckets = cluster.buckets.map((bucket) => toBucketInfo(bucket, cluster.replicas)).sort(byName);

@@ -121,8 +121,8 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
     else await addNewestIndexes(repository, names, indexes);
     const packs = options.full ? new Map<string, number>() : await repository.packs();
     const key = options.secretsKey && new ContentKey(options.secretsKey);
-    const areDisksEncrypted = cluster.buckets.areEncrypted() && (key !== undefined || !options.allowsPlaintext);
-    const copier = new Copier({ run, cluster, repository, lock, packs, indexes, key, areDisksEncrypted });
+    const isAnyDiskEncrypted = cluster.buckets.areEncrypted("some") && (key !== undefined || !options.allowsPlaintext);
+    const copier = new Copier({ run, cluster, repository, lock, packs, indexes, key, isAnyDiskEncrypted });
     const moments = new Moments({ run, cluster, clusterId: status.clusterId, lock, live: options.live });
     await moments.deleteLeftovers();
     const buckets: SavedBucket[] = [];
@@ -218,7 +218,7 @@ interface CopierDeps {
   readonly indexes: Map<string, readonly Page[]>;
   readonly key: ContentKey | undefined;
   /** False also if that may be ignored. */
-  readonly areDisksEncrypted: boolean;
+  readonly isAnyDiskEncrypted: boolean;
 }
 
 class Copier {
@@ -283,7 +283,7 @@ class Copier {
   }
 
   #needsKey({ encryption }: BucketInfo, file: ListedFile): boolean {
-    return reliesOnDisks(file, { encryption, areDisksEncrypted: this.#deps.areDisksEncrypted });
+    return reliesOnDisks(file, { encryption, isAnyDiskEncrypted: this.#deps.isAnyDiskEncrypted });
   }
 
   async *#batches(

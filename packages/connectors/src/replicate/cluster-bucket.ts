@@ -52,7 +52,7 @@ export class ClusterBucket {
   reliesOnDisks(file: Parameters<typeof reliesOnDisks>[0]): boolean {
     const { buckets } = this.client;
     const { encryption } = buckets.known().find(({ name }) => name === this.place.bucket) ?? {};
-    return reliesOnDisks(file, { encryption, areDisksEncrypted: buckets.areEncrypted() });
+    return reliesOnDisks(file, { encryption, isAnyDiskEncrypted: buckets.areEncrypted("some") });
   }
 
   /** An encrypted file is read as it is stored. */

@@ -16,6 +16,8 @@ import {
   hasEnvelope,
   type NamedEncryption,
   parseFileName,
+  reliesOnDisks,
+  s3EncryptionAttribute,
   s3EnvelopeAttribute,
 } from "@quorumfs/core";
 import type { FoundFile } from "../../files/file-calls.js";
@@ -92,7 +94,16 @@ async function plainSource(
   options: CopyOptions,
 ): Promise<CopySource> {
   const { encryption } = options;
-  return { ...source, encrypting: encryption ? { encryption } : await encryptingOf(context, to, options) };
+  const encrypting = encryption ? { encryption } : await encryptingOf(context, to, options);
+  return { ...source, file: encrypting ? source.file : markedForCopy(context, source.file, to), encrypting };
+}
+
+/** The SSE-S3 that a file has only by its bucket's default would end in another bucket, so the copy notes it. */
+function markedForCopy(context: TransferContext, file: FileInfo, to: string): FileInfo {
+  const view = context.view();
+  const ofBucket = { encryption: view.encryptionOf(file.bucket), isAnyDiskEncrypted: view.isAnyDiskEncrypted };
+  if (parseFileName(to).bucket === file.bucket || !reliesOnDisks(file, ofBucket)) return file;
+  return { ...file, attributes: { ...file.attributes, [s3EncryptionAttribute]: "AES256" } };
 }
 
 /** @returns undefined if the copy of this encrypted file keeps the envelope of its source */
