@@ -37,7 +37,7 @@ export const mutants: readonly SystemMutant[] = [
     ],
     plan: replacements,
     seedsMax: 100,
-    knownSeed: 21,
+    knownSeed: 41,
   },
   {
     rule: "a move ends only when all the new nodes have taken over",
