@@ -14,6 +14,7 @@ export { invalidArgument } from "./errors/invalid-argument.js";
 export { clusterVersionOf, ownClusterVersion } from "./cluster-version.js";
 export {
   claimedAbilities,
+  claimedVotes,
   isDataNodeTooOld,
   isGatewaysPut,
   isReleaseTooOld,

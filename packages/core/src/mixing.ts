@@ -41,6 +41,9 @@ export function votesGuardKeys(clusterVersion: number): boolean {
 /** A SuperNode of 0.7.0 withholds keys and lifecycle rules from a caller that does not say this. */
 export const claimedAbilities = { knowsPolicies: true, knowsAllVersions: true } as const;
 
+/** A DataNode of 0.7.0 takes slower ways to a peer whose frames do not say this. */
+export const claimedVotes = { takesRecords: true, takesCreates: true, takesRanges: true, takesReplaces: true } as const;
+
 /** A gateway of 0.7.0 confirms no view, but usually has one within a second. It is named after this time. */
 export const unconfirmedViewWaitMs = 2000;
 

@@ -38,14 +38,6 @@ export class Peer {
   contentBytes = 0;
   /** Whether a value was not sent to this peer, which the next frame tells it. */
   hasDroppedVotes = false;
-  /** Whether the peer has announced support for `AcceptVote.record` on the current stream. */
-  takesRecords = false;
-  /** Whether it has announced support for `ReplicaRequest.create`. */
-  takesCreates = false;
-  /** Whether it has announced support for `ReplicaRequest.range`. */
-  takesRanges = false;
-  /** Whether it has announced support for `ReplicaRequest.replace`. */
-  takesReplaces = false;
   readonly #connect: (purpose: "votes" | "bulk") => Channel;
   #bulkChannel: Channel | undefined;
 
@@ -81,13 +73,7 @@ export class Peer {
         this.hasDroppedVotes = false;
         return { requests, droppedVotes: true };
       },
-      unpack: (frame) => {
-        this.takesRecords = frame.takesRecords ?? false;
-        this.takesCreates = frame.takesCreates ?? false;
-        this.takesRanges = frame.takesRanges ?? false;
-        this.takesReplaces = frame.takesReplaces ?? false;
-        return frame.responses;
-      },
+      unpack: (frame) => frame.responses,
       bytesOf: sizeOf,
       clock,
       random,

@@ -163,7 +163,6 @@ export class GeneratedBucket {
       return page;
     };
     const peerOf = (node: NodeId) => ({
-      takesRanges: false,
       votes: { up: false, call: () => noop },
       bulk: {
         async unary<Request, Response>(method: Method<Request, Response>, request: Request): Promise<Response> {

@@ -63,7 +63,7 @@ export interface RangePages {
   readonly keysRead: number;
 }
 
-interface RangePeer extends Pick<Peer, "takesRanges"> {
+interface RangePeer {
   readonly votes: Pick<Peer["votes"], "up" | "call">;
   readonly bulk: Pick<Channel, "unary">;
 }
@@ -236,7 +236,7 @@ class RangeRound {
 
   /** A short range goes over the vote lane, since a call of its own costs several times as much as reading it. */
   #call(peer: RangePeer, request: RangeReadRequest, timeoutMs: number): Promise<RangeReadResponse> {
-    if (request.limit > laneRangeLimitMax || !peer.takesRanges || !peer.votes.up) {
+    if (request.limit > laneRangeLimitMax || !peer.votes.up) {
       const { signal } = (this.#abort ??= new AbortController());
       return peer.bulk.unary(ReplicaServiceService.rangeRead, request, { timeoutMs, signal });
     }

@@ -309,7 +309,7 @@ export class Coordinator {
    */
   #seemsNew(file: string, { voters }: FilePlace): boolean {
     const { replica, links, hasCaughtUp } = this.#options;
-    return replica.isNew(file) && hasCaughtUp() && links.allSupport("takesCreates", voters.members);
+    return replica.isNew(file) && hasCaughtUp() && links.areConnected(voters.members);
   }
 
   /** The same goes for REPLACE. A promise beside the record shows that another coordinator is at work on the file. */
@@ -317,7 +317,7 @@ export class Coordinator {
     const { replica, links, hasCaughtUp } = this.#options;
     const file = replica.cachedState(bucket.id, path);
     if (file?.record?.isTombstone !== false || file.promise !== "none") return false;
-    return hasCaughtUp() && links.allSupport("takesReplaces", voters.members);
+    return hasCaughtUp() && links.areConnected(voters.members);
   }
 
   #createReading(request: ReadRequest, place: FilePlace): Reading | RelaxedReading {

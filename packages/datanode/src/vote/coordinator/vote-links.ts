@@ -59,12 +59,8 @@ export class VoteLinks {
     return this.#options.peers.find(node)?.votes.up ?? this.isLocal(node);
   }
 
-  /** Whether all of these nodes are connected and understand CREATE, or REPLACE. */
-  allSupport(vote: "takesCreates" | "takesReplaces", nodes: readonly NodeId[]): boolean {
-    return nodes.every((node) => {
-      const peer = this.#options.peers.find(node);
-      return peer ? peer.votes.up && peer[vote] : this.isLocal(node);
-    });
+  areConnected(nodes: readonly NodeId[]): boolean {
+    return nodes.every((node) => this.isConnected(node));
   }
 
   /** Orders nodes by expected response time, given their latency and load, with this node first. */
@@ -118,7 +114,7 @@ export class VoteLinks {
 
   #call(peer: Peer, vote: Vote, contentBytes: number, onAnswer: OnAnswer): void {
     const { clock, voteTimeoutMs } = this.#options;
-    const message = messageOf(vote, peer);
+    const message = messageOf(vote);
     // Undefined if this vote is not one of those whose latency is measured.
     const sampleStartMs = peer.latency.begin(clock);
     peer.contentBytes += contentBytes;
@@ -150,8 +146,7 @@ export class VoteLinks {
   /** Sends a one-way message, such as a COMMIT hint. */
   post(node: NodeId, vote: Vote): void {
     if (this.isLocal(node)) return void this.#options.replica.handle(vote.target, vote.request, noop);
-    const peer = this.#options.peers.find(node);
-    peer?.votes.post(messageOf(vote, peer));
+    this.#options.peers.find(node)?.votes.post(messageOf(vote));
   }
 
   /** Logs that a node sent content that does not match its checksum. */
@@ -187,7 +182,7 @@ function refusalOf(peer: Peer | undefined, node: NodeId, contentBytes: number): 
 }
 
 /** Each peer gets a message of its own, into which its lane writes an id. */
-function messageOf({ target, request, requestId, span, have }: Vote, peer: Peer): RequestMessage {
+function messageOf({ target, request, requestId, span, have }: Vote): RequestMessage {
   const traceparent = span?.traceparent ?? "";
-  return requestToWire({ id: 0, target, request, requestId, traceparent, asRecord: peer.takesRecords }, have?.accepted);
+  return requestToWire({ id: 0, target, request, requestId, traceparent }, have?.accepted);
 }

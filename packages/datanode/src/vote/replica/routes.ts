@@ -2,6 +2,7 @@ import {
   assignmentsOf,
   attributesMessageBytesMax,
   type CallContext,
+  claimedVotes,
   type Clock,
   type Duplex,
   duplexRoute,
@@ -102,19 +103,12 @@ class ReplicaService {
     const onMissed = (): void => {
       for (const listener of this.#listeners) listener(nodeId(from));
     };
-    // The `takes...` flags tell the peer that this node understands requests that older releases do not.
     const lane = serveLane(stream, {
       unpack: (frame: ExchangeRequest) => {
         if (frame.droppedVotes) onMissed();
         return frame.requests;
       },
-      pack: (responses): ExchangeResponse => ({
-        responses,
-        takesRecords: true,
-        takesCreates: true,
-        takesRanges: true,
-        takesReplaces: true,
-      }),
+      pack: (responses): ExchangeResponse => ({ responses, ...claimedVotes }),
       bytesOf: responseBytes,
       dispatch: (message, reply) => {
         if (message.vote?.$case !== "range") {

@@ -41,8 +41,6 @@ export interface VoteEnvelope {
   readonly requestId: Uint8Array;
   /** The caller's W3C Trace Context. Default: none. */
   readonly traceparent?: string;
-  /** Whether to send an ACCEPT as its encoded record, if it has one; default: no. */
-  readonly asRecord?: boolean;
 }
 
 /** Shared by all values without attributes; encoders only read it. */
@@ -55,7 +53,7 @@ const corruptReply: ReplicaReply = Object.freeze({ kind: "corrupt" });
 /** @param callerBallot for a read: the ballot of a value that the caller already has, so that the reply can omit it */
 export function requestToWire(envelope: VoteEnvelope, callerBallot?: Ballot): RequestMessage {
   const { id, target, request, requestId, traceparent = "" } = envelope;
-  const vote = voteToWire(request, callerBallot, envelope.asRecord ? recordToWire(request) : undefined);
+  const vote = voteToWire(request, callerBallot);
   const { bucket, path, layout, epoch } = target;
   return { id, bucket, path, layout, epoch, vote, requestId, traceparent };
 }
@@ -103,11 +101,7 @@ export function valueToWire(value: Value): ValueMessage {
   };
 }
 
-function voteToWire(
-  request: ReplicaRequest,
-  callerBallot: Ballot | undefined,
-  recordVote: AcceptVote | undefined,
-): RequestMessage["vote"] {
+function voteToWire(request: ReplicaRequest, callerBallot: Ballot | undefined): RequestMessage["vote"] {
   switch (request.kind) {
     case "read":
       return {
@@ -118,7 +112,7 @@ function voteToWire(
       return { $case: "prepare", value: request };
     case "accept": {
       const { creates, replaces } = request;
-      const accept = recordVote ?? {
+      const accept = recordToWire(request) ?? {
         ballot: request.ballot,
         value: valueToWire(request.value),
         next: request.next,

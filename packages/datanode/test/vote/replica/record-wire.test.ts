@@ -13,10 +13,9 @@ const target = { bucket: files, path: "a", layout: 1 };
 const key = recordKey(files, "a");
 const mark = (counter: number) => ({ requestId: new Uint8Array(16).fill(counter), counter });
 const value: Value = { ...valueOf(5), ring: [mark(4), mark(5)], attributes: new Map([["clé", "x"]]) };
-const vote = accept(5, value, ballot(6));
 
-const sent = (request: ReplicaRequest, asRecord: boolean) =>
-  Message.encode(requestToWire({ id: 1, target, request, requestId: new Uint8Array(0), asRecord })).finish();
+const sent = (request: ReplicaRequest) =>
+  Message.encode(requestToWire({ id: 1, target, request, requestId: new Uint8Array(0) })).finish();
 const recordOf = (stored: Value, accepted = ballot(5)) =>
   encodeRecord(key, { promised: ballot(6), accepted, value: stored }).record.bytes;
 
@@ -34,7 +33,7 @@ describe("an ACCEPT sent as an encoded record", () => {
     ["a next ballot below its own", ballot(4)],
   ])("with %s, it stores what the plain form stores", async (_, next) => {
     const request = accept(5, value, next);
-    const message = Message.decode(sent(withRecord(target, request), true));
+    const message = Message.decode(sent(withRecord(target, request)));
     expect(message.vote?.value).toMatchObject({ value: undefined, record: expect.anything() });
     const stored = async (form: ReplicaRequest) => {
       const disk = new MemoryDisk();
@@ -42,10 +41,6 @@ describe("an ACCEPT sent as an encoded record", () => {
       return Buffer.from(disk.table("records").get(key.bytes) ?? []);
     };
     expect(await stored(requestFromWire(message).request)).toEqual(await stored(request));
-  });
-
-  test("a node of an earlier release gets the plain form", () => {
-    expect(sent(withRecord(target, vote), false)).toEqual(sent(vote, false));
   });
 
   test("is refused if a bit in any byte is flipped, or if it is the record of another file", () => {

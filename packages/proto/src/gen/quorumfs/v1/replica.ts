@@ -113,7 +113,7 @@ export interface AcceptVote {
   followsChosen: boolean;
   /**
    * Replaces ballot, value and next. It is the record that the vote stores, in format 1, for a live file with inline
-   * content. Sent only to a node that has set takes_records.
+   * content.
    */
   record?:
     | Uint8Array
@@ -138,19 +138,10 @@ export interface EraseVote {
 
 export interface ExchangeResponse {
   responses: ReplicaResponse[];
-  /** The node understands AcceptVote.record. */
-  takesRecords?:
-    | boolean
-    | undefined;
-  /** The node understands ReplicaRequest.create. */
-  takesCreates?:
-    | boolean
-    | undefined;
-  /** The node understands ReplicaRequest.range. */
-  takesRanges?:
-    | boolean
-    | undefined;
-  /** The node understands ReplicaRequest.replace. */
+  /** Always set: the node understands AcceptVote.record, and the requests create, range and replace. */
+  takesRecords?: boolean | undefined;
+  takesCreates?: boolean | undefined;
+  takesRanges?: boolean | undefined;
   takesReplaces?: boolean | undefined;
 }
 
