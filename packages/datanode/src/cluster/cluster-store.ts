@@ -29,7 +29,7 @@ export interface ViewCompanion {
  * effect only once it is durable: a replica that has refused an older layout must still refuse it after a restart.
  */
 export class ClusterStore {
-  /** Set by the first put of an object with a data key. Heartbeats report it, so that earlier releases are kept out. */
+  /** Set by the first put of an object with a data key. Heartbeats report it, so that the SuperNode remembers it. */
   hasEnvelopes?: true;
   readonly #disk: Disk;
   readonly #table: SealedTable;

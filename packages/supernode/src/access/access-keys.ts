@@ -11,11 +11,9 @@
 import { isDeepStrictEqual } from "node:util";
 import {
   anonymousName,
-  type AccessRule,
   checkAnonymousRules,
   checkKeyName,
   checkKeyPair,
-  formatAccessRule,
   invalidArgument,
   isAllowedInCluster,
   type KeyPair,
@@ -42,6 +40,7 @@ import {
 import type { Notice } from "../events/event-log.js";
 import { AccessState, type AccessStateOptions, type StoredKey, withoutClientSecret } from "./access-state.js";
 import { changedIdentity, changeTo } from "./key-identity.js";
+import { storedRules } from "./key-store.js";
 import { KeyUse } from "./key-use.js";
 import { rowsToLink, rowsToUnlink } from "./makers.js";
 import { checkOperatorsRemain, hasOperator } from "./operators.js";
@@ -75,7 +74,7 @@ export class AccessKeys {
 
   constructor(options: AccessKeysOptions) {
     this.#options = options;
-    this.state = new AccessState(options, withRulesSpelledOut);
+    this.state = new AccessState(options);
     this.#usage = new KeyUse(options);
     this.#keys = this.state.keys;
   }
@@ -103,7 +102,7 @@ export class AccessKeys {
 
   /**
    * Omits replaced pairs that have expired, and those of a service account that were revoked with its user. Another
-   * site, a backup or an earlier release may have stored only the user's revocation.
+   * site or a backup may have stored only the user's revocation.
    * @throws QuorumError `not_found`
    */
   get(name: string): StoredKey {
@@ -232,7 +231,7 @@ export class AccessKeys {
       const pair = machinesPair ?? newKeyPair(random);
       const { accessKey, secretKey } = pair;
       await saveSecret?.(pair);
-      // Release 0.2.0 allowed the key of the cluster secret to be disabled, limited or given an expiry.
+      // Without TLS, nothing keeps the key of the cluster secret from being disabled, limited or given an expiry.
       const existing = keys.find(({ secrets }) => secrets.has(accessKey))?.key;
       let name = existing?.name ?? "admin";
       if (!existing) for (let number = 2; this.has(name); number += 1) name = `admin-${number}`;
@@ -528,23 +527,6 @@ function checkRules(name: string, texts: readonly string[]): string[] {
   const rules = texts.map(parseAccessRule);
   if (name === anonymousName) checkAnonymousRules(rules);
   return [...new Set(rules.flatMap(storedRules))];
-}
-
-/** Nodes of earlier releases ignore a whole rule that names `purge` or `bypass`, so these get a rule of their own. */
-function storedRules(rule: AccessRule): string[] {
-  // `all` includes `purge` without naming it.
-  const isAll = formatAccessRule(rule).startsWith("all");
-  const newerRights = rule.rights.filter((right) => right === "bypass" || (right === "purge" && !isAll));
-  const olderRights = rule.rights.filter((right) => !newerRights.some((other) => other === right));
-  return [olderRights, newerRights]
-    .filter(({ length }) => length > 0)
-    .map((rights) => formatAccessRule({ ...rule, rights }));
-}
-
-/** Earlier releases stored `all` for a rule with a prefix, although such a rule never includes `admin`. */
-function withRulesSpelledOut(key: AccessKey): AccessKey {
-  const spelledOut = (rule: string) => (rule.startsWith("all:") ? storedRules(parseAccessRule(rule)) : [rule]);
-  return { ...key, rules: key.rules.flatMap(spelledOut) };
 }
 
 /** The newest pair expires with the key, and replaced pairs expire no later than that. An expiry of 0 means never. */

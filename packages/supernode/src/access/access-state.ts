@@ -57,14 +57,11 @@ export class AccessState {
   #narrowedAtRevision = 0;
   #blockedBuckets: readonly string[];
 
-  /** @param normalized decodes a stored key into today's form */
-  constructor(options: AccessStateOptions, normalized: (key: AccessKey) => AccessKey) {
+  constructor(options: AccessStateOptions) {
     this.#options = options;
     this.#store = new KeyStore(options);
     const { keys, documents, revision } = this.#store.read();
-    this.#keys = new Map(
-      keys.flatMap(({ key, secrets }) => (key ? [[key.name, { key: normalized(key), secrets }]] : [])),
-    );
+    this.#keys = new Map(keys.flatMap(({ key, secrets }) => (key ? [[key.name, { key, secrets }]] : [])));
     this.#documents = new Map(documents.map((document) => [documentKeyOf(document), document]));
     this.#histories = this.#store.readHistories();
     this.#blockedBuckets = this.#store.rowNames(blockedPrefix).map((row) => row.slice(blockedPrefix.length));

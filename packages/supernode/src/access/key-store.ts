@@ -1,10 +1,13 @@
 /** Stores access keys, policies and groups in separate tables. */
 import {
   type AccessDocument,
+  type AccessRule,
   assert,
   type Disk,
+  formatAccessRule,
   type ItemHistory,
   type Log,
+  parseAccessRule,
   QuorumError,
   type TableWrite,
 } from "@quorumfs/core";
@@ -56,7 +59,7 @@ export class KeyStore {
   read(): StoredKeys {
     const meta = this.#rowOf(tables.meta, revisionKey);
     return {
-      keys: this.#rowsOf(tables.keys).map(([, row]) => AccessKeySecrets.decode(row)),
+      keys: this.#rowsOf(tables.keys).map(([, row]) => decodeKey(row)),
       documents: this.#rowsOf(tables.documents).map(([key, row]) => {
         const [kind = "", ...name] = key.split("/");
         return { kind, name: name.join("/"), text: Buffer.from(row).toString() };
@@ -133,6 +136,22 @@ export class KeyStore {
       return undefined;
     }
   }
+}
+
+/** The stored form of a rule, in which `purge` and `bypass` have a rule of their own. */
+export function storedRules(rule: AccessRule): string[] {
+  // `all` includes `purge` without naming it.
+  const isAll = formatAccessRule(rule).startsWith("all");
+  const separate = rule.rights.filter((right) => right === "bypass" || (right === "purge" && !isAll));
+  const others = rule.rights.filter((right) => !separate.some((other) => other === right));
+  return [others, separate].filter(({ length }) => length > 0).map((rights) => formatAccessRule({ ...rule, rights }));
+}
+
+/** Earlier releases stored `all` for a rule with a prefix, although such a rule never includes `admin`. */
+function decodeKey(row: Uint8Array): AccessKeySecrets {
+  const { key, secrets } = AccessKeySecrets.decode(row);
+  const spelledOut = (rule: string) => (rule.startsWith("all:") ? storedRules(parseAccessRule(rule)) : [rule]);
+  return { key: key && { ...key, rules: key.rules.flatMap(spelledOut) }, secrets };
 }
 
 function tombstoneOf({ name, createdAtMs }: Tombstone): string {
