@@ -4,7 +4,8 @@
  */
 import { join } from "node:path";
 import { systemClock } from "@quorumfs/platform";
-import { startInProcess } from "@quorumfs/service/process";
+import { hostHere } from "@quorumfs/service/process";
+import { parseSettings } from "@quorumfs/service/settings";
 import { roles } from "./roles.mjs";
 
 export interface Server {
@@ -18,11 +19,10 @@ export interface Server {
  * @param name of its subdirectory, which begins with its role: `supernode`, `datanode-1` or `s3`
  */
 export async function hostRole(directory: string, name: string, flags: readonly string[]): Promise<Server> {
-  const server = startInProcess(roles[name.split("-")[0]], {
-    args: ["--data-dir", join(directory, name), "--log-dir", join(directory, "logs"), ...flags],
-    environment: Promise.resolve({ QUORUMFS_LOG_FORMAT: "none" }),
-    mayServe: Promise.resolve(),
-    clock: systemClock(),
-  });
+  const binary = roles[name.split("-")[0]];
+  const args = ["--data-dir", join(directory, name), "--log-dir", join(directory, "logs"), ...flags];
+  const { values } = await parseSettings(binary, args, {});
+  const launch = { values: Promise.resolve({ ...values, QUORUMFS_LOG_FORMAT: "none" }) };
+  const server = hostHere(Promise.resolve(binary), launch, systemClock());
   return { address: await server.ready, stop: () => server.stop() };
 }

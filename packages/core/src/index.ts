@@ -492,9 +492,7 @@ export {
 } from "./listing/range-merge.js";
 export {
   assignmentAt,
-  assignmentOf,
   assignmentsOf,
-  bucketAssignmentAt,
   chunkAssignmentOf,
   chunkPartition,
   destinationOf,
@@ -508,7 +506,6 @@ export {
   partitionCountOf,
   type PartitionTable,
   replicasOf,
-  replicasThere,
   roleAt,
 } from "./placement/placement.js";
 export {

@@ -6,7 +6,6 @@
  * the cluster is forming there is no table, and no node holds anything.
  */
 import { partitionOfChunk } from "../content/chunk-partition.js";
-import { QuorumError } from "../errors.js";
 import type { BucketId, NodeId, PartitionId } from "../ids.js";
 import type { Layout, PartitionAssignment } from "../layout/layout.js";
 import { partitionOf } from "../layout/partition.js";
@@ -47,29 +46,13 @@ export function assignmentAt<Assignment>(
   return table?.partitions[partition];
 }
 
-/** The nodes that hold a bucket's files in a partition; all buckets have the same number of replicas. */
-export function bucketAssignmentAt<Assignment>(
-  table: Maybe<PartitionTable<Assignment>>,
-  _bucket: BucketId,
-  partition: number,
-): Assignment | undefined {
-  return assignmentAt(table, partition);
-}
-
-/** The nodes that hold a file. @throws QuorumError `internal`: the table is empty */
-export function assignmentOf(layout: Layout, bucket: BucketId, path: string): PartitionAssignment {
-  const assignment = bucketAssignmentAt(layout, bucket, filePartition(layout, bucket, path));
-  if (!assignment) throw new QuorumError({ code: "internal", message: "the layout has no partitions" });
-  return assignment;
-}
-
 /** The nodes that hold a file, the preferred coordinator first; none while the cluster is forming. */
 export function replicasOf<Node extends number>(
   table: Maybe<PartitionTable<{ readonly nodes: readonly Node[] }>>,
   bucket: BucketId,
   path: string,
 ): readonly Node[] {
-  return bucketAssignmentAt(table, bucket, filePartition(table, bucket, path))?.nodes ?? [];
+  return assignmentAt(table, filePartition(table, bucket, path))?.nodes ?? [];
 }
 
 /** The nodes that hold a chunk. */
@@ -133,10 +116,4 @@ export function holdersOf(layout: Maybe<Layout>): ReadonlySet<NodeId> {
     for (const node of joining) holders.add(node);
   }
   return holders;
-}
-
-/** Counts the available replicas of a partition; while it moves, in the group that has fewer. */
-export function replicasThere({ nodes, joining }: PartitionAssignment, isAvailable: (node: NodeId) => boolean): number {
-  const available = nodes.filter(isAvailable).length;
-  return joining.length > 0 ? Math.min(available, joining.filter(isAvailable).length) : available;
 }

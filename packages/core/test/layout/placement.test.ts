@@ -3,7 +3,6 @@ import fc from "fast-check";
 import {
   type NodeId,
   type PlacementNode,
-  assignmentOf,
   bucketId,
   firstLayout,
   nodeId,
@@ -11,6 +10,7 @@ import {
   partitionId,
   partitionOf,
   placePartition,
+  replicasOf,
   votersOf,
 } from "../../src/index.js";
 
@@ -157,7 +157,7 @@ describe("layout", () => {
   });
 
   test("a file's assignment is that of its partition", () => {
-    expect(assignmentOf(layout, bucketId(1), "a")).toBe(layout.partitions[768]);
+    expect(replicasOf(layout, bucketId(1), "a")).toBe(layout.partitions[768].nodes);
   });
 
   test("two groups vote while a partition moves", () => {

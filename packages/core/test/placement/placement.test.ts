@@ -1,7 +1,6 @@
 import { describe, expect, it } from "@jest/globals";
 import {
   assignmentAt,
-  assignmentOf,
   assignmentsOf,
   bucketId,
   chunkAssignmentOf,
@@ -19,7 +18,6 @@ import {
   partitionOf,
   partitionOfChunk,
   replicasOf,
-  replicasThere,
   roleAt,
 } from "../../src/index.js";
 
@@ -35,7 +33,6 @@ describe("placement", () => {
     for (const path of ["a", "b", "c", "d"]) {
       const partition = partitionOf(bucket, path, 2);
       expect(filePartition(layout, bucket, path)).toBe(partition);
-      expect(assignmentOf(layout, bucket, path)).toBe(layout.partitions[partition]);
       expect(replicasOf(layout, bucket, path)).toEqual([one, two]);
     }
     for (const index of [0, 1, 2, 3]) {
@@ -66,11 +63,6 @@ describe("placement", () => {
     ]);
   });
 
-  it("a moving partition has as many available replicas as the group that has fewer of them", () => {
-    const isThere = (node: number) => node !== three && node !== four;
-    expect([settled, moving].map((assignment) => replicasThere(assignment, isThere))).toEqual([2, 1]);
-  });
-
   it("has no holders while the cluster is forming, but already maps files to their future partitions", () => {
     expect(filePartition(undefined, bucket, "a")).toBe(partitionOf(bucket, "a"));
     expect(chunkPartition(undefined, upload, 0)).toBe(partitionOfChunk(upload, 0));
@@ -81,9 +73,5 @@ describe("placement", () => {
     ]);
     expect([assignmentsOf(undefined), replicasOf(undefined, bucket, "a")]).toEqual([[], []]);
     expect([holds(undefined, one, 0), holdersOf(undefined).size]).toEqual([false, 0]);
-  });
-
-  it("an empty layout is an internal error", () => {
-    expect(() => assignmentOf({ ...layout, partitions: [] }, bucket, "a")).toThrow("the layout has no partitions");
   });
 });

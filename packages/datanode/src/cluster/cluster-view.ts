@@ -1,5 +1,5 @@
 import {
-  bucketAssignmentAt,
+  assignmentAt,
   type BucketId,
   bucketId,
   type BucketStore,
@@ -284,7 +284,7 @@ export class ClusterView {
     }
     const cached = places[partition];
     if (cached) return cached;
-    const assignment = bucketAssignmentAt(this.layout, bucket.id, partition);
+    const assignment = assignmentAt(this.layout, partition);
     if (!assignment) return undefined;
     const place = { partition, layout: assignment.layout, voters: this.#votersOf(assignment, bucket) };
     places[partition] = place;

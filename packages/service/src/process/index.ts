@@ -7,7 +7,7 @@ export { startOrFail, type Supervised, Supervisor } from "./supervisor.js";
 export { keepBallast, releaseBallastIfFull } from "./adapters/ballast.js";
 export { measureVolumes, volumeIdOf, type VolumeMeasurement } from "./adapters/measure-volumes.js";
 export { followParent, hasParent } from "./adapters/parent.js";
-export { hostHere, startInProcess } from "./adapters/shared-process.js";
+export { hostHere } from "./adapters/shared-process.js";
 export { claimMemoryLimit, onlyDataNodeEnvironment, shareMemoryLimit } from "./adapters/prompt-collection.js";
 export { conserveMemory } from "./adapters/thread-memory.js";
 export { carrierOf, hostedEnvironment, letStopByItself, spawnHosted } from "./adapters/child.js";

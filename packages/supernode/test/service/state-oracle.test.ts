@@ -1,6 +1,6 @@
 /** State queries against a deliberately dumb oracle, which has all copies in one list. */
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import { assignmentOf, bucketId, comparePaths, firstLayout, type Layout } from "@quorumfs/core";
+import { bucketId, comparePaths, filePartition, firstLayout, type Layout, replicasOf } from "@quorumfs/core";
 import {
   ClusterServiceService,
   FileHealth,
@@ -62,7 +62,8 @@ function expectedOf(copies: readonly Copy[], query: Query, known: { layout: Layo
     if (query.bucket !== "" && query.bucket !== bucket) continue;
     const paths = [...new Set(copies.filter((copy) => copy.bucket === idOf(bucket)).map(({ path }) => path))];
     for (const path of paths.sort(comparePaths)) {
-      const { nodes: voters, joining } = assignmentOf(known.layout, bucketId(idOf(bucket)), path);
+      const { nodes: voters, joining } =
+        known.layout.partitions[filePartition(known.layout, bucketId(idOf(bucket)), path)];
       const assigned = [...voters, ...joining].map(Number);
       const counting = copies.filter(
         (copy) =>
@@ -183,7 +184,7 @@ type Scene = typeof scene extends fc.Arbitrary<infer T> ? T : never;
 
 function play({ contents: some, windowRecords, keepsCount }: Scene, layout: Layout): readonly Copy[] {
   const copies = some.flatMap(({ bucket, path, fate: how, counter, various }): Copy[] => {
-    const { nodes: voters } = assignmentOf(layout, bucketId(bucket), path);
+    const voters = replicasOf(layout, bucketId(bucket), path);
     if (how === "same") return voters.map((node) => ({ node, bucket, path, counter, size: sizeOf(counter) }));
     return various.flatMap((copy, index) => {
       if (!copy.isThere) return [];

@@ -103,10 +103,7 @@ export async function runBinary<S extends Settings, Config>(binary: Binary<S, Co
 }
 
 /** Loads the parser only now, because a role under a host has no need of it. */
-export async function parse<S extends Settings, Config>(
-  binary: Binary<S, Config>,
-  given: Invocation,
-): Promise<Parsed<S>> {
+async function parse<S extends Settings, Config>(binary: Binary<S, Config>, given: Invocation): Promise<Parsed<S>> {
   const { args, environment } = binary.translate?.(given) ?? given;
   return (await import("../../settings/adapters/parse-settings.js")).parseSettings(binary, args, environment);
 }

@@ -1,22 +1,14 @@
 /** Runs one of our binaries inside this process, beside others, so that a supervisor can treat it like a child. */
-import { assert, type Clock, noop, type QuorumError } from "@quorumfs/core";
+import { type Clock, noop, type QuorumError } from "@quorumfs/core";
 import { type Settings, withDefaults } from "../../settings/settings.js";
 import { Cleanup } from "../cleanup.js";
 import { stoppedError } from "../host.js";
 import type { Launch } from "../messages.js";
 import type { Supervised } from "../supervisor.js";
-import { type Binary, closeInTime, exitWithError, parse, printError } from "./run-binary.js";
+import { type Binary, closeInTime, exitWithError, printError } from "./run-binary.js";
 
 /** If a service fails to stop, the other services get this long to stop in good order. */
 const othersStopMs = 35_000;
-
-export interface SharedStart {
-  readonly args: readonly string[];
-  /** Its `QUORUMFS_` variables. It gets none of this process's. */
-  readonly environment: Promise<Readonly<Record<string, string>>>;
-  readonly mayServe: Promise<void>;
-  readonly clock: Clock;
-}
 
 /**
  * When `exited` resolves, the service's ports and stores are free. If it cannot be closed, that takes the end of the
@@ -66,16 +58,4 @@ export function hostHere<S extends Settings, Config>(
       if (!isStarting) await exited;
     },
   };
-}
-
-/** {@link hostHere} for a command line. */
-export function startInProcess<S extends Settings, Config>(
-  binary: Binary<S, Config>,
-  options: SharedStart,
-): Supervised {
-  const values = parse(binary, { args: options.args, environment: {} }).then(async (parsed) => {
-    assert(parsed.kind === "settings", "a service is not started with --help");
-    return { ...parsed.values, ...(await options.environment) };
-  });
-  return hostHere(Promise.resolve(binary), { values, mayServe: options.mayServe }, options.clock);
 }
