@@ -11,6 +11,7 @@ export {
 export { conditionFailed, type FailedCondition } from "./errors/condition-failed.js";
 export { ignore } from "./errors/ignore.js";
 export { invalidArgument } from "./errors/invalid-argument.js";
+export { denied, refused } from "./errors/refusals.js";
 export { clusterVersionOf, ownClusterVersion } from "./cluster-version.js";
 export {
   claimedAbilities,
@@ -427,7 +428,7 @@ export {
   writtenSettings,
 } from "./file/path-scope.js";
 export { s3UploadRecords, type S3UploadTarget } from "./file/s3-upload-records.js";
-export { abridged, quoteJson } from "./file/quote.js";
+export { abridged, quote, quoteJson } from "./file/quote.js";
 export { BackOff, backOffMs } from "./flow/back-off.js";
 export { CancelSource } from "./flow/cancel-source.js";
 export { GenerationCache } from "./flow/generation-cache.js";
@@ -590,7 +591,7 @@ export {
   type TimeState,
   type TimeVerdict,
 } from "./time/cluster-time.js";
-export { addressOf, isLoopback, parseEndpoint, splitAddress } from "./units/address.js";
+export { addressOf, isLoopback, isWildcard, parseEndpoint, splitAddress } from "./units/address.js";
 export { formatBytes, parseBytes } from "./units/bytes.js";
 export { countText } from "./units/count.js";
 export { durationText, parseDuration } from "./units/duration.js";

@@ -1,5 +1,12 @@
 import { resolve } from "node:path";
-import { checkMachineName, invalidArgument, parseBytes, parseDuration, parsePercentage } from "@quorumfs/core";
+import {
+  checkMachineName,
+  invalidArgument,
+  isWildcard,
+  parseBytes,
+  parseDuration,
+  parsePercentage,
+} from "@quorumfs/core";
 import type { EncryptionSettings } from "@quorumfs/platform";
 import { parseJoin } from "@quorumfs/security";
 import {
@@ -191,10 +198,6 @@ export function dataNodeConfig(settings: Partial<DataNodeConfig> & { readonly su
     );
   }
   return config;
-}
-
-function isWildcard(host: string): boolean {
-  return host === "0.0.0.0" || host === "::" || host === "";
 }
 
 function requireAddress(what: string, address: string): void {

@@ -1,4 +1,4 @@
-import { addressOf } from "@quorumfs/core";
+import { addressOf, isWildcard } from "@quorumfs/core";
 import { isLoopback, parsePortOrOff } from "@quorumfs/service/http";
 
 /** The validated address at which this process serves its metrics. */
@@ -45,8 +45,7 @@ export function metricsAddressFor(options: {
 }): string {
   const { host, port, nodeAddress } = options;
   const nodeHost = nodeAddress.slice(0, nodeAddress.lastIndexOf(":"));
-  const isWildcard = host === "0.0.0.0" || host === "::" || host === "";
-  if (isWildcard) return `${nodeHost}:${port}`;
+  if (isWildcard(host)) return `${nodeHost}:${port}`;
   if (isLoopback(host) && !isLoopback(nodeHost)) return "";
   return addressOf(host, port);
 }

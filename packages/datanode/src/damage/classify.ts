@@ -13,7 +13,7 @@
  */
 import { Buffer } from "node:buffer";
 import type { BucketId, Content, Table } from "@quorumfs/core";
-import { asBuffer } from "../store/records/as-buffer.js";
+import { asBuffer } from "@quorumfs/platform";
 import { openPromise } from "../store/records/promise-row.js";
 import { type FileId, fileOfKey, rawKey, type RecordKey } from "../store/records/record-key.js";
 import { openRecord, type StoredRecord } from "../store/records/record.js";

@@ -9,9 +9,9 @@ import {
   twinBucketId,
   withContent,
 } from "@quorumfs/core";
+import { asBuffer } from "@quorumfs/platform";
 import type { LostRange } from "@quorumfs/storage";
 import { keyAfter, pageOf } from "../store/chunks/row-range.js";
-import { asBuffer } from "../store/records/as-buffer.js";
 import { nameOf } from "../store/records/file-name.js";
 import type { FileState } from "../store/records/file-state.js";
 import { type FileId, fileOfKey, pathOfKey, rawKey, recordKey } from "../store/records/record-key.js";

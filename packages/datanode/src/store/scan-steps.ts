@@ -5,8 +5,8 @@
  */
 import { Buffer } from "node:buffer";
 import type { Clock, Table } from "@quorumfs/core";
+import { asBuffer } from "@quorumfs/platform";
 import { keyAfter, type KeyRange, type RowEntry } from "./chunks/row-range.js";
-import { asBuffer } from "./records/as-buffer.js";
 
 /** More than a step takes in memory, and less than one seek of a hard disk. */
 const stepMsMax = 5;

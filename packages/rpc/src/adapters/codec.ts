@@ -1,4 +1,5 @@
 import { type Method, QuorumError } from "@quorumfs/core";
+import { asBuffer } from "@quorumfs/platform";
 
 /** A method's encoders and decoders, in the forms that grpc-js and our own streams need. */
 export interface Codec<Request, Response> {
@@ -50,6 +51,3 @@ export function encodeRequest<Request, Response>(method: Method<Request, Respons
 }
 
 // Wraps the bytes without copying them.
-function asBuffer(bytes: Uint8Array): Buffer {
-  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-}

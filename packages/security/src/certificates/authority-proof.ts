@@ -4,7 +4,7 @@
  * present a different authority.
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
-import { type AccessCredential, type Network, QuorumError, type SigningKey } from "@quorumfs/core";
+import { type AccessCredential, denied, type Network, type SigningKey } from "@quorumfs/core";
 import { type ProveAuthorityRequest, type ProveAuthorityResponse, TrustServiceService } from "@quorumfs/proto";
 import { fetchAuthorities } from "../adapters/fetch-authorities.js";
 import { checkSkew } from "../credentials/clock-skew.js";
@@ -78,8 +78,4 @@ function proofOf(dayKey: Uint8Array, side: "client" | "server", fingerprint: Uin
 
 function isEqualProof(actual: Uint8Array, expected: Buffer): boolean {
   return actual.length === expected.length && timingSafeEqual(actual, expected);
-}
-
-function denied(message: string): QuorumError {
-  return new QuorumError({ code: "permission_denied", message });
 }

@@ -4,7 +4,7 @@
  * reached the right cluster. Servers do not have to store tokens.
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
-import { invalidArgument, parseEndpoint, QuorumError } from "@quorumfs/core";
+import { denied, invalidArgument, parseEndpoint } from "@quorumfs/core";
 
 const prefix = "qfs1-";
 const macBytes = 16;
@@ -99,8 +99,4 @@ function decode(token: string): Buffer {
   const bytes = Buffer.from(token.startsWith(prefix) ? token.slice(prefix.length) : "", "base64url");
   if (bytes.length === offsets.end) return bytes;
   throw invalidArgument("the join token is incomplete or mistyped; copy the whole token");
-}
-
-function denied(message: string): QuorumError {
-  return new QuorumError({ code: "permission_denied", message });
 }

@@ -3,7 +3,7 @@
  * over TLS. The proof names the server, so a compromised node cannot replay it to another server.
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
-import { type AccessCredential, QuorumError, type SigningKey } from "@quorumfs/core";
+import { type AccessCredential, denied, type SigningKey } from "@quorumfs/core";
 import { checkSkew, type ServerTime } from "./clock-skew.js";
 import { dayKeyOf, dayOf, signingKeyFor } from "./day-keys.js";
 import { sessionHeader } from "./session.js";
@@ -46,8 +46,4 @@ export function checkAccess(text: string, { find, server, ...time }: AccessCheck
 function proofOf(dayKey: Uint8Array, server: string, seconds: number): Buffer {
   // An S3 region cannot contain line feeds, so nothing signed for S3 is a valid proof here.
   return createHmac("sha256", dayKey).update(`quorumfs-access\n${server}\n${seconds}`).digest();
-}
-
-function denied(message: string): QuorumError {
-  return new QuorumError({ code: "permission_denied", message });
 }

@@ -5,6 +5,7 @@ import {
   type CertificateName,
   certificateTickMs,
   type Clock,
+  denied,
   type Directory,
   type Identity,
   ipAddressIn,
@@ -252,8 +253,4 @@ export function originsOf({ peer, identity }: CallContext): Origin[] {
   const forwardedFor = identity.get(forwardedForHeader);
   const own = peer === localPeer ? { ...originAt(""), isLocal: true } : originAt(peer.slice(0, peer.lastIndexOf(":")));
   return forwardedFor === undefined ? [own] : [own, originAt(forwardedFor)];
-}
-
-function denied(message: string): QuorumError {
-  return new QuorumError({ code: "permission_denied", message });
 }

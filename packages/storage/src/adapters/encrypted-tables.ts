@@ -11,6 +11,7 @@ import { type Prefetcher, QuorumError, type Table, type TableRange } from "@quor
 import { type DataKeys, saltBytes } from "../encryption/data-keys.js";
 import type { RewriteStep } from "../encryption/rewrite-step.js";
 import { RowCipher } from "../encryption/row-cipher.js";
+import { latin1 } from "../journal/layer.js";
 import type { LostRows } from "../mend/mend-notes.js";
 import { partOf } from "../salvage/encrypted-salvage.js";
 import type { TreeChange } from "../tree/node-change.js";
@@ -322,10 +323,6 @@ function prefetchOf(tree: OrderedTree, rows: Table): TreePrefetch {
 
 function prefixOf({ number }: TableState): string {
   return String.fromCharCode(number);
-}
-
-function latin1(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
 }
 
 function endOfTurn(): Promise<void> {

@@ -35,7 +35,7 @@ function readHead(file: number, position: number): Buffer {
   return head;
 }
 
-function openIfExists(path: string): number | undefined {
+export function openIfExists(path: string): number | undefined {
   try {
     return openSync(path, "r");
   } catch (error) {

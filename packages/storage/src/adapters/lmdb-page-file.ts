@@ -20,6 +20,7 @@ import { findTreeDamage, type PageFile, unlessDamaged } from "../lmdb/tree-check
 import { locateFlippedBit } from "../lmdb/tree-mend.js";
 import type { DamagePlace } from "../lmdb/tree-page.js";
 import { occasionally, withCheckProgress } from "../salvage/progress.js";
+import { openIfExists } from "./lmdb-header.js";
 import { ReadAhead } from "./read-ahead.js";
 
 /** A store up to this size is checked completely when it is opened, which takes less than 0.1 s. */
@@ -228,14 +229,5 @@ function warmCache(descriptor: number, size: number): void {
   const bytes = Buffer.alloc(Math.min(size, warmReadBytes));
   for (let position = 0; position < size; position += bytes.length) {
     if (readSync(descriptor, bytes, 0, bytes.length, position) === 0) return;
-  }
-}
-
-function openIfExists(path: string): number | undefined {
-  try {
-    return openSync(path, "r");
-  } catch (error) {
-    if (typeof error === "object" && error !== null && "code" in error && error.code === "ENOENT") return undefined;
-    throw error;
   }
 }

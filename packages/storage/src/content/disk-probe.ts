@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { type Clock, QuorumError } from "@quorumfs/core";
 import type { FileSystem } from "./file-system.js";
-import { exhaustionOf, isMissing } from "./system-error.js";
+import { exhaustionOf, ignoreMissing } from "./system-error.js";
 
 /** Measures how long a disk takes to make something durable. */
 export interface DiskProbe {
@@ -65,8 +65,4 @@ export function diskProbe({ fileSystem, directory, clock }: DiskProbeOptions): D
       }
     },
   };
-}
-
-function ignoreMissing(error: unknown): void {
-  if (!isMissing(error)) throw error;
 }

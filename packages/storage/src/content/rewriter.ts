@@ -7,7 +7,7 @@ import { QuorumError } from "@quorumfs/core";
 import type { EncryptedFileSystem } from "../encryption/encrypted-file-system.js";
 import type { Rewritable, RewriteStep } from "../encryption/rewrite-step.js";
 import type { DiskTrust } from "./disk-trust.js";
-import { isMissing, systemCodeOf } from "./system-error.js";
+import { ignoreMissing, isMissing, systemCodeOf } from "./system-error.js";
 
 const pieceBytes = 256 * 1024;
 
@@ -160,8 +160,4 @@ export class Rewriter implements Rewritable {
       await source.close();
     }
   }
-}
-
-function ignoreMissing(error: unknown): undefined {
-  if (!isMissing(error)) throw error;
 }

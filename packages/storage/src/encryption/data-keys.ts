@@ -2,7 +2,7 @@
  * The keys that encrypt a node's data. They are never used directly: each file and each process run derives its own key
  * from a random salt, so a nonce can be a simple counter and never repeats under one key.
  */
-import type { Buffer } from "node:buffer";
+import { Buffer } from "node:buffer";
 import { createHmac } from "node:crypto";
 import { assert } from "@quorumfs/core";
 
@@ -43,4 +43,11 @@ export class DataKeys {
 /** HMAC-SHA-256 as a pseudo-random function: 32 bytes that reveal nothing about `key` or other derived keys. */
 export function derivedKey(key: Uint8Array, purpose: string, salt: Uint8Array): Buffer {
   return createHmac("sha256", key).update(`quorumfs ${purpose}\0`).update(salt).digest();
+}
+
+/** The nonce for the block or frame with this number. */
+export function nonceOf(number: number): Buffer {
+  const nonce = Buffer.alloc(nonceBytes);
+  nonce.writeUIntLE(number, 0, 6);
+  return nonce;
 }

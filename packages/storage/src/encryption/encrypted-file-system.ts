@@ -14,7 +14,7 @@ import { createCipheriv, createDecipheriv } from "node:crypto";
 import { assert, QuorumError } from "@quorumfs/core";
 import { plainBuffers } from "@quorumfs/platform";
 import type { FileSystem, OpenFile, ReadOptions } from "../content/file-system.js";
-import { algorithm, type DataKeys, nonceBytes, saltBytes, tagBytes } from "./data-keys.js";
+import { algorithm, type DataKeys, nonceOf, saltBytes, tagBytes } from "./data-keys.js";
 
 const format = 1;
 const magic = Buffer.from("QFSCRYPT");
@@ -265,12 +265,6 @@ class EncryptedWriter implements OpenFile {
       plainBuffers.giveBack(memory);
     }
   }
-}
-
-function nonceOf(block: number): Buffer {
-  const nonce = Buffer.alloc(nonceBytes);
-  nonce.writeUIntLE(block, 0, 6);
-  return nonce;
 }
 
 async function readAll(file: OpenFile, target: Buffer, position: number): Promise<number> {

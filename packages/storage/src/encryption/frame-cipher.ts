@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import { createCipheriv, createDecipheriv } from "node:crypto";
 import { assert } from "@quorumfs/core";
-import { algorithm, type DataKeys, nonceBytes, tagBytes } from "./data-keys.js";
+import { algorithm, type DataKeys, nonceOf, tagBytes } from "./data-keys.js";
 
 /** Encrypts journal frames. The nonce is the frame number, which is unique per salt. */
 export class FrameCipher {
@@ -39,10 +39,4 @@ export class FrameCipher {
       return undefined;
     }
   }
-}
-
-function nonceOf(frameNumber: number): Buffer {
-  const nonce = Buffer.alloc(nonceBytes);
-  nonce.writeUIntLE(frameNumber, 0, 6);
-  return nonce;
 }

@@ -1,5 +1,5 @@
 import type { TableRange } from "@quorumfs/core";
-import { BufferPool } from "@quorumfs/platform";
+import { asBuffer, BufferPool } from "@quorumfs/platform";
 import { type FramedValue, type FramedWrite, framedWrites, writeCountOf } from "./frame.js";
 
 /** Indexing this many writes takes about two milliseconds of the event loop. */
@@ -203,8 +203,7 @@ function mergeSorted(a: readonly MutableEntry[], b: readonly MutableEntry[]): Mu
 
 /** Converts bytes to a Latin-1 string, which sorts in byte order and can be a Map key. */
 export function latin1(bytes: Uint8Array): string {
-  const buffer = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  return buffer.toString("latin1");
+  return asBuffer(bytes).toString("latin1");
 }
 
 /** Index of the first entry whose key is not below `key`. */

@@ -1,6 +1,7 @@
 /** The tables of an LMDB file, read through checked pages; see `tree-reader.ts`. */
 import { Buffer } from "node:buffer";
 import type { Prefetcher, QuorumError, Table, TableRange } from "@quorumfs/core";
+import { asBuffer } from "@quorumfs/platform";
 import { differByOneBit } from "../journal/flipped-bit.js";
 import { PageCache, type RowCheck } from "./page-cache.js";
 import type { PageFetcher } from "./page-fetcher.js";
@@ -87,16 +88,16 @@ export class StoreReader {
     const { fetcher } = this.#options;
     const reader = (): TreeReader => this.#reader(name);
     const prefetcher: Prefetcher | undefined = fetcher && {
-      keys: (keys) => fetcher.fetchFor(keys.map((key) => () => reader().get(bufferOf(key)))),
+      keys: (keys) => fetcher.fetchFor(keys.map((key) => () => reader().get(asBuffer(key)))),
       range: ({ start, end, reverse = false }, rowsMax) =>
-        prefetchRange(fetcher, reader, { start: bufferOf(start), end: end && bufferOf(end), reverse, rowsMax }),
+        prefetchRange(fetcher, reader, { start: asBuffer(start), end: end && asBuffer(end), reverse, rowsMax }),
     };
     return {
       name,
       get prefetcher() {
         return fetcher?.isCold ? prefetcher : undefined;
       },
-      get: (key) => this.#get(name, bufferOf(key)),
+      get: (key) => this.#get(name, asBuffer(key)),
       range: (range) => this.#range(name, range),
       count: () => this.#commitView.trees.get(name)?.entries ?? 0,
     };
@@ -105,7 +106,7 @@ export class StoreReader {
   /** See {@link TreeReader.checkForWrite}. */
   checkForWrite(table: string, key: Uint8Array, options: { readonly isRemoval: boolean }): Buffer | undefined {
     try {
-      return this.#reader(table).checkForWrite(bufferOf(key), options);
+      return this.#reader(table).checkForWrite(asBuffer(key), options);
     } catch (thrown) {
       throw this.#report(thrown, { table, key });
     }
@@ -136,7 +137,7 @@ export class StoreReader {
   }
 
   *#range(table: string, { start, end, reverse = false, reuseBuffer = false }: TableRange): Generator<Row> {
-    let [from, to] = [bufferOf(start), end && bufferOf(end)];
+    let [from, to] = [asBuffer(start), end && asBuffer(end)];
     let reached = reverse ? (to ?? aboveMostKeys) : from;
     try {
       commits: for (;;) {
@@ -196,7 +197,7 @@ export class StoreReader {
     const damage = damageFrom(thrown);
     if (near) {
       damage.message = `table ${near.table}: ${damage.message}`;
-      damage.place = { kind: "key", table: near.table, key: bufferOf(near.key).toString("latin1") };
+      damage.place = { kind: "key", table: near.table, key: asBuffer(near.key).toString("latin1") };
     }
     return this.#options.onDamage(damage);
   }
@@ -208,8 +209,4 @@ function checkName(name: string, trees: ReadonlyMap<string, Tree>): void {
   const nameBytes = Buffer.from(name, "latin1");
   const similarName = [...trees.keys()].find((other) => differByOneBit(Buffer.from(other, "latin1"), nameBytes));
   if (similarName !== undefined) throw new TreeDamage(`table ${name} is stored as ${JSON.stringify(similarName)}`);
-}
-
-function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }

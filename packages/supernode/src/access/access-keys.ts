@@ -21,6 +21,7 @@ import {
   parseAccessRule,
   QuorumError,
   type Random,
+  refused,
   type Semaphore,
 } from "@quorumfs/core";
 import {
@@ -554,8 +555,4 @@ function withoutExpired(stored: StoredKey, wallMs: number): StoredKey {
 
 function expiryOf({ expiresAtMs }: AccessKeyPair): number {
   return expiresAtMs === 0 ? Infinity : expiresAtMs;
-}
-
-function refused(message: string): QuorumError {
-  return new QuorumError({ code: "precondition_failed", message });
 }

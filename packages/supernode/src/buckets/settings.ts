@@ -23,6 +23,7 @@ import {
   type Principal,
   publicAccessBlock,
   QuorumError,
+  refused,
   requireAction,
   type Route,
   settingKindsIn,
@@ -266,8 +267,4 @@ function recordChange(
   notice("bucket.settings-changed", `the settings of bucket ${bucket} were changed by ${by}: ${what}`, {
     fields: { bucket, what, by },
   });
-}
-
-function refused(message: string): QuorumError {
-  return new QuorumError({ code: "precondition_failed", message });
 }

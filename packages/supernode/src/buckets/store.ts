@@ -6,9 +6,9 @@ import {
   isInternalBucket,
   type Layout,
   parseScheme,
-  QuorumError,
   type QuorumSettings,
   quorumsFor,
+  refused,
   sameScheme,
   type Scheme,
   schemeName,
@@ -161,8 +161,4 @@ function requireFit(scheme: Scheme, { nodes, replicas }: TableOptions): void {
         "so that losing the machine would lose files";
   const fitting = usualSchemes.filter(fits).map(schemeName);
   throw refused(`${reason}; ${fitting.length > 0 ? `these would fit: ${fitting.join(", ")}` : "add DataNodes first"}`);
-}
-
-function refused(message: string): QuorumError {
-  return new QuorumError({ code: "precondition_failed", message });
 }

@@ -11,6 +11,7 @@ import {
   type NodeId,
   nodeId,
   QuorumError,
+  quote,
   rollbackEvidence,
   type StoreFault,
 } from "@quorumfs/core";
@@ -279,10 +280,6 @@ function checkCertificate(view: JoinView, id: NodeId, certificateId: string): Me
 
 function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
   return Buffer.compare(a, b) === 0;
-}
-
-function quote(text: string): string {
-  return JSON.stringify(text.length > 80 ? `${text.slice(0, 77)}...` : text);
 }
 
 function refuse(

@@ -4,7 +4,7 @@
  * The voters change in two writes (joint consensus), as the replicas of a partition do: the first names both the
  * previous and the new voters and needs a majority of each; the second drops the previous ones.
  */
-import { type Ballot, QuorumError } from "@quorumfs/core";
+import { type Ballot, QuorumError, refused } from "@quorumfs/core";
 import { Group, type GroupMember } from "@quorumfs/proto";
 
 /** Room for five voters and their replacements. */
@@ -132,8 +132,4 @@ function membersAt(group: Group, address: string): readonly GroupMember[] {
     `this cluster has no SuperNode at ${address.slice(0, 300)}, only at ${addressesOf(group).join(", ")}; ` +
     "a new one must first be started with --join";
   throw new QuorumError({ code: "not_found", message });
-}
-
-function refused(message: string): QuorumError {
-  return new QuorumError({ code: "precondition_failed", message });
 }

@@ -13,6 +13,7 @@ import {
   type PlacementNode,
   planLayout,
   QuorumError,
+  refused,
   type Targets,
   unevenness,
 } from "@quorumfs/core";
@@ -161,10 +162,10 @@ function checkChanges({ layout, members, healthOf }: PlanView, changes: readonly
     const member = membersById.get(node);
     if (!member) throw notFound(node);
     if (role === "lost" && healthOf(node) === "up") {
-      throw precondition(`DataNode ${node} is up, so it cannot be declared lost; remove it without --lost`);
+      throw refused(`DataNode ${node} is up, so it cannot be declared lost; remove it without --lost`);
     }
     if (member.role === "lost" && role !== "lost") {
-      throw precondition(`DataNode ${node} was declared lost and cannot come back`);
+      throw refused(`DataNode ${node} was declared lost and cannot come back`);
     }
     if (replacedBy === undefined) continue;
     if (role !== "leaving" && role !== "lost")
@@ -173,7 +174,7 @@ function checkChanges({ layout, members, healthOf }: PlanView, changes: readonly
     if (!successor) throw notFound(replacedBy);
     const isLeaving = changes.some((change) => change.node === replacedBy && change.role !== "active");
     if (successor.role !== "active" || isLeaving || replacedBy === node) {
-      throw precondition(`DataNode ${replacedBy} is not active, so it cannot take over from DataNode ${node}`);
+      throw refused(`DataNode ${replacedBy} is not active, so it cannot take over from DataNode ${node}`);
     }
     // The nodes of one machine have no partition in common, so one node can take over from several of them.
     if (
@@ -187,7 +188,7 @@ function checkChanges({ layout, members, healthOf }: PlanView, changes: readonly
     if (conflicts.length > 0) {
       const holder =
         machines.get(replacedBy) !== successor.machine ? `DataNode ${replacedBy}` : `machine ${successor.machine}`;
-      throw precondition(
+      throw refused(
         `${holder} already holds ${conflicts.length} of the partitions of DataNode ${node}, and cannot hold ` +
           "them twice; choose a DataNode that holds no files yet, or remove the node without a replacement",
       );
@@ -251,15 +252,11 @@ function tooFewNodesError(remaining: readonly PlacementNode[], replicas: number)
   const names = [...new Set(remaining.map(machineOf))];
   const nameList = names.length === 0 ? "none" : names.join(", ");
   const unit = unitOf(remaining);
-  return precondition(
+  return refused(
     `every file needs ${replicas} ${unit}, and only ${names.length} would be left (${nameList}); add ${unit} first`,
   );
 }
 
 function notFound(node: number): QuorumError {
   return new QuorumError({ code: "not_found", message: `there is no DataNode ${node}` });
-}
-
-function precondition(message: string): QuorumError {
-  return new QuorumError({ code: "precondition_failed", message });
 }

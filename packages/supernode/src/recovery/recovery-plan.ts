@@ -20,6 +20,7 @@ import {
   QuorumError,
   type QuorumSettings,
   quorumSize,
+  refused,
 } from "@quorumfs/core";
 import { placementNodes } from "../cluster/machines.js";
 import type { Plan, PlanView } from "../layout/plan.js";
@@ -142,8 +143,4 @@ function checkNodes({ layout, members, healthOf, hasLearned }: RecoveryView, los
   if (silent.length === 0) return;
   const [does, it] = silent.length === 1 ? ["does", "it"] : ["do", "them"];
   throw refused(`${dataNodes(silent)} ${does} not answer; start ${it}, or name ${it} as lost`);
-}
-
-function refused(message: string): QuorumError {
-  return new QuorumError({ code: "precondition_failed", message });
 }

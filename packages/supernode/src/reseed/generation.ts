@@ -3,7 +3,7 @@
  * group can still work. The operator supplies the new generation number, so the flags apply to one recovery only and
  * are harmless if left set.
  */
-import { type Network, QuorumError } from "@quorumfs/core";
+import { type Network, refused } from "@quorumfs/core";
 import type { Group } from "@quorumfs/proto";
 import { addressesOf } from "../group/group.js";
 import { probe } from "../group/joining.js";
@@ -49,8 +49,4 @@ export async function checkGeneration(facts: GenerationFacts): Promise<boolean> 
     );
   }
   return true;
-}
-
-function refused(message: string): QuorumError {
-  return new QuorumError({ code: "precondition_failed", message });
 }

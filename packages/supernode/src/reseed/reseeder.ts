@@ -4,6 +4,7 @@ import {
   parseEndpoint,
   pause,
   QuorumError,
+  refused,
   type Route,
   type Semaphore,
   unaryRoute,
@@ -134,8 +135,4 @@ async function rebuild(
   const warnings = await storeSeed(seed, memories, options);
   const advice = "the access keys are those of the old copy; check quorumfs key list, and repeat later changes";
   return { rebuilt: true, warnings: [...warnings, advice] };
-}
-
-function refused(message: string): QuorumError {
-  return new QuorumError({ code: "precondition_failed", message });
 }

@@ -8,7 +8,7 @@
  * partition whose nodes have all either answered or been declared lost by the operator: it can continue only through a
  * recovery.
  */
-import { assignmentsOf, type NodeId, nodeId, QuorumError } from "@quorumfs/core";
+import { assignmentsOf, type NodeId, nodeId, refused } from "@quorumfs/core";
 import type { Bucket, Cluster, IdRange, Layout, Node, ShardTables } from "@quorumfs/proto";
 import { isAnyAudited } from "../buckets/audit-mode.js";
 import type { StoredCluster } from "../cluster/control-store.js";
@@ -247,8 +247,4 @@ function renumbered(layout: Layout): Layout {
     number,
     partitions: assignmentsOf(layout).map((partition) => ({ ...partition, layout: number })),
   };
-}
-
-function refused(message: string): QuorumError {
-  return new QuorumError({ code: "precondition_failed", message });
 }

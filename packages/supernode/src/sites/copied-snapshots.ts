@@ -3,13 +3,14 @@ import {
   checkSnapshotName,
   type CopiedSnapshots,
   expiryTimeMs,
+  refused,
   type SourceSnapshot,
   type SourceSnapshots,
   snapshotBucketName,
 } from "@quorumfs/core";
 import type { BucketSnapshots, Snapshot } from "@quorumfs/proto";
 import { snapshotIdOf, withChanged, without } from "../snapshots/snapshot-list.js";
-import { refused, type RolesOptions } from "./roles.js";
+import type { RolesOptions } from "./roles.js";
 
 export function copiedSnapshots(
   { state, snapshots, clock }: RolesOptions,

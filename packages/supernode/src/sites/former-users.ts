@@ -2,13 +2,12 @@
  * What the source's users were when a copy took a snapshot of its own. An intruder's changes to them arrive like any
  * others, so the first change to an item after each such snapshot keeps the state that it replaces.
  */
-import { anonymousName, isReadOnlyHere, parseGroup } from "@quorumfs/core";
+import { anonymousName, isReadOnlyHere, parseGroup, refused } from "@quorumfs/core";
 import { AccessKeySecrets, type Bucket, type RestoreUsersRequest, type RestoreUsersResponse } from "@quorumfs/proto";
 import type { StoredKey } from "../access/access-state.js";
 import { requireDocument } from "../access/key-identity.js";
 import type { OfferedUsers } from "./offered-users.js";
 import type { RightsOptions } from "./rights.js";
-import { refused } from "./roles.js";
 
 /**
  * A row is named `KIND/SITE/TIME/TITLE`, by the time of the snapshot. It is empty if the item did not exist. A `former`

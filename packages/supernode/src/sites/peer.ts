@@ -5,6 +5,7 @@ import {
   mayCopy,
   pause,
   QuorumError,
+  refused,
   type SiteBucketStatus,
   type SiteLink,
   siteOf,
@@ -13,7 +14,7 @@ import {
 import { SetBucketSettingsRequest, type Site } from "@quorumfs/proto";
 import { setSettings } from "../buckets/settings.js";
 import { copiedSnapshots } from "./copied-snapshots.js";
-import { refused, type Roles } from "./roles.js";
+import type { Roles } from "./roles.js";
 import { UserLink, type UserLinkOptions } from "./user-link.js";
 
 export const noProgress: CopyProgress = {

@@ -10,8 +10,8 @@ import {
   isReadOnlyHere,
   mayCopy,
   noop,
-  QuorumError,
   type Random,
+  refused,
   roleBeside,
   siteOf,
   siteRoleText,
@@ -272,8 +272,4 @@ function withOrigin(site: BucketSite | undefined, before: BucketSite | undefined
 
 function requireWritable(name: string, site: BucketSite | undefined): void {
   if (isReadOnlyHere({ site })) throw refused(`bucket ${name} is read-only at this site; promote it first`);
-}
-
-export function refused(message: string): QuorumError {
-  return new QuorumError({ code: "precondition_failed", message });
 }

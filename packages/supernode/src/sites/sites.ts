@@ -16,6 +16,7 @@ import {
   pause,
   type Principal,
   QuorumError,
+  refused,
   requireAction,
   type Route,
   type SiteBucketStatus,
@@ -40,7 +41,7 @@ import { FormerUsers } from "./former-users.js";
 import { OfferedUsers } from "./offered-users.js";
 import { noProgress, notYet, Peer } from "./peer.js";
 import { type RightsOptions, SiteRights } from "./rights.js";
-import { refused, Roles } from "./roles.js";
+import { Roles } from "./roles.js";
 
 export interface SitesOptions extends RightsOptions {
   /** Runs the replicator until the signal is aborted. */

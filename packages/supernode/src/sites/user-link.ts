@@ -12,6 +12,7 @@ import {
   type ItemHistory,
   lastChangeOf,
   type MissedChange,
+  refused,
   roleOfRevocation,
   type SiteUsers,
   type UserChanges,
@@ -20,7 +21,6 @@ import {
 import type { FormerUsers } from "./former-users.js";
 import type { OfferedUsers } from "./offered-users.js";
 import type { RightsOptions, SiteRights } from "./rights.js";
-import { refused } from "./roles.js";
 
 export interface UserLinkOptions extends RightsOptions {
   readonly rights: SiteRights;

@@ -17,6 +17,7 @@ import {
   parseDuration,
   pause,
   QuorumError,
+  refused,
   snapshotBucketName,
   siteWriteRefusal,
 } from "@quorumfs/core";
@@ -380,10 +381,6 @@ function utcText(wallMs: number): string {
 function lockedError(bucket: string, { name, lockedUntilMs }: Snapshot): QuorumError {
   const message = `snapshot ${name} of bucket ${bucket} is locked until ${utcText(lockedUntilMs)} UTC; a lock can only be extended`;
   return new QuorumError({ code: "permission_denied", message, details: { locked: true } });
-}
-
-function refused(message: string): QuorumError {
-  return new QuorumError({ code: "precondition_failed", message });
 }
 
 function unavailable(message: string): QuorumError {

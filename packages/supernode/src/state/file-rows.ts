@@ -84,6 +84,6 @@ export function byPath(a: { readonly path: string }, b: { readonly path: string 
   return comparePaths(a.path, b.path);
 }
 
-function viewOf(bytes: Uint8Array): DataView {
+export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }

@@ -1,5 +1,6 @@
 /** Compares the replicas' per-partition digests and counts. Pure. */
 import { bucketId, type NodeId, partitionOf } from "@quorumfs/core";
+import { viewOf } from "./file-rows.js";
 import type { WindowPlan } from "./window-plan.js";
 
 /**
@@ -63,8 +64,4 @@ export function eachCount(
     const files = view.getUint32(at + 4, true);
     if (files > 0) onCount({ partition: view.getUint32(at, true), files, bytes: view.getFloat64(at + 20, true) });
   }
-}
-
-function viewOf(bytes: Uint8Array): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }

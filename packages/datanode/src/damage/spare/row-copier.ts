@@ -10,11 +10,11 @@ import {
   twinBucketId,
   withContent,
 } from "@quorumfs/core";
+import { asBuffer } from "@quorumfs/platform";
 import { SealedTable } from "@quorumfs/storage";
 import type { LocalState } from "../../cluster/local-state.js";
 import { type FileOwner, ownerOfRecord } from "../../store/chunks/chunk-key.js";
 import { distinctKeys, pageOf, pagesOf, wholeTable } from "../../store/chunks/row-range.js";
-import { asBuffer } from "../../store/records/as-buffer.js";
 import { bucketOfKey, fileOfKey, pathOfKey, prefixRange, rawKey, recordKey } from "../../store/records/record-key.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import { classifyRow, intactIn } from "../classify.js";

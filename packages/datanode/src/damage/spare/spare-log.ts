@@ -9,8 +9,8 @@
  */
 import { Buffer } from "node:buffer";
 import { type Disk, QuorumError, type TableWrite } from "@quorumfs/core";
+import { asBuffer } from "@quorumfs/platform";
 import { SealedTable } from "@quorumfs/storage";
-import { asBuffer } from "../../store/records/as-buffer.js";
 
 /** With {@link rowBytes}, room for 20,000 usual keys: several seconds of a busy node. */
 const slots = 1024;

@@ -7,10 +7,10 @@
  */
 import { Buffer } from "node:buffer";
 import { type Disk, inlineBytesMax, type TableWrite } from "@quorumfs/core";
+import { asBuffer } from "@quorumfs/platform";
 import { Cluster, StoreHistory, type StorePosition } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { timeText } from "./adapters/time-text.js";
-import { asBuffer } from "../../store/records/as-buffer.js";
 import type { StoredRecord } from "../../store/records/record.js";
 
 export interface SpareState {

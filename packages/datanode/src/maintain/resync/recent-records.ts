@@ -1,6 +1,6 @@
 import { bucketId, type DigestChange, subRangeCount, SubRangeSet, type Table } from "@quorumfs/core";
+import { asBuffer } from "@quorumfs/platform";
 import type { PulledRecord } from "@quorumfs/proto";
-import { asBuffer } from "../../store/records/as-buffer.js";
 import type { FileState } from "../../store/records/file-state.js";
 import { recordKey } from "../../store/records/record-key.js";
 import { openRecord } from "../../store/records/record.js";

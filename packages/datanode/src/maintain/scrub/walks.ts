@@ -1,9 +1,9 @@
 /** What a scrub reads: records, promises and chunks. */
 import { Buffer } from "node:buffer";
 import type { Clock, Disk } from "@quorumfs/core";
+import { asBuffer } from "@quorumfs/platform";
 import { classifyPromise, classifyRow } from "../../damage/classify.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
-import { asBuffer } from "../../store/records/as-buffer.js";
 import { rangeAfterKey, rawKey, wholeRange } from "../../store/records/record-key.js";
 import { openRecord } from "../../store/records/record.js";
 import { beginStep, readStep } from "../../store/scan-steps.js";

@@ -1,10 +1,10 @@
 /** Records who did what to which file, in buckets that have auditing enabled. */
 import { auditNameOf, parseAuditName, type CallContext, type Clock, type Principal, QuorumError } from "@quorumfs/core";
+import { asBuffer } from "@quorumfs/platform";
 import type { ChangeVersionRequest, FileInfo, OmittedRefusals, RecordRefusalsRequest } from "@quorumfs/proto";
 import { type OnRefused, RefusalLimit } from "@quorumfs/security";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
 import type { AuditLog } from "../../observe/audit/audit-log.js";
-import { asBuffer } from "../../store/records/as-buffer.js";
 import type { FileOperationMessage, FileResult } from "../files/call.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 

@@ -5,8 +5,8 @@
  */
 import type { Buffer } from "node:buffer";
 import { type BucketId, type Clock, type Disk, noop, QuorumError, type Table, type TableWrite } from "@quorumfs/core";
+import { asBuffer } from "@quorumfs/platform";
 import { allFetched } from "../all-fetched.js";
-import { asBuffer } from "../records/as-buffer.js";
 import { type BucketChunks, diskBytesOf, isEmpty, noCounters, withPiece } from "./bucket-chunks.js";
 import { bucketPartOf, isShardKey, ownerPartOf, uploadPartOf } from "./chunk-key.js";
 import { type ChunkRow, type LeaseRow, openChunkRow, openLeaseRow, retiredKey } from "./chunk-rows.js";

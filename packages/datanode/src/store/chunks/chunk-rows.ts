@@ -20,7 +20,7 @@
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import type { Ballot } from "@quorumfs/core";
-import { asBuffer } from "../records/as-buffer.js";
+import { asBuffer } from "@quorumfs/platform";
 import { ballotAt, ballotBytes, writeBallot } from "../records/ballot-codec.js";
 import { keySeed } from "../records/record-key.js";
 import type { ChunkContent } from "./chunk.js";

@@ -14,7 +14,7 @@
  */
 import { Buffer } from "node:buffer";
 import { type BucketId, bucketId, type Table, type TableWrite } from "@quorumfs/core";
-import { asBuffer } from "../records/as-buffer.js";
+import { asBuffer } from "@quorumfs/platform";
 import { type BucketChunks, type ChunkCounters, isEmpty, noCounters } from "./bucket-chunks.js";
 import { isIntact, withChecksum } from "./chunk-rows.js";
 import {

@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { type Ballot, type Table, type TableWrite, type UploadStanding, zeroBallot } from "@quorumfs/core";
-import { asBuffer } from "../records/as-buffer.js";
+import { asBuffer } from "@quorumfs/platform";
 import { type BucketChunks, diskBytesOf, noCounters, withPiece } from "./bucket-chunks.js";
 import { bucketPartOf, isShardKey, ownerPartOf, uploadPartOf } from "./chunk-key.js";
 import type { ChunkTables } from "./chunk-index.js";

@@ -11,8 +11,8 @@ import {
   type TableWrite,
   revisionOf,
 } from "@quorumfs/core";
+import { asBuffer } from "@quorumfs/platform";
 import type { ChangeLogEntry, ReadChangeLogResponse } from "@quorumfs/proto";
-import { asBuffer } from "../records/as-buffer.js";
 import type { FileState } from "../records/file-state.js";
 import { recordKey } from "../records/record-key.js";
 import { openRecord, type StoredRecord } from "../records/record.js";

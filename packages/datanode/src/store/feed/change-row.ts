@@ -11,7 +11,7 @@
  */
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
-import { asBuffer } from "../records/as-buffer.js";
+import { asBuffer } from "@quorumfs/platform";
 import { keySeed } from "../records/record-key.js";
 
 /** Names one log. A feed that is turned off and on again gets a new epoch. */

@@ -11,9 +11,9 @@
  */
 import { Buffer } from "node:buffer";
 import type { Disk, Random } from "@quorumfs/core";
+import { asBuffer } from "@quorumfs/platform";
 import type { LogStamp } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
-import { asBuffer } from "../records/as-buffer.js";
 import type { FeedId } from "./change-row.js";
 
 const numberBytes = 6;

@@ -8,7 +8,7 @@
  */
 import { Buffer } from "node:buffer";
 import { ceilingFor, type Disk, type Table, type TableWrite } from "@quorumfs/core";
-import { asBuffer } from "./as-buffer.js";
+import { asBuffer } from "@quorumfs/platform";
 import { decodeCounter, encodeCounter } from "./floors.js";
 import { openPromise } from "./promise-row.js";
 import { keySeed, wholeRange } from "./record-key.js";

@@ -13,13 +13,12 @@ import {
   type TableWrite,
   zeroBallot,
 } from "@quorumfs/core";
-import { withinMemoryLimit } from "@quorumfs/platform";
+import { asBuffer, withinMemoryLimit } from "@quorumfs/platform";
 import { classifyRow, type Evidence } from "../../damage/classify.js";
 import { LostRanges } from "../../damage/lost-ranges.js";
 import { replacedUnproven, unprovenTable } from "../../damage/unproven-records.js";
 import { allFetched } from "../all-fetched.js";
 import type { RowEntry } from "../chunks/row-range.js";
-import { asBuffer } from "./as-buffer.js";
 import type { Ceiling } from "./ceiling.js";
 import type { FileState } from "./file-state.js";
 import { encodePromise, openPromise } from "./promise-row.js";

@@ -18,7 +18,7 @@ import {
   type Table,
   zeroBallot,
 } from "@quorumfs/core";
-import { asBuffer } from "./as-buffer.js";
+import { asBuffer } from "@quorumfs/platform";
 import { classifyRow } from "../../damage/classify.js";
 import { type LostRanges, pathsOf } from "../../damage/lost-ranges.js";
 import {

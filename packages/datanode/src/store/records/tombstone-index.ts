@@ -7,9 +7,9 @@
  */
 import { Buffer } from "node:buffer";
 import type { BucketId, Clock, Disk, Table, TableWrite } from "@quorumfs/core";
+import { asBuffer } from "@quorumfs/platform";
 import { wholeTable } from "../chunks/row-range.js";
 import { fetchStep, readStep, stepsOf } from "../scan-steps.js";
-import { asBuffer } from "./as-buffer.js";
 import { bucketOfKey, keySeed, pathOfKey, rangeAfterKey, wholeRange } from "./record-key.js";
 import { openRecord, type StoredRecord } from "./record.js";
 

@@ -17,8 +17,8 @@ import {
   withBlock,
   zeroBallot,
 } from "@quorumfs/core";
+import { asBuffer } from "@quorumfs/platform";
 import { ScanPart } from "@quorumfs/proto";
-import { asBuffer } from "./as-buffer.js";
 import {
   rangeAfterKey,
   rangeAfterPath,

@@ -1,4 +1,4 @@
-import { type CallContext, QuorumError } from "@quorumfs/core";
+import { type CallContext, denied, QuorumError } from "@quorumfs/core";
 import type { ReplicaContext } from "./replica-context.js";
 
 /** The caller of a replica: a DataNode of this cluster, or its SuperNode. */
@@ -38,8 +38,4 @@ export function votingCaller(call: CallContext, context: ReplicaContext): number
   const caller = callerOf(call, context);
   if (caller.kind === "node") return caller.node;
   throw denied("the SuperNode cannot vote");
-}
-
-function denied(message: string): QuorumError {
-  return new QuorumError({ code: "permission_denied", message });
 }

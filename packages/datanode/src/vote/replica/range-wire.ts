@@ -8,13 +8,13 @@ import {
   type RangePage,
   type PartitionId,
 } from "@quorumfs/core";
+import { asBuffer } from "@quorumfs/platform";
 import type {
   ListingGapList,
   RangeEntry as RangeEntryMessage,
   RangeReadRequest,
   RangeReadResponse,
 } from "@quorumfs/proto";
-import { asBuffer } from "../../store/records/as-buffer.js";
 import type { RangeRequest, StoredPage } from "../../store/records/messages.js";
 import type { RangeRows } from "../../store/records/range-rows.js";
 import { ballotToWire, valueToWire } from "./wire.js";

@@ -4,7 +4,7 @@
  */
 import { hostname } from "node:os";
 import { checkConsoleConfig, type Console, type ConsoleOptions, startConsole } from "@quorumfs/console";
-import { addressOf, type Clock, type Log } from "@quorumfs/core";
+import { addressOf, type Clock, isWildcard, type Log } from "@quorumfs/core";
 import { type CertificateFromFiles, certificateFromFiles } from "@quorumfs/platform";
 import { type ClusterSecret, openKeyService } from "@quorumfs/security";
 import { isLoopback } from "@quorumfs/service/http";
@@ -86,8 +86,4 @@ export async function openConsole(settings: ConsoleSettings, ports: ConsolePorts
 /** A wildcard address can be reached on loopback. */
 export function reachable(address: string): string {
   return address.replace(/^(0\.0\.0\.0|\[::\]|::)(?=:\d+$)/, "127.0.0.1");
-}
-
-function isWildcard(host: string): boolean {
-  return host === "0.0.0.0" || host === "::" || host === "[::]";
 }

@@ -5,6 +5,7 @@ import {
   authorityEnding,
   type Clock,
   invalidArgument,
+  isWildcard,
   type Log,
   QuorumError,
   type Random,
@@ -121,8 +122,4 @@ function reachableAddress(address: string): string {
   const port = Number(address.slice(address.lastIndexOf(":") + 1));
   const host = address.slice(0, address.lastIndexOf(":"));
   return addressOf(isWildcard(host) ? hostname() : host, port);
-}
-
-function isWildcard(host: string): boolean {
-  return host === "0.0.0.0" || host === "::" || host === "[::]";
 }

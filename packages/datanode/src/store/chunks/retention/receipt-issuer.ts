@@ -6,8 +6,8 @@
  */
 import type { Buffer } from "node:buffer";
 import type { Clock, NodeId, Random } from "@quorumfs/core";
+import { asBuffer } from "@quorumfs/platform";
 import type { ReceiptKey } from "@quorumfs/proto";
-import { asBuffer } from "../../records/as-buffer.js";
 import type { ChunkContent } from "../chunk.js";
 import { uploadPartOf } from "../chunk-key.js";
 import { keyIdBytes, receiptMemoryMs, signReceipt } from "./receipt.js";

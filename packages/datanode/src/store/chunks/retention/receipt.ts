@@ -6,7 +6,7 @@
  */
 import { Buffer } from "node:buffer";
 import { createHmac } from "node:crypto";
-import { asBuffer } from "../../records/as-buffer.js";
+import { asBuffer } from "@quorumfs/platform";
 import { type ChunkContent, wholeContentOf } from "../chunk.js";
 
 const offsets = { node: 0, keyId: 4, serial: 10, mac: 14 } as const;

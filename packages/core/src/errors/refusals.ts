@@ -1,0 +1,11 @@
+import { QuorumError } from "../errors.js";
+
+/** The error for a valid request that the present state does not allow. */
+export function refused(message: string): QuorumError {
+  return new QuorumError({ code: "precondition_failed", message });
+}
+
+/** The error for a caller that lacks the right, or has not proved who it is. */
+export function denied(message: string): QuorumError {
+  return new QuorumError({ code: "permission_denied", message });
+}
