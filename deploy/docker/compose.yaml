@@ -1,6 +1,6 @@
 # A durable store on one machine: S3 at http://127.0.0.1:9000, and the console at https://127.0.0.1:7080.
 #
-#   docker compose -f deploy/docker/compose.yaml up
+#   QUORUMFS_ACCESS_KEY=NAME QUORUMFS_SECRET_KEY=PASSWORD docker compose -f deploy/docker/compose.yaml up
 #
 # With --profile monitoring, also Prometheus at http://127.0.0.1:9090 and Grafana at http://127.0.0.1:3000.
 name: quorumfs
@@ -14,9 +14,9 @@ services:
     user: "1000:1000"
     command: [quorumfs-server, --host=quorumfs, --allow-http, --public-url=http://127.0.0.1:9000]
     environment:
-      # Set your own before you publish the ports to other machines.
-      QUORUMFS_ACCESS_KEY: ${QUORUMFS_ACCESS_KEY:-quorumfs}
-      QUORUMFS_SECRET_KEY: ${QUORUMFS_SECRET_KEY:-change-me-please}
+      # These come from your shell, and the key is kept. There is no default, which every user of the machine would know.
+      QUORUMFS_ACCESS_KEY:
+      QUORUMFS_SECRET_KEY:
       QUORUMFS_BUCKETS: uploads
     ports:
       - 127.0.0.1:9000:9000

@@ -23,11 +23,11 @@ export function readText(path: string): string {
   return readFileSync(clone + path, "utf8");
 }
 
-/** A sample value for the shell variables that compose.yaml uses, such as a secret. */
+/** A sample value for the variables that compose.yaml takes from the shell, such as a secret. */
 const fromShell = "0123456789abcdef0123456789abcdef";
 
 function parseCompose(): Readonly<Record<string, ComposeService>> {
-  const text = readText("deploy/docker/compose.yaml").replaceAll(/\$\{[^}]*\}/g, fromShell);
+  const text = readText("deploy/docker/compose.yaml").replaceAll(/^ +QUORUMFS_\w+:$/gm, `$& ${fromShell}`);
   const { services } = parse(text, { merge: true }) as {
     readonly services: Readonly<Record<string, ComposeService>>;
   };

@@ -56,9 +56,10 @@ describe("deploy", () => {
     expect(config).toMatchObject({ listen: "0.0.0.0", self: { host: "quorumfs", port: healthPort - 90 } });
   });
 
-  test("compose: the default password is published only on loopback, and Grafana takes none", () => {
+  test("compose: ports are published only on loopback, and no password has a default", () => {
     const text = readText("deploy/docker/compose.yaml");
     expect(text.match(/^ +- \S*\d+:\d+$/gm)).toEqual(Array(4).fill(expect.stringContaining("- 127.0.0.1:")));
+    expect(text).toMatch(/^ +QUORUMFS_SECRET_KEY:$/m);
     expect(text).toContain('GF_AUTH_DISABLE_LOGIN_FORM: "true"');
     expect(text).toContain('GF_AUTH_BASIC_ENABLED: "false"');
   });
