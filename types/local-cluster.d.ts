@@ -307,6 +307,8 @@ interface DataNodeConfig {
   readonly nodeId: number;
   /** Asks the cluster again to accept a store that it has permanently refused. */
   readonly forgiveStore: boolean;
+  /** Lets a new node without encryption join a cluster whose DataNodes all encrypt. */
+  readonly allowsPlaintext?: boolean;
   /** How long the node waits after a start for all witnesses of its store, before one may do. May be infinite. */
   readonly witnessWaitMs: number;
   /** This node's failure zone. Replicas are spread over as many zones as possible. */

@@ -47,6 +47,8 @@ export interface DataNodeConfig {
   readonly nodeId: number;
   /** Asks the cluster again to accept a store that it has permanently refused. */
   readonly forgiveStore: boolean;
+  /** Lets a new node without encryption join a cluster whose DataNodes all encrypt. */
+  readonly allowsPlaintext?: boolean;
   /** How long the node waits after a start for all witnesses of its store, before one may do. May be infinite. */
   readonly witnessWaitMs: number;
   /** This node's failure zone. Replicas are spread over as many zones as possible. */
@@ -258,6 +260,11 @@ export const flags = {
     default: false,
     describe: "Go on with an old store that the cluster cannot do without; only after restoring all its machines",
   },
+  "allow-plaintext": {
+    type: "boolean",
+    default: false,
+    describe: "Join without --encrypt-with although all other DataNodes encrypt their disks",
+  },
   "witness-wait": {
     type: "string",
     default: "60s",
@@ -400,6 +407,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
       advertise: values.advertise,
       nodeId: values["node-id"],
       forgiveStore: values["forgive-store"],
+      allowsPlaintext: values["allow-plaintext"],
       witnessWaitMs: parseWait(values["witness-wait"]),
       zone: values.zone,
       machine: values.machine === "" ? undefined : values.machine,

@@ -349,6 +349,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       }),
       capacityBytes: shareOfVolume(config.capacityBytes === 0 ? dataVolume.space().totalBytes : config.capacityBytes),
       encrypts: options.encrypts,
+      allowsPlaintext: config.allowsPlaintext,
       disk,
       load: () => {
         const sample = serve.loadMeter.sample();

@@ -9,6 +9,7 @@ import type { MinioSettings } from "./minio/settings.js";
 const localFlags = [
   ...["zone", "machine", "disks", "capacity", "processes", "metadata-dir", "cache-dir", "cache-size", "direct-io"],
   ...["blocking-journal", "first-bucket", "old-key", "forgive-store", "reseed-from", "reseed-lost", "generation"],
+  "allow-plaintext",
 ];
 
 /** It holds no secret. The words in capitals are for the operator to fill in. */

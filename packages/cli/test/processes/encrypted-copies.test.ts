@@ -152,10 +152,13 @@ test("a file keeps the AES256 of its bucket's default when it is copied to anoth
   expect(linesIn(place)).toEqual([open]);
 });
 
-test("a DataNode that joins without encryption makes no copy plain text", async () => {
+test("a DataNode without encryption joins only if that is meant, and then makes no copy plain text", async () => {
   const { run, bench, cluster, fs } = encrypted;
   const flags = `--supernode ${cluster.endpoints} --port 0 --metrics-port off --data-dir ${bench.path("node")}`;
-  await using node = new Program(binary("datanode"), flags.split(" "));
+  await using forgetful = new Program(binary("datanode"), flags.split(" "));
+  expect(await forgetful.ended).toMatchObject({ code: 8 });
+  expect(forgetful.stderr).toContain("start it with --encrypt-with");
+  await using node = new Program(binary("datanode"), [...flags.split(" "), "--allow-plaintext"]);
   await node.said(/^ready /m);
   await cluster.waitUntil("not all disks are encrypted", async () => !fs.buckets.areEncrypted());
 

@@ -68,6 +68,8 @@ export interface MembershipOptions
   readonly capacityBytes: number;
   /** Whether this node encrypts what it stores. */
   readonly encrypts?: boolean | undefined;
+  /** `--allow-plaintext` */
+  readonly allowsPlaintext?: boolean | undefined;
   readonly disk: Disk;
   readonly clock: Clock;
   readonly random: Random;
@@ -232,6 +234,7 @@ export class Membership {
       metricsAddress: settings.metricsAddress,
       fileRules: ownClusterVersion,
       encrypts: settings.encrypts,
+      ...(settings.allowsPlaintext && { allowsPlaintext: true }),
     };
   }
 

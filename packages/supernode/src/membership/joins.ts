@@ -83,6 +83,7 @@ export class Joins {
         throw new QuorumError({ code: "unavailable", message: outdatedMessage });
       }
       const before = members.find(({ id }) => id === member.id);
+      if (!before && layout > 0) requireSameEncryption(request, members);
       // All DataNodes join a new leader at once. A commit for each would hold up every other change.
       if (before && displaced.length === 0 && isUnchanged(before, member)) state.noteCommits(member.id, member.commits);
       else await state.apply({ members: [member, ...displaced] });
@@ -160,4 +161,15 @@ export class Joins {
       },
     );
   }
+}
+
+/** A forgotten flag must not put the files of encrypted disks on a plain one. @throws QuorumError `permission_denied` */
+function requireSameEncryption({ encrypts, allowsPlaintext }: JoinRequest, members: readonly Member[]): void {
+  if (encrypts || allowsPlaintext) return;
+  const holders = members.filter(({ role }) => role !== "lost");
+  if (holders.length === 0 || !holders.every((member) => member.encrypts)) return;
+  const message =
+    "all DataNodes of this cluster encrypt their disks, and this one would not; " +
+    "start it with --encrypt-with, or with --allow-plaintext if that is meant";
+  throw new QuorumError({ code: "permission_denied", message });
 }

@@ -202,6 +202,10 @@ export interface JoinRequest {
   disk?:
     | string
     | undefined;
+  /** The operator means it to join without encryption, even if all other DataNodes encrypt. */
+  allowsPlaintext?:
+    | boolean
+    | undefined;
   /** Reveals an old copy of the store even after its counters have caught up. */
   history?:
     | StoreHistory
@@ -781,6 +785,7 @@ function createBaseJoinRequest(): JoinRequest {
     machineGenerated: undefined,
     encrypts: undefined,
     disk: undefined,
+    allowsPlaintext: undefined,
     history: undefined,
     wentBack: undefined,
     forgiven: undefined,
@@ -847,6 +852,9 @@ export const JoinRequest: MessageFns<JoinRequest> = {
     }
     if (message.disk !== undefined) {
       writer.uint32(154).string(message.disk);
+    }
+    if (message.allowsPlaintext !== undefined) {
+      writer.uint32(480).bool(message.allowsPlaintext);
     }
     if (message.history !== undefined) {
       StoreHistory.encode(message.history, writer.uint32(402).fork()).join();
@@ -1031,6 +1039,14 @@ export const JoinRequest: MessageFns<JoinRequest> = {
             message.disk = reader.string();
             continue;
           }
+          case 60: {
+            if (tag !== 480) {
+              break;
+            }
+
+            message.allowsPlaintext = reader.bool();
+            continue;
+          }
           case 50: {
             if (tag !== 402) {
               break;
@@ -1107,6 +1123,7 @@ export const JoinRequest: MessageFns<JoinRequest> = {
     message.machineGenerated = object.machineGenerated ?? undefined;
     message.encrypts = object.encrypts ?? undefined;
     message.disk = object.disk ?? undefined;
+    message.allowsPlaintext = object.allowsPlaintext ?? undefined;
     message.history = (object.history !== undefined && object.history !== null)
       ? StoreHistory.fromPartial(object.history)
       : undefined;
