@@ -372,7 +372,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     endAutoEncryptionRoute({ state, keyHolder, changes, notice }),
     ...explainRoutes({ state, dataNodes, keys, knownKeys, changes, settingsOf, clock }),
     ...loginRoutes({ keys, knownKeys, clusterId, clock, random, log }),
-    ...gatewayRoutes({ state, keys, knownKeys, gatewayList, clusterId, clock, log }),
+    ...gatewayRoutes({ state, keys, knownKeys, gateways, gatewayList, clusterId, clock, log }),
     ...auditRoutes({
       heads: new AuditHeads({ disk, clock, log }),
       gaps: new AcceptedGaps({ disk, notice, clock, log }),

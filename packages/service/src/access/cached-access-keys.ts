@@ -188,7 +188,7 @@ export class CachedAccessKeys {
       const text = await file.read();
       if (text === undefined) return;
       const set = parseAccessKeysText(text);
-      // While this service ran a release without policies, it may have been sent no keys under a newer revision.
+      // A SuperNode that refuses a service for its release sends it no keys, under a newer revision than its own.
       const isEmpty = set?.credentials.length === 0 && set.anonymousRules.length === 0;
       if (set) this.#install(isEmpty ? { ...set, revision: 0 } : set);
       else log.warn("access.cache-damaged", { file: file.path, reason: "the file is ignored and will be rewritten" });

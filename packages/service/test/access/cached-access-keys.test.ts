@@ -132,6 +132,14 @@ test("without a cache file, becomes ready on the SuperNode's first answer", asyn
   expect(logged.at(-1)).toContain("access.followed");
 });
 
+test("a service that was shut out for its release takes the keys again after its upgrade", async () => {
+  await cacheFromEarlierRun(setOf(8, [], { anonymousRules: [] }));
+  const source = new Source();
+  source.publish(setOf(7, ["A"]));
+  const keys = await open(source);
+  await waitUntil("the key is known", async () => keys.find("A") !== undefined);
+});
+
 test("reconnects at once on reconnectNow(), however long the SuperNode was down", async () => {
   const source = new Source();
   const keys = await open(source);

@@ -181,7 +181,7 @@ export function accessRoutes({
       if (call.principal?.kind === "gateway") gateways.markConnected(call.principal.certificateId, call.signal);
       if (watcherId) confirmations.add(watcherId, call);
       const feed = { keys, clusterId, isDataNode, clock, signals: [call.signal, stopping] };
-      return watchers.track(watchKeys(feed), call.principal);
+      return watchers.track(watchKeys({ ...feed, refusal: gateways.refusalOf(call) }), call.principal);
     }),
   ];
 }

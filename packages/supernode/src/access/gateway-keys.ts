@@ -7,7 +7,7 @@
  * deleted only when yet another gateway joins there, so that an operator can undo a wrong guess. If the
  * predecessor returns with a token, it joins anew. Keys whose certificates have expired are deleted.
  */
-import { type CancelSignal, QuorumError } from "@quorumfs/core";
+import { type CallContext, type CancelSignal, QuorumError } from "@quorumfs/core";
 import type { GatewayRecord } from "@quorumfs/proto";
 import { gatewayKeyName } from "@quorumfs/security";
 import type { AccessKeys } from "./access-keys.js";
@@ -16,6 +16,8 @@ export class GatewayKeys {
   readonly #keys: AccessKeys;
   /** The gateway's key name for each open WatchAccessKeys stream. */
   readonly #streams = new Map<CancelSignal, string>();
+  /** The connection of each open WatchAccessKeys stream. */
+  readonly #peers = new Map<AbortController, string>();
 
   constructor(keys: AccessKeys) {
     this.#keys = keys;
@@ -26,6 +28,19 @@ export class GatewayKeys {
     if (signal.aborted) return;
     this.#streams.set(signal, gatewayKeyName(certificateId));
     signal.addEventListener("abort", () => this.#streams.delete(signal), { once: true });
+  }
+
+  /** A signal that {@link refuse} aborts while this watch is open. */
+  refusalOf({ peer, signal }: CallContext): CancelSignal {
+    const refusal = new AbortController();
+    if (!signal.aborted) this.#peers.set(refusal, peer);
+    signal.addEventListener("abort", () => this.#peers.delete(refusal), { once: true });
+    return refusal.signal;
+  }
+
+  /** Goes by the connection, since an upgraded gateway may have the same host, or the same certificate. */
+  refuse(peer: string): void {
+    for (const [refusal, itsPeer] of this.#peers) if (itsPeer === peer) refusal.abort();
   }
 
   /** Creates a new gateway's key. Idempotent. */

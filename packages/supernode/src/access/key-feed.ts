@@ -117,11 +117,14 @@ function pagesOf<Item extends StoredKey | AccessDocument>(items: readonly Item[]
 export interface WatchKeysOptions extends KeyFeedOptions {
   /** The watch ends when any of these signals is aborted. */
   readonly signals: readonly CancelSignal[];
+  /** Ends the watch with {@link shutOut}. */
+  readonly refusal: CancelSignal;
 }
 
 /** Nothing is queued: a slow reader gets only the newest keys. */
 export async function* watchKeys(options: WatchKeysOptions): AsyncGenerator<WatchAccessKeysResponse> {
-  const { keys, isDataNode, clock, signals } = options;
+  const { keys, isDataNode, clock, refusal } = options;
+  const signals = [...options.signals, refusal];
   const feed = new KeyFeed(options);
   const done = new AbortController();
   const end = (): void => done.abort();
@@ -142,12 +145,13 @@ export async function* watchKeys(options: WatchKeysOptions): AsyncGenerator<Watc
       const pauseMs = Math.floor(keys.state.keys.size * pauseMsPerKey);
       if (pauseMs > 0) await pause(clock, pauseMs, done.signal);
     }
+    if (refusal.aborted) yield* shutOut(options);
   } finally {
     for (const signal of signals) signal.removeEventListener("abort", end);
   }
 }
 
-/** For a watcher that would ignore policies. A mere refusal would leave it serving by the keys that it has. */
+/** For a watcher of too old a release. A mere refusal would leave it serving by the keys that it has. */
 export async function* shutOut({
   keys,
   clusterId,

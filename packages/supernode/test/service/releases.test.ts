@@ -66,6 +66,28 @@ test("a gateway that would ignore policies loses its keys, and is told the way f
   await today.return();
 });
 
+test("a gateway that reports a release before 0.7.0 loses its keys, and is listed with the way forward", async () => {
+  const { createAccessKey, listGateways, reportGateway, watchAccessKeys } = AccessServiceService;
+  const create = (name) =>
+    fixture.channel.unary(createAccessKey, CreateAccessKeyRequest.fromPartial({ name, rules: ["all:*"] }), {});
+  const report = (version) =>
+    fixture.channel.unary(reportGateway, { address: "g:9000", url: "http://g:9000", version, usedKeys: [] }, {});
+  const fault = async () => (await fixture.channel.unary(listGateways, {}, {})).gateways[0].fault;
+  const watch = fixture.channel.serverStream(watchAccessKeys, { knowsPolicies: true }, {})[Symbol.asyncIterator]();
+  await watch.next();
+  await report("0.7.0");
+  await create("app");
+  const { keys, revision } = (await watch.next()).value;
+  expect(keys).toHaveLength(1);
+
+  await expect(report("0.6.0")).rejects.toThrow(wayForward);
+  expect((await watch.next()).value).toMatchObject({ keys: [], revision: revision + 1 });
+  await expect(watch.next()).rejects.toThrow(wayForward);
+  expect(await fault()).toContain(wayForward);
+  await report("0.8.0");
+  expect(await fault()).toBeUndefined();
+});
+
 test("a SuperNode that could not open the store is told the way forward", async () => {
   const answer = FindLeaderResponse.fromPartial({ storeFormat: 7 });
   const routes = [unaryRoute(ControlServiceService.findLeader, async () => answer)];

@@ -98,6 +98,16 @@ const rules = [
     holds: ({ isDataNodeTooOld }) => isDataNodeTooOld({ fileRules: 9, version: "0.6.0" }),
   },
   {
+    name: "an old gateway is refused, but no other on its machine",
+    without: { file: "supernode/src/access/gateway-keys.ts", find: "itsPeer === peer", replace: "true" },
+    holds({ GatewayKeys }) {
+      const [gateways, { signal }] = [new GatewayKeys({}), new AbortController()];
+      const [old, other] = ["10.0.0.9:1", "10.0.0.9:2"].map((peer) => gateways.refusalOf({ peer, signal }));
+      gateways.refuse("10.0.0.9:1");
+      return old.aborted && !other.aborted;
+    },
+  },
+  {
     name: "one DataNode of 0.7.0 keeps the cluster at its version",
     without: { file: "core/src/cluster-version.ts", find: "Math.min(", replace: "Math.max(" },
     holds: ({ clusterVersionOf }) => clusterVersionOf([{ fileRules: 10 }, { fileRules: 9 }]) === 9,
