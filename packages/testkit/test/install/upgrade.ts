@@ -1,6 +1,6 @@
 /**
- * Three machines upgrade from the last release under S3 load, as docs/UPGRADE.md describes it, and then survive a wrong
- * clock. The release is built from the git history.
+ * Three machines upgrade from the last release under S3 load, as docs/UPGRADE.md describes it, go back and forth once
+ * more, and then survive a wrong clock. The release is built from the git history.
  */
 import { spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -149,6 +149,22 @@ function scenario(installation: Installation): void {
     const paths = [];
     for await (const { path } of old.list("mixed")) paths.push(path);
     expect(paths).toEqual(["by-sdk", "copy"]);
+  });
+
+  step("they go back to the release and upgrade again, and keep every file and a revocation", async () => {
+    const key = await client.keys.create("leaked", { allow: ["read:files"] });
+    await client.keys.revoke("leaked");
+    for (const to of [join((await released()).path, "release"), installation.package]) {
+      await Promise.all(machines.map((machine) => machine.stop()));
+      await Promise.all(machines.map((machine) => machine.start(to).said(ready)));
+      await inSync();
+      const file = { path: `files/after-${load.files.length}`, size: 200_000 };
+      await gatewayOf(machines[0]).put(file.path, contentOf(file));
+      load.files.push(file);
+      await load.checkAll();
+      expect(load.failures).toEqual([]);
+      await expect(throughGateway(machines[0].s3Address, { ...login, key }).get(file.path)).rejects.toThrow(": 403");
+    }
   });
 
   step("a machine that is 40 days behind shortens no lock, and makes no file expire", async () => {
