@@ -453,12 +453,13 @@ describe("a revocation", () => {
     await thief.security.createCertificate("certified");
     const { token } = await thief.security.createJoinToken();
     const networkFor: Parameters<typeof enrol>[0]["networkFor"] = (tls) => grpcNetwork({ log: silentLog, tls });
-    const joinWith = (one: string) =>
-      enrol({ join: `${one}@${cluster.endpoint}`, kind: "datanode", hosts: [], networkFor, log: silentLog });
+    const joinWith = (one: string, kind = "datanode") =>
+      enrol({ join: `${one}@${cluster.endpoint}`, kind, hosts: [], networkFor, log: silentLog });
     await joinWith(token);
+    await joinWith(token, "gateway");
 
     const { made } = await admin.keys.revoke("stolen", { madeSince });
-    expect(made?.disabled).toEqual(["backdoor", "certified", "rotated"]);
+    expect(made?.disabled).toEqual(["backdoor", "certified", expect.stringMatching(/^gateway-/), "rotated"]);
     expect(made?.kept).toEqual(expect.arrayContaining(["admin", "earlier"]));
     expect(await stateOf("backdoor", "rotated", "earlier", "untouched")).toEqual([false, false, true, true]);
     await expect(joinWith(token)).rejects.toThrow("was revoked");

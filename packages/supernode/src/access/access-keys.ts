@@ -43,7 +43,7 @@ import { AccessState, type AccessStateOptions, type StoredKey, withoutClientSecr
 import { changedIdentity, changeTo } from "./key-identity.js";
 import { storedRules } from "./key-store.js";
 import { KeyUse } from "./key-use.js";
-import { rowsToLink, rowsToUnlink } from "./makers.js";
+import { rowsToLink, rowsToLinkGateway, rowsToLinkToken, rowsToUnlink, type Token } from "./makers.js";
 import { checkOperatorsRemain, hasOperator } from "./operators.js";
 import { planRevocation, type RevocationOutcome, type RevocationTerms, revokedUpTo } from "./revocation.js";
 
@@ -416,6 +416,29 @@ export class AccessKeys {
     const { changes, clock } = this.#options;
     return changes.run(async () => {
       const rows = rowsToLink(this.state, { maker, key: this.get(name).key, wallMs: clock.wallMs() });
+      if (rows.size > 0) await this.state.commit({ rows });
+    });
+  }
+
+  /**
+   * Call before a join token is handed out. The machines' key leaves no link: it cannot be revoked, and servers must get
+   * their tokens on a full disk too.
+   *
+   * @throws QuorumError `permission_denied`
+   */
+  async noteToken(token: Token, maker: string | undefined): Promise<void> {
+    const { changes, clock } = this.#options;
+    if (maker === undefined || this.#keys.get(maker)?.secrets.has(this.machinesAccessKey ?? "")) return;
+    await changes.run(() =>
+      this.state.commit({ rows: rowsToLinkToken(this.state, { maker, token, wallMs: clock.wallMs() }) }),
+    );
+  }
+
+  /** Call before a gateway that has joined with this token gets its certificate. @throws QuorumError `not_found` */
+  noteGateway(name: string, token: Token): Promise<void> {
+    const { changes, clock } = this.#options;
+    return changes.run(async () => {
+      const rows = rowsToLinkGateway(this.state, { token, key: this.get(name).key, wallMs: clock.wallMs() });
       if (rows.size > 0) await this.state.commit({ rows });
     });
   }

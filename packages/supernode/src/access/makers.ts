@@ -11,9 +11,14 @@ import type { AccessState } from "./access-state.js";
 
 type Rows = Map<string, Uint8Array | undefined>;
 type Made = Pick<AccessKey, "name" | "createdAtMs">;
+export interface Token {
+  readonly expiresAtMs: number;
+}
 
 /** A row is named `made/MAKER/KEY`, and holds the time of the latest such deed. */
 const prefix = "made/";
+/** No key can have this name. */
+const tokenName = "(token)";
 
 /** The name of the caller's key. For a session, that is the user or the role which it comes from. */
 export function makerOf(principal: Principal | undefined): string | undefined {
@@ -31,6 +36,34 @@ export function rowsToLink(
     throw new QuorumError({ code: "permission_denied", message: `access key ${maker} was revoked or disabled` });
   }
   return new Map(maker === key.name ? [] : [[`${prefix}${idOf(own)}/${idOf(key)}`, Buffer.from(String(wallMs))]]);
+}
+
+/** A join token is a step on the way from its maker to a gateway's key. Its expiry, in seconds, tells it from others. */
+function madeOf({ expiresAtMs }: Token): Made {
+  return { name: tokenName, createdAtMs: Math.ceil(expiresAtMs / 1000) };
+}
+
+/** Also drops the links to expired tokens that no gateway has used. @throws as {@link rowsToLink} */
+export function rowsToLinkToken(
+  state: AccessState,
+  { maker, token, wallMs }: { readonly maker: string; readonly token: Token; readonly wallMs: number },
+): Rows {
+  const expired = state
+    .rowNames(prefix)
+    .filter((row) => targetOf(row).startsWith(`${tokenName} `))
+    .map((row) => ({ name: tokenName, createdAtMs: Number(row.slice(row.lastIndexOf(" ") + 1)) }))
+    .filter(({ createdAtMs: seconds }) => seconds * 1000 < wallMs);
+  return new Map([...rowsToUnlink(state, expired), ...rowsToLink(state, { maker, key: madeOf(token), wallMs })]);
+}
+
+/** Empty if the token has no recorded maker. */
+export function rowsToLinkGateway(
+  state: AccessState,
+  { token, key, wallMs }: { readonly token: Token; readonly key: Made; readonly wallMs: number },
+): Rows {
+  const id = idOf(madeOf(token));
+  const hasMaker = state.rowNames(prefix).some((row) => targetOf(row) === id);
+  return new Map(hasMaker ? [[`${prefix}${id}/${idOf(key)}`, Buffer.from(String(wallMs))]] : []);
 }
 
 /** Drops the links to keys that are being deleted, unless further links lead on from them. */

@@ -29,7 +29,7 @@ import {
   type ShareAuthorityResponse,
   TrustServiceService,
 } from "@quorumfs/proto";
-import { answerProof, checkHosts, originsOf, requireReach } from "@quorumfs/security";
+import { answerProof, checkHosts, gatewayKeyName, originsOf, readJoinToken, requireReach } from "@quorumfs/security";
 import type { AccessKeys } from "../access/access-keys.js";
 import type { GatewayKeys } from "../access/gateway-keys.js";
 import type { KnownKeys } from "../access/guard.js";
@@ -97,8 +97,14 @@ class TrustService {
       const record = { place, certificateExpiresAtMs: wallMs + days * dayMs };
       const by = `a gateway at ${from} with a join token`;
       if (request.displacedId !== undefined) gateways.requireDisplaced(request.displacedId, place);
-      if (isNew) await gateways.add(name.id, record, { by, wallMs: expiryTimeMs(clock) });
-      else await gateways.recordRenewal(name.id, record);
+      if (isNew) {
+        await gateways.add(name.id, record, { by, wallMs: expiryTimeMs(clock) });
+        await this.#options.storedKeys.noteGateway(gatewayKeyName(name.id), readJoinToken(request.joinToken));
+        // A revocation that has come meanwhile has not found the link.
+        authority.checkJoinToken(request.joinToken, this.#epoch);
+      } else {
+        await gateways.recordRenewal(name.id, record);
+      }
     }
     return authority.issue({ ...name, ...subject, days });
   }
@@ -118,6 +124,7 @@ class TrustService {
       kind: superNode ? "supernode" : "node",
       epoch: this.#epoch,
     });
+    if (!superNode) await this.#options.storedKeys.noteToken(token, makerOf(call.principal));
     const by = describePrincipal(call.principal);
     const nodeKinds = superNode ? "SuperNodes" : "DataNodes and gateways";
     this.#options.notice("token.created", `a join token for ${nodeKinds} was created by ${by}`, {

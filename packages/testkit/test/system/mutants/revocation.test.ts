@@ -20,10 +20,17 @@ async function afterTheft({ AccessKeys }) {
   await create("backdoor", "middle");
   await keys.delete("middle", "a test");
   await keys.noteCertificate("boss", "stolen");
-  await clock.advance(1000);
+  const token = { expiresAtMs: clock.wallMs() + 60_000 };
+  await keys.noteToken(token, "stolen");
+  await create("gateway-1");
+  await keys.noteGateway("gateway-1", token);
+  // The next token drops the links of those that have expired unused.
+  await clock.advance(120_000);
+  await keys.noteToken({ expiresAtMs: clock.wallMs() + 60_000 }, "boss");
   await keys.revoke("stolen", clock.wallMs(), { by: "a test", caller: "boss", isInForce: false });
   return {
     isBackdoorShut: !keys.get("backdoor").key.enabled,
+    isGatewayShut: !keys.get("gateway-1").key.enabled,
     isCallerSpared: keys.get("boss").key.enabled,
     isLateCallRefused: await create("late", "stolen").then(
       () => false,
@@ -36,6 +43,7 @@ async function afterTheft({ AccessKeys }) {
 const mutants = [
   ["the maker of a key is recorded", "isBackdoorShut", "makers.ts", "maker === key.name ?", "true ?"],
   ["a link outlasts a deleted key", "isBackdoorShut", "makers.ts", "/`).length === 0", "/`).length >= 0"],
+  ["a gateway is linked to its token", "isGatewayShut", "makers.ts", "hasMaker ?", "false ?"],
   ["a maker that is shut out is refused", "isLateCallRefused", "makers.ts", " || own.pairs.length === 0", ""],
   ["the caller is spared", "isCallerSpared", "revocation.ts", "key.name === caller", "false"],
   ["join tokens end with an operator", "haveTokensEnded", "revocation.ts", "endsTokens ?", "false ?"],
