@@ -44,7 +44,7 @@ export function answerScrape(
   const verdict = check?.({ key, ...origin, isEncrypted: isEncrypted(request) }) ?? "unchecked";
   if (verdict === "wrong key" || verdict === "lacks right") return refuse(response, verdict);
   const shown = verdict === "admitted" || isDirectFromLoopback(request) ? page : withoutBucketNames(page);
-  // Whoever sends a key expects the whole page, and would not notice a smaller one.
+  // A scraper that sends a key expects the whole page, and would not notice a smaller one.
   if (key && shown !== page) return refuse(response, "unchecked");
   response.writeHead(200, { "Content-Type": "text/plain; version=0.0.4; charset=utf-8" });
   response.end(shown);

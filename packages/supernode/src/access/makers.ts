@@ -1,5 +1,5 @@
 /**
- * Remembers which key has created another, or has given it a secret or a certificate. Whoever had the first may hold
+ * Remembers which key has created another, or has given it a secret or a certificate. A thief of the first may hold
  * the second, so a revocation follows these links (PROTOCOL.md, "Revocations").
  *
  * A link is a row of its own and no field of the key: backups and other sites must not get it, and it has to outlast a

@@ -1,5 +1,5 @@
 /**
- * Who is following this store's position. A witness that has missed a store's last hours finds nothing wrong with a
+ * The witnesses that follow this store's position. One that has missed a store's last hours finds nothing wrong with a
  * copy that was made during them. But that copy knows that it had lost the witness, because it has this record.
  */
 import { type CancelTimer, type Clock, type Disk, type NodeId, noop, QuorumError } from "@quorumfs/core";
