@@ -55,7 +55,9 @@ describeIf(canRun, `${programs.join(", ")}, and a Node.js without shared librari
     // The runtime, a library in the bundles, one beside them, and one in the console's page.
     expect(names).toEqual(expect.arrayContaining(["node", "yargs", "lmdb", "alien-signals"]));
     const isPermissive = ({ licenses }) =>
-      /^(\(?(MIT|ISC|0BSD|BSD-\d-Clause|Apache-2\.0|Zlib)\)?( AND | OR )?)+$/.test(licenses[0].expression);
+      /^(\(?(MIT|ISC|0BSD|BSD-\d-Clause|Apache-2\.0|BlueOak-1\.0\.0|Zlib)\)?( AND | OR )?)+$/.test(
+        licenses[0].expression,
+      );
     expect(components.filter((component) => !isPermissive(component))).toEqual([]);
   });
 
