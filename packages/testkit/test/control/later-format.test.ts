@@ -9,7 +9,7 @@ test("a SuperNode that has accepted a later release's format exits instead of le
     const bed = new ControlBed(world);
     const [leader, ...followers] = await bed.startThree();
     // The leader plays the later release.
-    const { write } = SealedTable.prototype;
+    const { value: write } = Object.getOwnPropertyDescriptor(SealedTable.prototype, "write");
     const writes = jest.spyOn(SealedTable.prototype, "write").mockImplementation(function (key, value) {
       const text = value && Buffer.from(value).toString();
       const isIdentity = Buffer.from(key).toString() === "identity" && text?.includes("bucketsMade");

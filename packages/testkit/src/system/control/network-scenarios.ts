@@ -2,7 +2,6 @@
 import type { QuorumFs } from "@quorumfs/client";
 import { assert, QuorumError } from "@quorumfs/core";
 import { ControlServiceService, type ControlVoteRequest } from "@quorumfs/proto";
-import { superNodeAddress } from "../cluster/simulated-cluster.js";
 import type { ControlBed, OnMachine, Server } from "./control-bed.js";
 
 /** From this long after a fault has begun or ended, everything must work on each host that can call a majority. */
