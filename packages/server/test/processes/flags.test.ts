@@ -246,6 +246,8 @@ const twoMachines: Cases = {
 
 const secondMachine: Cases = {
   disks: [at("disk"), () => expectNodes({ disk: at("disk") })],
+  // The first machine encrypts, and this one has joined it.
+  "allow-plaintext": [true, () => expectNodes({ disk: at("disk"), state: "up" })],
 };
 
 // `only-copy.test.ts` reseeds a real server, and the simulator plays lost and forgiven stores.

@@ -334,10 +334,16 @@ testWithMount("auto-encryption outlasts a leader without keys, until a command e
 
   expect((await run("kms", "end-auto-encryption")).code).toBe(0);
   await waitUntil("it has ended", () => !bucket.fs.buckets.autoEncryption().isOn);
-  await bucket.perform("sdk", "write", "sdk", "keys");
   const content = newContent(3000);
-  await bucket.ways.sdk.write("new", content);
+  // A DataNode may hear of the end after this client.
+  await waitUntil("plain text is taken", () =>
+    bucket.ways.sdk.write("new", content).then(
+      () => true,
+      () => false,
+    ),
+  );
   expect(isOnDisk(content)).toBe(true);
+  await bucket.perform("sdk", "write", "sdk", "keys");
   bench.close();
   Object.assign(environment, { QUORUMFS_KMS_SECRET_KEY });
   if (isSoak) await machine.restart();
