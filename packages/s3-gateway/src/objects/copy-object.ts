@@ -8,7 +8,6 @@ import {
   envelopeOf,
   hasEnvelope,
   noop,
-  plaintextSizeOf,
   s3SealedAttribute,
   withExistingTags,
 } from "@quorumfs/core";
@@ -49,8 +48,6 @@ import { tagsAttribute, tagsOf, tagsOfHeader, tagsToHeader } from "./tags.js";
 import { checkWriteConditions, runConditional, type WriteOptions } from "./write-condition.js";
 
 const sourceConditions = { prefix: "x-amz-copy-source-" };
-/** S3's limit. Larger objects are copied in parts. */
-const copyBytesMax = 5 * 1024 ** 3;
 
 export async function copyObject(call: Call): Promise<Answer> {
   await call.bucketInfo();
@@ -221,11 +218,6 @@ async function putCopy(
   const { file, body, length } = download;
   try {
     const attributes = attributesFrom(file);
-    if (plaintextSizeOf(file) > copyBytesMax) {
-      const message =
-        "The specified copy source is larger than the maximum allowable size for a copy source: 5368709120";
-      throw new S3Error("InvalidRequest", message);
-    }
     // If the source changed since an earlier attempt, this is a different copy.
     const { requestId } = call.mutation(source.name, source.versionId, file.version);
     const hashedBody = () =>

@@ -15,6 +15,7 @@ import {
 import { Upload } from "@aws-sdk/lib-storage";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import { inPieces, mebibyte, readAll, sample, sha256, waitUntil } from "@quorumfs/test-support";
+import { soakTest } from "@quorumfs/test-support/suite";
 import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
 const Bucket = "files";
@@ -239,3 +240,14 @@ describe("transfers", () => {
     expect(sha256(await readAll(last ?? Readable.from([])))).toBe(sha256(content));
   });
 });
+
+soakTest(
+  "CopyObject copies more than 5 GiB, which AWS refuses and Nextcloud relies on",
+  async () => {
+    const piece = sample(mebibyte, 5);
+    const { file } = await cluster.admin.put("files/huge", Readable.from(Array(5 * 1024 + 1).fill(piece)));
+    await client.send(new CopyObjectCommand({ Bucket, Key: "huge-copy", CopySource: "files/huge" }));
+    expect((await cluster.admin.stat("files/huge-copy")).file).toMatchObject({ size: file.size, etag: file.etag });
+  },
+  1_200_000,
+);
