@@ -9,7 +9,7 @@ import { invalidArgument, isContentHash, QuorumError } from "@quorumfs/core";
 import { lockFile, LockHeld } from "@quorumfs/platform";
 import { statOf } from "./find-local.js";
 import { withWriteError, resolveLink, partPathOf, directoryInTheWay, putInPlace, writeAll } from "./part-file.js";
-import { restoreMetadata } from "./restore-metadata.js";
+import { inheritMode, restoreMetadata } from "./restore-metadata.js";
 import type { FileMetadata } from "../transfer/file-metadata.js";
 
 const tagDigits = 16;
@@ -98,7 +98,7 @@ export class PartialDownload {
     await withWriteError(this.#path, async () => {
       const existing = await statOf(this.#path);
       if (existing?.isDirectory()) throw directoryInTheWay(this.#path);
-      if (existing) await this.#handle.chmod(existing.mode);
+      if (existing) await inheritMode(this.#partPath, existing.mode);
       await restoreMetadata(this.#partPath, metadata);
       await this.#handle.sync();
       await putInPlace(this.#partPath, this.#path);

@@ -7,7 +7,7 @@ import { QuorumError } from "@quorumfs/core";
 import { isNodeError, localError } from "@quorumfs/platform";
 import { statOf } from "./find-local.js";
 import { withWriteError, resolveLink, partPathOf, directoryInTheWay, putInPlace, writeAll } from "./part-file.js";
-import { restoreMetadata } from "./restore-metadata.js";
+import { inheritMode, restoreMetadata } from "./restore-metadata.js";
 import type { FileMetadata } from "../transfer/file-metadata.js";
 
 // Temporary files in use. They are removed on exit, because a second Ctrl-C ends the process immediately.
@@ -129,7 +129,7 @@ class LocalDraft {
 
   async publish({ replacing, metadata = {} }: WriteOptions): Promise<void> {
     await withWriteError(this.#path, async () => {
-      if (this.#replacedFileMode !== undefined) await this.#handle.chmod(this.#replacedFileMode);
+      if (this.#replacedFileMode !== undefined) await inheritMode(this.#temporary, this.#replacedFileMode);
       await restoreMetadata(this.#temporary, metadata);
       await this.#handle.sync();
       await this.#closeHandle();
