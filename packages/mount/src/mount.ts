@@ -10,7 +10,7 @@ import { Session, type SessionOptions } from "./fuse/session.js";
 
 export interface MountOptions extends Pick<
   SessionOptions,
-  "cluster" | "bucket" | "isSnapshot" | "timeoutMs" | "scratchBytesMax" | "localLocks" | "clock" | "log"
+  "cluster" | "bucket" | "isSnapshot" | "isReadOnly" | "timeoutMs" | "scratchBytesMax" | "localLocks" | "clock" | "log"
 > {
   /** The directory of the bucket to show, with or without a slash at its end; empty for all of it. */
   readonly prefix: string;

@@ -88,6 +88,7 @@ export const mount = command({
       attach: inherited ? attachByParent : attach,
       asOfMs,
       isSnapshot,
+      isReadOnly: readOnly,
       stateDirectory,
       scratchBytesMax,
       localLocks: values["local-locks"],

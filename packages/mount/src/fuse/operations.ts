@@ -37,6 +37,7 @@ const [xattrCreate, xattrReplace] = [1, 2];
 
 interface OperationsOptions {
   readonly localLocks: boolean;
+  readonly isReadOnly: boolean;
   readonly canExpireNames: () => boolean;
 }
 
@@ -66,7 +67,7 @@ class Handles<Value> {
 /** Offsets into a request's body are those of its `fuse_*_in` struct in `linux/fuse.h`. File names come after it. */
 export function operationsOf(
   fs: FileSystem,
-  { localLocks, canExpireNames }: OperationsOptions,
+  { localLocks, isReadOnly, canExpireNames }: OperationsOptions,
 ): Record<Answered, Operation> {
   const { inodes, files } = fs;
   const openFiles = new Handles<OpenFile>();
@@ -91,10 +92,12 @@ export function operationsOf(
     const to = { parent: inodes.get(request.u64(0)), name: request.text(namesAt, 1) };
     return fs.rename(placeOf(request, namesAt), to, { ifAbsent: flags === renameNoReplace }, caller);
   };
-  const allowedLockOf = (request: Request) => {
+  const setLock = (request: Request, signal?: AbortSignal): Promise<void> | undefined => {
     const lock = lockOf(request);
-    if (!localLocks && lock.type !== "unlock") throw new SystemError("ENOLCK");
-    return lock;
+    if (localLocks) return files.locks.set(openFiles.of(request), lock, signal);
+    // A shared lock promises that the file does not change, and on a read-only mount an open file never does.
+    if (lock.type === "unlock" || (lock.type === "read" && isReadOnly)) return undefined;
+    throw new SystemError("ENOLCK");
   };
 
   return {
@@ -169,17 +172,12 @@ export function operationsOf(
       return files.release(file);
     },
     getlk(request) {
-      const lock = allowedLockOf(request);
+      if (!localLocks && !isReadOnly) throw new SystemError("ENOLCK");
+      const lock = lockOf(request);
       return lockReply(files.locks.test(openFiles.of(request), lock) ?? { ...lock, type: "unlock" });
     },
-    setlk(request) {
-      const lock = allowedLockOf(request);
-      return files.locks.set(openFiles.of(request), lock);
-    },
-    setlkw(request, { signal }) {
-      const lock = allowedLockOf(request);
-      return files.locks.set(openFiles.of(request), lock, signal);
-    },
+    setlk: (request) => setLock(request),
+    setlkw: (request, { signal }) => setLock(request, signal),
 
     opendir: (request) => openReply(listings.add(fs.list(inodeOf(request)))),
     async readdirplus(request, caller) {

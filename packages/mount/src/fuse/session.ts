@@ -31,6 +31,8 @@ export interface SessionOptions extends Omit<FileSystemOptions, "kernel"> {
   readonly channel: Channel;
   /** Lets `flock` and `fcntl` lock among the processes of this machine. Otherwise they fail. */
   readonly localLocks: boolean;
+  /** The kernel refuses all changes. Shared locks are then granted without `localLocks`. */
+  readonly isReadOnly: boolean;
   /** Called when the kernel has our answer to its first request. */
   readonly onInitialized?: () => void;
 }
@@ -95,6 +97,7 @@ export class Session {
     });
     const operations: Partial<Record<string, Operation>> = operationsOf(this.#fs, {
       localLocks: options.localLocks,
+      isReadOnly: options.isReadOnly,
       canExpireNames: () => this.#canExpireNames,
     });
     for (const [name, opcode] of Object.entries(opcodes)) {
