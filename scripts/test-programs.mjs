@@ -11,6 +11,7 @@ export const imageNode = "26";
 /** The package that has each program. */
 const debian = {
   aws: "awscli",
+  bindfs: "bindfs",
   busybox: "busybox",
   chromium: "chromium",
   curl: "curl",
@@ -31,6 +32,7 @@ const debian = {
   restic: "restic",
   rsync: "rsync",
   s3cmd: "s3cmd",
+  s3fs: "s3fs",
   sqlite3: "sqlite3",
   strace: "strace",
   "systemd-analyze": "systemd",

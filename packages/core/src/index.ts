@@ -413,7 +413,7 @@ export {
   checkAttributes,
 } from "./file/attributes.js";
 export { attributesAfter } from "./file/content-attributes.js";
-export { fileTypeBits, parsePosixMode } from "./file/posix-mode.js";
+export { fileTypeBits, formatPosixMode, parsePosixMode } from "./file/posix-mode.js";
 export { checkBucketName, isInternalBucket } from "./file/bucket-name.js";
 export { checkFeedKeepMs, feedKeepMsDefault } from "./file/feed-retention.js";
 export { checkPath, checkPrefix, comparePaths, formatFileName, parseFileName, pathBytesMax } from "./file/path.js";

@@ -1,9 +1,8 @@
 /**
- * Modes, owners, times and extended attributes, stored as attributes of the file. `mode` (octal: `100644`) and `mtime`
- * (seconds since 1970) are written as `quorumfs put --preserve` and rclone write them. s3fs's decimal modes are
- * read too, and values in other formats are ignored.
+ * Modes, owners, times and extended attributes, stored as attributes of the file. `mode` (octal: `0100644`) and `mtime`
+ * (seconds since 1970) are shared with `quorumfs put --preserve`, rclone and s3fs. Values in other formats are ignored.
  */
-import { checkAttributes, fileTypeBits, parsePosixMode } from "@quorumfs/core";
+import { checkAttributes, type fileTypeBits, formatPosixMode, parsePosixMode } from "@quorumfs/core";
 import { SystemError } from "./errno.js";
 
 export type Attributes = Readonly<Record<string, string>>;
@@ -55,7 +54,7 @@ function idOf(text: string): number | undefined {
 
 export function editsOf(kind: Kind, { mode, uid, gid, mtimeNs }: Partial<Metadata>): Edits {
   return {
-    ...(mode !== undefined && { mode: (fileTypeBits[kind] | (mode & 0o7777)).toString(8) }),
+    ...(mode !== undefined && { mode: formatPosixMode(mode, kind) }),
     ...(uid !== undefined && { uid: String(uid) }),
     ...(gid !== undefined && { gid: String(gid) }),
     ...(mtimeNs !== undefined && { mtime: secondsText(mtimeNs) }),

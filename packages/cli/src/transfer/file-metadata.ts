@@ -1,8 +1,8 @@
 /**
- * The mode and modification time of a local file, stored as the attributes `mode` (octal: `100644`) and `mtime`
- * (seconds since 1970). rclone uses the same names and formats on S3.
+ * The mode and modification time of a local file, stored as the attributes `mode` (octal: `0100644`) and `mtime`
+ * (seconds since 1970). rclone and s3fs read them too.
  */
-import { fileTypeBits, parsePosixMode } from "@quorumfs/core";
+import { formatPosixMode, parsePosixMode } from "@quorumfs/core";
 import { contentTypeOfName } from "@quorumfs/platform";
 import type { Settings } from "@quorumfs/service/settings";
 
@@ -25,7 +25,7 @@ export const preserveOption = {
 
 export function metadataAttributes({ mode, modifiedMs }: FileMetadata): Record<string, string> {
   return {
-    ...(mode !== undefined && { mode: (fileTypeBits.file | (mode & permissionBits)).toString(8) }),
+    ...(mode !== undefined && { mode: formatPosixMode(mode & permissionBits, "file") }),
     ...(modifiedMs !== undefined && { mtime: (modifiedMs / 1000).toFixed(6) }),
   };
 }

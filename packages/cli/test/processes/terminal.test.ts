@@ -77,7 +77,7 @@ describeIf(canRun("bash"), "bash, and script of util-linux")("quorumfs on a term
     );
     await output("chmod 600 moved/css/big");
     for (const command of ["sync", "diff"]) await inProcess(`${command} ~/moved files/site`);
-    expect((await fs.stat("files/site/css/big")).file.attributes).toMatchObject({ mode: "100600" });
+    expect((await fs.stat("files/site/css/big")).file.attributes).toMatchObject({ mode: "0100600" });
   });
 
   test("tail -f follows appends, a replacement and a deletion until Ctrl-C", async () => {

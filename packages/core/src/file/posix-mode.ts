@@ -1,9 +1,14 @@
 /**
- * Reads the attribute `mode`, an `st_mode` with its file type. QuorumFS and rclone write it in octal (`100644`), and
- * s3fs in decimal (`33188`). Only one of the two readings gives the expected type.
+ * The attribute `mode`, an `st_mode` with its file type. It is found in octal (`0100644`, or `100644` from rclone and
+ * QuorumFS 0.7.0), and from s3fs in decimal (`33188`). Only one of the two readings gives the expected type.
  */
 
 export const fileTypeBits = { file: 0o100000, directory: 0o040000, symlink: 0o120000 } as const;
+
+/** Without the leading zero, s3fs would take the number for a decimal one. */
+export function formatPosixMode(mode: number, type: keyof typeof fileTypeBits): string {
+  return `0${(fileTypeBits[type] | (mode & 0o7777)).toString(8)}`;
+}
 
 /** @returns the mode without its type, or undefined unless the text is a mode of this type */
 export function parsePosixMode(text: string | undefined, type: keyof typeof fileTypeBits): number | undefined {

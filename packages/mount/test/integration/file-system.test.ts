@@ -308,7 +308,7 @@ describe("two mounts of one folder", () => {
     await a.write(file, 1, "ew");
     await a.close(file);
     expect(await b.text("f")).toBe("new");
-    expect((await client.stat(`${folder}f`)).file.attributes.mode).toBe("100600");
+    expect((await client.stat(`${folder}f`)).file.attributes.mode).toBe("0100600");
   });
 
   test("a rename does not delete what was written to the source after the copy", async () => {

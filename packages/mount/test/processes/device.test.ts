@@ -57,7 +57,7 @@ describeIf(canMountIn(namespaces), "/dev/fuse and the right to mount")("real mou
   beforeAll(async () => {
     buildOnce();
     directory = await mkdtemp(join(tmpdir(), "quorumfs-mount-"));
-    cluster = await startCluster({ nodes: 1, superNode: { partitions: 4 } });
+    cluster = await startCluster({ nodes: 1, s3: true, superNode: { partitions: 4 } });
     client = await cluster.client();
     await client.buckets.create("saves", { versioning: "enabled" });
     namespace = spawn("unshare", [...namespaces, "sh", "-c", "echo; read _"]);
@@ -169,6 +169,35 @@ describeIf(canMountIn(namespaces), "/dev/fuse and the right to mount")("real mou
     },
     timeoutMs,
   );
+
+  testWith("sqlite3")("a read-only mount grants shared locks, so SQLite can read, and no others", async () => {
+    const output = await shell(`
+      mkdir ro; quorumfs mount files ro --daemon --read-only; sqlite3 a/read.db 'create table t(x); insert into t values(7)'
+      sqlite3 ro/read.db 'select x from t'; flock -s ro/read.db flock -sn ro/read.db echo shared
+      flock -n ro/read.db true 2> /dev/null || echo refused; umount ro`);
+    expect(output).toBe("7\nshared\nrefused");
+  });
+
+  testWith("s3fs")("s3fs reads the modes that a mount and sync store, and a mount those of s3fs", async () => {
+    const { endpoint, credentials } = cluster.s3;
+    const output = await shell(`
+      mkdir peer modes; mkdir -m 750 a/modes; install -m 644 /dev/null a/modes/file; ln -s file a/modes/link
+      install -m 640 /dev/null modes/synced; quorumfs sync ./modes files/modes > /dev/null
+      (umask 77; echo ${credentials.accessKeyId}:${credentials.secretAccessKey} > s3fs-key)
+      s3fs files peer -o url=${endpoint},use_path_request_style,passwd_file=s3fs-key
+      mkdir -m 711 peer/modes/theirs; stat -c %A peer/modes{,/file,/link,/synced} b/modes/theirs; umount peer`);
+    expect(output.split("\n")).toEqual(["drwxr-x---", "-rw-r--r--", "lrwxrwxrwx", "-rw-r-----", "drwx--x--x"]);
+  });
+
+  testWith("bindfs")("a download replaces a file where chmod is refused, unless more users could read it", async () => {
+    const output = await shell(`
+      mkdir behind share a/update; echo new | tee a/update/{get,resume,sync,private} > /dev/null
+      echo old | tee behind/{get,resume,sync,private} > /dev/null; chmod 600 behind/private
+      bindfs --chmod-deny --create-with-perms=a+r behind share
+      quorumfs get -q files/update/get share/get; quorumfs get -q --resume files/update/resume share/resume
+      quorumfs sync -q files/update ./share > /dev/null 2>&1 || echo refused; cat share/{get,resume,sync,private}; umount share`);
+    expect(output).toBe("refused\nnew\nnew\nnew\nold");
+  });
 
   test("a program keeps its working directory and its open file when their directory is renamed", async () => {
     const output = await shell(`
