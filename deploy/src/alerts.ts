@@ -31,8 +31,8 @@ export const alerts: readonly Alert[] = [
     summary: "DataNode {{ $labels.node }} does not answer",
     description: "Prometheus cannot reach {{ $labels.instance }} in zone {{ $labels.zone }}.",
     meaning:
-      "The process or its machine is down or hangs, Prometheus cannot reach it, or it refuses [the key of Prometheus](SECURITY.md#metrics). With N=3, all files can be read and written while one node is down; if a second one fails, some cannot.",
-    todo: "Check with `quorumfs node list` whether the node is also down for the cluster. Start the service; it catches up by itself. If its disk has failed, see [A disk or a machine is lost](RECOVERY.md#a-disk-or-a-machine-is-lost). After `dead-after`, other nodes take over its files.",
+      "The process or its machine is down or hangs, Prometheus cannot reach it, or it refuses [the key of Prometheus](SECURITY.md#metrics). With N=3, some files become unavailable if a second node fails.",
+    todo: "Check `quorumfs node list`. Start the service, which catches up by itself, or [replace the disk](RECOVERY.md#a-disk-or-a-machine-is-lost). After `dead-after`, other nodes take over its files.",
   },
   {
     name: "DiskHangs",
@@ -43,7 +43,7 @@ export const alerts: readonly Alert[] = [
     description: "Its writes do not complete, so the node counts as down.",
     meaning:
       "A DataNode's disk hangs or fails, and clients avoid the node. If it has the only copy, writes fail. A disk that blocks the whole process raises [NodeDown](#quorumfsnodedown) instead.",
-    todo: "`quorumfs status` names the directory. Check the kernel's log, the storage behind it, and whether a backup has left it frozen. The node returns by itself once the disk works. After `dead-after`, other nodes take over its files.",
+    todo: "`quorumfs status` names the directory. Check the kernel's log, the storage behind it, and whether a backup has left it frozen. The node returns once the disk works, or is replaced after `dead-after`.",
   },
   {
     name: "SuperNodeAbsent",
@@ -53,8 +53,8 @@ export const alerts: readonly Alert[] = [
     summary: "The SuperNode does not answer",
     description: "Prometheus gets no metrics from a SuperNode.",
     meaning:
-      "No SuperNode answers. Connected clients can still use files. But no DataNode can join, no partition moves, no bucket can be created, new `quorumfs` commands cannot connect, and nodes that fail are not replaced.",
-    todo: "Start the service. If its store is lost or damaged, see [the SuperNode's store](RECOVERY.md#the-supernodes-store-is-lost). If it is running, check that Prometheus can reach `console-port`.",
+      "Files are still served, but [new connections and changes to the cluster fail](NODES.md#supernodes). No partition moves, and nodes that fail are not replaced.",
+    todo: "Start the service, or [rebuild its store](RECOVERY.md#the-supernodes-store-is-lost) if that is lost. If it is running, check that Prometheus can reach `console-port`.",
   },
   {
     name: "NoLeader",
@@ -64,7 +64,7 @@ export const alerts: readonly Alert[] = [
     summary: "No SuperNode leads",
     description: "SuperNodes are running, but none has a majority behind it.",
     meaning: "The same as [SuperNodeAbsent](#quorumfssupernodeabsent).",
-    todo: "Start the SuperNodes that are down, and check the network between them. If they are lost for good, see [Most SuperNodes are lost](RECOVERY.md#most-supernodes-are-lost). If the cluster works, Prometheus does not know all SuperNodes.",
+    todo: "Start the SuperNodes that are down, and check the network between them. If they are lost for good, [reseed a survivor](RECOVERY.md#most-supernodes-are-lost). If the cluster works, Prometheus does not know all SuperNodes.",
   },
   {
     name: "SuperNodeOutdated",
@@ -73,7 +73,7 @@ export const alerts: readonly Alert[] = [
     summary: "The SuperNode's store is an old copy",
     description: "A DataNode knows of changes that the SuperNode lacks.",
     meaning:
-      "The SuperNode's store is an old copy, probably from a disk image. DataNodes and gateways go on serving files with what they know. The SuperNode admits no node, and changes and deletes nothing.",
+      "The SuperNode's store is an old copy, probably from a disk image. Files are still served, but it admits no node, and changes and deletes nothing.",
     todo: "Start all DataNodes, and run [`quorumfs supernode reseed`](RECOVERY.md#supernodes-were-restored).",
   },
   {
@@ -83,7 +83,7 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "5m",
     summary: "{{ $value }} SuperNodes are down",
     description: "They do not answer the leader.",
-    meaning: "Everything works, but the next failure of a SuperNode may leave the others without a majority.",
+    meaning: "Everything works, but the next failure may leave the others without a majority.",
     todo: "Find them with `quorumfs supernode list`. Start them, or [replace them](NODES.md#replace-a-supernode).",
   },
   {
@@ -94,8 +94,8 @@ export const alerts: readonly Alert[] = [
     summary: "{{ $value }} partitions cannot be written",
     description: "Fewer of their DataNodes are up than the W of some bucket.",
     meaning:
-      "Some partitions have too few live replicas. Writes to them fail with `quorum_unavailable` in buckets whose W is larger than the number of nodes left; in a bucket with W = N, one node that is down is enough. No data is lost, and writes work again once enough nodes are back.",
-    todo: "Find the nodes that are down with `quorumfs node list`, and start the ones that you can bring back fastest. Do not empty any data directory now: it may hold data that the other nodes lack.",
+      "Some partitions have fewer live replicas than a bucket's W, so writes there fail with `quorum_unavailable` until enough are back. No data is lost.",
+    todo: "Start the nodes that `quorumfs node list` shows down. Empty no data directory now: it may hold data that the others lack.",
   },
   {
     name: "CannotRead",
@@ -115,9 +115,8 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "20m",
     summary: "{{ $value }} partitions have been missing a replica for 20 minutes",
     description: "One of their DataNodes is down or lost, and no other one has taken over.",
-    meaning:
-      "No data is lost, but some files have one copy less than they should, so the next failure hits them harder. Nodes that are up but behind are reported by [NodeBehind](#quorumfsnodebehind).",
-    todo: "Find the nodes with `quorumfs node list` and the files with `quorumfs state --under-replicated`. Bring the node back. If only as many nodes are left as each file has replicas, none can take over: add one.",
+    meaning: "A node is down or lost, so some files have one copy less than they should.",
+    todo: "Find the nodes with `quorumfs node list` and the files with `quorumfs state --under-replicated`. Bring the node back, or add one if none is left to take over.",
   },
   {
     name: "NamedKeyMissing",
@@ -126,7 +125,7 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "2m",
     summary: "A gateway lacks a named key",
     description: "Objects need a key that a running gateway does not hold.",
-    meaning: "A gateway lacks a named key that objects need. It cannot read them, and may refuse encrypted writes.",
+    meaning: "A gateway cannot read the objects under that key, and may refuse encrypted writes.",
     todo: "Run `quorumfs kms status`, and [put the key back](ENCRYPTION.md#a-wrong-or-lost-key).",
   },
   {
@@ -136,8 +135,7 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "10m",
     summary: "The copy at the second site is behind",
     description: "A replicated bucket lags by over five minutes, or has a problem.",
-    meaning:
-      "A bucket's copy is over five minutes behind, or has stopped. If the source were lost now, the writes since then would be lost too.",
+    meaning: "A bucket's copy is over five minutes behind, or has stopped. Later writes exist only at the source.",
     todo: "Run `quorumfs site status`.",
   },
   {
@@ -147,7 +145,7 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "15m",
     summary: "A snapshot schedule fails",
     description: "A bucket gets no new snapshots.",
-    meaning: "A bucket's schedule cannot take new snapshots. The existing ones are kept, but lack the latest changes.",
+    meaning: "A bucket's schedule cannot take new snapshots. The existing ones are kept.",
     todo: "Run `quorumfs doctor`.",
   },
   {
@@ -157,9 +155,8 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "1m",
     summary: "{{ $value }} chunks cannot be read",
     description: "Too few of their shards are on DataNodes that are up.",
-    meaning:
-      "More shards are out of reach than the bucket's scheme has parity. Reads of these parts of their files fail until enough nodes are back.",
-    todo: "Find the nodes that are down with `quorumfs node list`, and start them. Do not empty a data directory or declare a node lost: it may hold the shards that are needed.",
+    meaning: "More shards are out of reach than the scheme has parity, so these parts of files cannot be read.",
+    todo: "Start the nodes that `quorumfs node list` shows down. Empty no data directory, and declare no node lost: it may hold the needed shards.",
   },
   {
     name: "ShardsMissing",
@@ -190,8 +187,8 @@ export const alerts: readonly Alert[] = [
     summary: "DataNode {{ $labels.node }} has been behind for 30 minutes",
     description: "It lacks records or chunks that other replicas have, or could not compare itself with them.",
     meaning:
-      "The node still votes, but files that it lacks have one copy less. It catches up as fast as its clients allow, so half an hour is long unless the node was down for days.",
-    todo: "`quorumfs jobs` shows the time left and the last error, and `quorumfs jobs rate` speeds it up. If the backlog does not fall, check that the node has free space (a full node accepts no content), that its damage is repaired, and that it can reach the other nodes (`quorumfs doctor`, its log).",
+      "The node still votes, but files that it lacks have one copy less. Half an hour is long unless it was down for days.",
+    todo: "`quorumfs jobs` shows the time left and the last error, and `quorumfs jobs rate` speeds it up. If the backlog does not fall, look in `quorumfs doctor` and its log for a full disk, damage, or nodes that it cannot reach.",
   },
   {
     name: "LayoutStuck",
@@ -200,8 +197,7 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "10m",
     summary: "A layout change is blocked",
     description: "The event layout.obstructed says what it is waiting for.",
-    meaning:
-      "Files are served as before. Partitions that should move stay where they are, so a node that is being emptied cannot leave.",
+    meaning: "Files are served, but no partition moves, so a node that is being emptied cannot leave.",
     todo: "`quorumfs layout show` says what it is waiting for, usually a node that is down or full. Fix that node, or run `quorumfs layout stop` and plan a new change without it.",
   },
   {
@@ -212,7 +208,7 @@ export const alerts: readonly Alert[] = [
     summary: "The clock of DataNode {{ $labels.node }} is wrong",
     description: "Its machine's clock is more than a minute off the cluster's time.",
     meaning:
-      "A machine's clock is over a minute off. Its DataNode goes by [the cluster's time](NODES.md#clocks), so no data is at risk. But its machine may be unable to make TLS connections, and one more failure may pause expiry.",
+      "The DataNode goes by [the cluster's time](NODES.md#clocks), so no data is at risk. But its machine may be unable to make TLS connections, and one more failure may pause expiry.",
     todo: "Correct the clock, and run chrony or systemd-timesyncd there. No restart is needed.",
   },
   {
@@ -222,8 +218,7 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "5m",
     summary: "DataNode {{ $labels.node }} is not sure of the time",
     description: "No majority of machines agrees on the time, or the clock of the only machine has leapt.",
-    meaning:
-      "A DataNode is not sure of the time. Reads and writes go on, but no retention ends, lifecycle rules remove nothing, and abandoned uploads keep their space.",
+    meaning: "A DataNode is not sure of the time. Reads and writes go on, but no file, retention or upload expires.",
     todo: "Run `quorumfs doctor`, which says [how to go on](NODES.md#when-expiry-pauses).",
   },
   {
@@ -244,8 +239,8 @@ export const alerts: readonly Alert[] = [
     summary: "DataNode {{ $labels.node }} is full",
     description: "The free space on its volume is down to full-below, or an upload has just brought it there.",
     meaning:
-      "The node accepts no new content; other replicas still do. If too few have space, writes fail with `resource_exhausted`. Reads and deletes still work. An upload that did not fit frees its space again; the alert lasts 5 more minutes.",
-    todo: "Abort [unfinished uploads](CLI.md#unfinished-uploads), delete files (their space is freed after five seconds), add a node and run `quorumfs layout apply`, or enlarge the volume.",
+      "The node accepts no new content. If too few replicas have space, [writes fail](OPERATIONS.md#a-full-volume), but reads and deletes work. After an upload that did not fit, the alert lasts 5 more minutes.",
+    todo: "Abort [unfinished uploads](CLI.md#unfinished-uploads), delete files, [add a node](NODES.md), or enlarge the volume.",
   },
   {
     name: "DiskFilling",
@@ -255,9 +250,8 @@ export const alerts: readonly Alert[] = [
     summary: "The disk of DataNode {{ $labels.node }} is nearly full",
     description:
       "{{ $value | humanizePercentage }} of its volume is free; below full-below (5 %), it accepts no new content.",
-    meaning:
-      "The node soon has no space left to take over files from a node that is lost. With `metadata-dir`, either volume raises this.",
-    todo: "[Add a node](NODES.md). If one node has much less space than the others, set its `capacity` and run `quorumfs layout apply`. Space that the dashboard shows as *Reclaimable* is freed automatically.",
+    meaning: "The node will soon lack the space to take over a lost node's files.",
+    todo: "[Add a node](NODES.md). If one node is much smaller than the others, set its `capacity` and run `quorumfs layout apply`. Space that the dashboard shows as *Reclaimable* is freed automatically.",
   },
   {
     name: "DamageFound",
@@ -265,8 +259,7 @@ export const alerts: readonly Alert[] = [
     expr: "increase(quorumfs_datanode_damage_found_total[1h]) > 0",
     summary: "DataNode {{ $labels.node }} found damage on its disk",
     description: "{{ $value | humanize }} of its {{ $labels.what }}s did not match their checksum in the last hour.",
-    meaning:
-      "A disk, a cable or memory has corrupted data. Damaged data is never served; it is replaced from another replica.",
+    meaning: "A disk, a cable or memory has corrupted data. It is never served, and is replaced from another replica.",
     todo: "Once a year is normal. If it happens twice in a week, check the memory and the disk of the machine (`smartctl -a`), and [replace](RECOVERY.md#a-disk-or-a-machine-is-lost) what is faulty.",
   },
   {
@@ -277,8 +270,8 @@ export const alerts: readonly Alert[] = [
     summary: "DataNode {{ $labels.node }} cannot repair {{ $value }} {{ $labels.what }}s",
     description: "They have been damaged for an hour, and no good copy was available.",
     meaning:
-      "Repair takes seconds if other replicas can be reached. Either they are down, or they have no good copy either, and then files may be lost.",
-    todo: "Start all nodes. `quorumfs state --node ID` and `quorumfs explain BUCKET/PATH` show what each replica has. If no replica has a good copy, restore the file from a backup.",
+      "Repair usually takes seconds. The other replicas are down, or have no good copy either, so files may be lost.",
+    todo: "Start all nodes. `quorumfs state --node ID` and `quorumfs explain BUCKET/PATH` show what each replica has. If none has a good copy, restore the file from a backup.",
   },
   {
     name: "DataInQuarantine",
@@ -288,8 +281,8 @@ export const alerts: readonly Alert[] = [
     summary: "DataNode {{ $labels.node }} has set {{ $value }} {{ $labels.what }}s aside",
     description: "Its records do not account for them.",
     meaning:
-      "A directory of the node was removed, restored or mixed up. The node has taken back what files need, and keeps the rest in case that was a mistake.",
-    todo: "Find out what happened to the disk. If no file is missing, run `quorumfs quarantine empty`; see [the quarantine](RECOVERY.md#the-quarantine).",
+      "A directory of the node was removed, restored or mixed up. The node keeps what no file needs, in case that was a mistake.",
+    todo: "Find out what happened to the disk. If no file is missing, [empty the quarantine](RECOVERY.md#the-quarantine).",
   },
   {
     name: "ScrubOverdue",
@@ -313,7 +306,7 @@ export const alerts: readonly Alert[] = [
     summary: "{{ $value | humanizePercentage }} of the operations fail",
     description: "There was no quorum, it did not answer in time, or data is damaged.",
     meaning: "Clients get errors, even though they retry.",
-    todo: "Usually, another alert says why. If not, *Failed and refused* in the dashboard shows where, and the logs of the nodes contain the `requestId` that clients see.",
+    todo: "Usually, another alert says why. If not, *Failed and refused* in the dashboard shows where, and the nodes' logs have the `requestId` that clients see.",
   },
   {
     name: "LatencyHigh",
@@ -325,7 +318,7 @@ export const alerts: readonly Alert[] = [
     summary: "The slowest {{ $labels.kind }}s take {{ $value | humanizeDuration }}",
     description: "99th percentile over five minutes, measured at the DataNodes.",
     meaning: "One in a hundred operations takes over half a second, a hundred times the usual latency.",
-    todo: "Compare the nodes in the *DataNodes* dashboard: commits (a slow disk), event loop (too much load), votes (a slow or lost peer), admission (a queue). [FsyncSlow](#quorumfsfsyncslow), [EventLoopLate](#quorumfseventlooplate).",
+    todo: "Compare the nodes in the *DataNodes* dashboard: commits ([a slow disk](#quorumfsfsyncslow)), event loop ([too much load](#quorumfseventlooplate)), votes (a slow or lost peer), admission (a queue).",
   },
   {
     name: "OperationsRefused",
@@ -334,9 +327,8 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "5m",
     summary: "DataNode {{ $labels.node }} is overloaded",
     description: "It refuses {{ $value | humanize }} requests per second.",
-    meaning:
-      "A DataNode is overloaded. Clients wait and retry, at other replicas first. Their operations take longer, and fail only if they time out.",
-    todo: "Find the busiest buckets and files with `quorumfs top`. In the long run, add nodes or faster disks. If only one node refuses requests, something is slowing it down: see [LatencyHigh](#quorumfslatencyhigh).",
+    meaning: "A DataNode is overloaded. Clients retry, at other replicas first, and fail only if they time out.",
+    todo: "Find the busiest buckets and files with `quorumfs top`. In the long run, add nodes or faster disks. If only one node refuses requests, [find what slows it down](#quorumfslatencyhigh).",
   },
   {
     name: "S3Absent",
@@ -345,7 +337,7 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "1m",
     summary: "No S3 gateway answers",
     description: "Prometheus can reach none of the gateways that it is configured to watch.",
-    meaning: "S3 clients cannot read or write. Programs that use the SDK or the `quorumfs` command are not affected.",
+    meaning: "S3 clients cannot read or write. The SDK and the command line are not affected.",
     todo: "Start the service `quorumfs-server` or `quorumfs-s3`; its journal says why it stopped. If it is running, check that Prometheus can reach its `metrics-port`.",
   },
   {
@@ -355,8 +347,8 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "5m",
     summary: "The S3 gateway at {{ $labels.instance }} does not answer",
     description: "Prometheus has not been able to reach it for five minutes.",
-    meaning: "The other gateways serve the same files. Clients that only know the address of this one get no answer.",
-    todo: "Start the service `quorumfs-server` or `quorumfs-s3` on its machine. If the gateway was removed, remove it from `prometheus.yml` too.",
+    meaning: "Clients that know only this gateway get no answer; the others serve the same files.",
+    todo: "[Start it](#quorumfss3absent), or remove a retired gateway from `prometheus.yml`.",
   },
   {
     name: "S3CannotServe",
@@ -379,7 +371,7 @@ export const alerts: readonly Alert[] = [
     summary: "{{ $value | humanizePercentage }} of the S3 requests fail",
     description: "The cluster did not answer the gateways in time, had no quorum, or was overloaded.",
     meaning: "S3 clients retry these errors, and give up after a few attempts. Errors that clients cause do not count.",
-    todo: "Usually, another alert says why. If not, *Errors* in the *S3* dashboard shows the codes: `SlowDown` means overload, see [OperationsRefused](#quorumfsoperationsrefused). The gateways log each failure as `s3.request-failed`, with the request id that clients see.",
+    todo: "Usually, another alert says why. If not, *Errors* in the *S3* dashboard shows the codes: `SlowDown` means [overload](#quorumfsoperationsrefused). The gateways log each failure as `s3.request-failed`, with the request id that clients see.",
   },
   {
     name: "S3LatencyHigh",
@@ -390,8 +382,7 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "10m",
     summary: "The slowest {{ $labels.operation }} requests take {{ $value | humanizeDuration }} to answer",
     description: "99th percentile over five minutes of the time to the first byte, measured at the gateways.",
-    meaning:
-      "One in a hundred requests waits over a second. The speed of the clients' connections does not matter here.",
+    meaning: "One in a hundred requests waits over a second. Slow clients do not cause this.",
     todo: "If [LatencyHigh](#quorumfslatencyhigh) is there too, the DataNodes are slow. If not, look at *Event loop* and *CPU* in the *S3* dashboard: let the gateway [use more cores](NODES.md#use-all-cores), or add gateways.",
   },
   {
@@ -402,7 +393,7 @@ export const alerts: readonly Alert[] = [
     description: "The SuperNode last confirmed them {{ $value | humanizeDuration }} ago.",
     meaning:
       "A gateway has reached no SuperNode for 15 minutes. It refuses new keys, and hears of disabled or deleted ones only [from the DataNodes](SECURITY.md#change-expire-rotate-revoke).",
-    todo: "Check that the SuperNode is up and that the gateway can reach it. To lock out a key at once, revoke it, and stop the gateway if it does not confirm that. `access.` events in its log say what is wrong, for example that the SuperNode belongs to another cluster.",
+    todo: "Check that the gateway can reach a SuperNode of its cluster; the `access.` events in its log say what is wrong. To lock out a key at once, revoke it, and stop the gateway if it does not confirm that.",
   },
   {
     name: "EventLoopLate",
@@ -411,8 +402,7 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "5m",
     summary: "The {{ $labels.process }} at {{ $labels.instance }} responds slowly",
     description: "Its event loop is delayed by {{ $value | humanizeDuration }} (99th percentile).",
-    meaning:
-      "Everything that the process does is delayed by over 250 ms. From one second, heartbeats of a DataNode are late and it becomes suspect.",
+    meaning: "Everything in the process is delayed. From one second, a DataNode becomes suspect.",
     todo: "Check whether the machine is out of CPU (*Process* in the dashboard) or swapping. Run fewer processes on it, or add machines.",
   },
   {
@@ -422,7 +412,7 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "10m",
     summary: "The disk of DataNode {{ $labels.node }} is slow",
     description: "Commits take {{ $value | humanizeDuration }} to become durable (99th percentile).",
-    meaning: "Writes wait for W of N disks, so with N=3 and W=2 one slow disk does no harm, but two do.",
+    meaning: "With the default quorums, one slow disk does no harm, but two delay writes.",
     todo: "Measure all disks with `quorumfs doctor`. Common causes are a failing disk (`smartctl -a`, `dmesg`), another program on the same disk, and a cloud volume that has used up its I/O budget.",
   },
   {
