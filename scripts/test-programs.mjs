@@ -52,6 +52,8 @@ const debianContainers = {
 /** Only the soak suite starts a Kubernetes node, the recipes' applications, further proxies and stores, NATS and Vim. */
 const debianSoak = {
   caddy: "caddy",
+  "ceph-mon": "ceph-mon",
+  "ceph-osd": "ceph-osd",
   conntrack: "conntrack",
   containerd: "containerd",
   dnsmasq: "dnsmasq-base",
@@ -59,6 +61,7 @@ const debianSoak = {
   haproxy: "haproxy",
   "host-local": "containernetworking-plugins",
   "nats-server": "nats-server",
+  radosgw: "radosgw",
   vim: "vim",
 };
 const condaForge = {
@@ -76,6 +79,7 @@ const condaForge = {
   "python@boto3": "boto3",
   s5cmd: "s5cmd",
   vault: "vault",
+  weed: "seaweedfs",
 };
 const condaForgeSoak = {
   gitea: "gitea",
@@ -83,7 +87,6 @@ const condaForgeSoak = {
   kubectl: "kubernetes-client",
   litestream: "litestream",
   traefik: "traefik",
-  weed: "seaweedfs",
 };
 
 const modules = fileURLToPath(new URL("../node_modules", import.meta.url));

@@ -1,7 +1,8 @@
-/** Starts real third-party S3 stores, each on loopback with an empty bucket. */
+/** Starts real third-party S3 stores, each on loopback with an empty bucket, and without update checks or telemetry. */
 import { execFile, spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { writeFile } from "node:fs/promises";
+import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import {
@@ -35,8 +36,17 @@ export interface OtherStore extends AsyncDisposable {
 interface Recipe {
   readonly args: readonly string[];
   readonly files?: Readonly<Record<string, string>>;
-  /** Sets the store up once its server is running. `run` runs the program with other arguments. */
-  readonly setUp?: (run: (...args: string[]) => Promise<string>) => Promise<void>;
+  /** Starts the servers on which this one depends. */
+  readonly prepare?: (programs: Programs) => Promise<void>;
+  /** Sets the store up once its server is running. */
+  readonly setUp?: (programs: Programs) => Promise<void>;
+}
+
+/** They run in the store's directory. A line is split at its spaces. */
+interface Programs {
+  readonly directory: string;
+  readonly run: (line: string) => Promise<string>;
+  readonly start: (line: string) => void;
 }
 
 /** How to start each store, keyed by program name. A store serves S3 on `port`, and may use the next seven ports. */
@@ -67,12 +77,45 @@ const recipes = {
         s3_region = "us-east-1"
         api_bind_addr = "${host}:${port}"`,
     },
-    async setUp(garage) {
-      const [node = ""] = (await garage("node", "id", "--quiet")).split("@");
-      await garage("layout", "assign", "--zone", "here", "--capacity", "1G", node);
-      await garage("layout", "apply", "--version", "1");
-      await garage("key", "import", "--yes", credentials.accessKeyId, credentials.secretAccessKey);
-      await garage("key", "allow", "--create-bucket", credentials.accessKeyId);
+    async setUp({ run }) {
+      const [node = ""] = (await run("garage node id --quiet")).split("@");
+      await run(`garage layout assign --zone here --capacity 1G ${node}`);
+      await run("garage layout apply --version 1");
+      await run(`garage key import --yes ${credentials.accessKeyId} ${credentials.secretAccessKey}`);
+      await run(`garage key allow --create-bucket ${credentials.accessKeyId}`);
+    },
+  }),
+  // One monitor, and one disk in memory. The manager, which has the telemetry, is not needed.
+  radosgw: (port: number): Recipe => ({
+    args: ["-f"],
+    files: {
+      "ceph.conf": [
+        "[global]",
+        `fsid = ${randomUUID()}`,
+        `mon_host = [v2:${host}:${port + 1}]`,
+        ...[`public_addr = ${host}`, `cluster_addr = ${host}`, "ms_bind_msgr1 = false"],
+        ...[`ms_bind_port_min = ${port + 2}`, `ms_bind_port_max = ${port + 7}`],
+        ...["cluster", "service", "client"].map((part) => `auth_${part}_required = none`),
+        ...["run_dir = .", "crash_dir = .", "admin_socket =", "log_to_file = false", "mon_cluster_log_to_file = false"],
+        ...["mon_data = mon", "mon_data_avail_crit = 0", "osd_data = osd", "rgw_data = ."],
+        ...["osd_objectstore = memstore", "osd_crush_chooseleaf_type = 0", "osd_pool_default_size = 1"],
+        ...["osd_pool_default_pg_num = 1", "osd_pool_default_pgp_num = 1", "paxos_propose_interval = 0.05"],
+        `rgw_frontends = beast endpoint=${host}:${port}`,
+        `rgw_dns_name = ${host}`,
+        "rgw_resolve_cname = false\n",
+      ].join("\n"),
+    },
+    async prepare({ directory, run, start }) {
+      await mkdir(join(directory, "osd"));
+      await run("ceph-mon -i a --mkfs");
+      start("ceph-mon -i a -f");
+      await run("ceph osd create");
+      await run("ceph-osd -i 0 --mkfs");
+      start("ceph-osd -i 0 -f");
+    },
+    async setUp({ run }) {
+      const key = `--access-key ${credentials.accessKeyId} --secret ${credentials.secretAccessKey}`;
+      await run(`radosgw-admin user create --uid owner --display-name owner ${key}`);
     },
   }),
 };
@@ -81,7 +124,7 @@ export async function startOtherStore(name: StoreName, variables = {}): Promise<
   const directory = await temporaryDirectory(`quorumfs-${name}-`);
   const port = await freePorts({ host, count: 8, random: systemRandom() });
   const url = `http://${host}:${port}`;
-  const { args, files = {}, setUp } = recipes[name](port);
+  const { args, files = {}, prepare, setUp } = recipes[name](port);
   for (const [file, text] of Object.entries(files)) await writeFile(join(directory.path, file), text);
   const environment = {
     AWS_ENDPOINT_URL_S3: url,
@@ -94,16 +137,30 @@ export async function startOtherStore(name: StoreName, variables = {}): Promise<
     ...environment,
     PATH: process.env["PATH"],
     HOME: directory.path,
+    CEPH_CONF: "ceph.conf",
     GARAGE_CONFIG_FILE: "garage.toml",
     MINIO_ROOT_USER: credentials.accessKeyId,
     MINIO_ROOT_PASSWORD: credentials.secretAccessKey,
     MINIO_UPDATE: "off",
+    MINIO_CALLHOME_ENABLE: "off",
     MINIO_BROWSER: "off",
     ...variables,
   };
   const options = { cwd: directory.path, env };
-  let server = spawn(name, args, { ...options, stdio: "ignore" });
-  let ended = once(server, "exit");
+  const stops: (() => Promise<unknown>)[] = [];
+  const start = ([program = "", ...rest]: readonly string[]): void => {
+    const server = spawn(program, rest, { ...options, stdio: "ignore" });
+    const ended = once(server, "exit");
+    stops.push(() => (server.kill("SIGKILL"), ended));
+  };
+  const programs: Programs = {
+    directory: directory.path,
+    start: (line) => start(line.split(" ")),
+    async run(line) {
+      const [program = "", ...rest] = line.split(" ");
+      return (await promisify(execFile)(program, rest, options)).stdout;
+    },
+  };
   const s3 = new S3Client({
     endpoint: url,
     region: "us-east-1",
@@ -114,15 +171,16 @@ export async function startOtherStore(name: StoreName, variables = {}): Promise<
   });
   const close = async (): Promise<void> => {
     s3.destroy();
-    server.kill("SIGKILL");
-    await ended;
+    await Promise.all(stops.map((stop) => stop()));
     await directory.remove();
   };
   const until = (what: string, step: () => Promise<unknown>) =>
     waitUntil(`${name} ${what}`, () => step().then(() => true), 90_000);
   try {
+    await prepare?.(programs);
+    start([name, ...args]);
     await until("answered", async () => (await fetch(url)).arrayBuffer());
-    await setUp?.(async (...command) => (await promisify(execFile)(name, command, options)).stdout);
+    await setUp?.(programs);
     await until("the bucket is created", () => s3.send(new CreateBucketCommand({ Bucket: bucket })));
     await until("the store accepts an object", () =>
       s3.send(new PutObjectCommand({ Bucket: bucket, Key: "up", Body: "up" })),
@@ -133,11 +191,9 @@ export async function startOtherStore(name: StoreName, variables = {}): Promise<
     throw error;
   }
   const restart: OtherStore["restart"] = async (change) => {
-    server.kill("SIGKILL");
-    await ended;
+    await stops.pop()?.();
     await change(directory.path);
-    server = spawn(name, args, { ...options, stdio: "ignore" });
-    ended = once(server, "exit");
+    start([name, ...args]);
     await until("is back", () => s3.send(new ListBucketsCommand()));
   };
   return { url, bucket, s3, environment, restart, [Symbol.asyncDispose]: close };
