@@ -46,6 +46,8 @@ export const unbundled = [
   "@grpc/reflection",
   "grpc-health-check",
   "hash-wasm",
+  "http-proxy-agent",
+  "https-proxy-agent",
   "lmdb",
   "pg",
 ];

@@ -10,13 +10,14 @@ const clockWithoutDelays = {
   },
 };
 
-/** A store that lists one key per page, and is unavailable whenever it is asked for a second page. */
+/** A store that lists one key per page, and is unavailable for two of every three requests. */
 async function startFlakyStore(keys: readonly string[]) {
+  let requests = 0;
   const server = createServer((request, response) => {
     const query = new URL(request.url, "http://store").searchParams;
-    if (query.has("continuation-token")) return void response.writeHead(503).end();
-    const index = keys.indexOf(query.get("start-after")) + 1;
-    const more = `<IsTruncated>${index + 1 < keys.length}</IsTruncated><NextContinuationToken>t</NextContinuationToken>`;
+    if ((requests += 1) % 3 !== 0) return void response.writeHead(503).end();
+    const index = Number(query.get("continuation-token"));
+    const more = `<IsTruncated>${index + 1 < keys.length}</IsTruncated><NextContinuationToken>${index + 1}</NextContinuationToken>`;
     response.end(
       `<ListBucketResult><Contents><Key>${keys[index]}</Key><Size>1</Size></Contents>${more}</ListBucketResult>`,
     );

@@ -46,6 +46,7 @@ export { requireOwnData } from "./adapters/own-data.js";
 export { LocalSockets } from "./adapters/local-sockets.js";
 export { holdsSecret, protectOutput } from "./adapters/secret-output.js";
 export { privateFile, type PrivateFile } from "./adapters/private-file.js";
+export { proxyAgent, proxyFor } from "./adapters/proxy.js";
 export { punchHole } from "./adapters/punch-hole.js";
 export { closeSecretFile } from "./adapters/secret-file.js";
 export { shareConnections } from "./adapters/share-connections.js";

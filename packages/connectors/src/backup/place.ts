@@ -1,6 +1,7 @@
-import { backOffMs, type Clock, pause, QuorumError, type Random } from "@quorumfs/core";
+import type { Clock, Random } from "@quorumfs/core";
 import type { S3ConnectionOptions } from "../s3/adapters/s3-connection.js";
 import { S3Client } from "../s3/s3-client.js";
+import { S3Retries } from "../s3/s3-retries.js";
 import { unlessMissing } from "../unless-missing.js";
 
 /**
@@ -23,10 +24,6 @@ export interface Place {
   close?(): void;
 }
 
-// The retries take about half a minute in total, long enough for a store to restart.
-const attemptsMax = 8;
-const backOff = { firstMs: 300, longestMs: 15_000 };
-
 export interface S3PlaceOptions extends S3ConnectionOptions {
   readonly prefix: string;
   readonly clock: Clock;
@@ -34,58 +31,20 @@ export interface S3PlaceOptions extends S3ConnectionOptions {
 }
 
 export function s3Place(options: S3PlaceOptions): Place {
-  const { bucket, prefix, clock, random, signal } = options;
+  const { bucket, prefix } = options;
   // The signal stops retries but not requests, so that an interrupted run can still remove its lock.
-  const s3 = new S3Client({ ...options, signal: new AbortController().signal });
-  let hasAnswered = false;
-  const waitOrThrow = async (thrown: unknown, failures: number): Promise<void> => {
-    // If the store has never answered, the address or certificate is probably wrong, so give up early.
-    const shouldGiveUp = failures >= (hasAnswered ? attemptsMax : 2) || signal.aborted;
-    if (!QuorumError.from(thrown).retryable || shouldGiveUp) throw thrown;
-    await pause(clock, backOffMs(failures, backOff, random), signal);
-  };
-  const withRetries = async <Result>(request: () => Promise<Result>): Promise<Result> => {
-    for (let attempt = 1; ; attempt += 1) {
-      try {
-        const result = await request();
-        hasAnswered = true;
-        return result;
-      } catch (thrown) {
-        await waitOrThrow(thrown, attempt);
-      }
-    }
-  };
-  const download = async (key: string): Promise<Buffer> => {
-    const pieces: Uint8Array[] = [];
-    for await (const piece of await s3.get(key)) pieces.push(piece);
-    return Buffer.concat(pieces);
-  };
+  const s3 = new S3Client({ ...options, retries: new S3Retries(options), signal: new AbortController().signal });
   return {
     url: `s3://${bucket}/${prefix}`,
     s3Prefix: `${bucket}/${prefix}`,
-    read: (name) => withRetries(() => unlessMissing(download(prefix + name))),
-    write: (name, bytes) => withRetries(() => s3.put(prefix + name, bytes)),
-    remove: (name) => withRetries(() => s3.delete(prefix + name)),
+    read: (name) => unlessMissing(s3.read(prefix + name)),
+    write: (name, bytes) => s3.put(prefix + name, bytes),
+    remove: (name) => s3.delete(prefix + name),
     close: () => s3.close(),
     async *list(folder) {
-      let after = "";
-      // Only failures in a row count, so that a long listing survives any number of short outages.
-      let failures = 0;
-      for (;;) {
-        try {
-          for await (const { key, size } of s3.list({ prefix: prefix + folder, after })) {
-            hasAnswered = true;
-            failures = 0;
-            after = key;
-            // Web consoles create empty objects as folder markers.
-            if (!key.endsWith("/")) yield { name: key.slice(prefix.length), size };
-          }
-          return;
-        } catch (thrown) {
-          failures += 1;
-          await waitOrThrow(thrown, failures);
-        }
-      }
+      // Web consoles create empty objects as folder markers.
+      for await (const { key, size } of s3.list({ prefix: prefix + folder }))
+        if (!key.endsWith("/")) yield { name: key.slice(prefix.length), size };
     },
   };
 }

@@ -13,7 +13,7 @@ import {
 import { type Expected, expectedOf } from "../history/cluster-versions.js";
 import { alignKey } from "../history/walk.js";
 import { isOutage } from "../replicate/retries.js";
-import { S3Refusal } from "../s3/adapters/s3-connection.js";
+import { S3Refusal } from "../s3/s3-refusal.js";
 import type { BucketPass } from "./bucket-pass.js";
 import { ContentCheck } from "./content-check.js";
 import { fateOf, isLoss, type Losses } from "./losses.js";

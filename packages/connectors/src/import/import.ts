@@ -16,6 +16,7 @@ import { obstacleToOrigins } from "../backup/restore-origins.js";
 import { Retries } from "../replicate/retries.js";
 import type { Reporter } from "../reporter.js";
 import { S3Connection, type S3ConnectionOptions } from "../s3/adapters/s3-connection.js";
+import { S3Retries } from "../s3/s3-retries.js";
 import { unlessMissing } from "../unless-missing.js";
 import { type BucketPass, forEachKey } from "./bucket-pass.js";
 import type { Consent } from "./continuity.js";
@@ -82,7 +83,6 @@ export class Import {
   readonly copyCounts: CopyCounts = { copied: 0, bytes: 0, updated: 0, purged: 0 };
   readonly verifyCounts: VerifyCounts = { compared: 0, bytes: 0 };
   readonly #options: ImportOptions;
-  readonly #retries: Retries;
   readonly #turns: Turns;
   readonly #keys: AcceptedKeys | undefined;
   /** The buckets in which the plan has found something that would lose its encryption. */
@@ -94,10 +94,11 @@ export class Import {
     this.#keys = options.kms && new AcceptedKeys(options.kms, new KeyRecord(options));
     this.#turns = new Turns(options, options.random);
     const stopping = AbortSignal.any([options.stopping, this.#turns.lost]);
-    this.#options = { ...options, stopping, source: { ...options.source, isReadOnly: true } };
+    const outages = new Retries({ ...options, once: true, signal: stopping });
+    // What still fails after the retries is reported, and owed to the next pass.
+    const retries = new S3Retries({ ...options, signal: stopping, onRetry: (error) => outages.reportOutage(error) });
+    this.#options = { ...options, stopping, source: { ...options.source, retries, isReadOnly: true } };
     setMaxListeners(0, options.call.signal, stopping);
-    // A few attempts bridge a closed connection. What still fails is reported, and owed to the next pass.
-    this.#retries = new Retries({ ...options, once: true, signal: stopping });
   }
 
   /** Whether a later import has taken over one of the buckets. No further pass can then succeed. */
@@ -246,7 +247,7 @@ export class Import {
   /** Asks the source again, since the survey may be hours old. */
   async #hasWitness(): Promise<boolean> {
     for (const { losses, facts } of this.#surveyed.values()) {
-      const source = new SourceBucket(this.#options.source, facts, this.#retries);
+      const source = new SourceBucket(this.#options.source, facts);
       try {
         for (const copy of losses.witnesses) {
           for await (const version of source.versions(copy.key)) {
@@ -311,7 +312,7 @@ export class Import {
       });
       const createdMs = listed.find((other) => other.name === name)?.createdMs;
       const facts = { name, createdMs, isVersioned: versioning !== undefined, hasObjectLock };
-      const source = new SourceBucket(store, facts, this.#retries);
+      const source = new SourceBucket(store, facts);
       const remarks = new Map<string, number>();
       const remark = (text: string): void => void remarks.set(text, (remarks.get(text) ?? 0) + 1);
       const fail: BucketPass["fail"] = ({ key, id = "null" }, message) =>

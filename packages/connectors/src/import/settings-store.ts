@@ -1,13 +1,8 @@
 /** Asks an import's source for documents: the settings of its buckets, and MinIO's admin API. It sends only GETs. */
-import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { QuorumError } from "@quorumfs/core";
 import type { XmlElement } from "@rgrove/parse-xml";
-import {
-  documentIn,
-  S3Connection,
-  type S3ConnectionOptions,
-  S3Refusal,
-  type S3Request,
-} from "../s3/adapters/s3-connection.js";
+import { documentIn, S3Connection, type S3ConnectionOptions, type S3Request } from "../s3/adapters/s3-connection.js";
+import { S3Refusal } from "../s3/s3-refusal.js";
 
 /** The largest is the export of the accounts, which is compressed. */
 const answerBytesMax = 16 * 1024 * 1024;
@@ -77,23 +72,14 @@ export class SettingsStore {
 /** Rethrows what is not the store's last word. */
 function refusalIn(thrown: unknown): S3Refusal {
   const refusal = S3Refusal.of(thrown);
-  if (!refusal || QuorumError.from(thrown).code === "unavailable") throw thrown;
+  if (!refusal || refusal.isOfToken || refusal.errorCode === "unavailable") throw thrown;
   return refusal;
 }
 
 async function get(options: S3ConnectionOptions, request: Pick<S3Request, "key" | "query">) {
   const connection = new S3Connection({ ...options, isReadOnly: true });
   try {
-    const { headers, body } = await connection.open({ ...request, method: "GET" });
-    const pieces: Uint8Array[] = [];
-    let length = 0;
-    for await (const piece of body) {
-      length += piece.length;
-      if (length > answerBytesMax)
-        throw invalidArgument(`${options.endpoint.origin} sends a document that is too large`);
-      pieces.push(piece);
-    }
-    return { headers, bytes: Buffer.concat(pieces) };
+    return await connection.read(request, answerBytesMax);
   } finally {
     connection.close();
   }

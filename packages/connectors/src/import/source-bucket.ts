@@ -1,16 +1,15 @@
 /** One bucket of the store that is imported. Its connection can only read. */
 import { invalidArgument, QuorumError } from "@quorumfs/core";
-import type { Retries } from "../replicate/retries.js";
 import {
   childrenOf,
   S3Connection,
   type S3ConnectionOptions,
-  S3Refusal,
   type S3Request,
   type S3Response,
   type S3Stream,
   textOf,
 } from "../s3/adapters/s3-connection.js";
+import { S3Refusal } from "../s3/s3-refusal.js";
 import { type History, historyOf } from "../history/history.js";
 import { type ListedBucket, type Page, pageOf } from "./source-listing.js";
 import type { SourceVersion } from "../history/version.js";
@@ -36,14 +35,12 @@ export class SourceBucket {
   /** Known once the first page has been listed. */
   isMinio = false;
   readonly #connection: S3Connection;
-  readonly #retries: Retries;
   #hasVersionListing = true;
   #hasCheckedRights = false;
 
-  constructor(store: Omit<S3ConnectionOptions, "bucket">, facts: BucketFacts, retries: Retries) {
+  constructor(store: Omit<S3ConnectionOptions, "bucket">, facts: BucketFacts) {
     this.facts = facts;
     this.#connection = new S3Connection({ ...store, bucket: facts.name, isReadOnly: true });
-    this.#retries = retries;
   }
 
   /** By key, and newest first. Not all stores list their keys in byte order. */
@@ -62,14 +59,14 @@ export class SourceBucket {
   }
 
   open(version: VersionName, request: Omit<S3Request, "key">): Promise<S3Stream> {
-    return this.#retries.retryThroughOutage(() => this.#connection.open(this.#about(version, request)));
+    return this.#connection.open(this.#about(version, request));
   }
 
   /** Reads a subresource of a version, such as `tagging`. @returns undefined if it has none */
   async ask(version: VersionName, subresource: string, headers = {}): Promise<S3Response["document"]> {
     const request = this.#about(version, { method: "GET", query: { [subresource]: "" }, headers });
     try {
-      return (await this.#retries.retryThroughOutage(() => this.#connection.call(request))).document;
+      return (await this.#connection.call(request)).document;
     } catch (thrown) {
       const refusal = S3Refusal.of(thrown);
       if (refusal && (refusal.status === 501 || absentCodes.test(refusal.code))) return undefined;
@@ -95,7 +92,7 @@ export class SourceBucket {
   async unfinishedUpload(): Promise<string | undefined> {
     const keysWith = async (query: Readonly<Record<string, string>>) => {
       const request = { method: "GET", query: { uploads: "", "max-uploads": "1", ...query } } as const;
-      const { document } = await this.#retries.retryThroughOutage(() => this.#connection.call(request));
+      const { document } = await this.#connection.call(request);
       return [...new Set(childrenOf(document, "Upload").map((upload) => textOf(upload, "Key")))];
     };
     const keys = await keysWith({});
@@ -135,12 +132,11 @@ export class SourceBucket {
   /** @returns undefined if the store does not understand the request */
   async #tryPage(query: Readonly<Record<string, string>>, root: string): Promise<Page | undefined> {
     try {
-      const call = () => this.#connection.call({ method: "GET", query });
-      const { document, header } = await this.#retries.retryThroughOutage(call);
+      const { document, header } = await this.#connection.call({ method: "GET", query });
       this.isMinio ||= header("server").startsWith("MinIO");
       return document?.name === root ? pageOf(document, this) : undefined;
     } catch (thrown) {
-      if ([400, 501].includes(S3Refusal.of(thrown)?.status ?? 0)) return undefined;
+      if (S3Refusal.of(thrown)?.isUnsupported) return undefined;
       throw thrown;
     }
   }

@@ -11,7 +11,8 @@ import {
 } from "@quorumfs/core";
 import { type Checksum, checksumAlgorithms, parseObjectHeaders, partRunsOf } from "@quorumfs/platform";
 import { dateOf } from "../backup/adapters/host.js";
-import { childrenOf, S3Refusal, type S3Stream, textOf } from "../s3/adapters/s3-connection.js";
+import { childrenOf, type S3Stream, textOf } from "../s3/adapters/s3-connection.js";
+import { S3Refusal } from "../s3/s3-refusal.js";
 import type { WantedEncryption } from "./encryption.js";
 import { longRetentionRemark } from "./messages.js";
 import type { SourceBucket } from "./source-bucket.js";
@@ -180,7 +181,8 @@ async function partSizesOf(source: SourceBucket, version: SourceVersion, count: 
   const isComplete = (sizes: readonly number[]): boolean =>
     sizes.length === count && sizes.reduce((sum, size) => sum + size, 0) === version.size;
   const unlessUnsupported = (thrown: unknown): undefined => {
-    if (![400, 416, 501].includes(S3Refusal.of(thrown)?.status ?? 0)) throw thrown;
+    const refusal = S3Refusal.of(thrown);
+    if (!refusal?.isUnsupported && refusal?.status !== 416) throw thrown;
     return undefined;
   };
   // MinIO tells all sizes at once, also where the part numbers have gaps. Amazon S3 does so only with checksums.

@@ -8,7 +8,7 @@ import {
   withoutPublicFolder,
 } from "@quorumfs/core";
 import { decodeText, readSmallStream } from "@quorumfs/platform";
-import { S3Refusal } from "../s3/adapters/s3-connection.js";
+import { S3Refusal } from "../s3/s3-refusal.js";
 import { print, readLocal } from "./adapters/local.js";
 import type { Invocation, McCommand } from "./command.js";
 import { recordOf, type Remote } from "./remote.js";

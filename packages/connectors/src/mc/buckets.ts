@@ -1,7 +1,8 @@
 /** `mc mb`, `rb`, `version`, `ilm` and `event`. */
 import { hash } from "node:crypto";
 import { invalidArgument } from "@quorumfs/core";
-import { childrenOf, S3Refusal, textOf } from "../s3/adapters/s3-connection.js";
+import { childrenOf, textOf } from "../s3/adapters/s3-connection.js";
+import { S3Refusal } from "../s3/s3-refusal.js";
 import { unlessMissing } from "../unless-missing.js";
 import { makeDirectory, statLocal } from "./adapters/local.js";
 import type { Invocation, McCommand } from "./command.js";

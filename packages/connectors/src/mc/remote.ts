@@ -6,11 +6,11 @@ import {
   childrenOf,
   S3Connection,
   type S3ConnectionOptions,
-  S3Refusal,
   type S3Request,
   type S3Response,
   textOf,
 } from "../s3/adapters/s3-connection.js";
+import { S3Refusal } from "../s3/s3-refusal.js";
 import { S3Client, type S3Headers } from "../s3/s3-client.js";
 import { unlessMissing } from "../unless-missing.js";
 import type { Alias } from "./adapters/aliases.js";

@@ -1,6 +1,6 @@
 /** `mc alias`, and the commands of health checks. */
 import { invalidArgument, QuorumError } from "@quorumfs/core";
-import { S3Refusal } from "../s3/adapters/s3-connection.js";
+import { S3Refusal } from "../s3/s3-refusal.js";
 import { sleep } from "./adapters/local.js";
 import type { Invocation, McCommand } from "./command.js";
 import type { Remote } from "./remote.js";

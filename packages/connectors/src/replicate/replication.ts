@@ -4,6 +4,7 @@ import type { OperationOptions, QuorumFs } from "@quorumfs/client";
 import { noop, pause, QuorumError } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { S3Client } from "../s3/s3-client.js";
+import { S3Retries } from "../s3/s3-retries.js";
 import type { S3Credentials, S3Store } from "../s3/s3-settings.js";
 import type { ReplicationFile } from "./adapters/replication-file.js";
 import { type Checkpoint, completeUntilMs, startingPoint } from "./checkpoint.js";
@@ -113,7 +114,7 @@ export class Replication {
     const retries = new Retries({ ...this.#options, signal: this.#stop.signal, random: this.#random });
     this.#source = await retries.retryThroughOutage(() => from.connect());
     const source = new ClusterBucket(this.#source, from, this.#call);
-    const target = await retries.retryThroughOutage(() => this.#openTarget());
+    const target = await retries.retryThroughOutage(() => this.#openTarget(retries));
     try {
       const sides = { ...this.#options, source, target };
       const start = await retries.retryThroughOutage(() =>
@@ -141,11 +142,14 @@ export class Replication {
     }
   }
 
-  async #openTarget(): Promise<Target> {
-    const { to, timeoutMs, reporter } = this.#options;
+  async #openTarget(outages: Retries): Promise<Target> {
+    const { to, timeoutMs, reporter, clock } = this.#options;
     const { signal } = this.#stop;
-    if (to.kind === "s3")
-      return s3Target(new S3Client({ ...to, timeoutMs, signal }), to, { signal, reporter, random: this.#random });
+    if (to.kind === "s3") {
+      const random = this.#random;
+      const retries = new S3Retries({ clock, random, signal, onRetry: (error) => outages.reportOutage(error) });
+      return s3Target(new S3Client({ ...to, timeoutMs, signal, retries }), to, { signal, reporter, random });
+    }
     const client = await to.connect();
     try {
       return await clusterTarget(new ClusterBucket(client, to, this.#call), this.#random);

@@ -30,9 +30,8 @@ export interface S3Upload {
 }
 
 /**
- * One bucket of an S3 store, through the basic operations that all stores have. It does not retry: each method fails
- * with a QuorumError, which is retryable if the store is down or busy. The store checks every body against its SHA-256
- * and its MD5.
+ * One bucket of an S3 store, through the basic operations that all stores have. Each method fails with a QuorumError,
+ * which is retryable if the store is down or busy. The store checks every body against its SHA-256 and its MD5.
  */
 export class S3Client {
   /** The bucket's URL, with a trailing slash. */
@@ -52,6 +51,11 @@ export class S3Client {
   get(key: string, range?: { readonly offset: number; readonly length: number }): Promise<AsyncIterable<Uint8Array>> {
     const headers = range ? { range: `bytes=${range.offset}-${range.offset + range.length - 1}` } : {};
     return this.#connection.download({ key, headers });
+  }
+
+  /** All of an object at once. @throws QuorumError `not_found` */
+  async read(key: string): Promise<Buffer> {
+    return (await this.#connection.read({ key })).bytes;
   }
 
   /** @returns undefined if there is no such object */

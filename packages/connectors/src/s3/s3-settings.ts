@@ -1,11 +1,13 @@
 /** Finds an S3 store and its credentials in the environment variables that the AWS tools read. */
 import { invalidArgument } from "@quorumfs/core";
+import { proxyFor } from "@quorumfs/platform";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
 export interface S3Store {
   readonly endpoint: URL;
   readonly region: string;
+  readonly proxy?: URL | undefined;
 }
 
 export interface S3Credentials {
@@ -16,13 +18,15 @@ export interface S3Credentials {
 
 /** @param flags `--s3-endpoint` and `--s3-region`, which take precedence @throws QuorumError `invalid_argument` */
 export function s3StoreOf(
-  { AWS_REGION, AWS_DEFAULT_REGION, AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL }: Environment,
+  environment: Environment,
   flags: { readonly endpoint: string | undefined; readonly region: string | undefined },
 ): S3Store {
+  const { AWS_REGION, AWS_DEFAULT_REGION, AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL } = environment;
   const region = flags.region ?? (AWS_REGION || AWS_DEFAULT_REGION || "us-east-1");
   // No default: a forgotten flag must not send the files to a public cloud.
   const url = flags.endpoint ?? (AWS_ENDPOINT_URL_S3 || AWS_ENDPOINT_URL || "");
-  if (/^https?:\/\/[^/@?#]+\/?$/.test(url) && URL.canParse(url)) return { endpoint: new URL(url), region };
+  if (/^https?:\/\/[^/@?#]+\/?$/.test(url) && URL.canParse(url))
+    return { endpoint: new URL(url), region, proxy: proxyFor(new URL(url), environment) };
   throw invalidArgument(
     `set --s3-endpoint or AWS_ENDPOINT_URL to the URL of the store, without a path: for example https://s3.${region}.amazonaws.com`,
   );

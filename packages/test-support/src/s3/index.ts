@@ -1,4 +1,5 @@
 export * from "./cutting-proxy.js";
+export * from "./forward-proxy.js";
 export * from "./gateway.js";
 export * from "./in-process-gateway.js";
 export * from "./minio-accounts.js";

@@ -2,10 +2,13 @@
 import { createHash } from "node:crypto";
 import http, { type IncomingMessage } from "node:http";
 import https from "node:https";
-import { assert, type ErrorCode, invalidArgument, QuorumError } from "@quorumfs/core";
+import { assert, invalidArgument, noop, QuorumError } from "@quorumfs/core";
+import { proxyAgent } from "@quorumfs/platform";
 import { parseXml, XmlElement } from "@rgrove/parse-xml";
 import aws4 from "aws4";
 import { percentEncoded } from "../percent-encoded.js";
+import { S3Refusal } from "../s3-refusal.js";
+import type { S3Retries } from "../s3-retries.js";
 import type { S3Credentials, S3Store } from "../s3-settings.js";
 
 // The largest XML response. It fits a page of 1,000 keys of 1,024 bytes, each byte escaped, with room to spare.
@@ -24,6 +27,8 @@ export interface S3ConnectionOptions extends S3Store {
   /** The longest time without progress. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
+  /** Without it, each request is sent once. */
+  readonly retries?: S3Retries;
 }
 
 export interface S3Request {
@@ -51,74 +56,98 @@ export interface S3Stream {
   readonly discard: () => void;
 }
 
-/** The `cause` of an error with which the store has answered. */
-export class S3Refusal {
-  readonly status: number;
-  /** S3's name for the error, such as `NoSuchKey`. Empty if the answer has none. */
-  readonly code: string;
-  readonly headers: http.IncomingHttpHeaders;
-  /** The start of the body. MinIO's admin API has its errors in JSON. */
-  readonly text: string;
-
-  constructor({ statusCode = 0, headers }: IncomingMessage, code: string, text: string) {
-    this.text = text;
-    this.status = statusCode;
-    this.code = code;
-    this.headers = headers;
-  }
-
-  static of(thrown: unknown): S3Refusal | undefined {
-    return thrown instanceof QuorumError && thrown.cause instanceof S3Refusal ? thrown.cause : undefined;
-  }
-}
-
 /** All methods fail with a QuorumError, which is retryable if the store is down or busy. */
 export class S3Connection {
   readonly #options: S3ConnectionOptions;
-  readonly #agent: http.Agent;
+  #agent: Promise<http.Agent> | undefined;
+  /** Follows the bucket to its region. */
+  #store: S3Store;
 
   constructor(options: S3ConnectionOptions) {
     this.#options = options;
-    const agentOptions = { keepAlive: true, ...(options.isInsecure && { rejectUnauthorized: false }) };
-    this.#agent = new (options.endpoint.protocol === "https:" ? https : http).Agent(agentOptions);
+    this.#store = options;
   }
 
-  async call(request: S3Request): Promise<S3Response> {
-    const response = await this.#send(request);
-    const body = await this.#smallBodyOf(response);
-    const document = documentIn(body);
-    // CompleteMultipartUpload can report an error in the body after it has sent the status 200.
-    if ((response.statusCode ?? 0) >= 300 || document?.name === "Error") throw this.#responseError(response, body);
-    return { header: (name) => Buffer.from(String(response.headers[name] ?? ""), "latin1").toString(), document };
+  call(request: S3Request): Promise<S3Response> {
+    return this.#exchange(request, async (response) => {
+      const body = await this.#smallBodyOf(response);
+      const document = documentIn(body);
+      // CompleteMultipartUpload can report an error in the body after it has sent the status 200.
+      if (document?.name === "Error") throw this.#responseError(response, body);
+      return { header: (name) => Buffer.from(String(response.headers[name] ?? ""), "latin1").toString(), document };
+    });
   }
 
   /** A GET that streams an object's content instead of parsing an XML response. */
-  async download(request: Pick<S3Request, "key" | "headers">): Promise<AsyncIterable<Uint8Array>> {
-    const response = await this.#send({ ...request, method: "GET" });
-    if (response.statusCode === (request.headers?.["range"] ? 206 : 200)) return this.#bodyOf(response);
-    if (response.statusCode !== 200) throw this.#responseError(response, await this.#smallBodyOf(response));
-    response.destroy();
-    throw invalidArgument(`${this.#options.endpoint.origin} does not support ranges`);
+  download(request: Pick<S3Request, "key" | "headers">): Promise<AsyncIterable<Uint8Array>> {
+    return this.#exchange({ ...request, method: "GET" }, (response) => {
+      if (response.statusCode === (request.headers?.["range"] ? 206 : 200)) return this.#bodyOf(response);
+      response.destroy();
+      throw invalidArgument(`${this.#options.endpoint.origin} does not support ranges`);
+    });
+  }
+
+  /** A GET of a whole body, which begins again if it breaks off. */
+  read(
+    request: Omit<S3Request, "method">,
+    bytesMax = Infinity,
+  ): Promise<Pick<S3Stream, "headers"> & { bytes: Buffer }> {
+    return this.#exchange({ ...request, method: "GET" }, async (response) => {
+      const bytes = await this.#wholeBodyOf(response, bytesMax);
+      if (!bytes) throw invalidArgument(`${this.#options.endpoint.origin} sends a document that is too large`);
+      return { headers: headersOf(response), bytes };
+    });
   }
 
   /** Sends a request, and leaves the body of a successful response to the caller. */
-  async open(request: S3Request): Promise<S3Stream> {
-    const response = await this.#send(request);
-    const { statusCode: status = 0 } = response;
-    if (status >= 300) throw this.#responseError(response, await this.#smallBodyOf(response));
-    // Only `set-cookie` can be a list.
-    const headers = response.headers as S3Stream["headers"];
-    const discard = () => void (request.method === "HEAD" ? response.resume() : response.destroy());
-    return { status, headers, body: this.#bodyOf(response), discard };
+  open(request: S3Request): Promise<S3Stream> {
+    return this.#exchange(request, (response) => {
+      const discard = () => void (request.method === "HEAD" ? response.resume() : response.destroy());
+      return { status: response.statusCode ?? 0, headers: headersOf(response), body: this.#bodyOf(response), discard };
+    });
   }
 
   close(): void {
-    this.#agent.destroy();
+    this.#agent?.then((agent) => agent.destroy(), noop);
   }
 
-  #send({ method, key = "", query = {}, headers, body }: S3Request): Promise<IncomingMessage> {
-    const { endpoint, region, bucket, credentials, timeoutMs, signal, isReadOnly } = this.#options;
+  /** @param use gets a successful response; if it fails, the request is retried too */
+  #exchange<Result>(request: S3Request, use: (response: IncomingMessage) => Result | Promise<Result>): Promise<Result> {
+    const sendAndUse = async (store: S3Store): Promise<Result> => {
+      // No compression, since a compressed response has no content length.
+      let response = await this.#send(store, request, "identity");
+      // Google unpacks an object that was stored with gzip, unless the request accepts that.
+      if (response.headers["x-goog-stored-content-encoding"] === "gzip" && !response.headers["content-encoding"]) {
+        response.destroy();
+        response = await this.#send(store, request, "gzip");
+      }
+      if ((response.statusCode ?? 0) >= 300) throw this.#responseError(response, await this.#smallBodyOf(response));
+      return use(response);
+    };
+    const attempt = (): Promise<Result> => {
+      const asked = this.#store;
+      return sendAndUse(asked).catch(async (thrown: unknown) => {
+        const other = S3Refusal.of(thrown)?.redirect(asked);
+        if (!other) throw thrown;
+        this.#store = other;
+        return sendAndUse(other);
+      });
+    };
+    return this.#options.retries?.run(attempt) ?? attempt();
+  }
+
+  async #newAgent(): Promise<http.Agent> {
+    const { endpoint, proxy, isInsecure, timeoutMs } = this.#options;
+    const [pool, tls] = [{ keepAlive: true }, isInsecure ? { rejectUnauthorized: false } : {}];
+    if (proxy) return proxyAgent(endpoint, proxy, { pool, tls, tunnelTimeoutMs: timeoutMs });
+    return new (transportOf(endpoint).Agent)({ ...pool, ...tls });
+  }
+
+  async #send({ endpoint, region }: S3Store, what: S3Request, encoding: "identity" | "gzip"): Promise<IncomingMessage> {
+    const { method, key = "", query = {}, headers, body } = what;
+    const { bucket, credentials, timeoutMs, signal, isReadOnly } = this.#options;
     assert(!isReadOnly || method === "GET" || method === "HEAD", "a read-only connection sends only GET and HEAD");
+    const agent = await (this.#agent ??= this.#newAgent());
     const search = Object.entries(query)
       .map(([name, value]) => `${name}=${encodeURIComponent(value)}`)
       .join("&");
@@ -133,15 +162,13 @@ export class S3Connection {
       const options = {
         method,
         path: signed.path,
-        // Turn off compression, since a compressed response has no content length. This header is not signed, because a
-        // CDN may rewrite it.
-        headers: { ...asBytes(signed.headers), "accept-encoding": "identity" },
-        agent: this.#agent,
+        // This header is not signed, because a CDN may rewrite it.
+        headers: { ...asBytes(signed.headers), "accept-encoding": encoding },
+        agent,
         timeout: timeoutMs,
         signal,
       };
-      // The agent decides whether the connection has TLS.
-      const request = http.request(endpoint, options, resolve);
+      const request = transportOf(endpoint).request(endpoint, options, resolve);
       request.on("timeout", () => request.destroy(new Error(`no progress for ${timeoutMs} ms`)));
       request.on("error", (error) => reject(this.#connectionError(error)));
       // With `end(body)`, Node.js would convert Content-Disposition from UTF-8 to Latin-1.
@@ -160,11 +187,15 @@ export class S3Connection {
 
   /** Empty if it is too large for a document. */
   async #smallBodyOf(response: IncomingMessage): Promise<Buffer> {
+    return (await this.#wholeBodyOf(response, documentBytesMax)) ?? Buffer.alloc(0);
+  }
+
+  async #wholeBodyOf(response: IncomingMessage, bytesMax: number): Promise<Buffer | undefined> {
     const pieces: Uint8Array[] = [];
     let bytes = 0;
     for await (const piece of this.#bodyOf(response)) {
       bytes += piece.length;
-      if (bytes > documentBytesMax) return Buffer.alloc(0);
+      if (bytes > bytesMax) return undefined;
       pieces.push(piece);
     }
     return Buffer.concat(pieces);
@@ -172,18 +203,18 @@ export class S3Connection {
 
   #responseError(response: IncomingMessage, body: Buffer): QuorumError {
     const document = documentIn(body);
-    const { statusCode = 0, statusMessage } = response;
-    const name = textOf(document, "Code");
-    const reason = name === "" ? `${statusCode} ${statusMessage}` : `${name}: ${textOf(document, "Message")}`;
-    return new QuorumError({
-      code: codeOf(statusCode, name),
-      message: `${this.#options.endpoint.origin} answered ${reason}`,
-      cause: new S3Refusal(response, name, body.toString("utf8", 0, refusalBytesMax)),
-    });
+    const { statusCode: status = 0, statusMessage, headers } = response;
+    const code = textOf(document, "Code");
+    const cause = new S3Refusal({ status, code, headers, text: body.toString("utf8", 0, refusalBytesMax) });
+    const reason = code === "" ? `${status} ${statusMessage}` : `${code}: ${textOf(document, "Message")}`;
+    const advice = cause.isOfToken ? " (run it again with a new AWS_SESSION_TOKEN and its key)" : "";
+    const message = `${this.#options.endpoint.origin} answered ${reason}${advice}`;
+    return new QuorumError({ code: cause.errorCode, message, cause });
   }
 
   #connectionError(cause: unknown): QuorumError {
-    const message = `cannot reach ${this.#options.endpoint.origin}: ${QuorumError.from(cause).message || "the connection failed"}`;
+    const { endpoint, proxy } = this.#options;
+    const message = `cannot reach ${endpoint.origin}${proxy ? " through its proxy" : ""}: ${QuorumError.from(cause).message || "the connection failed"}`;
     return new QuorumError({ code: "unavailable", message, cause });
   }
 }
@@ -215,11 +246,11 @@ function asBytes(headers: http.OutgoingHttpHeaders = {}): Record<string, string>
   );
 }
 
-function codeOf(status: number, name: string): ErrorCode {
-  if (status === 404) return "not_found";
-  if (status === 401 || status === 403) return "permission_denied";
-  // The status is 200 if the store reported the error in the body, after it had begun to answer.
-  const isTransient =
-    [200, 408, 409, 429].includes(status) || (status >= 500 && status !== 501) || name === "RequestTimeout";
-  return isTransient ? "unavailable" : "invalid_argument";
+function headersOf(response: IncomingMessage): S3Stream["headers"] {
+  // Only `set-cookie` can be a list.
+  return response.headers as S3Stream["headers"];
+}
+
+function transportOf({ protocol }: URL): typeof http | typeof https {
+  return protocol === "https:" ? https : http;
 }
