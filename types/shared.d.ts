@@ -1593,6 +1593,22 @@ interface FollowPreview {
   /** The bucket would allow only what both sites allow. */
   readonly keepsAccess: boolean;
 }
+/** Takes the next bytes of a file. Their memory is reused once it has returned or resolved, so copy what you keep. */
+type ByteSink = (bytes: Uint8Array) => void | Promise<void>;
+/** Content that pushes its bytes, which costs less than iterating over them. The result of `read` is one. */
+interface ByteSource {
+  /**
+   * Called once. Passes the bytes to `sink` in order, and resolves after the last. If `sink` returns a promise, the
+   * source must wait for it. If `sink` throws or rejects, the source must stop and reject.
+   */
+  writeTo(sink: ByteSink): Promise<void>;
+  /**
+   * For gateways, which hash on other threads: an upload of a known size may call this before `writeTo`. The result
+   * then gets all bytes again, in order, in the client's shared memory, by the time that `sink` has taken the last. The
+   * client does not wait for its promises, but keeps the memory unchanged until they have settled.
+   */
+  inspectChunks?(): ByteSink;
+}
 declare class BinaryWriter extends BinaryWriter$1 {
   #private;
   /** Returns the idle writer, or a new one. `finish` makes it available again. */
@@ -1891,11 +1907,18 @@ interface ReadResult extends VoteInfo, Traced {
   readonly content?: Uint8Array | undefined;
   /**
    * Passes the bytes to `sink` in order, in place of `body` and at a fraction of its cost. Each piece is verified
-   * against the checksums in the file's manifest first; the SHA-256 of the whole is not computed.
+   * against the checksums in the file's manifest first.
    *
+   * @param options.checksHash also compares a whole file with its SHA-256 after the last piece, as `body` does. Default:
+   * false
    * @throws what `sink` throws, which ends the download; otherwise the same errors as `body`
    */
-  writeTo(sink: ByteSink): Promise<void>;
+  writeTo(
+    sink: ByteSink,
+    options?: {
+      readonly checksHash?: boolean;
+    },
+  ): Promise<void>;
 }
 /** One version of a file. It stays readable until the handle is closed, even if the file is overwritten or deleted. */
 interface FileHandle extends Disposable {
@@ -1913,22 +1936,6 @@ interface FileHandle extends Disposable {
   }): Promise<Uint8Array>;
   /** Cancels its reads. Idempotent. */
   close(): void;
-}
-/** Takes the next bytes of a file. Their memory is reused once it has returned or resolved, so copy what you keep. */
-type ByteSink = (bytes: Uint8Array) => void | Promise<void>;
-/** Content that pushes its bytes, which costs less than iterating over them. The result of `read` is one. */
-interface ByteSource {
-  /**
-   * Called once. Passes the bytes to `sink` in order, and resolves after the last. If `sink` returns a promise, the
-   * source must wait for it. If `sink` throws or rejects, the source must stop and reject.
-   */
-  writeTo(sink: ByteSink): Promise<void>;
-  /**
-   * For gateways, which hash on other threads: an upload of a known size may call this before `writeTo`. The result
-   * then gets all bytes again, in order, in the client's shared memory, by the time that `sink` has taken the last. The
-   * client does not wait for its promises, but keeps the memory unchanged until they have settled.
-   */
-  inspectChunks?(): ByteSink;
 }
 interface DeleteResult extends VoteInfo, Traced {
   /**
@@ -5323,7 +5330,7 @@ interface ConnectOptions {
    * copies. Default: false.
    */
   readonly writeShards?: boolean;
-  /** For gateways: hashes large uploads of a known size on up to four other threads. Default: false. */
+  /** Hashes large content of a known size on up to four other threads. Default: true, unless `clock` is given. */
   readonly hashOnThreads?: boolean;
   /**
    * For gateways: after the start and after each change of the cluster, reads the versions of the first 32 files before

@@ -86,7 +86,7 @@ export interface ConnectOptions {
    * copies. Default: false.
    */
   readonly writeShards?: boolean;
-  /** For gateways: hashes large uploads of a known size on up to four other threads. Default: false. */
+  /** Hashes large content of a known size on up to four other threads. Default: true, unless `clock` is given. */
   readonly hashOnThreads?: boolean;
   /**
    * For gateways: after the start and after each change of the cluster, reads the versions of the first 32 files before
@@ -154,7 +154,7 @@ export async function connect(options: ConnectOptions): Promise<QuorumFs> {
     // A gateway's login has neither. It is a member of the cluster, and must not depend on the SuperNode.
     mayUseRelay: Boolean(login && (login.current.key ?? login.current.certificate)),
     writeShards: options.writeShards,
-    hashOnThreads: options.hashOnThreads,
+    hashOnThreads: options.hashOnThreads ?? !options.clock,
     readsFirst: options.readsFirst,
     hasTls: Boolean(login),
     useNamedKeys: options.useNamedKeys ?? true,

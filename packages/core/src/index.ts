@@ -734,3 +734,4 @@ export {
 } from "./versions/version-listing.js";
 export { bisect } from "./bisect.js";
 export { groupBy } from "./group-by.js";
+export type { ByteSink, ByteSource } from "./byte-source.js";

@@ -81,6 +81,7 @@ export {
   alteredError,
   ciphertextSizeOf,
   type EncryptedPart,
+  encrypted,
   PartEncryption,
   RangeDecryption,
   type EncryptedRun,
@@ -107,7 +108,21 @@ export { metaPrefix, parseObjectHeaders, standardHeaderSet, unfitForHeader } fro
 export { type RunningChecksum, runningChecksum } from "./s3/running-checksum.js";
 export { storedTagsOf } from "./s3/stored-tags.js";
 export { loadChecksum } from "./s3/wasm-checksums.js";
-export { consuming, hashStream } from "./streams.js";
+export {
+  bytesOf,
+  consuming,
+  readerGone,
+  streamSink,
+  digestOf,
+  downloading,
+  FileSink,
+  fileSource,
+  free,
+  hashed,
+  iteratedSource,
+  lendOnce,
+  writeAll,
+} from "./adapters/bulk-content.js";
 export { type StreamingHash, streamingHash } from "./adapters/hash-threads.js";
 export { copyInto, sharedBuffers } from "./adapters/shared-buffers.js";
 export { threadPool } from "./adapters/thread-pool.js";

@@ -26,7 +26,7 @@ function piecesOf(bytes: Buffer, size: number): Buffer[] {
 function encrypted(plaintext: Buffer, number = 1): Buffer {
   const encryption = new PartEncryption(dataKey, { number }, random);
   return Buffer.concat([
-    ...piecesOf(plaintext, 70_001).flatMap((piece) => encryption.push(piece)),
+    ...piecesOf(plaintext, 70_001).flatMap((piece) => [...encryption.push(piece)]),
     ...encryption.end(),
   ]);
 }

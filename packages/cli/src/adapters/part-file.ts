@@ -1,10 +1,10 @@
 /** Downloads are written to a part file, `.NAME.TAG.part`, next to the target, and then renamed. */
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
-import { type FileHandle, lstat, open, readlink, realpath, rename, unlink } from "node:fs/promises";
+import { lstat, open, readlink, realpath, rename, unlink } from "node:fs/promises";
 import { basename, dirname, isAbsolute, join } from "node:path";
 import type { QuorumError } from "@quorumfs/core";
-import { isMissing, isNodeError, localError } from "@quorumfs/platform";
+import { isMissing, isNodeError, localError, writeAll } from "@quorumfs/platform";
 
 // File names are at most 255 bytes; this leaves room for the dot, the tag and `.part`.
 const nameBytesMax = 200;
@@ -68,8 +68,4 @@ export async function withWriteError<T>(path: string, action: () => Promise<T>):
   } catch (error) {
     throw localError(`cannot write ${path}`, error);
   }
-}
-
-export async function writeAll(handle: FileHandle, bytes: Uint8Array): Promise<void> {
-  for (let at = 0; at < bytes.length;) at += (await handle.write(bytes, at)).bytesWritten;
 }

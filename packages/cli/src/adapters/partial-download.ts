@@ -2,24 +2,23 @@
  * A resumable download is kept next to its target, under a name that identifies the content by its etag. Only one
  * process writes to it at a time, and the finished file is read back and verified before it is renamed.
  */
-import { createHash } from "node:crypto";
 import { type FileHandle, mkdir, open, unlink } from "node:fs/promises";
 import { dirname } from "node:path";
 import { invalidArgument, isContentHash, QuorumError } from "@quorumfs/core";
-import { lockFile, LockHeld } from "@quorumfs/platform";
+import { digestOf, FileSink, fileSource, lockFile, LockHeld } from "@quorumfs/platform";
 import { statOf } from "./find-local.js";
-import { withWriteError, resolveLink, partPathOf, directoryInTheWay, putInPlace, writeAll } from "./part-file.js";
+import { withWriteError, resolveLink, partPathOf, directoryInTheWay, putInPlace } from "./part-file.js";
 import { inheritMode, restoreMetadata } from "./restore-metadata.js";
 import type { FileMetadata } from "../transfer/file-metadata.js";
 
 const tagDigits = 16;
-const readBytes = 1024 * 1024;
 
 /** The part of a file that has been downloaded so far. It survives an interruption. */
 export class PartialDownload {
   readonly #path: string;
   readonly #partPath: string;
   readonly #handle: FileHandle;
+  readonly #sink: FileSink;
   readonly #unlock: () => void;
   #bytes: number;
 
@@ -27,6 +26,7 @@ export class PartialDownload {
     this.#path = options.path;
     this.#partPath = options.part;
     this.#handle = options.handle;
+    this.#sink = new FileSink(options.handle);
     this.#unlock = options.unlock;
     this.#bytes = options.bytes;
   }
@@ -76,22 +76,13 @@ export class PartialDownload {
   }
 
   async append(bytes: Uint8Array): Promise<void> {
-    await withWriteError(this.#path, () => writeAll(this.#handle, bytes));
+    await withWriteError(this.#path, () => this.#sink.write(bytes));
     this.#bytes += bytes.length;
   }
 
   /** The SHA-256 of the part file, read back from disk. */
   digest(): Promise<string> {
-    return withWriteError(this.#path, async () => {
-      const hash = createHash("sha256");
-      const buffer = Buffer.allocUnsafeSlow(readBytes);
-      for (let position = 0; ;) {
-        const { bytesRead } = await this.#handle.read(buffer, 0, buffer.length, position);
-        if (bytesRead === 0) return hash.digest("hex");
-        hash.update(buffer.subarray(0, bytesRead));
-        position += bytesRead;
-      }
-    });
+    return withWriteError(this.#path, () => digestOf(fileSource(this.#handle, { offset: 0 })));
   }
 
   async publish(metadata: FileMetadata): Promise<void> {
@@ -100,7 +91,7 @@ export class PartialDownload {
       if (existing?.isDirectory()) throw directoryInTheWay(this.#path);
       if (existing) await inheritMode(this.#partPath, existing.mode);
       await restoreMetadata(this.#partPath, metadata);
-      await this.#handle.sync();
+      await this.#sink.sync();
       await putInPlace(this.#partPath, this.#path);
     });
   }

@@ -1,11 +1,7 @@
 import type { Stats } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
-import { invalidArgument, QuorumError } from "@quorumfs/core";
-import { hashStream, localError } from "@quorumfs/platform";
-
-// Large enough to keep the cost per byte low, and small enough that parallel reads use little memory: with 8 files in
-// parallel, 1 MiB reads used 25 MiB more.
-const readBytes = 256 * 1024;
+import { type ByteSink, type ByteSource, invalidArgument, QuorumError } from "@quorumfs/core";
+import { digestOf, fileSource, localError } from "@quorumfs/platform";
 
 // How much of a file's start is compared to tell a rewrite from an append.
 const headBytes = 4096;
@@ -14,7 +10,7 @@ const headBytes = 4096;
  * Reads one consistent state of a local file, or fails. For a growing file, such as a log, that is its content when it
  * was opened. The caller must close it.
  */
-export class LocalFileReader {
+export class LocalFileReader implements ByteSource {
   readonly path: string;
   /** Undefined for a pipe or a device. */
   readonly size: number | undefined;
@@ -61,43 +57,38 @@ export class LocalFileReader {
   }
 
   /**
-   * Yields the content from the start. Can be called only once.
+   * Lends the content from the start. Can be called only once.
    *
    * @throws QuorumError `precondition_failed` if the content changes during the read; appending is allowed
    */
-  async *bytes(): AsyncGenerator<Uint8Array, void, undefined> {
+  async writeTo(sink: ByteSink): Promise<void> {
+    let isInSink = false;
     try {
-      yield* this.#bytes();
+      await this.#read(async (bytes) => {
+        isInSink = true;
+        await sink(bytes);
+        isInSink = false;
+      });
     } catch (error) {
-      this.#failure = localError(`cannot read ${this.path}`, error);
-      throw this.#failure;
+      throw isInSink ? error : (this.#failure = localError(`cannot read ${this.path}`, error));
     }
   }
 
-  async *#bytes(): AsyncGenerator<Uint8Array, void, undefined> {
-    const { size = Infinity } = this;
+  async #read(sink: ByteSink): Promise<void> {
+    const { size } = this;
     let position = 0;
     let head: Buffer | undefined;
-    while (position < size) {
-      const bytes = await this.#read(size - position);
-      if (bytes.length === 0) break;
+    await fileSource(this.#handle, { length: size }).writeTo((bytes) => {
       head ??= Buffer.from(bytes.subarray(0, headBytes));
       position += bytes.length;
-      yield bytes;
-    }
-    if (this.size === undefined) return;
+      return sink(bytes);
+    });
+    if (size === undefined) return;
     if (position < size) throw this.#changedError("it shrank");
     const currentStats = await this.#handle.stat();
     const isSame = currentStats.size === size && currentStats.mtimeMs === this.#statsAtOpen.mtimeMs;
     if (!isSame && !(currentStats.size > size && (await this.#beginsWith(head))))
       throw this.#changedError("it was written to");
-  }
-
-  async #read(bytesMax: number): Promise<Uint8Array> {
-    const buffer = Buffer.allocUnsafeSlow(Math.min(readBytes, bytesMax));
-    // Position null continues after the last read, which also works for pipes.
-    const { bytesRead } = await this.#handle.read(buffer, 0, buffer.length, null);
-    return buffer.subarray(0, bytesRead);
   }
 
   async #beginsWith(head: Uint8Array = Buffer.alloc(0)): Promise<boolean> {
@@ -126,7 +117,7 @@ async function hasHiddenSize(handle: FileHandle): Promise<boolean> {
 export async function hashLocal(path: string): Promise<string> {
   const reader = await LocalFileReader.open(path);
   try {
-    return await hashStream(reader.bytes());
+    return await digestOf(reader, { size: reader.size });
   } finally {
     await reader.close();
   }

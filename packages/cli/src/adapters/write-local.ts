@@ -3,10 +3,10 @@ import { randomUUID } from "node:crypto";
 import { unlinkSync, type Stats } from "node:fs";
 import { type FileHandle, mkdir, open, unlink } from "node:fs/promises";
 import { dirname } from "node:path";
-import { QuorumError } from "@quorumfs/core";
-import { isNodeError, localError } from "@quorumfs/platform";
+import { type ByteSource, QuorumError } from "@quorumfs/core";
+import { FileSink, isNodeError, localError, writeAll } from "@quorumfs/platform";
 import { statOf } from "./find-local.js";
-import { withWriteError, resolveLink, partPathOf, directoryInTheWay, putInPlace, writeAll } from "./part-file.js";
+import { withWriteError, resolveLink, partPathOf, directoryInTheWay, putInPlace } from "./part-file.js";
 import { inheritMode, restoreMetadata } from "./restore-metadata.js";
 import type { FileMetadata } from "../transfer/file-metadata.js";
 
@@ -41,11 +41,7 @@ export interface WriteOptions {
  *
  * @throws QuorumError; errors from `content` are passed on
  */
-export async function writeLocal(
-  path: string,
-  content: AsyncIterable<Uint8Array>,
-  options: WriteOptions = {},
-): Promise<void> {
+export async function writeLocal(path: string, content: ByteSource, options: WriteOptions = {}): Promise<void> {
   const existing = await statOf(path);
   if (existing && !existing.isFile() && !existing.isDirectory()) return writeInPlace(path, content);
   const isUnconditional = options.replacing === undefined;
@@ -58,7 +54,7 @@ export async function writeLocal(
     throw error;
   }
   try {
-    for await (const bytes of content) await draft.write(bytes);
+    await content.writeTo((bytes) => draft.write(bytes));
     await draft.publish(options);
   } finally {
     await draft.close();
@@ -80,10 +76,10 @@ function isReadOnlyDirectory(error: unknown): boolean {
 }
 
 /** Writes in place, for targets that cannot be replaced by a rename. */
-async function writeInPlace(path: string, content: AsyncIterable<Uint8Array>): Promise<void> {
+async function writeInPlace(path: string, content: ByteSource): Promise<void> {
   const handle = await withWriteError(path, () => open(path, "w"));
   try {
-    for await (const bytes of content) await withWriteError(path, () => writeAll(handle, bytes));
+    await content.writeTo((bytes) => withWriteError(path, () => writeAll(handle, bytes)));
     if ((await handle.stat()).isFile()) await withWriteError(path, () => handle.sync());
   } finally {
     await handle.close();
@@ -97,6 +93,7 @@ class LocalDraft {
   readonly #path: string;
   readonly #temporary: string;
   readonly #handle: FileHandle;
+  readonly #sink: FileSink;
   readonly #replacedFileMode: number | undefined;
   #isOpen = true;
 
@@ -104,6 +101,7 @@ class LocalDraft {
     this.#path = path;
     this.#temporary = temporary;
     this.#handle = handle;
+    this.#sink = new FileSink(handle);
     this.#replacedFileMode = replacedFileMode;
   }
 
@@ -124,14 +122,14 @@ class LocalDraft {
   }
 
   async write(bytes: Uint8Array): Promise<void> {
-    await withWriteError(this.#path, () => writeAll(this.#handle, bytes));
+    await withWriteError(this.#path, () => this.#sink.write(bytes));
   }
 
   async publish({ replacing, metadata = {} }: WriteOptions): Promise<void> {
     await withWriteError(this.#path, async () => {
       if (this.#replacedFileMode !== undefined) await inheritMode(this.#temporary, this.#replacedFileMode);
       await restoreMetadata(this.#temporary, metadata);
-      await this.#handle.sync();
+      await this.#sink.sync();
       await this.#closeHandle();
       if (replacing !== undefined) await requireUnchanged(this.#path, replacing);
       await putInPlace(this.#temporary, this.#path);

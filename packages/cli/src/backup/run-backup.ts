@@ -23,7 +23,7 @@ import {
   parseDuration,
   QuorumError,
 } from "@quorumfs/core";
-import { readKey, systemRandom } from "@quorumfs/platform";
+import { iteratedSource, readKey, systemRandom } from "@quorumfs/platform";
 import { isDirectory, statOf } from "../adapters/find-local.js";
 import { writeLocal } from "../adapters/write-local.js";
 import type { Context } from "../context.js";
@@ -195,7 +195,7 @@ export async function get(
     throw new QuorumError({ code: "precondition_failed", message });
   }
   const result = await extract((content) =>
-    writeLocal(local, content, values.overwrite ? {} : { replacing: "nothing" }),
+    writeLocal(local, iteratedSource(content), values.overwrite ? {} : { replacing: "nothing" }),
   );
   const line = `${result.name} -> ${local}  snapshot ${result.snapshot}  ${formatBytes(result.size)}`;
   await context.printer.one({ ...result, local }, printable(line));

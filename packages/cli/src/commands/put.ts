@@ -251,7 +251,7 @@ async function appendTo(
   const reader = await LocalFileReader.open(path);
   try {
     const { size } = reader;
-    return await cluster.append(name, reader.bytes(), { ...options, ...(size === undefined ? {} : { size }) });
+    return await cluster.append(name, reader, { ...options, ...(size === undefined ? {} : { size }) });
   } catch (thrown) {
     throw reader.failure ?? thrown;
   } finally {

@@ -1,5 +1,5 @@
 import { hasEnvelope, isContentHash, QuorumError } from "@quorumfs/core";
-import { consuming, hashStream } from "@quorumfs/platform";
+import { digestOf, downloading } from "@quorumfs/platform";
 import { hashLocal } from "../adapters/read-local.js";
 import { type Context, readOptions } from "../context.js";
 import type { RemoteTreeFile, TreeFile } from "./tree.js";
@@ -41,6 +41,6 @@ async function hashOf(context: Context, file: TreeFile): Promise<string> {
 }
 
 async function hashRemote(context: Context, { name }: RemoteTreeFile): Promise<string> {
-  const { body } = await (await context.cluster()).read(name, readOptions(context));
-  return consuming(body, hashStream);
+  const read = await (await context.cluster()).read(name, readOptions(context));
+  return downloading(read, (content) => digestOf(content, { size: read.length }));
 }

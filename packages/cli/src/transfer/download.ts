@@ -1,6 +1,6 @@
 import { hasEnvelope, isContentHash, plaintextSizeOf, QuorumError, withPlaintextSize } from "@quorumfs/core";
 import type { FileInfo, ReadResult, Traced, TransferProgress, VoteInfo } from "@quorumfs/client";
-import { consuming } from "@quorumfs/platform";
+import { downloading } from "@quorumfs/platform";
 import { PartialDownload } from "../adapters/partial-download.js";
 import { type LocalState, makeDirectory, writeLocal } from "../adapters/write-local.js";
 import { type ByteRange, locateRange } from "../options/byte-range.js";
@@ -36,10 +36,10 @@ type Downloaded = FileInfo & VoteInfo & Traced;
 export async function download(context: Context, options: Download): Promise<Downloaded> {
   const { name, path, meter, range, replacing, preserve } = options;
   const result = await openRemote(context, { name, meter, range });
-  const { body, file, length } = result;
+  const { file, length } = result;
   const metadata = preserve ? metadataOf(file.attributes) : {};
   try {
-    await consuming(body, (bytes) => writeLocal(path, bytes, { metadata, ...(replacing && { replacing }) }));
+    await downloading(result, (content) => writeLocal(path, content, { metadata, ...(replacing && { replacing }) }));
   } catch (thrown) {
     const { code, retryable } = QuorumError.from(thrown);
     if (!range && length >= resumeAdviceBytesMin && (retryable || code === "cancelled")) {
@@ -71,9 +71,7 @@ export async function downloadToOutput(
   options: Pick<Download, "name" | "meter" | "range">,
 ): Promise<void> {
   const result = await openRemote(context, options);
-  await consuming(result.body, async (content) => {
-    for await (const bytes of content) await context.terminal.write(bytes);
-  });
+  await downloading(result, (content) => content.writeTo((bytes) => context.terminal.write(bytes)));
   context.printer.trace(result.trace);
 }
 
@@ -125,19 +123,17 @@ async function downloadRest(
   const resumedBytes = part.bytes;
   if (resumedBytes === file.size) return true;
   const cluster = await context.cluster();
-  const { body, file: currentFile } = await cluster.read(name, {
+  const rest = await cluster.read(name, {
     ...readOptions(context),
     offset: resumedBytes,
     onProgress: ({ bytes }) => meter.progress({ bytes: resumedBytes + bytes, totalBytes: file.size, resumedBytes }),
   });
-  if (currentFile.etag !== file.etag) {
-    await body.cancel();
+  if (rest.file.etag !== file.etag) {
+    await rest.body.cancel();
     await part.discard();
     return false;
   }
-  await consuming(body, async (content) => {
-    for await (const bytes of content) await part.append(bytes);
-  });
+  await downloading(rest, (content) => content.writeTo((bytes) => part.append(bytes)));
   return true;
 }
 

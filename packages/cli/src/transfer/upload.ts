@@ -56,7 +56,7 @@ export async function upload(
     let resumedBytes = 0;
     let result: PutResult;
     try {
-      result = await cluster.put(name, reader.bytes(), {
+      result = await cluster.put(name, reader, {
         ...operationOptions(context),
         ...options,
         attributes: {

@@ -41,11 +41,11 @@ describe("new content for a private file", () => {
 
   it("is private while it is downloaded", async () => {
     let mode;
-    async function* content() {
-      yield Buffer.from("new");
+    async function writeTo(sink) {
+      await sink(Buffer.from("new"));
       mode = await modeOfPartFile();
     }
-    await writeLocal(bench.path("d/a"), content());
+    await writeLocal(bench.path("d/a"), { writeTo });
     expect(mode).toBe(0o600);
   });
 

@@ -153,14 +153,13 @@ describe("put", () => {
   function changeAfterFirstPiece(change: () => Promise<void>): void {
     cluster.put = async (name, content, options) => {
       let isFirst = true;
-      const changing = async function* (): AsyncGenerator<Uint8Array> {
-        for await (const piece of content as AsyncIterable<Uint8Array>) {
+      const writeTo = (sink) =>
+        content.writeTo(async (piece) => {
           if (isFirst) await change();
           isFirst = false;
-          yield piece;
-        }
-      };
-      return MemoryCluster.prototype.put.call(cluster, name, changing(), options);
+          await sink(piece);
+        });
+      return MemoryCluster.prototype.put.call(cluster, name, { writeTo }, options);
     };
   }
 

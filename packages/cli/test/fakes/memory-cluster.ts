@@ -26,6 +26,7 @@ import type {
   WatchEventsOptions,
 } from "@quorumfs/client";
 import { comparePaths, parseFileName, QuorumError } from "@quorumfs/core";
+import { iteratedSource } from "@quorumfs/platform";
 import { MemoryLayout } from "./memory-layout.js";
 
 interface Stored {
@@ -307,12 +308,12 @@ export class MemoryCluster implements QuorumFs {
     }
     const pieces: Uint8Array[] = [];
     let bytes = 0;
-    for await (const piece of content) {
+    await ("writeTo" in content ? content : iteratedSource(content)).writeTo((piece) => {
       this.onPiece(name, bytes);
-      pieces.push(piece);
+      pieces.push(Buffer.from(piece));
       bytes += piece.length;
       options.onProgress?.({ bytes, totalBytes: options.size, resumedBytes: 0 });
-    }
+    });
     if (options.size !== undefined && options.size !== bytes) throw new Error("a file of another size than was said");
     return Buffer.concat(pieces);
   }

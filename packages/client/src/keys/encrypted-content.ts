@@ -1,9 +1,19 @@
 /** Encrypts a file as a gateway does, for the console and the import, which hold the gateways' named keys. */
-import { attributeOfEnvelope, type Envelope, type NamedEncryption, type Random } from "@quorumfs/core";
 import {
+  attributeOfEnvelope,
+  type ByteSink,
+  type ByteSource,
+  type Envelope,
+  type NamedEncryption,
+  type Random,
+} from "@quorumfs/core";
+import {
+  bytesOf,
   ciphertextSizeOf,
   objectKeyBytes,
-  PartEncryption,
+  encrypted,
+  iteratedSource,
+  plaintextBytesIn,
   partsKeyOf,
   sealChecksums,
   sealedAttributeOf,
@@ -11,7 +21,7 @@ import {
 import type { AcceptedKeys } from "./accepted-keys.js";
 
 interface Content {
-  readonly bytes: Uint8Array | AsyncIterable<Uint8Array>;
+  readonly bytes: Uint8Array | ByteSource;
   readonly size?: number | undefined;
 }
 
@@ -33,18 +43,23 @@ export async function encryptContent(
   const wrapped = await keys.wrap(dataKey, { keyName: key, context: context ?? "" });
   let envelope: Envelope = { kind, key, context, wrapped };
   const part = { number: 0, size: 0 };
-  const encryption = new PartEncryption(dataKey, { ...part, size }, random);
-  const encrypt = (piece: Uint8Array): Uint8Array[] => {
-    part.size += piece.length;
-    return encryption.push(piece);
+  const encrypt = async (plaintext: ByteSource, sink: ByteSink): Promise<void> => {
+    let storedBytes = 0;
+    await encrypted(plaintext, { dataKey, number: part.number, size, random }).writeTo((piece) => {
+      storedBytes += piece.length;
+      return sink(piece);
+    });
+    part.size = plaintextBytesIn(storedBytes);
   };
-  async function* stream(plaintext: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    for await (const piece of plaintext) yield* encrypt(piece);
-    envelope = await keys.renew(envelope, dataKey);
-    yield* encryption.end();
-  }
+  const stream = (plaintext: ByteSource): ByteSource => ({
+    async writeTo(sink) {
+      await encrypt(plaintext, sink);
+      envelope = await keys.renew(envelope, dataKey);
+    },
+  });
+  const whole = (plaintext: Uint8Array) => bytesOf({ writeTo: (sink) => encrypt(iteratedSource([plaintext]), sink) });
   return {
-    bytes: Symbol.asyncIterator in bytes ? stream(bytes) : Buffer.concat([...encrypt(bytes), ...encryption.end()]),
+    bytes: bytes instanceof Uint8Array ? await whole(bytes) : stream(bytes),
     // Another attempt has another data key, so it could not continue this one.
     putOptions: { ciphertext: true, keepOnFailure: false, ...(size !== undefined && { size: ciphertextSizeOf(size) }) },
     attributes: (checksums) => {

@@ -1,11 +1,13 @@
 import type { ReadableStream } from "node:stream/web";
-import { hasEnvelope, type OperationTrace, plaintextSizeOf } from "@quorumfs/core";
+import { type ByteSink, hasEnvelope, type OperationTrace, plaintextSizeOf } from "@quorumfs/core";
 import type { FileInfo as WireFile, VersionLock, Vote } from "@quorumfs/proto";
 import { lockFromWire } from "@quorumfs/rpc";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import { type DurabilityClass, toDurability } from "./durability.js";
 import { toHex } from "./hex.js";
 import { required } from "./required.js";
+
+export type { ByteSink, ByteSource } from "@quorumfs/core";
 
 /**
  * What can be stored: bytes in memory (not to be changed until the put has ended), text as UTF-8, a Blob, a web stream,
@@ -118,11 +120,13 @@ export interface ReadResult extends VoteInfo, Traced {
   readonly content?: Uint8Array | undefined;
   /**
    * Passes the bytes to `sink` in order, in place of `body` and at a fraction of its cost. Each piece is verified
-   * against the checksums in the file's manifest first; the SHA-256 of the whole is not computed.
+   * against the checksums in the file's manifest first.
    *
+   * @param options.checksHash also compares a whole file with its SHA-256 after the last piece, as `body` does. Default:
+   * false
    * @throws what `sink` throws, which ends the download; otherwise the same errors as `body`
    */
-  writeTo(sink: ByteSink): Promise<void>;
+  writeTo(sink: ByteSink, options?: { readonly checksHash?: boolean }): Promise<void>;
 }
 
 /** One version of a file. It stays readable until the handle is closed, even if the file is overwritten or deleted. */
@@ -141,24 +145,6 @@ export interface FileHandle extends Disposable {
   }): Promise<Uint8Array>;
   /** Cancels its reads. Idempotent. */
   close(): void;
-}
-
-/** Takes the next bytes of a file. Their memory is reused once it has returned or resolved, so copy what you keep. */
-export type ByteSink = (bytes: Uint8Array) => void | Promise<void>;
-
-/** Content that pushes its bytes, which costs less than iterating over them. The result of `read` is one. */
-export interface ByteSource {
-  /**
-   * Called once. Passes the bytes to `sink` in order, and resolves after the last. If `sink` returns a promise, the
-   * source must wait for it. If `sink` throws or rejects, the source must stop and reject.
-   */
-  writeTo(sink: ByteSink): Promise<void>;
-  /**
-   * For gateways, which hash on other threads: an upload of a known size may call this before `writeTo`. The result
-   * then gets all bytes again, in order, in the client's shared memory, by the time that `sink` has taken the last. The
-   * client does not wait for its promises, but keeps the memory unchanged until they have settled.
-   */
-  inspectChunks?(): ByteSink;
 }
 
 export interface DeleteResult extends VoteInfo, Traced {

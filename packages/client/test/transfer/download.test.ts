@@ -1,6 +1,7 @@
 import { Readable } from "node:stream";
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from "@jest/globals";
 import { blockBytes, QuorumError } from "@quorumfs/core";
+import { bytesOf, downloading } from "@quorumfs/platform";
 import { ErrorCode } from "@quorumfs/proto";
 import { decodeManifest, encodeManifest } from "@quorumfs/rpc";
 import type { TransferProgress } from "../../src/index.js";
@@ -361,6 +362,8 @@ describe("download", () => {
     await expect(settle(fs.get("files/x"))).rejects.toMatchObject({ code: "corrupt" });
     const { body } = await settle(fs.read("files/x"));
     await expect(settle(collect(body))).rejects.toMatchObject({ code: "corrupt" });
+    const lent = downloading(await settle(fs.read("files/x")), bytesOf);
+    await expect(settle(lent)).rejects.toMatchObject({ code: "corrupt" });
   });
 
   it("a slow reader limits the read-ahead", async () => {

@@ -13,7 +13,7 @@ import {
   s3FactsAttribute,
   s3SealedAttribute,
 } from "@quorumfs/core";
-import { hashStream } from "@quorumfs/platform";
+import { digestOf, downloading } from "@quorumfs/platform";
 import type { Entry } from "./format.js";
 import type { ListedFile } from "./listing.js";
 
@@ -52,7 +52,7 @@ function lastingAttributes({ attributes }: Pick<Entry, "attributes">): Entry["at
 /** @returns undefined for a file that this client cannot read, which so counts as different */
 async function hashOf({ cluster, call }: Access, { name, versionId }: ListedFile): Promise<string | undefined> {
   try {
-    return await hashStream((await cluster.read(name, { ...call, versionId })).body);
+    return await downloading(await cluster.read(name, { ...call, versionId }), digestOf);
   } catch (thrown) {
     const { code, retryable } = QuorumError.from(thrown);
     if (retryable || code === "cancelled") throw thrown;

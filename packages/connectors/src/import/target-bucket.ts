@@ -22,6 +22,7 @@ import {
   type ContentFacts,
   factsOf,
   openChecksums,
+  iteratedSource,
   openSealedAttribute,
   unwrapWithNamedKey,
 } from "@quorumfs/platform";
@@ -98,7 +99,12 @@ export class TargetBucket extends ClusterVersions<TargetOptions> {
     const { kms: keys, random } = this.options;
     const { size } = version;
     const wanted = keys && this.#encryptionOf(content);
-    const encrypted = wanted && (await encryptContent({ bytes, size }, wanted, { keys, random }));
+    const encrypted =
+      wanted &&
+      (await encryptContent({ bytes: bytes instanceof Uint8Array ? bytes : iteratedSource(bytes), size }, wanted, {
+        keys,
+        random,
+      }));
     const attributesOfContent = (hash: string) => {
       if (!encrypted) return attributeOfFacts(hash, facts());
       const { etag, parts, checksum, partSums } = facts();

@@ -1,5 +1,5 @@
 import { isContentHash, type ListingGaps, QuorumError } from "@quorumfs/core";
-import { hashStream, consuming } from "@quorumfs/platform";
+import { consuming, digestOf, downloading, iteratedSource } from "@quorumfs/platform";
 import { requireAllAttributes } from "../hidden-attributes.js";
 import { sideBySide } from "../side-by-side.js";
 import { unlessMissing } from "../unless-missing.js";
@@ -147,9 +147,9 @@ async function defectOf(
 }
 
 async function hasSameContent({ source, target }: Sides, path: string, file: TargetFile): Promise<boolean> {
-  const expected = isContentHash(file.etag) ? file.etag : await hashStream((await source.read(path)).body);
+  const expected = isContentHash(file.etag) ? file.etag : await downloading(await source.read(path), digestOf);
   try {
-    return (await hashStream(await target.read(path, file))) === expected;
+    return (await digestOf(iteratedSource(await target.read(path, file)))) === expected;
   } catch (thrown) {
     if (QuorumError.from(thrown).code === "corrupt") return false;
     throw thrown;

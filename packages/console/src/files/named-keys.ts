@@ -13,6 +13,7 @@ import {
   storedEncryption,
 } from "@quorumfs/client/keys";
 import {
+  type ByteSource,
   type Clock,
   envelopeOf,
   keyNeededError,
@@ -59,7 +60,7 @@ export class NamedKeys {
   };
 
   /** Like `client.put`, but encrypts with the console's own keys, and so also without TLS. */
-  async put(client: QuorumFs, name: string, bytes: AsyncIterable<Uint8Array>, options: UploadOptions) {
+  async put(client: QuorumFs, name: string, bytes: ByteSource, options: UploadOptions) {
     const { random, open } = this.#options;
     // A folder has no content to hide.
     if (!open || (name.endsWith("/") && options.size === 0)) return client.put(name, bytes, options);

@@ -7,11 +7,9 @@
  * type is stored.
  */
 import type { IncomingMessage } from "node:http";
-import { Readable } from "node:stream";
-import { pipeline } from "node:stream/promises";
 import type { GetOptions, QuorumFs, ReadResult } from "@quorumfs/client";
-import { invalidArgument, plaintextSizeOf, QuorumError, Shares } from "@quorumfs/core";
-import { contentTypeOfName } from "@quorumfs/platform";
+import { type ByteSource, invalidArgument, plaintextSizeOf, QuorumError, Shares } from "@quorumfs/core";
+import { contentTypeOfName, downloading, lendOnce, readerGone, streamSink } from "@quorumfs/platform";
 import { piecesOf, Refusal } from "@quorumfs/service/http";
 import type { DeletedFile, StoredFile } from "../api/index.js";
 import { pdfHeaders, previewTypeOf } from "../files/preview.js";
@@ -53,8 +51,8 @@ export async function download(context: RequestContext, { isPreview = false } = 
   const name = fileNameOf(context);
   const client = await context.client();
   const call = { versionId: context.query.text("versionId"), dataKey: context.namedKeys.dataKeyOf, signal };
-  const result = await readRange(client, name, request, call);
-  const { file, offset, length, body } = result;
+  const { result, isPartial } = await readRange(client, name, request, call);
+  const { file, offset, length } = result;
   // Any other file stays an attachment.
   const previewType = isPreview ? previewTypeOf(file) : undefined;
   try {
@@ -69,20 +67,18 @@ export async function download(context: RequestContext, { isPreview = false } = 
     response.setHeader("Accept-Ranges", "bytes");
     response.setHeader("ETag", versionTag(file.version));
     response.setHeader("Last-Modified", file.modifiedAt.toUTCString());
-    if (result.isPartial) {
+    if (isPartial) {
       response.statusCode = 206;
       response.setHeader("Content-Range", `bytes ${offset}-${offset + length - 1}/${plaintextSizeOf(file)}`);
     }
-    if (request.method === "HEAD") {
-      await body.cancel();
-      response.end();
-      return undefined;
-    }
-    await pipeline(Readable.fromWeb(body), response, { signal });
+    if (request.method === "HEAD") await result.body.cancel();
+    else await downloading(result, (content) => content.writeTo(streamSink(response)));
+    response.end();
     return undefined;
   } catch (thrown) {
     // A client that has disconnected needs no error; one that is still there sees the truncated response.
-    if (signal.aborted) return undefined;
+    response.destroy();
+    if (signal.aborted || thrown === readerGone) return undefined;
     throw thrown;
   }
 }
@@ -92,9 +88,9 @@ export async function readRange(
   name: string,
   { headers }: IncomingMessage,
   call: Pick<GetOptions, "versionId" | "dataKey" | "signal">,
-): Promise<ReadResult & { readonly isPartial: boolean }> {
+): Promise<{ readonly result: ReadResult; readonly isPartial: boolean }> {
   const range = parseByteRange(headers.range);
-  const readWhole = async () => ({ ...(await client.read(name, call)), isPartial: false });
+  const readWhole = async () => ({ result: await client.read(name, call), isPartial: false });
   if (!range) return readWhole();
   const { file } = await client.stat(name, call);
   // The file has changed since the download began, so send all of it.
@@ -111,7 +107,7 @@ export async function readRange(
     );
   }
   const part = await client.read(name, { offset, ...(length !== undefined && { length }), ...call });
-  if (part.file.version === file.version) return { ...part, isPartial: true };
+  if (part.file.version === file.version) return { result: part, isPartial: true };
   // The file was overwritten after the stat, so this range would not fit the bytes that the browser has.
   await part.body.cancel();
   return readWhole();
@@ -126,7 +122,7 @@ export async function upload(context: RequestContext): Promise<StoredFile> {
   const client = await context.client();
   if (condition.kind !== "none" && (size ?? Infinity) > precheckBytes) await precheck(client, name, condition, signal);
   const type = contentTypeOf(name, request);
-  const stored = await context.namedKeys.put(client, name, bytesOf(request), {
+  const stored = await context.namedKeys.put(client, name, contentOf(request), {
     ...(type !== undefined && { attributes: { "content-type": type } }),
     ...(size !== undefined && { size }),
     ...(condition.kind === "absent" && { ifAbsent: true }),
@@ -216,9 +212,13 @@ function sizeOf({ headers }: IncomingMessage): number | undefined {
 }
 
 /** Throws if the client disconnects before the end of the body, which Node.js reports only if we check. */
-async function* bytesOf(request: IncomingMessage): AsyncGenerator<Uint8Array, void, undefined> {
-  yield* piecesOf(request);
-  if (!request.complete) throw new QuorumError({ code: "cancelled", message: "the upload ended early" });
+function contentOf(request: IncomingMessage): ByteSource {
+  return {
+    async writeTo(sink) {
+      for await (const piece of piecesOf(request)) await lendOnce([piece], sink);
+      if (!request.complete) throw new QuorumError({ code: "cancelled", message: "the upload ended early" });
+    },
+  };
 }
 
 function versionTag(version: number): string {

@@ -65,8 +65,8 @@ describe("transfers", () => {
       read: (name, options) => fs.read(name, options),
     };
     const headers = { range: "bytes=4-", "if-range": `"${file.version}"` };
-    const { isPartial, body } = await readRange(racingClient, "files/resumed", { headers }, {});
-    expect([isPartial, await new Response(body).text()]).toEqual([false, "new content"]);
+    const { isPartial, result } = await readRange(racingClient, "files/resumed", { headers }, {});
+    expect([isPartial, await new Response(result.body).text()]).toEqual([false, "new content"]);
   });
 
   test("streams a large upload and download without buffering them", async () => {

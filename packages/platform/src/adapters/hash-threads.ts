@@ -13,7 +13,7 @@ import { usableCores } from "./system-limits.js";
 
 const cores = usableCores();
 
-type Algorithm = "md5" | "sha256";
+export type HashAlgorithm = "md5" | "sha256";
 
 /** Dispose of it also if the digest is not needed. */
 export interface StreamingHash extends Disposable {
@@ -28,6 +28,8 @@ export interface StreamingHash extends Disposable {
  * the cores already, and only a large one gains by being hashed beside its transfer.
  */
 const threadedBytesMin = (isOneOfSeveral ? 2048 : 256) * 1024;
+/** A thread takes as long to start as this much takes to hash, so a command that hashes less starts none. */
+const startBytes = 32 * 2 ** 20;
 /** One thread cannot feed more than four, and one of several needs one for each algorithm. Each takes about 10 MiB. */
 const threadsMax = isMemoryScarce || cores === 1 ? 0 : Math.min(isOneOfSeveral ? 2 : 4, cores);
 /** Bounds the copies that wait for a thread. What it reads in place is bounded by its owners. */
@@ -53,21 +55,25 @@ parentPort.postMessage("");`;
 const threads = new Set<HashThread>();
 /** For example because of a limit on threads. No further one is started then. */
 let hasFailed = false;
+/** All content so far that was large enough for a thread. */
+let eligibleBytes = 0;
 
 /**
- * Uses another thread if the content is large and a thread is ready. Threads start on demand, and end when idle.
+ * Uses another thread if the content is large. Threads start on demand, and end when idle.
  *
  * @param bytes the size of the content, which must not be exceeded; undefined to stay on this thread
  */
-export function streamingHash(algorithm: Algorithm, bytes = 0): StreamingHash {
-  const thread = bytes >= threadedBytesMin ? leastBusyThread(algorithm) : undefined;
+export function streamingHash(algorithm: HashAlgorithm, bytes = 0): StreamingHash {
+  const thread = bytes >= threadedBytesMin ? leastBusyThread(algorithm, bytes) : undefined;
   if (thread) return thread.open(algorithm, bytes);
   const hash = createHash(algorithm);
   return { update: (piece) => void hash.update(piece), digest: () => hash.digest(), [Symbol.dispose]: noop };
 }
 
 /** One algorithm can take several times as long as the other, so each is spread over the threads by itself. */
-function leastBusyThread(algorithm: Algorithm): HashThread | undefined {
+function leastBusyThread(algorithm: HashAlgorithm, bytes: number): HashThread | undefined {
+  eligibleBytes += bytes;
+  if (eligibleBytes < startBytes) return undefined;
   try {
     if (!hasFailed && threads.size < threadsMax && [...threads].every((one) => one.openCount > 0)) {
       threads.add(new HashThread());
@@ -75,7 +81,7 @@ function leastBusyThread(algorithm: Algorithm): HashThread | undefined {
   } catch {
     hasFailed = true;
   }
-  const ready = [...threads].filter((one) => one.isReady);
+  const ready = [...threads].filter((one) => one.isReady || bytes >= startBytes);
   return ready.sort((a, b) => a.counts[algorithm] - b.counts[algorithm] || a.openCount - b.openCount)[0];
 }
 
@@ -90,8 +96,8 @@ class HashThread {
     env: {},
     resourceLimits: { maxYoungGenerationSizeMb: 2, codeRangeSizeMb: 16 },
   });
-  /** What waits for the answer to each job, oldest first. */
-  readonly #jobs: ((digest: string) => void)[] = [];
+  /** What waits for the answer to each job, oldest first. The first job is the thread's start. */
+  readonly #jobs: ((digest: string) => void)[] = [noop];
   readonly #idleTimer = setTimeout(() => this.#stopIfIdle(), idleMs).unref();
   #copiedBytes = 0;
   #lastId = 0;
@@ -112,10 +118,11 @@ class HashThread {
     return this.counts.md5 + this.counts.sha256;
   }
 
-  open(algorithm: Algorithm, size: number): StreamingHash {
+  open(algorithm: HashAlgorithm, size: number): StreamingHash {
     const id = (this.#lastId += 1);
     let missingBytes = size;
     let lastAnswer: Promise<string> | undefined;
+    let previousCopy: Promise<void> | undefined;
     const send = (bytes: Uint8Array, isLast: boolean): Promise<string> => {
       if (lastAnswer) return lastAnswer;
       const answer = this.#run({ id, algorithm, bytes, isLast });
@@ -133,11 +140,13 @@ class HashThread {
         copyInto(copy, bytes, 0);
         const countedBytes = Math.max(copyBytesMin, bytes.length);
         this.#copiedBytes += countedBytes;
-        const hashed = send(copy, missingBytes === 0).then(() => {
+        // Waiting for this copy itself would leave the thread idle until the next one arrives.
+        const waiting = this.#copiedBytes > copiedBytesMax ? previousCopy : undefined;
+        previousCopy = send(copy, missingBytes === 0).then(() => {
           this.#copiedBytes -= countedBytes;
           return sharedBuffers.giveBack(copy);
         });
-        return this.#copiedBytes > copiedBytesMax ? hashed : undefined;
+        return waiting;
       },
       digest: async () => {
         const digest = await send(noBytes, true);
@@ -148,7 +157,7 @@ class HashThread {
     };
   }
 
-  async #run(job: { id: number; algorithm: Algorithm; bytes: Uint8Array; isLast: boolean }): Promise<string> {
+  async #run(job: { id: number; algorithm: HashAlgorithm; bytes: Uint8Array; isLast: boolean }): Promise<string> {
     if (this.#failure) return "";
     if (this.#jobs.length === 0) this.#worker.ref();
     this.#worker.postMessage(job, []);

@@ -5,7 +5,8 @@
  *
  * A stored segment is the salt, the ciphertext and the tag. The salt is repeated so that any range takes one read.
  */
-import { assert, QuorumError, type Random } from "@quorumfs/core";
+import { assert, type ByteSource, QuorumError, type Random } from "@quorumfs/core";
+import { lendOnce } from "../adapters/bulk-content.js";
 import { decrypt, deriveKey, encrypt, nonceBytes, saltBytes, tagBytes } from "./aead.js";
 
 /** Plaintext in each segment but the last. Each costs a cipher and a write to a socket; a range reads whole ones. */
@@ -82,6 +83,25 @@ function nonceOf(index: number, isLast: boolean): Buffer {
   return nonce;
 }
 
+/** The ciphertext of one part. @param part.size if known, it must not be exceeded */
+export function encrypted(
+  plaintext: Pick<ByteSource, "writeTo">,
+  part: {
+    readonly dataKey: Uint8Array;
+    readonly number: number;
+    readonly size: number | undefined;
+    readonly random: Random;
+  },
+): ByteSource {
+  return {
+    async writeTo(sink) {
+      const encryption = new PartEncryption(part.dataKey, part, part.random);
+      await plaintext.writeTo((piece) => lendOnce(encryption.push(piece), sink));
+      await lendOnce(encryption.end(), sink);
+    },
+  };
+}
+
 /** Encrypts one attempt to send one part. */
 export class PartEncryption {
   readonly #salt: Uint8Array;
@@ -97,18 +117,16 @@ export class PartEncryption {
     this.#segment = Buffer.allocUnsafe(Math.min(segmentBytes, part.size ?? Infinity));
   }
 
-  /** @returns the bytes to store next, if any. The caller may reuse the memory of `plaintext` */
-  push(plaintext: Uint8Array): Uint8Array[] {
-    const stored: Uint8Array[] = [];
+  /** Yields the bytes to store next, if any. The caller may reuse the memory of `plaintext` after the last. */
+  *push(plaintext: Uint8Array): Generator<Uint8Array, void, undefined> {
     for (let at = 0; at < plaintext.length;) {
       // Only a further byte shows that a full segment is not the last.
-      if (this.#filledBytes === segmentBytes) stored.push(...this.#finishSegment(false));
+      if (this.#filledBytes === segmentBytes) yield* this.#finishSegment(false);
       const taken = plaintext.subarray(at, at + segmentBytes - this.#filledBytes);
       this.#segment.set(taken, this.#filledBytes);
       this.#filledBytes += taken.length;
       at += taken.length;
     }
-    return stored;
   }
 
   end(): Uint8Array[] {

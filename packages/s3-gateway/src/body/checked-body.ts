@@ -51,10 +51,11 @@ export class CheckedBody implements RequestBody {
   async readAll(bytesMax: number): Promise<Uint8Array> {
     if ((this.size ?? 0) > bytesMax) throw documentTooLarge(bytesMax);
     const all: Uint8Array[] = [];
-    await this.writeTo((piece) => {
+    const keep = (piece: Uint8Array): void => {
       if (this.#bytesRead > bytesMax) throw documentTooLarge(bytesMax);
       all.push(piece);
-    });
+    };
+    await this.#read(keep, { freesBytes: false });
     return all.length === 1 && all[0] ? all[0] : Buffer.concat(all);
   }
 
@@ -63,7 +64,11 @@ export class CheckedBody implements RequestBody {
     return (chunk) => this.#hashes.update(chunk);
   }
 
-  async writeTo(sink: ByteSink): Promise<void> {
+  writeTo(sink: ByteSink): Promise<void> {
+    return this.#read(sink, { freesBytes: true });
+  }
+
+  async #read(sink: ByteSink, options: { readonly freesBytes: boolean }): Promise<void> {
     if (this.#state !== "unread") throw new Error("a body can be read only once");
     this.#state = "reading";
     const { source, decoder } = this.#options;
@@ -71,7 +76,7 @@ export class CheckedBody implements RequestBody {
     if (loading) await loading;
     using _hashing = this.#hashes.expect(this.size);
     const pass: BodySink = (bytes) => (decoder ? this.#passAll(decoder.push(bytes), sink) : this.#pass(bytes, sink));
-    await source?.writeTo(pass, { freesBytes: this.#isInspected });
+    await source?.writeTo(pass, options);
     if (decoder) this.#trailer = decoder.end();
     this.#checkSize();
     const hashing = this.#hashes.end();

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { type CancelTimer, type Clock, noop } from "@quorumfs/core";
+import { free } from "@quorumfs/platform";
 import { S3Error } from "../s3-error.js";
 
 /** A client that sends nothing for this long is treated as disconnected. */
@@ -31,12 +32,12 @@ export class IncomingBytes {
   /**
    * To be called once.
    *
-   * @param options.freesBytes for a sink that keeps no bytes unless it returns a promise
+   * @param options.freesBytes for a sink that only borrows the bytes
    * @throws S3Error `IncompleteBody`, `RequestTimeout`; what `sink` throws
    */
   writeTo(sink: BodySink, { freesBytes = false } = {}): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#sink = freesBytes ? (bytes) => sink(bytes) ?? free(bytes) : sink;
+      this.#sink = freesBytes ? (bytes) => sink(bytes)?.then(() => free(bytes)) ?? free(bytes) : sink;
       this.#outcome = { resolve, reject };
       if (this.#request.destroyed) return this.close();
       this.#request.on("data", this.#onData).on("end", this.#onEnd).on("close", this.#onClose);
@@ -106,18 +107,4 @@ export class IncomingBytes {
     this.#cancelTimer?.();
     return outcome;
   }
-}
-
-/**
- * Node.js allocates a buffer for each piece of a body. Left to V8, they cause several full collections a second, which
- * take a fifth of a large upload's CPU time. Node.js 20 has no `transfer`.
- */
-function free({
-  buffer,
-  length,
-}: {
-  buffer: { byteLength: number; transfer?(bytes: number): unknown };
-  length: number;
-}): void {
-  if (buffer.byteLength === length) buffer.transfer?.(0);
 }

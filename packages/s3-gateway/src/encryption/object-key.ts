@@ -12,7 +12,7 @@ import {
   objectKeyBytes,
   openChecksums,
   openSealedAttribute,
-  PartEncryption,
+  encrypted,
   partsKeyOf,
   sealChecksums,
   sealedAttributeOf,
@@ -102,19 +102,7 @@ export class ObjectKey {
     number = 0,
   ): { content: ByteSource; size?: number; ciphertext: true } {
     const { size } = body;
-    const content: ByteSource = {
-      writeTo: async (sink) => {
-        const encryption = new PartEncryption(this.#dataKey, { number, size }, this.#random);
-        const store = async (pieces: readonly Uint8Array[]): Promise<void> => {
-          for (const piece of pieces) await sink(piece);
-        };
-        await body.writeTo((plaintext) => {
-          const pieces = encryption.push(plaintext);
-          return pieces.length > 0 ? store(pieces) : undefined;
-        });
-        await store(encryption.end());
-      },
-    };
+    const content = encrypted(body, { dataKey: this.#dataKey, number, size, random: this.#random });
     return { content, ciphertext: true, ...(size !== undefined && { size: ciphertextSizeOf(size) }) };
   }
 

@@ -1,7 +1,7 @@
 /** An operation's response. All responses are written here. */
 import type { ServerResponse } from "node:http";
 import type { ReadResult } from "@quorumfs/client";
-import { noop } from "@quorumfs/core";
+import { readerGone, streamSink } from "@quorumfs/platform";
 import type { S3Error } from "../s3-error.js";
 import { text } from "./xml.js";
 
@@ -18,8 +18,6 @@ export interface Answer {
 type Download = Pick<ReadResult, "writeTo">;
 
 export const noContent: Answer = { status: 204 };
-
-const clientGone = new Error("the client has disconnected");
 
 interface FailedRequest {
   readonly resource: string;
@@ -96,21 +94,16 @@ async function streamBody(
   response: ServerResponse,
   begin: () => void,
 ): Promise<void> {
-  let rejectPendingWrite: (error: Error) => void = noop;
-  response.once("close", () => rejectPendingWrite(clientGone));
-  // Resolves only when the system has taken the bytes, since a download reuses their memory.
-  const write = (bytes: Uint8Array): Promise<void> =>
-    new Promise((resolve, reject) => {
-      if (response.destroyed) return reject(clientGone);
-      rejectPendingWrite = reject;
-      if (!response.headersSent) begin();
-      response.write(bytes, (error) => (error ? reject(clientGone) : resolve()));
-    });
+  const send = streamSink(response);
+  const write = (bytes: Uint8Array): Promise<void> => {
+    if (!response.headersSent && !response.destroyed) begin();
+    return send(bytes);
+  };
   try {
     if ("writeTo" in body) await body.writeTo(write);
     else for await (const bytes of body) await write(bytes);
   } catch (thrown) {
-    if (thrown !== clientGone) throw thrown;
+    if (thrown !== readerGone) throw thrown;
     // A write can fail before the socket reports its close, and the response would then look complete.
     response.destroy();
     return;

@@ -8,7 +8,7 @@ import {
   s3EnvelopeAttribute,
   withPlaintextSize,
 } from "@quorumfs/core";
-import { openSealedAttribute, RangeDecryption, segmentAt, unwrapForCustomer } from "@quorumfs/platform";
+import { lendOnce, openSealedAttribute, RangeDecryption, segmentAt, unwrapForCustomer } from "@quorumfs/platform";
 import type { FoundFile, ReadCall } from "../../files/file-calls.js";
 import type { FileKey } from "../../keys/data-keys.js";
 import type { FileInfo, ReadResult } from "../../model/file.js";
@@ -131,10 +131,8 @@ export function decryptedResult(
   return withLazyBody(openBody, {
     ...shown,
     content,
-    writeTo: (sink) =>
-      stored.writeTo(async (piece) => {
-        for (const plaintext of decrypt(piece)) await sink(plaintext);
-      }),
+    writeTo: (sink, options) =>
+      stored.writeTo((piece) => (content ? sink(content) : lendOnce(decryption.push(piece), sink)), options),
     acknowledged,
     replicas,
     durability,

@@ -1,9 +1,8 @@
 /** Reads one version of a file, whole or in part: into a buffer, into a sink, or as a stream. */
 import { AsyncResource } from "node:async_hooks";
-import { createHash, type Hash } from "node:crypto";
 import { ReadableStream } from "node:stream/web";
 import { invalidArgument, isContentHash, plaintextSizeOf, QuorumError } from "@quorumfs/core";
-import { plainBuffers } from "@quorumfs/platform";
+import { lendOnce, plainBuffers, type StreamingHash, streamingHash } from "@quorumfs/platform";
 import type { FileCalls, FoundFile } from "../../files/file-calls.js";
 import type { ByteSink, FileInfo, GetResult, ReadResult } from "../../model/file.js";
 import { checkTimeout } from "../../operation/call-options.js";
@@ -53,9 +52,7 @@ export async function getFile(context: TransferContext, name: string, call: GetC
     const decryption = decrypts ? await decryptionOf(found, { offset, length }, call) : undefined;
     const content = Buffer.allocUnsafeSlow(length);
     const fill = fillerOf(content);
-    const sink = (piece: Uint8Array): void => {
-      for (const plaintext of decryption?.push(piece) ?? [piece]) void fill(plaintext);
-    };
+    const sink: ByteSink = decryption ? (piece) => lendOnce(decryption.push(piece), fill) : fill;
     const stored = decryption && storedRead(decryption, { offset, length }, call);
     const read = new FileRead(context, found, { call: { ...call, ...stored }, verb: "get" });
     try {
@@ -112,10 +109,10 @@ export function readStored(
     file,
     offset: read.range.offset,
     length: read.range.length,
-    writeTo: (sink) => {
+    writeTo: (sink, { checksHash = false } = {}) => {
       if (isTaken) return Promise.reject(alreadyReadError(file.name));
       isTaken = true;
-      return read.writeTo(sink, { checksHash: false });
+      return read.writeTo(sink, { checksHash });
     },
     acknowledged,
     replicas,
@@ -159,7 +156,9 @@ class FileRead {
   #remainingBytes: number;
   #download: Download | undefined;
   #lease: LeaseRenewal | undefined;
-  #hash: Hash | undefined;
+  #hash: StreamingHash | undefined;
+  /** Set while the hash is too far behind to take another piece. */
+  #hashing: Promise<void> | undefined;
   #isInSink = false;
   /** Whether the read has failed because its version is gone. */
   wasOverwritten = false;
@@ -203,7 +202,7 @@ class FileRead {
     if (checksHash) this.#startHash();
     try {
       await this.#pushAll(sink);
-      this.#finish();
+      await this.#finish();
     } catch (thrown) {
       if (!this.#isInSink) throw await this.#fail(thrown);
       this.#cancel(thrown);
@@ -224,6 +223,7 @@ class FileRead {
         try {
           if (taken) onTaken(taken);
           while (this.#remainingBytes > 0) {
+            if (this.#hashing) return void this.#hashing.then(() => push());
             const piece = this.#take();
             if (!piece) return this.#download?.whenChanged(() => callerScope.runInAsyncScope(push));
             this.#isInSink = true;
@@ -248,11 +248,12 @@ class FileRead {
     const pull = async (controller: { enqueue(piece: Uint8Array): void; close(): void }): Promise<void> => {
       try {
         while (this.#remainingBytes > 0) {
+          if (this.#hashing) await this.#hashing;
           const piece = this.#take();
           if (piece) return controller.enqueue(piece);
           await this.#download?.changed();
         }
-        this.#finish();
+        await this.#finish();
         controller.close();
       } catch (thrown) {
         throw await this.#fail(thrown);
@@ -263,7 +264,9 @@ class FileRead {
 
   #startHash(): void {
     const { size, etag } = this.#found.file;
-    if (this.#download && this.range.length === size && isContentHash(etag)) this.#hash = createHash("sha256");
+    if (!this.#download || this.range.length !== size || !isContentHash(etag) || this.#lifetime.ended) return;
+    const hash = (this.#hash = streamingHash("sha256", this.#context.hashOnThreads ? size : undefined));
+    this.#lifetime.finally(() => hash[Symbol.dispose]());
   }
 
   #take(): Uint8Array | undefined {
@@ -274,14 +277,14 @@ class FileRead {
       this.#found.kind === "inline" ? this.#found.bytes.subarray(offset, offset + length) : this.#download?.take();
     if (!piece) return undefined;
     this.#remainingBytes -= piece.length;
-    this.#hash?.update(piece);
+    this.#hashing = this.#hash?.update(piece)?.then(() => void (this.#hashing = undefined));
     this.#progress.add(piece.length);
     return piece;
   }
 
-  #finish(): void {
+  async #finish(): Promise<void> {
     const { name, etag } = this.#found.file;
-    if (this.#hash && this.#hash.digest("hex") !== etag) {
+    if (this.#hash && (await this.#hash.digest()).toString("hex") !== etag) {
       throw new QuorumError({ code: "corrupt", message: `the content of ${name} does not match its SHA-256` });
     }
     this.#progress.finish();

@@ -5,7 +5,10 @@
  */
 import { assert, chunkBytesMax, type Extent, extentBytes, extentsBytes, inlineBytesMax } from "@quorumfs/core";
 import {
+  bytesOf,
   ciphertextSizeOf,
+  encrypted,
+  lendOnce,
   type EncryptedPart,
   type EncryptedRun,
   encryptedPartsMax,
@@ -18,7 +21,6 @@ import type { ByteSink } from "../../model/file.js";
 import type { TransferContext } from "../context.js";
 import { type FileRange, readChunks } from "../read/download.js";
 import type { AppendBase } from "./append-base.js";
-import { encryptPart } from "./encryption.js";
 import type { Upload } from "./upload.js";
 
 /** Plaintext to append. */
@@ -74,9 +76,7 @@ export async function storeEncrypted(
   };
   const decrypt = (stored: Stored, parts: readonly EncryptedRun[], range: FileRange, sink: ByteSink): Promise<void> => {
     const decryption = new RangeDecryption({ name, dataKey, parts }, range);
-    return read(stored, decryption.stored, async (piece) => {
-      for (const plaintext of decryption.push(piece)) await sink(plaintext);
-    });
+    return read(stored, decryption.stored, (piece) => lendOnce(decryption.push(piece), sink));
   };
 
   const extents = await base.extents();
@@ -91,11 +91,9 @@ export async function storeEncrypted(
     await addition.writeTo(sink);
   };
   const ciphertext = (sink: ByteSink) =>
-    encryptPart(plaintext, { dataKey, number, size, random: context.random }, sink);
+    encrypted({ writeTo: plaintext }, { dataKey, number, size, random: context.random }).writeTo(sink);
   if (kept.length === 0 && size !== undefined && ciphertextSizeOf(size) <= inlineBytesMax) {
-    const pieces: Uint8Array[] = [];
-    await ciphertext((piece) => void pieces.push(piece));
-    return { stored: Buffer.concat(pieces), parts: [{ number, size }], addition, chunks: 0 };
+    return { stored: await bytesOf({ writeTo: ciphertext }), parts: [{ number, size }], addition, chunks: 0 };
   }
 
   const keptBytes = kept.reduce((sum, part) => sum + ciphertextSizeOf(part.size), 0);

@@ -1,11 +1,10 @@
 /** Encrypts new content in the gateways' format, and hands the ciphertext to an ordinary put. */
-import { createHash, type Hash } from "node:crypto";
 import {
+  assert,
   encryptionOfFile,
   formatEncryption,
   isBucketEncryption,
   QuorumError,
-  type Random,
   s3EnvelopeAttribute,
   s3FactsAttribute,
   withPlaintextSize,
@@ -13,7 +12,9 @@ import {
 import {
   ciphertextSizeOf,
   type EncryptedPart,
-  PartEncryption,
+  encrypted,
+  hashed,
+  streamingHash,
   partsKeyOf,
   plaintextBytesIn,
   sealedAttributeOf,
@@ -30,9 +31,6 @@ import { Content } from "./content.js";
 import { type CheckedPutOptions, putContent } from "./put.js";
 import { toHex } from "../../model/hex.js";
 import { encryptingOf, keepsKey } from "./target-key.js";
-
-/** Content that is in memory is not held a second time as ciphertext. */
-const sliceBytes = 1024 * 1024;
 
 interface PutScope {
   readonly options: CheckedPutOptions;
@@ -149,16 +147,19 @@ async function putUnderKey(
   source: Content,
   scope: PutScope & { readonly key: FileKey },
 ): Promise<PutResult> {
-  const { dataKeys, random } = context;
+  const { dataKeys } = context;
   const { options, lifetime } = scope;
   const { size } = source;
   let { key } = scope;
   const { attributes, onProgress } = options;
-  const hash = createHash("sha256");
-  const write = () => ({ requestId: options.mutation.requestId, contentHash: hash.copy().digest() });
+  let contentHash: Uint8Array | undefined;
+  const write = () => {
+    assert(contentHash !== undefined, "all content has been read");
+    return { requestId: options.mutation.requestId, contentHash };
+  };
   const ciphertext: ByteSource = {
     async writeTo(sink) {
-      await encryptPart(hashing(source, hash), { dataKey: key.dataKey, number: 0, size, random }, sink);
+      contentHash = await encryptPart(context, source, { dataKey: key.dataKey, number: 0 }, sink);
       key = await dataKeys.renew(name, key, options);
     },
   };
@@ -213,31 +214,17 @@ export function copyEncrypting(
   return putEncrypted(context, name, new Content(name, content, { size: source.file.size, lifetime }), scope);
 }
 
-/** The plaintext for {@link encryptPart}, which also goes into `hash`. */
-export function hashing(source: Content, hash: Hash): (sink: ByteSink) => unknown {
-  return (sink) =>
-    source.writeTo((piece) => {
-      hash.update(piece);
-      return sink(piece);
-    });
-}
-
+/** @returns the SHA-256 of the plaintext */
 export async function encryptPart(
-  plaintext: (sink: ByteSink) => unknown,
-  part: {
-    readonly dataKey: Uint8Array;
-    readonly number: number;
-    readonly size: number | undefined;
-    readonly random: Random;
-  },
+  { hashOnThreads, random }: TransferContext,
+  source: Content,
+  part: { readonly dataKey: Uint8Array; readonly number: number },
   sink: ByteSink,
-): Promise<void> {
-  const encryption = new PartEncryption(part.dataKey, part, part.random);
-  await plaintext(async (piece) => {
-    for (let at = 0; at < piece.length; at += sliceBytes)
-      for (const stored of encryption.push(piece.subarray(at, at + sliceBytes))) await sink(stored);
-  });
-  for (const stored of encryption.end()) await sink(stored);
+): Promise<Uint8Array> {
+  const { size } = source;
+  using hash = streamingHash("sha256", hashOnThreads ? size : undefined);
+  await encrypted(hashed(source, hash), { ...part, size, random }).writeTo(sink);
+  return await hash.digest();
 }
 
 /** Leaves out the checksums of earlier content, which would tell about this one. */

@@ -60,7 +60,7 @@ import {
 import { abortUpload, listUploads, type UploadsContext } from "./unfinished.js";
 import { Upload, type UploadScope } from "./upload.js";
 import { randomEtag } from "../../files/content-hash.js";
-import { encryptedAttributes, encryptPart, hashing } from "./encryption.js";
+import { encryptedAttributes, encryptPart } from "./encryption.js";
 import type { CheckedPutOptions } from "./put.js";
 import { replacedEncryption } from "./target-key.js";
 
@@ -251,9 +251,10 @@ async function storeEncryptedPart(
   const keyCheck = keyCheckOf(dataKey);
   context.dataKeys.requireUsable(scope.name);
   const { size } = source;
-  const hash = createHash("sha256");
-  const writeTo = (sink: ByteSink) =>
-    encryptPart(hashing(source, hash), { dataKey, number, size, random: context.random }, sink);
+  let hash: string | undefined;
+  const writeTo = async (sink: ByteSink): Promise<void> => {
+    hash = keyedHashOf(dataKey, await encryptPart(context, source, { dataKey, number }, sink));
+  };
   const encrypted = {
     content: { writeTo },
     ciphertext: true,
@@ -264,7 +265,7 @@ async function storeEncryptedPart(
     if (source.hasFailed) scope.lifetime.check();
     throw thrown;
   });
-  return { ...stored, keyCheck, hash: keyedHashOf(dataKey, hash.digest()) };
+  return { ...stored, keyCheck, ...(hash && { hash }) };
 }
 
 async function completeEncrypted(

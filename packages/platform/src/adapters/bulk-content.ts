@@ -1,0 +1,196 @@
+/**
+ * The way of bulk bytes. A `ByteSource` lends each piece to a `ByteSink`, and reuses its memory once the sink is done.
+ * A new buffer for each piece would cost a quarter of the CPU time, in page faults and garbage collections.
+ *
+ *     up:   fileSource ─▶ put ─▶ shared chunk buffer ─┬─▶ the DataNodes' sockets
+ *                                                     └─▶ hash thread
+ *     down: socket ─▶ pooled buffer ─▶ downloading ─┬─▶ FileSink ─▶ the disk, flushed on the way
+ *                                                   └─▶ hash thread
+ *
+ * The steps overlap without a queue of the caller's: the SDK sends and fetches several chunks beside the current one,
+ * and a hash thread follows a few pieces behind. After a failure, a piece is never reused, since a socket or the disk
+ * may still have it.
+ */
+import type { FileHandle } from "node:fs/promises";
+import type { Writable } from "node:stream";
+import { bulkPieceBytesMax, type ByteSink, type ByteSource, noop, QuorumError } from "@quorumfs/core";
+import { plainBuffers } from "./buffer-pool.js";
+import { type HashAlgorithm, type StreamingHash, streamingHash } from "./hash-threads.js";
+
+/** Leaves the last fsync of a file little to do. More often would keep the file system's journal busy. */
+const flushEveryBytes = 16 * 2 ** 20;
+
+/** The part of the SDK's `ReadResult` that is needed here. */
+interface Download {
+  readonly body: Pick<ReadableStream, "cancel">;
+  readonly content?: Uint8Array | undefined;
+  writeTo(sink: ByteSink, options: { readonly checksHash: boolean }): Promise<void>;
+}
+
+/**
+ * Passes a download's content to `consume`, as a source that fails after its last byte unless it matches the file's
+ * SHA-256. If `consume` never asks for the bytes, the download is cancelled, so that it stops fetching.
+ */
+export async function downloading<T>(download: Download, consume: (content: ByteSource) => Promise<T>): Promise<T> {
+  let isTaken = download.content !== undefined;
+  const writeTo = (sink: ByteSink): Promise<void> => {
+    isTaken = true;
+    return download.writeTo(sink, { checksHash: true });
+  };
+  try {
+    return await consume({ writeTo });
+  } finally {
+    if (!isTaken) await download.body.cancel().catch(noop);
+  }
+}
+
+/**
+ * Reads an open file, which the caller closes. It ends early where the file does.
+ *
+ * @param range.offset by default, the handle's own position, which also works for pipes
+ */
+export function fileSource(
+  handle: Pick<FileHandle, "read">,
+  { offset, length = Infinity }: { readonly offset?: number | undefined; readonly length?: number | undefined } = {},
+): ByteSource {
+  return {
+    async writeTo(sink) {
+      const buffer = plainBuffers.take(Math.min(bulkPieceBytesMax, length));
+      for (let done = 0; done < length;) {
+        const wanted = Math.min(buffer.length, length - done);
+        const { bytesRead } = await handle.read(buffer, 0, wanted, offset === undefined ? null : offset + done);
+        if (bytesRead === 0) break;
+        done += bytesRead;
+        await sink(buffer.subarray(0, bytesRead));
+      }
+      plainBuffers.giveBack(buffer);
+    },
+  };
+}
+
+/** For bytes that come in buffers of their own. */
+export function iteratedSource(pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): ByteSource {
+  return {
+    async writeTo(sink) {
+      for await (const piece of pieces) await sink(piece);
+    },
+  };
+}
+
+/** All of a small source, in a buffer that the caller may keep. */
+export async function bytesOf(source: ByteSource): Promise<Buffer> {
+  const pieces: Buffer[] = [];
+  await source.writeTo((piece) => void pieces.push(Buffer.from(piece)));
+  return Buffer.concat(pieces);
+}
+
+/** What a {@link streamSink} throws once its stream has closed. */
+export const readerGone = new QuorumError({ code: "cancelled", message: "the reader has disconnected" });
+
+/** Writes to a socket or an HTTP response. A write resolves only when the system has taken the bytes. */
+export function streamSink(stream: Writable): (bytes: Uint8Array) => Promise<void> {
+  let rejectPending: (error: Error) => void = noop;
+  stream.once("close", () => rejectPending(readerGone));
+  return (bytes) =>
+    new Promise((resolve, reject) => {
+      if (stream.destroyed) return reject(readerGone);
+      rejectPending = reject;
+      stream.write(bytes, (error) => (error ? reject(readerGone) : resolve()));
+    });
+}
+
+/** Writes to an open file, which the caller closes. */
+export class FileSink {
+  readonly #handle: Pick<FileHandle, "write" | "sync" | "datasync">;
+  #unflushedBytes = 0;
+  /** The flush that is running or has failed. The kernel reports a lost write only once, so its failure is kept. */
+  #flushing: Promise<void> | undefined;
+
+  /** @param handle of a regular file */
+  constructor(handle: Pick<FileHandle, "write" | "sync" | "datasync">) {
+    this.#handle = handle;
+  }
+
+  readonly write = async (bytes: Uint8Array): Promise<void> => {
+    await writeAll(this.#handle, bytes);
+    this.#unflushedBytes += bytes.length;
+    if (this.#flushing || this.#unflushedBytes < flushEveryBytes) return;
+    this.#unflushedBytes = 0;
+    this.#flushing = this.#handle.datasync().then(() => void (this.#flushing = undefined));
+    this.#flushing.catch(noop);
+  };
+
+  /** Resolves once all that was written is on the disk. */
+  async sync(): Promise<void> {
+    await this.#flushing;
+    await this.#handle.sync();
+  }
+}
+
+export async function writeAll(handle: Pick<FileHandle, "write">, bytes: Uint8Array): Promise<void> {
+  for (let at = 0; at < bytes.length;) at += (await handle.write(bytes, at)).bytesWritten;
+}
+
+/** The same content, which also goes into `hash`. */
+export function hashed(source: { writeTo(sink: ByteSink): Promise<unknown> }, hash: StreamingHash): ByteSource {
+  return {
+    async writeTo(sink) {
+      await source.writeTo((piece) => {
+        const hashing = hash.update(piece);
+        return hashing ? hashing.then(() => sink(piece)) : sink(piece);
+      });
+    },
+  };
+}
+
+/**
+ * The digest of content, in hexadecimal.
+ *
+ * @param options.size if known; only then can another thread compute it
+ */
+export async function digestOf(
+  source: ByteSource,
+  { algorithm = "sha256", size }: { readonly algorithm?: HashAlgorithm; readonly size?: number | undefined } = {},
+): Promise<string> {
+  using hash = streamingHash(algorithm, size);
+  await source.writeTo((piece) => hash.update(piece));
+  return (await hash.digest()).toString("hex");
+}
+
+/**
+ * Frees a buffer that Node.js has allocated, such as a piece of an HTTP body or a cipher's output. Left to V8, those
+ * cause several full collections a second. Node.js 20 has no `transfer`, and leaves them to V8.
+ *
+ * @param bytes nobody may use them afterwards. A part of a larger buffer is left alone
+ */
+export function free({ buffer, length }: { readonly buffer: Transferable; readonly length: number }): void {
+  // Small buffers are cheap to collect.
+  if (length >= 4096 && buffer.byteLength === length) buffer.transfer?.(0);
+}
+
+interface Transferable {
+  readonly byteLength: number;
+  transfer?(bytes: number): unknown;
+}
+
+/** Lends buffers to `sink` that nobody else has, and frees each one afterwards. */
+export async function lendOnce(pieces: Iterable<Uint8Array>, sink: ByteSink): Promise<void> {
+  for (const piece of pieces) {
+    const waiting = sink(piece);
+    if (waiting) await waiting;
+    free(piece);
+  }
+}
+
+/** Passes a stream to `consume`, and cancels what is left of it afterwards, so that its source stops working. */
+export async function consuming<Body extends Pick<ReadableStream, "locked" | "cancel">, T>(
+  body: Body,
+  consume: (content: Body) => Promise<T>,
+): Promise<T> {
+  try {
+    return await consume(body);
+  } finally {
+    // Does nothing to a stream that has ended.
+    if (!body.locked) await body.cancel().catch(() => undefined);
+  }
+}
