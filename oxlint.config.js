@@ -160,8 +160,8 @@ export default defineConfig({
     ].map((rule) => [rule, "error"]),
   ),
   overrides: [
-    // CommonJS, because Jest and `node --require` load these synchronously.
-    { files: ["scripts/*.cjs"], rules: { "typescript/no-require-imports": "off" } },
+    // CommonJS, because Jest and `node --require` load these synchronously, and `quorumfs` starts sooner.
+    { files: ["scripts/*.cjs", "packages/cli/bin/*.js"], rules: { "typescript/no-require-imports": "off" } },
     {
       files: ["**/*.ts"],
       rules: {

@@ -134,6 +134,16 @@ async function bundleCommand(root, { name, home, isServer = false, isCommonJs = 
   ];
 }
 
+// Most commands use none of these, and each takes a few milliseconds to load. So `require` returns a stand-in, which
+// loads the module when one of its members is first read, and from then on inherits from it.
+const rarelyUsed =
+  /^(node:)?(child_process|dns|fs\/promises|readline(\/promises)?|stream\/web|worker_threads|zlib|@node-rs\/crc32)$/;
+const requireOnUse = `require = ((load) => (name) => {
+  if (!${rarelyUsed}.test(name)) return load(name);
+  const standIn = Object.create(new Proxy({}, { get: (_, key) => key === "__esModule" ? undefined : Object.setPrototypeOf(standIn, load(name))[key] }));
+  return standIn;
+})(require);`;
+
 /** A second pass, because esbuild splits only ES modules. */
 async function asCommonJs({ path, contents }) {
   const { code } = await transform(contents, {
@@ -142,7 +152,7 @@ async function asCommonJs({ path, contents }) {
     target: "node20",
     supported: { "dynamic-import": false },
     define: { "import.meta.url": "importMetaUrl" },
-    banner: '"use strict"; const importMetaUrl = require("node:url").pathToFileURL(__filename).href;',
+    banner: `"use strict"; const importMetaUrl = require("node:url").pathToFileURL(__filename).href; ${requireOnUse}`,
   });
   return { path, contents: code };
 }

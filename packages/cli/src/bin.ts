@@ -2,6 +2,7 @@ import { isatty } from "node:tty";
 import { connect } from "@quorumfs/client";
 import { installedVersion, openFilesMax, systemClock } from "@quorumfs/platform";
 import { openTracing, type Tracing } from "@quorumfs/service/tracing";
+import { tuneHeap } from "./adapters/heap.js";
 import { commandArguments } from "./adapters/mount-process.js";
 import { processTerminal } from "./adapters/terminal.js";
 import { textArguments } from "./adapters/text-arguments.js";
@@ -47,11 +48,13 @@ void main(commandArguments(textArguments()));
 
 async function main(args: readonly string[]): Promise<void> {
   const version = installedVersion();
+  const commands = await commandsFor(args);
+  tuneHeap("large transfers");
   let tracing: Tracing | undefined;
 
   const exitCode = await runCommandLine({
     version,
-    commands: await commandsFor(args),
+    commands,
     args,
     environment: process.env,
     terminal: processTerminal(),

@@ -1,8 +1,8 @@
 import { setV8Flag } from "@quorumfs/platform";
 
 /**
- * bin/quorumfs.js sets the heap up for large transfers. With many small requests, what they allocate outlives its tiny
- * young heap, and the old heap then grows to four times what is in use.
+ * A command starts with the heap for large transfers: a tiny young one, and rare full collections. With many small
+ * requests, what they allocate outlives that young heap, and the old heap then grows to four times what is in use.
  */
 export function tuneHeap(load: "small requests" | "large transfers"): void {
   setV8Flag(`--semi-space-growth-factor=${load === "small requests" ? 16 : 1}`);

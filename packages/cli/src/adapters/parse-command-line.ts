@@ -1,4 +1,4 @@
-import { invalidArgument, type QuorumError } from "@quorumfs/core";
+import { invalidArgument, noop, type QuorumError } from "@quorumfs/core";
 import { environmentName, readConfigFile, settingsFromEnvironment } from "@quorumfs/service/settings";
 import yargs, { type Argv, type InferredOptionTypes } from "yargs";
 import { Parser } from "yargs/helpers";
@@ -191,10 +191,17 @@ function parserFor(
     .locale("en")
     .strict()
     .exitProcess(false);
+  skipUnusedHelp(parser);
   const named = commands.find(({ names }) => names.includes(args[0] ?? ""));
   for (const command of named ? [named] : commands) command.register({ parser, under: "quorumfs", ...callbacks });
   if (!beforeDoubleDash(args).includes("--print-config")) parser.demandCommand(1, "missing command");
   return parser.wrap(Math.min(110, parser.terminalWidth()));
+}
+
+/** yargs lays out a command's help in case its handler fails, which takes half of the parsing. Ours never fail. */
+function skipUnusedHelp(parser: Argv): void {
+  const internals = parser as { getInternalMethods?: () => { getUsageInstance(): object } };
+  Object.assign(internals.getInternalMethods?.().getUsageInstance() ?? {}, { cacheHelpMessage: noop });
 }
 
 /** yargs can group options, but lists all commands in one block. */

@@ -19,7 +19,6 @@ import {
 import type { RemoteGlob } from "../transfer/remote-glob.js";
 import { versionsOf, versionsUnder } from "../transfer/remote-versions.js";
 import { fileNamed } from "../transfer/search-remote.js";
-import { listBuckets } from "./bucket.js";
 
 export const ls = command({
   names: ["ls", "list"],
@@ -44,7 +43,7 @@ export const ls = command({
   ],
   async run({ operands, values }, context) {
     const { recursive, literal, all, versions } = values;
-    if (operands.length === 0) return listBuckets(context, { internal: all });
+    if (operands.length === 0) return (await import("./bucket.js")).listBuckets(context, { internal: all });
     const filter = await filterOf(context, values);
     const rows = context.printer.rows<Entry>({ line: lineOf });
     try {

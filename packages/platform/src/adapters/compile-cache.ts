@@ -23,7 +23,8 @@ const folder = fileURLToPath(new URL("node_modules/.cache/quorumfs-bytecode", ro
 const isOwner = fs.statSync(root).uid === process.getuid?.();
 
 // The image brings a cache of its own, and NODE_COMPILE_CACHE may name one.
-if (cache.enableCompileCache && !cache.getCompileCacheDir?.() && isOwner) {
+const isCacheGiven = Boolean(cache.getCompileCacheDir?.());
+if (cache.enableCompileCache && !isCacheGiven && isOwner) {
   cache.enableCompileCache(folder);
   setTimeout(() => cache.flushCompileCache?.(), flushAfterMs).unref();
 }
@@ -31,9 +32,12 @@ if (cache.enableCompileCache && !cache.getCompileCacheDir?.() && isOwner) {
 const modules = new Map<string, { exports: unknown }>();
 const requireUncached = createRequire(import.meta.url);
 
-/** A `require` that caches bytecode on Node.js 20 too, for the files beside this one in a CommonJS bundle. */
+/**
+ * A `require` for the files beside this one in a CommonJS bundle. It caches the bytecode of all their functions, where
+ * Node.js caches only what runs while a file loads, and version 20 nothing.
+ */
 export function requireCached(name: string): unknown {
-  if (cache.enableCompileCache || !name.startsWith("./")) return requireUncached(name);
+  if (isCacheGiven || !name.startsWith("./")) return requireUncached(name);
   let module = modules.get(name);
   if (!module) {
     modules.set(name, (module = { exports: {} }));

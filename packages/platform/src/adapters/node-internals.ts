@@ -2,14 +2,13 @@
  * All that we use of Node.js and V8 beyond their stable interfaces. `test/processes/node-internals.test.ts` tries each item on
  * the tests' Node.js and on the image's, and fails if another file uses such things.
  *
- * Three items are tested there but cannot be here:
+ * Two items are tested there but cannot be here:
  *
  * - The options with which servers start: `serverRuntime` and `frugalRuntime` in installation.ts.
- * - Two of the flags below, which cli/bin/quorumfs.js sets for all its commands.
  * - That V8 aligns certain buffers to pages: `alignedBuffer` in buffer-pool.ts.
  *
  * The image also relies on the folders of Node.js's compile cache (deploy/docker/bytecode.cjs), which its own test checks.
- * On Node.js 20 alone, compile-cache.ts sets `--no-lazy`; cli/test/processes/start-cost.test.ts checks that.
+ * For `quorumfs`, compile-cache.ts sets `--no-lazy`; cli/test/processes/start-cost.test.ts checks that.
  */
 import { existsSync, readdirSync } from "node:fs";
 import { Socket, type SocketConstructorOpts } from "node:net";

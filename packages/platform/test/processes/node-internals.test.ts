@@ -161,9 +161,5 @@ test("no other file reaches into Node.js", () => {
       readdirSync(new URL(folder, packages), { recursive: true, encoding: "utf8" }).map((file) => `${folder}/${file}`),
     )
     .filter((file) => /\.[jt]s$/.test(file) && reaches.test(readFileSync(new URL(file, packages), "utf8")));
-  expect(files).toEqual([
-    "cli/bin/quorumfs.js",
-    "platform/src/adapters/compile-cache.ts",
-    "platform/src/adapters/node-internals.ts",
-  ]);
+  expect(files).toEqual(["platform/src/adapters/compile-cache.ts", "platform/src/adapters/node-internals.ts"]);
 });

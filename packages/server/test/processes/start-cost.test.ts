@@ -21,17 +21,14 @@ function start(command: CommandName, uid = statSync(clone).uid): string {
   return stdout + stderr;
 }
 
-testOnImageNode.each(["quorumfs", "quorumfs-server"] as const)(
-  "%s starts again from cached bytecode, without fetch",
-  (command) => {
-    start(command);
-    const output = start(command);
-    expect(output).toContain(`bundle/${command}.js was accepted`);
-    expect(output).toContain("NativeModule net");
-    expect(output).not.toContain("deps/undici");
-  },
-);
+testOnImageNode("quorumfs-server starts again from cached bytecode, without fetch", () => {
+  start("quorumfs-server");
+  const output = start("quorumfs-server");
+  expect(output).toContain("bundle/quorumfs-server.js was accepted");
+  expect(output).toContain("NativeModule net");
+  expect(output).not.toContain("deps/undici");
+});
 
 testOnImageNode("only the installation's owner uses its cache", () => {
-  expect(start("quorumfs", statSync(clone).uid + 1)).not.toContain("quorumfs-bytecode");
+  expect(start("quorumfs-server", statSync(clone).uid + 1)).not.toContain("quorumfs-bytecode");
 });
