@@ -2,8 +2,8 @@
 import http from "node:http";
 import https from "node:https";
 import { setTimeout as sleep } from "node:timers/promises";
-import { BackOff, isLoopback, isRecord, type QuorumError, type Random, Semaphore } from "@quorumfs/core";
-import { isNodeError, readSmallStream, smallFileBytesMax } from "@quorumfs/platform";
+import { BackOff, isLoopback, isRecord, noop, type QuorumError, type Random, Semaphore } from "@quorumfs/core";
+import { isNodeError, proxyAgent, proxyFor, readSmallStream, smallFileBytesMax } from "@quorumfs/platform";
 import { serviceFailure } from "../kms/key-errors.js";
 
 export interface VaultConnectionOptions {
@@ -29,6 +29,7 @@ interface Reply {
 const connectionsMax = 64;
 /** Less than the idle timeouts of load balancers, so that a call does not meet a connection that is closing. */
 const idleMs = 4000;
+const pool = { keepAlive: true, maxSockets: connectionsMax, timeout: idleMs };
 /** One is enough, unless the active node has just changed, or its address is that of a load balancer. */
 const redirectsMax = 4;
 /** Most quotas count by the second, and Vault sends `Retry-After` only if it is configured to. */
@@ -37,13 +38,14 @@ const throttledBackOff = { firstMs: 50, longestMs: 500 };
 export class VaultConnection {
   readonly #options: VaultConnectionOptions;
   readonly #agents: Readonly<Record<"http" | "https", http.Agent>>;
+  /** Only for HTTPS: plain HTTP stays on this machine, which needs no proxy. */
+  #tunnels: Promise<http.Agent> | undefined;
   /** Throttled calls retry in turn, and new calls wait behind them. Otherwise the new ones would use up each quota. */
   readonly #throttled = new Semaphore({ unitsMax: 1 });
   #isClosed = false;
 
   constructor(options: VaultConnectionOptions) {
     this.#options = options;
-    const pool = { keepAlive: true, maxSockets: connectionsMax, timeout: idleMs };
     this.#agents = { http: new http.Agent(pool), https: new https.Agent({ ...pool, ca: options.ca }) };
   }
 
@@ -81,6 +83,7 @@ export class VaultConnection {
   close(): void {
     this.#isClosed = true;
     for (const agent of Object.values(this.#agents)) agent.destroy();
+    void this.#tunnels?.then((agent) => agent.destroy(), noop);
   }
 
   async #attempt(first: URL, request: Fields | undefined): Promise<Reply> {
@@ -99,13 +102,16 @@ export class VaultConnection {
   }
 
   async #exchange(url: URL, request: Fields | undefined, signal: AbortSignal) {
-    const { token, timeoutMs } = this.#options;
+    const { token, timeoutMs, ca } = this.#options;
+    const proxy = url.protocol === "https:" ? proxyFor(url, process.env) : undefined;
+    const tunnels =
+      proxy && (await (this.#tunnels ??= proxyAgent(url, proxy, { pool, tls: { ca }, tunnelTimeoutMs: timeoutMs })));
     const headers = { "X-Vault-Token": await token(), "X-Vault-Request": "true", "Content-Type": "application/json" };
     if (this.#isClosed) throw serviceFailure("cancelled", "has been closed");
     const [transport, agent] = url.protocol === "https:" ? [https, this.#agents.https] : [http, this.#agents.http];
     try {
       const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
-        const options = { method: request ? "POST" : "GET", headers, agent, signal };
+        const options = { method: request ? "POST" : "GET", headers, agent: tunnels ?? agent, signal };
         transport.request(url, options, resolve).on("error", reject).end(JSON.stringify(request));
       });
       const body = await readSmallStream(response, { name: "the answer", bytesMax: smallFileBytesMax });
@@ -114,7 +120,11 @@ export class VaultConnection {
       // Only the code: the message has the address, which is not for every client.
       const code = isNodeError(cause) ? cause.code : "no valid answer";
       const reason = signal.aborted ? `no answer in ${timeoutMs} ms` : code;
-      throw serviceFailure("unavailable", `is unavailable (${reason}); try again`, cause);
+      throw serviceFailure(
+        "unavailable",
+        `is unavailable${proxy ? " through HTTPS_PROXY" : ""} (${reason}); try again`,
+        cause,
+      );
     }
   }
 }
