@@ -1,12 +1,4 @@
-export { directoryPlace } from "./backup/adapters/directory-place.js";
-export { createSnapshot } from "./backup/create.js";
-export { extractFile } from "./backup/extract.js";
 export { s3Place } from "./backup/place.js";
-export { pruneSnapshots } from "./backup/prune.js";
-export { listSnapshots } from "./backup/repository.js";
-export { restoreSnapshot } from "./backup/restore.js";
-export type { BackupRun } from "./backup/run.js";
-export { type Damage, verifySnapshots } from "./backup/verify.js";
 export { Import, type ImportEvent } from "./import/import.js";
 export { forgetKey, keepKey, keyStatus } from "./keys/key-status.js";
 export { type KeyVersionUse, rewrapObjects } from "./keys/rewrap.js";

@@ -8,12 +8,10 @@ import {
   extractFile,
   listSnapshots,
   pruneSnapshots,
+  requireMounted,
   restoreSnapshot,
-  s3CredentialsOf,
-  s3Place,
-  s3StoreOf,
   verifySnapshots,
-} from "@quorumfs/connectors";
+} from "@quorumfs/connectors/backup";
 import {
   checkBucketName,
   countText,
@@ -31,7 +29,6 @@ import { progressLine } from "../output/progress-line.js";
 import { reporterOf } from "../output/reporter.js";
 import { tableText } from "../output/table.js";
 import { printable } from "../output/wording.js";
-import { parseBucketPrefix } from "../replicate/target-address.js";
 import { partialSuccess, Reported } from "../transfer/for-each-file.js";
 import { splitRemote } from "../transfer/remote-files.js";
 import { TransferMeter } from "../transfer/transfer-meter.js";
@@ -45,7 +42,7 @@ type KeysFlag = { readonly keys: boolean | undefined };
 
 export async function create(
   context: Context,
-  values: Arguments<"secrets-key", "plain-secrets" | "allow-plaintext" | "full"> &
+  values: Arguments<"secrets-key", "plain-secrets" | "allow-plaintext" | "allow-unmounted" | "full"> &
     KeysFlag & { readonly buckets: readonly string[]; readonly live: boolean | undefined },
 ): Promise<void> {
   const { "secrets-key": keySource, "plain-secrets": isPlain, full } = values;
@@ -66,7 +63,14 @@ export async function create(
     full,
     live: values.live,
   } as const;
-  const result = await withRun(context, values, async (run) => createSnapshot(run, await context.cluster(), options));
+  const result = await withRun(context, values, async (run) => {
+    const { XDG_STATE_HOME, HOME } = context.environment;
+    const state = XDG_STATE_HOME || (HOME ? join(HOME, ".local", "state") : undefined);
+    const stateDirectory = state && join(state, "quorumfs", "backup-disks");
+    if (run.place.s3Prefix === undefined)
+      await requireMounted(values.place, { stateDirectory, allowsUnmounted: values["allow-unmounted"] });
+    return createSnapshot(run, await context.cluster(), options);
+  });
   const { id, files, bytes, copied, addedBytes, unreadable } = result;
   await context.printer.one(
     result,
@@ -237,14 +241,7 @@ async function withRun<Result>(
     );
   }
   const place = isS3
-    ? s3Place({
-        ...parseBucketPrefix(url.slice("s3://".length)),
-        ...s3StoreOf(environment, { endpoint, region }),
-        credentials: s3CredentialsOf(environment),
-        ...call,
-        clock,
-        random,
-      })
+    ? (await import("./s3-place.js")).s3PlaceAt(url, { environment, endpoint, region, ...call, clock, random })
     : directoryPlace(url);
   const progress: BackupRun["progress"] = { files: 0, bytes: 0, skippedBytes: 0 };
   const meter = new TransferMeter(clock);

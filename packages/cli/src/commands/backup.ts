@@ -29,6 +29,7 @@ const create = command({
     },
     "plain-secrets": { ...toggle, describe: "Keep the secrets unencrypted" },
     "allow-plaintext": { ...toggle, describe: "Without --secrets-key, keep files with AES256 unencrypted" },
+    "allow-unmounted": { ...toggle, describe: "Write to PLACE although a disk that belongs there is not mounted" },
     keys: { type: "boolean", describe: "Include access keys", defaultDescription: "unless buckets are named" },
     full: { ...toggle, describe: "Copy every file again, to replace what is damaged in the backup" },
     live: {

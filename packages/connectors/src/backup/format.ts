@@ -17,6 +17,8 @@ import type {
 
 export const formatVersion = 1;
 
+export const markerName = "quorumfs-backup.json";
+
 /** Large enough for S3 to be fast and cheap; small enough to send in one request and to hold several in memory. */
 export const packBytesMax = 16 * 1024 * 1024;
 

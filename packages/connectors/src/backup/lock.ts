@@ -7,7 +7,7 @@
  */
 import { pause, QuorumError } from "@quorumfs/core";
 import { hasEnded, type ProcessIdentity, thisProcess } from "./adapters/host.js";
-import { tryParseJson } from "./repository.js";
+import { discard, namesIn, tryParseJson } from "./repository.js";
 import type { BackupRun } from "./run.js";
 
 const renewEveryMs = 60_000;
@@ -52,9 +52,13 @@ export async function withLock<Result>(
     renewed = time;
   };
   const renew = async (): Promise<void> => {
-    if (!(await place.read(name))) isBroken = true;
+    if (!(await place.read(name))?.length) isBroken = true;
     check();
-    await write();
+    // The lock may have taken the last room. It then lasts as it is, until `prune` has made some.
+    await write().catch((thrown: unknown) => {
+      if (command !== "prune" || !isFull(thrown)) throw thrown;
+      check();
+    });
   };
   await write();
   const done = new AbortController();
@@ -67,55 +71,75 @@ export async function withLock<Result>(
     }
   })();
   try {
-    await requireNoConflictingLock(run, name, command);
+    await requireNoConflictingLock(run, command, name);
     return await act({ name, check, renew });
   } finally {
     done.abort();
     await renewing;
-    // Ignore failures: a leftover lock expires.
-    await place.remove(name).catch(() => undefined);
+    await discard(place, name);
   }
 }
 
-async function requireNoConflictingLock(
+export function isFull(thrown: unknown): boolean {
+  return thrown instanceof QuorumError && thrown.code === "resource_exhausted";
+}
+
+/** Breaks the locks of runs that have ended. @throws QuorumError `precondition_failed` */
+export async function requireNoConflictingLock(
   run: BackupRun,
-  ownLockName: string,
   command: Holder["command"],
+  ownLockName?: string,
 ): Promise<void> {
   const { place } = run;
-  for await (const { name } of place.list("locks/")) {
+  const rivals: { readonly name: string; readonly holder: Holder }[] = [];
+  for await (const name of namesIn(place, "locks/")) {
     if (name === ownLockName) continue;
-    const other = tryParseJson<Holder>(await place.read(name));
-    const conflicts = command === "prune" || other?.command !== "create";
-    if (!other || hasEnded(other) || (conflicts && (await isAbandoned(run, name, other)))) {
-      await place.remove(name).catch(() => undefined);
-    } else if (conflicts) {
-      throw conflictError(
-        `backup ${other.command} is using ${place.url} (process ${other.pid} on ${other.host}); try again later. ` +
-          `If that process is gone, wait ${staleAfterMs / 60_000} minutes or delete ${name}`,
-      );
-    }
+    const holder = tryParseJson<Holder>(await place.read(name));
+    if (!holder || hasEnded(holder)) await discard(place, name);
+    else if (command === "prune" || holder.command !== "create") rivals.push({ name, holder });
   }
+  const refusal = ({ name, holder }: (typeof rivals)[number]) =>
+    conflictError(
+      `backup ${holder.command} is using ${place.url} (process ${holder.pid} on ${holder.host}); try again later. ` +
+        `If that process is gone, wait ${staleAfterMs / 60_000} minutes or delete ${name}`,
+    );
+  const fresh = rivals.find(({ holder }) => !looksStale(run, holder));
+  if (fresh) throw refusal(fresh);
+  if (rivals.length > 0)
+    await watch(
+      run,
+      rivals.map(({ name }) => name),
+    );
+  for (const rival of rivals) if (!(await breakUnlessRenewed(run, rival.name, rival.holder))) throw refusal(rival);
 }
 
-/** Whether the run that had this lock has ended. It may take minutes to find that out. */
+/** Whether the run that had this lock has ended. It may take minutes to find that out, but only once. */
 export async function isReleased(run: BackupRun, name: string): Promise<boolean> {
   const holder = tryParseJson<Holder>(await run.place.read(name));
-  return !holder || hasEnded(holder) || isAbandoned(run, name, holder);
+  if (!holder || hasEnded(holder)) return true;
+  if (!looksStale(run, holder)) return false;
+  await watch(run, [name]);
+  return breakUnlessRenewed(run, name, holder);
 }
 
-async function isAbandoned(
-  { place, clock, reporter, call }: BackupRun,
-  name: string,
-  holder: Holder,
-): Promise<boolean> {
+function looksStale({ clock }: BackupRun, holder: Holder): boolean {
   // A lock from the future looks stale too, or it would block others until then.
-  if (Math.abs(clock.wallMs() - holder.renewedAtMs) <= staleAfterMs) return false;
-  reporter.note(`waiting ${watchMs / 60_000} minutes to see whether ${holder.host} still renews ${name}`);
+  return Math.abs(clock.wallMs() - holder.renewedAtMs) > staleAfterMs;
+}
+
+async function watch({ clock, reporter, call }: BackupRun, names: readonly string[]): Promise<void> {
+  const locks = names.length === 1 ? names.join() : `${names.length} old locks`;
+  reporter.note(`waiting ${watchMs / 60_000} minutes to see whether another run still renews ${locks}`);
   await pause(clock, watchMs, call.signal);
   call.signal.throwIfAborted();
+}
+
+/** Call it after {@link watch}. @returns whether the lock is gone */
+async function breakUnlessRenewed({ place }: BackupRun, name: string, holder: Holder): Promise<boolean> {
   const later = tryParseJson<Holder>(await place.read(name));
-  return !later || later.renewedAtMs === holder.renewedAtMs;
+  const isAbandoned = !later || later.renewedAtMs === holder.renewedAtMs;
+  if (isAbandoned) await discard(place, name);
+  return isAbandoned;
 }
 
 function conflictError(message: string): QuorumError {

@@ -1,6 +1,7 @@
-import type { Clock, Random } from "@quorumfs/core";
+import { type Clock, QuorumError, type Random } from "@quorumfs/core";
 import type { S3ConnectionOptions } from "../s3/adapters/s3-connection.js";
 import { S3Client } from "../s3/s3-client.js";
+import { S3Refusal } from "../s3/s3-refusal.js";
 import { S3Retries } from "../s3/s3-retries.js";
 import { unlessMissing } from "../unless-missing.js";
 
@@ -15,7 +16,7 @@ export interface Place {
   readonly s3Prefix?: string;
   /** @returns undefined if there is no such object */
   read(name: string): Promise<Buffer | undefined>;
-  /** Atomic, and durable when it resolves. */
+  /** Atomic, and durable when it resolves. @throws QuorumError `resource_exhausted` if the place is full */
   write(name: string, bytes: Buffer): Promise<void>;
   /** Succeeds even if the object does not exist. */
   remove(name: string): Promise<void>;
@@ -38,7 +39,11 @@ export function s3Place(options: S3PlaceOptions): Place {
     url: `s3://${bucket}/${prefix}`,
     s3Prefix: `${bucket}/${prefix}`,
     read: (name) => unlessMissing(s3.read(prefix + name)),
-    write: (name, bytes) => s3.put(prefix + name, bytes),
+    write: (name, bytes) =>
+      s3.put(prefix + name, bytes).catch((cause: unknown) => {
+        if (!S3Refusal.of(cause)?.isFull) throw cause;
+        throw new QuorumError({ code: "resource_exhausted", message: QuorumError.from(cause).message, cause });
+      }),
     remove: (name) => s3.delete(prefix + name),
     close: () => s3.close(),
     async *list(folder) {

@@ -1,11 +1,13 @@
 /**
  * Removes snapshots, then everything that the remaining ones do not need. An interruption leaves only unused objects.
  */
-import { dayMs, QuorumError } from "@quorumfs/core";
+import { isDeepStrictEqual } from "node:util";
+import { dayMs, noop, QuorumError } from "@quorumfs/core";
 import { inParallel } from "../in-parallel.js";
 import { dateOf } from "./adapters/host.js";
 import { type BucketIndex, isWhole, type Snapshot } from "./format.js";
-import { withLock } from "./lock.js";
+import { isFull, type Lock, requireNoConflictingLock, withLock } from "./lock.js";
+import type { Place } from "./place.js";
 import {
   corruptError,
   draftPattern,
@@ -40,59 +42,132 @@ export async function pruneSnapshots(run: BackupRun, options: PruneOptions): Pro
   const { place } = run;
   const repository = await Repository.open(place);
   for (const id of options.snapshots) await repository.findSnapshot(id);
-  return withLock(run, "prune", async (lock) => {
-    const neededIds = new Set<string>();
-    const markNeeded = async (buckets: readonly BucketIndex[]): Promise<void> => {
-      for (const page of buckets.flatMap(({ pages }) => pages)) {
-        run.call.signal.throwIfAborted();
-        if (neededIds.has(page.id)) continue;
-        for (const { content } of await repository.readPage(page)) for (const { pack } of content) neededIds.add(pack);
-        neededIds.add(page.id);
-      }
-    };
-    const isKept = retentionFilter(options.keep, run.clock.wallMs());
-    const markIfKept = async (name: SnapshotName): Promise<boolean> => {
-      const snapshot = await repository.readSnapshot(name);
-      if (!isKept(snapshot)) return false;
-      await markNeeded(snapshot.buckets);
-      return true;
-    };
-    const allSnapshots = await repository.snapshots();
-    const removed: SnapshotName[] = [];
-    for (const name of allSnapshots) {
-      const stays = !options.snapshots.includes(name.id) && (await markIfKept(name).catch(rethrowUnlessCorrupt));
-      if (stays instanceof QuorumError) {
-        throw corruptError(`nothing was pruned, since ${stays.message}; to remove snapshot ${name.id}, name it`);
-      }
-      if (!stays) removed.push(name);
-    }
-    // Keep what an interrupted `create` needs to continue.
-    await markNeeded(await repository.readCheckpoint()).catch(rethrowUnlessCorrupt);
-
-    const unusedObjects: string[] = [];
-    let freedBytes = 0;
-    for (const folder of ["index/", "packs/", "tmp/"]) {
-      for await (const { name, size } of place.list(folder)) {
-        const [, id] = objectPattern.exec(name) ?? [];
-        // Of the objects that are neither packs nor pages, only leftover temporary files are removed.
-        const isUnused = id === undefined ? draftPattern.test(name) : !neededIds.has(id);
-        if (!isUnused) continue;
-        unusedObjects.push(name);
-        freedBytes += size;
-      }
-    }
-    const snapshots = removed.map(({ name }) => name);
-    // A receipt is an empty object beside a snapshot; one without its snapshot means that the snapshot was lost. Remove
-    // in this order, so that an interruption leaves no receipt without its snapshot, and no snapshot without its data.
-    for (const names of options.dryRun ? [] : [snapshots.map(receiptName), snapshots, unusedObjects]) {
+  let plan: Plan | undefined;
+  const pruneUnder = async (lock: Lock): Promise<PruneResult> => {
+    if (plan) await requireSameSnapshots(repository, plan);
+    plan ??= await planOf(run, repository, options);
+    for (const names of plan.steps) {
       await lock.renew();
       await inParallel(names, run, (name) => {
         lock.check();
         return place.remove(name);
       });
     }
-    return { removed: removed.map(({ id }) => id), kept: allSnapshots.length - removed.length, freedBytes };
+    // A key that may not delete leaves these behind. This one may be such a key too.
+    if (!options.dryRun) await inParallel(emptiedIn(place), run, (name) => place.remove(name)).catch(noop);
+    return plan.result;
+  };
+  for (;;) {
+    try {
+      return await withLock(run, "prune", pruneUnder);
+    } catch (thrown) {
+      if (!isFull(thrown)) throw thrown;
+    }
+    if (!plan) await requireNoConflictingLock(run, "prune");
+    plan ??= await planOf(run, repository, options);
+    if (!(await makeRoom(run, repository, plan))) return plan.result;
+  }
+}
+
+interface Plan {
+  readonly result: PruneResult;
+  /** The objects to remove. Each step must end before the next begins. */
+  readonly steps: readonly string[][];
+  readonly kept: readonly SnapshotName[];
+}
+
+/**
+ * Removes one object from a place that has no room for a lock. Other runs cannot see this one, so it looks for them
+ * before and after. One that begins later does not find the object; one that began in between gets it back.
+ *
+ * @returns false if nothing is left to remove
+ */
+async function makeRoom(run: BackupRun, repository: Repository, plan: Plan): Promise<boolean> {
+  const { place, call } = run;
+  const name = plan.steps.find((names) => names.length > 0)?.shift();
+  if (name === undefined) return false;
+  const requireAlone = async (): Promise<void> => {
+    await requireNoConflictingLock(run, "prune");
+    await requireSameSnapshots(repository, plan);
+  };
+  call.signal.throwIfAborted();
+  const bytes = await place.read(name);
+  await requireAlone();
+  await place.remove(name);
+  await requireAlone().catch(async (thrown: unknown) => {
+    if (bytes)
+      await place.write(name, bytes).catch((cause: unknown) => {
+        throw new QuorumError({
+          code: "unknown_outcome",
+          message: `another run may need ${name}, which is removed; run \`quorumfs backup verify\``,
+          cause,
+        });
+      });
+    throw thrown;
   });
+  return true;
+}
+
+async function requireSameSnapshots(repository: Repository, { kept, result }: Plan): Promise<void> {
+  const others = (await repository.snapshots()).filter(({ id }) => !result.removed.includes(id));
+  if (isDeepStrictEqual(others, kept)) return;
+  const message = "another run has changed the backup meanwhile; run the command again";
+  throw new QuorumError({ code: "precondition_failed", message });
+}
+
+async function* emptiedIn(place: Place): AsyncGenerator<string> {
+  for (const folder of ["locks/", "reading/"])
+    for await (const { name, size } of place.list(folder)) if (size === 0) yield name;
+}
+
+async function planOf(run: BackupRun, repository: Repository, options: PruneOptions): Promise<Plan> {
+  const { place } = run;
+  const neededIds = new Set<string>();
+  const markNeeded = async (buckets: readonly BucketIndex[]): Promise<void> => {
+    for (const page of buckets.flatMap(({ pages }) => pages)) {
+      run.call.signal.throwIfAborted();
+      if (neededIds.has(page.id)) continue;
+      for (const { content } of await repository.readPage(page)) for (const { pack } of content) neededIds.add(pack);
+      neededIds.add(page.id);
+    }
+  };
+  const isKept = retentionFilter(options.keep, run.clock.wallMs());
+  const markIfKept = async (name: SnapshotName): Promise<boolean> => {
+    const snapshot = await repository.readSnapshot(name);
+    if (!isKept(snapshot)) return false;
+    await markNeeded(snapshot.buckets);
+    return true;
+  };
+  const allSnapshots = await repository.snapshots();
+  const removed: SnapshotName[] = [];
+  for (const name of allSnapshots) {
+    const stays = !options.snapshots.includes(name.id) && (await markIfKept(name).catch(rethrowUnlessCorrupt));
+    if (stays instanceof QuorumError) {
+      throw corruptError(`nothing was pruned, since ${stays.message}; to remove snapshot ${name.id}, name it`);
+    }
+    if (!stays) removed.push(name);
+  }
+  // Keep what an interrupted `create` needs to continue.
+  await markNeeded(await repository.readCheckpoint()).catch(rethrowUnlessCorrupt);
+
+  const unusedObjects: string[] = [];
+  let freedBytes = 0;
+  for (const folder of ["index/", "packs/", "tmp/"]) {
+    for await (const { name, size } of place.list(folder)) {
+      const [, id] = objectPattern.exec(name) ?? [];
+      // Of the objects that are neither packs nor pages, only leftover temporary files are removed.
+      const isUnused = id === undefined ? draftPattern.test(name) : !neededIds.has(id);
+      if (!isUnused) continue;
+      unusedObjects.push(name);
+      freedBytes += size;
+    }
+  }
+  const snapshots = removed.map(({ name }) => name);
+  const kept = allSnapshots.filter((snapshot) => !removed.includes(snapshot));
+  // A receipt is an empty object beside a snapshot; one without its snapshot means that the snapshot was lost. Remove
+  // in this order, so that an interruption leaves no receipt without its snapshot, and no snapshot without its data.
+  const steps = options.dryRun ? [] : [snapshots.map(receiptName), snapshots, unusedObjects];
+  return { steps, kept, result: { removed: removed.map(({ id }) => id), kept: kept.length, freedBytes } };
 }
 
 /**

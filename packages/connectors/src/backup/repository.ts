@@ -1,11 +1,12 @@
 import { createHash } from "node:crypto";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { invalidArgument, noop, QuorumError } from "@quorumfs/core";
 import { dateOf, isoTime } from "./adapters/host.js";
 import {
   type BucketIndex,
   type Entry,
   formatVersion,
+  markerName,
   type Page,
   type Snapshot,
   totalOf,
@@ -17,7 +18,6 @@ import {
 } from "./format.js";
 import type { Place } from "./place.js";
 
-const markerName = "quorumfs-backup.json";
 const checkpointName = "unfinished.json";
 const snapshotPattern = /^(snapshots\/[\dT.-]+Z-([\da-f]{12})\.json)(?:\.done)?$/;
 /** The temporary files that a backup in a directory writes and then renames. A crash may leave some behind. */
@@ -166,7 +166,7 @@ export class Repository {
   }
 
   writeCheckpoint(buckets: readonly BucketIndex[]): Promise<void> {
-    if (buckets.length === 0) return this.#place.remove(checkpointName);
+    if (buckets.length === 0) return discard(this.#place, checkpointName);
     return this.#place.write(checkpointName, Buffer.from(JSON.stringify({ buckets })));
   }
 
@@ -175,6 +175,21 @@ export class Repository {
     if (bytes && sha256(bytes).startsWith(hash)) return bytes;
     throw corruptError(`${name} is ${bytes ? "damaged" : "missing"}`);
   }
+}
+
+/**
+ * Ends a lock, a note or a checkpoint. A key that may not delete empties it instead, which readers take for the same.
+ * Failures are ignored: a leftover only costs time.
+ */
+export async function discard(place: Place, name: string): Promise<void> {
+  await place.remove(name).catch(async (thrown: unknown) => {
+    if (QuorumError.from(thrown).code === "permission_denied") await place.write(name, Buffer.alloc(0)).catch(noop);
+  });
+}
+
+/** The names in a folder that {@link discard} has not emptied. */
+export async function* namesIn(place: Place, folder: string): AsyncGenerator<string> {
+  for await (const { name, size } of place.list(folder)) if (size > 0) yield name;
 }
 
 function timeInName({ name }: SnapshotName): number {

@@ -31,6 +31,11 @@ export class S3Refusal implements Answer {
     return ["ExpiredToken", "InvalidToken", "TokenRefreshRequired"].includes(this.code);
   }
 
+  /** Whether the store's disks, or a quota, have no room. Garage says so only in the text. */
+  get isFull(): boolean {
+    return this.status === 507 || this.code.endsWith("QuotaExceeded") || /quota is reached/.test(this.text);
+  }
+
   /** Whether the store does not understand or offer what was asked for. */
   get isUnsupported(): boolean {
     return this.status === 501 || (this.status === 400 && this.errorCode === "invalid_argument");

@@ -40,7 +40,7 @@ export class S3Retries {
       } catch (thrown) {
         const [error, refusal] = [QuorumError.from(thrown), S3Refusal.of(thrown)];
         if (refusal && (!error.retryable || this.#state === "unknown")) this.#state = "up";
-        if (!error.retryable || signal.aborted) throw thrown;
+        if (!error.retryable || refusal?.isFull || signal.aborted) throw thrown;
         const isHopeless = this.#state === "unknown" || (wasDown && this.#state === "down");
         const kind = isHopeless ? "hopeless" : refusal?.status === 500 ? "internalError" : "outage";
         if (failures >= attemptsMax[kind]) {

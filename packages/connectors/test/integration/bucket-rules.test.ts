@@ -5,7 +5,7 @@ import { json } from "node:stream/consumers";
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
-import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors";
+import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors/backup";
 import { dayMs, noop, ruleForChange, silentLog } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { grpcNetwork } from "@quorumfs/rpc";

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
-import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors";
+import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors/backup";
 import { noop, silentLog } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { startCluster } from "@quorumfs/test-support";

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { PutBucketPolicyCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import { connect } from "@quorumfs/client";
-import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors";
+import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors/backup";
 import { AccessKeys, noop, publicAccessBlock, silentLog } from "@quorumfs/core";
 import { privateFile, systemClock, systemRandom } from "@quorumfs/platform";
 import { AdminServiceService } from "@quorumfs/proto";

@@ -8,7 +8,7 @@ import { inspect } from "node:util";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { GetObjectCommand } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
-import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors";
+import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors/backup";
 import { envelopeOf, noop, silentLog } from "@quorumfs/core";
 import { systemClock, systemRandom, unwrapForCustomer } from "@quorumfs/platform";
 import { FileServiceService, GetRequest, PutRequest } from "@quorumfs/proto";

@@ -1,9 +1,22 @@
-/** Each rule that protects a backup from wrong clocks, with a story that passes with the rule and fails without it. */
+/** Each rule that protects a backup from wrong clocks and other runs, with a story that passes with the rule and fails without it. */
 import { expect, test } from "@jest/globals";
 import { mutantLoader } from "../patched-sources.js";
 import { stories } from "./backup-stories.js";
 
 const rules = [
+  [
+    "a prune without room for its lock takes nothing from a run that begins meanwhile",
+    "prune",
+    "if (bytes)",
+    "if (false)",
+  ],
+  [
+    "a prune without room for its lock takes nothing from a run that ends meanwhile",
+    "prune",
+    "isDeepStrictEqual(others, kept)",
+    "true",
+  ],
+  ["a key that may not delete releases its lock", "repository", '=== "permission_denied"', '=== ""'],
   ["a snapshot comes after its parent", "repository", "timeInName(parent) + 1", "0"],
   ["a leap of the clock ages no snapshot", "prune", "pauseMs > leapMsMin", "false"],
   ["a lock that is being renewed is not broken", "lock", "later.renewedAtMs === holder.renewedAtMs", "true"],

@@ -1,7 +1,7 @@
-/** Backups under wrong clocks, in virtual time. A story fails by throwing. */
+/** Backups under wrong clocks and in awkward places, in virtual time. A story fails by throwing. */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { dayMs, noop, pause } from "@quorumfs/core";
+import { dayMs, noop, pause, QuorumError } from "@quorumfs/core";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { listSnapshots, pruneSnapshots, Repository, withLock } from "@quorumfs/test-support/connectors-internals";
 
@@ -14,7 +14,10 @@ function backup() {
     read: async (name) => objects.get(name),
     write: async (name, bytes) => void objects.set(name, bytes),
     remove: async (name) => void objects.delete(name),
-    list: (folder) => [...objects.keys()].filter((name) => name.startsWith(folder)).map((name) => ({ name, size: 0 })),
+    list: (folder) =>
+      [...objects.keys()]
+        .filter((name) => name.startsWith(folder))
+        .map((name) => ({ name, size: objects.get(name).length })),
   };
   /** A run on a machine whose clock shows this day. */
   const runOn = (day: number) => ({
@@ -38,7 +41,40 @@ async function prune(days: readonly number[], withinDays: number): Promise<numbe
   return (await listSnapshots(place, noop)).map(({ startedAt }) => Date.parse(startedAt) / dayMs).reverse();
 }
 
+const pack = `packs/00/${"0".repeat(64)}`;
+const refuse = (code) => Promise.reject(new QuorumError({ code, message: "refused" }));
+const lockOf = (command: string, day: number) =>
+  Buffer.from(JSON.stringify({ command, host: "elsewhere", namespace: "other", renewedAtMs: day * dayMs }));
+
+/** Prunes a place that has room only once its unused pack is gone. Another run writes `rival` just before that. */
+async function pruneFull(rival?: string) {
+  const { objects, place, runOn } = backup();
+  await Repository.openOrCreate(place);
+  objects.set(pack, Buffer.from("unused"));
+  const { write, remove } = place;
+  place.write = (name, bytes) => (objects.has(pack) ? refuse("resource_exhausted") : write(name, bytes));
+  place.remove = (name) => (name === pack && rival && objects.set(rival, lockOf("create", 1)), remove(name));
+  const outcome = await pruneSnapshots(runOn(1), { snapshots: [] }).catch((error) => error);
+  return [outcome.code, objects.has(pack)];
+}
+
 export const stories = {
+  async "a prune without room for its lock takes nothing from a run that begins meanwhile"() {
+    assert.deepEqual(await pruneFull(), [undefined, false]);
+    assert.deepEqual(await pruneFull("locks/other.json"), ["precondition_failed", true]);
+  },
+  async "a prune without room for its lock takes nothing from a run that ends meanwhile"() {
+    const snapshot = "snapshots/2030-01-01T00-00-00.000Z-0123456789ab.json";
+    assert.deepEqual(await pruneFull(snapshot), ["precondition_failed", true]);
+  },
+  async "a key that may not delete releases its lock"() {
+    const { objects, place, runOn } = backup();
+    await Repository.openOrCreate(place);
+    const addOnly = { ...runOn(1), place: { ...place, remove: () => refuse("permission_denied") } };
+    for (const command of ["prune", "create"]) await assert.doesNotReject(withLock(addOnly, command, noop));
+    await assert.doesNotReject(pruneSnapshots(runOn(1), { snapshots: [] }));
+    assert.equal(objects.size, 1);
+  },
   async "a snapshot comes after its parent"() {
     assert.deepEqual(await prune([1, 900, 2], 0), [2]);
   },
@@ -50,19 +86,20 @@ export const stories = {
   async "a lock that is being renewed is not broken"() {
     const { time, runOn } = backup();
     const creating = withLock(runOn(1), "create", () => pause(time, 60 * minuteMs));
+    await time.settle(pause(time, 1));
     await assert.rejects(time.settle(withLock(runOn(900), "prune", noop)), /backup create is using/);
     await time.settle(creating);
   },
   async "an abandoned lock ends, whatever its date"() {
     const { objects, time, runOn } = backup();
     const createAfterLockOf = (day: number) => {
-      const lock = { command: "prune", host: "elsewhere", namespace: "other", renewedAtMs: day * dayMs };
-      objects.set("locks/other.json", Buffer.from(JSON.stringify(lock)));
+      for (const name of ["a", "b", "c"]) objects.set(`locks/${name}.json`, lockOf("prune", day));
       return time.settle(withLock(runOn(2), "create", noop));
     };
     await assert.rejects(createAfterLockOf(2), /elsewhere/);
     for (const day of [1.97, 900]) await assert.doesNotReject(createAfterLockOf(day));
     assert.equal(objects.size, 0);
+    assert.equal(time.nowMs(), 2 * 3 * minuteMs, "all locks are watched at once");
   },
   async "a holder notices that its lock was broken"() {
     const { objects, runOn } = backup();

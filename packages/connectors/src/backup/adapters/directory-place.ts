@@ -1,42 +1,66 @@
 import { randomBytes } from "node:crypto";
-import { mkdir, open, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import {
+  type FileHandle,
+  mkdir,
+  open,
+  readdir,
+  readFile,
+  readlink,
+  realpath,
+  rename,
+  rm,
+  stat,
+} from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
+import { noop, QuorumError } from "@quorumfs/core";
 import { closeDirectory, isMissing, isNodeError, localError } from "@quorumfs/platform";
+import { markerName } from "../format.js";
 import type { Place } from "../place.js";
+
+const foreignAdvice = "if another user has written to this backup, take it back with chown -R";
 
 /** A backup in a local directory, which only its owner can read. */
 export function directoryPlace(directory: string): Place {
   const root = resolve(directory);
-  const throwLocalError = (verb: string, name: string) => (error: unknown) => {
-    throw localError(`cannot ${verb} ${join(directory, name)}`, error);
+  const throwLocalError = (verb: string, name: string) => (cause: unknown) => {
+    const error = localError(`cannot ${verb} ${join(directory, name)}`, cause);
+    if (name === markerName || !isNodeError(cause) || cause.code !== "EACCES") throw error;
+    throw new QuorumError({ code: error.code, message: `${error.message}; ${foreignAdvice}`, cause });
   };
   const throwUnlessMissing = (verb: string, name: string) => (error: unknown) =>
     isMissing(error) ? undefined : throwLocalError(verb, name)(error);
 
   let isClosed = false;
+  let owner: Promise<Owner | undefined> | undefined;
 
   async function write(name: string, bytes: Buffer): Promise<void> {
     const [draft, path] = [join(root, "tmp", randomBytes(16).toString("hex")), join(root, name)];
-    await makeDirectory(dirname(draft));
-    await makeDirectory(dirname(path));
+    const heir = await (owner ??= otherOwnerOf(root));
+    await makeDirectory(dirname(draft), heir);
+    await makeDirectory(dirname(path), heir);
     // Not earlier: only a write shows that the directory is a backup's.
     if (!isClosed) closeDirectory(root);
     isClosed = true;
-    try {
-      await writeFile(draft, bytes, { mode: 0o600, flush: true });
+    await withOpen(open(draft, "wx", 0o600), async (file) => {
+      await file.writeFile(bytes);
+      await file.sync();
+      const isOwed = heir && (await file.stat()).uid !== heir.uid;
+      // Some shares, whose files all have one owner, cannot rename an open one.
+      if (!isOwed) await file.close();
       await rename(draft, path);
-    } catch (error) {
+      if (isOwed) await handOver(file, heir);
+    }).catch(async (error: unknown) => {
       await rm(draft, { force: true });
       throw error;
-    }
+    });
     await syncDirectory(dirname(path));
   }
 
   async function* list(folder: string): ReturnType<Place["list"]> {
     const children = await readdir(join(root, folder)).catch(throwUnlessMissing("list", folder));
-    for (const name of (children ?? []).map((child) => folder + child)) {
-      if (name === "lost+found") continue;
-      const stats = await stat(join(root, name)).catch(throwUnlessMissing("list", name));
+    const names = (children ?? []).map((child) => folder + child).filter((name) => name !== "lost+found");
+    const statOf = (name: string) => stat(join(root, name)).catch(throwUnlessMissing("list", name));
+    for (const [name, stats] of await Promise.all(names.map(async (one) => [one, await statOf(one)] as const))) {
       if (stats?.isDirectory()) yield* list(`${name}/`);
       else if (stats) yield { name, size: stats.size };
     }
@@ -55,26 +79,57 @@ export function directoryPlace(directory: string): Place {
   };
 }
 
+interface Owner {
+  readonly uid: number;
+  readonly gid: number;
+  readonly realRoot: string;
+}
+
+/** @returns undefined unless root is at work in another user's backup, or in that user's empty directory */
+async function otherOwnerOf(root: string): Promise<Owner | undefined> {
+  const realRoot = process.geteuid?.() === 0 ? await realpath(root).catch(() => undefined) : undefined;
+  if (realRoot === undefined) return undefined;
+  for (const path of [realRoot, join(realRoot, markerName)]) {
+    const { uid = 0, gid = 0 } = (await stat(path).catch(() => undefined)) ?? {};
+    if (uid !== 0) return { uid, gid, realRoot };
+  }
+  return undefined;
+}
+
+/** Gives what root has made to the backup's owner, whose next run could not use it otherwise. */
+async function handOver(made: FileHandle, { uid, gid, realRoot }: Owner): Promise<void> {
+  // The owner may have put links into the backup, and must not get what root has written through them.
+  const path = await readlink(`/proc/self/fd/${made.fd}`).catch(() => "");
+  if (!path.startsWith(`${realRoot}/`)) return;
+  // A share may refuse that even to root.
+  await made.chown(uid, gid).then(() => sync(made), noop);
+}
+
 /** Creates a directory and its missing parents durably, by fsyncing the parent of each new one. */
-async function makeDirectory(path: string): Promise<void> {
+async function makeDirectory(path: string, heir: Owner | undefined): Promise<void> {
   const firstCreated = await mkdir(path, { recursive: true, mode: 0o700 });
   for (
     let directory = path;
     firstCreated !== undefined && directory.startsWith(firstCreated);
     directory = dirname(directory)
   ) {
+    if (heir) await withOpen(open(`${directory}/.`), (made) => handOver(made, heir));
     await syncDirectory(dirname(directory));
   }
 }
 
-async function syncDirectory(path: string): Promise<void> {
-  const handle = await open(path, "r");
-  try {
-    await handle.sync();
-  } catch (error) {
+function syncDirectory(path: string): Promise<void> {
+  return withOpen(open(path), sync);
+}
+
+async function sync(handle: FileHandle): Promise<void> {
+  await handle.sync().catch((error: unknown) => {
     // Some network file systems cannot fsync a directory.
     if (!isNodeError(error) || !["EINVAL", "ENOTSUP"].includes(error.code ?? "")) throw error;
-  } finally {
-    await handle.close();
-  }
+  });
+}
+
+async function withOpen(opening: Promise<FileHandle>, act: (handle: FileHandle) => Promise<void>): Promise<void> {
+  await using handle = await opening;
+  await act(handle);
 }
