@@ -1,7 +1,7 @@
 /** `backup create` reads each bucket from a snapshot. */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { createSnapshot, directoryPlace, restoreSnapshot, verifySnapshots } from "@quorumfs/connectors";
+import { createSnapshot, directoryPlace, restoreSnapshot, verifySnapshots } from "@quorumfs/connectors/backup";
 import { dayMs, noop, QuorumError } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { startCluster } from "@quorumfs/test-support";
@@ -134,6 +134,35 @@ test("a run does not wait for the locks that stay in a place where it may not de
     const night = { ...run, clock, progress: { files: 0, bytes: 0 } };
     expect(await createSnapshot(night, fs, { buckets: ["files"] })).toMatchObject({ isWhole: true });
   }
+});
+
+test("a small bucket needs a snapshot only if it has changed, even if the first listing misses that", async () => {
+  await fs.buckets.create("calm", { versioning: "enabled" });
+  await fs.put("calm/a", "a");
+  const snapshotsOfRun = async () => {
+    let count = 0;
+    expect(await backup("create calm", () => (count += 1))).toMatchObject({ code: 0, live: [] });
+    return count;
+  };
+  expect([await snapshotsOfRun(), await snapshotsOfRun()]).toEqual([1, 0]);
+  for (const change of [
+    () => fs.put("calm/a", "a"),
+    () => fs.setAttributes("calm/a", { tag: "new" }),
+    () => fs.delete("calm/a"),
+  ]) {
+    await change();
+    expect([await snapshotsOfRun(), await snapshotsOfRun()]).toEqual([1, 0]);
+  }
+
+  const client = await cluster.client();
+  const versions = client.versions.bind(client);
+  client.versions = async function* (...call) {
+    client.versions = versions;
+    yield* versions(...call);
+    await fs.put("calm/0", "missed");
+  };
+  const { out } = await bench.run(["backup", "create", bench.path("backup"), "calm"], { connectTo: () => client });
+  expect(out).toContain("1 copied");
 });
 
 test("a bucket with a long name has its moment too", async () => {

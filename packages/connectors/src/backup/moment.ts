@@ -3,11 +3,11 @@
  * names that snapshot first, so that a later run can delete what a killed one has left, and nothing else.
  */
 import type { BucketInfo, QuorumFs } from "@quorumfs/client";
-import { fitsBucketName, isInternalBucket, isReadOnlyHere, noop, QuorumError } from "@quorumfs/core";
+import { fitsBucketName, isInternalBucket, isReadOnlyHere, QuorumError } from "@quorumfs/core";
 import { unlessMissing } from "../unless-missing.js";
 import type { LiveRead } from "./format.js";
 import { isReleased, type Lock } from "./lock.js";
-import { tryParseJson } from "./repository.js";
+import { discard, namesIn, tryParseJson } from "./repository.js";
 import type { BackupRun } from "./run.js";
 
 interface Temporary {
@@ -41,15 +41,15 @@ export class Moments {
 
   async deleteLeftovers(): Promise<void> {
     const { run, cluster, clusterId } = this.#options;
-    for await (const { name } of run.place.list(folder)) {
+    for await (const name of namesIn(run.place, folder)) {
       const left = tryParseJson<Temporary>(await run.place.read(name));
       if (left?.clusterId !== clusterId) continue;
-      // The cluster is asked first: a place that may not delete keeps all notes and locks, and each can take minutes.
+      // The cluster is asked first: a lock can take minutes to judge.
       const isGone = await unlessMissing(cluster.snapshots.list(left.bucket, run.call)).then(
         (all) => !all?.some((one) => one.name === left.snapshot),
         () => false,
       );
-      if (isGone) await run.place.remove(name).catch(noop);
+      if (isGone) await discard(run.place, name);
       else if (await isReleased(run, left.lock)) await this.#delete(left);
     }
   }
@@ -58,10 +58,11 @@ export class Moments {
    * Without a snapshot, it reads the bucket itself, since that is better than no backup.
    *
    * @param copy gets the name under which the snapshot is read; undefined to read the bucket itself
+   * @param reuse returns the result for an earlier moment if the bucket is still the same
    */
   async read<Result extends object>(
     info: BucketInfo,
-    copy: (readAs?: string) => Promise<Result>,
+    { copy, reuse }: { copy: (readAs?: string) => Promise<Result>; reuse: () => Promise<Result | undefined> },
   ): Promise<Result & { live?: LiveRead }> {
     const { run, cluster, clusterId, lock, live } = this.#options;
     const bucket = info.name;
@@ -75,6 +76,8 @@ export class Moments {
     if (snapshot === undefined) return copyLive("its name leaves no room for that of a snapshot", false);
     const obstacle = lastingObstacleOf(info);
     if (obstacle) return copyLive(obstacle, false);
+    const unchanged = await reuse();
+    if (unchanged) return unchanged;
 
     const temporary = { clusterId, bucket, snapshot, lock: lock.name };
     await run.place.write(noteName(temporary), Buffer.from(JSON.stringify(temporary)));
@@ -92,7 +95,7 @@ export class Moments {
       });
     } finally {
       const isRefused = taken instanceof QuorumError && refusals.includes(taken.code);
-      await (isRefused ? run.place.remove(noteName(temporary)).catch(noop) : this.#delete(temporary));
+      await (isRefused ? discard(run.place, noteName(temporary)) : this.#delete(temporary));
     }
   }
 
@@ -102,7 +105,7 @@ export class Moments {
     try {
       // Without the signal, so that an interrupted run does it too.
       await unlessMissing(cluster.snapshots.delete(bucket, snapshot, { timeoutMs: run.call.timeoutMs }));
-      await run.place.remove(noteName(temporary)).catch(noop);
+      await discard(run.place, noteName(temporary));
     } catch (thrown) {
       const { message } = QuorumError.from(thrown);
       run.reporter.note(`the next run will try again to delete snapshot ${snapshot} of bucket ${bucket}: ${message}`);
