@@ -1,5 +1,6 @@
 import type { Clock } from "@quorumfs/core";
 import type { ConnectOptions, Login, QuorumFs } from "@quorumfs/client";
+import type { LocalDigests } from "./adapters/local-digests.js";
 import type { Printer } from "./output/printer.js";
 import type { ClusterAddress, CommonConfig, Environment } from "./settings.js";
 import type { Terminal } from "./terminal.js";
@@ -15,6 +16,7 @@ export interface Context {
   readonly printer: Printer;
   readonly clock: Clock;
   readonly checkpoints: UploadCheckpoints;
+  readonly digests: LocalDigests;
   /** Aborted by Ctrl-C: start no new work. */
   readonly stopping: AbortSignal;
   /** Aborted shortly after `stopping`: abandon work in progress. */

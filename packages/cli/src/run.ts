@@ -1,5 +1,6 @@
 import { connect, type Login, type QuorumFs, type RenewedLogin } from "@quorumfs/client";
 import { type Clock, exitCodeOf, QuorumError, silentLog } from "@quorumfs/core";
+import { LocalDigests } from "./adapters/local-digests.js";
 import { localServerLogin } from "./adapters/local-server.js";
 import { clusterCacheOptions, followSuperNodes, loginInUse, openLoginFile } from "./adapters/logins.js";
 import { type CommandLine, parseCommandLine } from "./adapters/parse-command-line.js";
@@ -16,6 +17,8 @@ export interface CommandRun extends CommandLine {
   readonly terminal: Terminal;
   readonly clock: Clock;
   readonly checkpoints: UploadCheckpoints;
+  /** Closed when the command ends. Default: the user's cache. */
+  readonly digests?: LocalDigests | undefined;
   /** The limit on open files; undefined if there is none. */
   readonly filesMax?: number | undefined;
   /** Connects to a cluster; tests pass their own. */
@@ -33,7 +36,7 @@ const connectTimeoutMs = 5000;
 
 /** Runs one command line. @returns its exit code */
 export async function runCommandLine(options: CommandRun): Promise<number> {
-  const { terminal, stopping, args } = options;
+  const { terminal, stopping, args, digests = new LocalDigests(options) } = options;
   let printer = new Printer(terminal, wantsJson(args) ? "json" : "table");
   const advice = new Set<string>();
   try {
@@ -55,6 +58,7 @@ export async function runCommandLine(options: CommandRun): Promise<number> {
             ...options,
             config: withinFileLimit(parsed.config, options.filesMax, printer),
             printer,
+            digests,
             advise: (line) => void advice.add(line),
           },
           parsed.run,
@@ -65,6 +69,8 @@ export async function runCommandLine(options: CommandRun): Promise<number> {
     const code = reportFailure(thrown, printer, stopping);
     for (const line of advice) printer.note(`quorumfs: ${line}`);
     return code;
+  } finally {
+    digests.close();
   }
 }
 

@@ -6,6 +6,7 @@ import { connect, type ConnectOptions, type QuorumFs } from "@quorumfs/client";
 import { systemClock } from "@quorumfs/platform";
 import { VirtualClock } from "./fakes/index.js";
 import { ownEnvironment } from "./processes/program.js";
+import type { LocalDigests } from "../../cli/src/adapters/local-digests.js";
 import { uploadCheckpoints } from "../../cli/src/adapters/upload-checkpoints.js";
 import { commands } from "../../cli/src/commands/index.js";
 import { runCommandLine } from "../../cli/src/run.js";
@@ -118,6 +119,7 @@ export class CliBench {
       /** Simulates Ctrl-C. */
       readonly stopping?: AbortSignal;
       readonly filesMax?: number;
+      readonly digests?: LocalDigests;
       /** Default: a clock that never advances. */
       readonly clock?: VirtualClock;
       /** Default: connects to the in-memory cluster. */
@@ -138,6 +140,7 @@ export class CliBench {
       checkpoints: uploadCheckpoints({ XDG_STATE_HOME: this.path("state") }),
       connectTo: options.connectTo ?? (async () => this.#cluster),
       filesMax: options.filesMax,
+      digests: options.digests,
       stopping: options.stopping ?? never,
       signal: never,
     });

@@ -52,6 +52,12 @@ export function canStoreContexts(environment: Environment): boolean {
   return pathOf(environment) !== undefined;
 }
 
+/** Where commands keep what they can find out again. Undefined for a user without a home directory. */
+export function cacheDirectory({ XDG_CACHE_HOME, HOME }: Environment): string | undefined {
+  const directory = XDG_CACHE_HOME || (HOME && join(HOME, ".cache"));
+  return directory ? join(directory, "quorumfs") : undefined;
+}
+
 function pathOf({ XDG_CONFIG_HOME, HOME }: Environment): string | undefined {
   const directory = XDG_CONFIG_HOME || (HOME && join(HOME, ".config"));
   return directory ? join(directory, "quorumfs", "contexts.json") : undefined;

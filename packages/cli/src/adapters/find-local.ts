@@ -5,7 +5,7 @@ import { invalidArgument, QuorumError } from "@quorumfs/core";
 import { isMissing, localError } from "@quorumfs/platform";
 import { glob, isDynamicPattern } from "tinyglobby";
 import type { Links, LocalEntry } from "../transfer/local-file.js";
-import { walkLocal } from "./local-tree.js";
+import { localFileOf, walkLocal } from "./local-tree.js";
 import type { PathFilter } from "../transfer/path-filter.js";
 
 /** What an argument of `put` refers to. A directory or a pattern can match any number of files. */
@@ -44,9 +44,7 @@ export async function* findLocal(
 
 async function fileEntry(path: string, relative: string): Promise<LocalEntry> {
   try {
-    const stats = await stat(path);
-    const size = stats.isFile() ? stats.size : undefined;
-    return { kind: "file", file: { path, relative, size, mode: stats.mode, modifiedMs: stats.mtimeMs } };
+    return { kind: "file", file: localFileOf(path, relative, await stat(path)) };
   } catch (error) {
     return { kind: "problem", relative, problem: localError(`cannot access ${path}`, error) };
   }

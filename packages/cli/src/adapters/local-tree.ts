@@ -7,7 +7,7 @@ import { lstat, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
 import { localError } from "@quorumfs/platform";
-import type { Links, LocalEntry } from "../transfer/local-file.js";
+import type { Links, LocalEntry, LocalFile } from "../transfer/local-file.js";
 import type { PathFilter } from "../transfer/path-filter.js";
 
 // Enough to hide the latency of file system calls without flooding the thread pool.
@@ -114,12 +114,15 @@ async function* entriesOf(
 }
 
 function entryOf({ path, relative }: { path: string; relative: string }, stats: Stats): LocalEntry {
-  if (stats.isFile()) {
-    return { kind: "file", file: { path, relative, size: stats.size, mode: stats.mode, modifiedMs: stats.mtimeMs } };
-  }
+  if (stats.isFile()) return { kind: "file", file: localFileOf(path, relative, stats) };
   const isSpecial = !stats.isSymbolicLink();
   const reason = isSpecial ? "is not a regular file" : "is a symbolic link; add --links follow or --links skip";
   return { kind: "problem", relative, problem: invalidArgument(`${path} ${reason}`), isSpecial };
+}
+
+export function localFileOf(path: string, relative: string, stats: Stats): LocalFile {
+  const { dev: device, ino: inode, mode, mtimeMs: modifiedMs, ctimeMs: changedMs } = stats;
+  return { path, relative, size: stats.isFile() ? stats.size : undefined, mode, modifiedMs, changedMs, device, inode };
 }
 
 async function tryStat(path: string, statCall: (path: string) => Promise<Stats>): Promise<Stats | QuorumError> {

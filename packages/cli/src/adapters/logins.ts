@@ -21,7 +21,7 @@ import { type Log, silentLog } from "@quorumfs/core";
 import { DiskKey, privateFile } from "@quorumfs/platform";
 import type { Context } from "../context.js";
 import type { ClusterAddress, Environment } from "../settings.js";
-import { canStoreContexts, type NamedCluster, readContexts, writeContexts } from "./context-file.js";
+import { cacheDirectory, canStoreContexts, type NamedCluster, readContexts, writeContexts } from "./context-file.js";
 import { withWriteError } from "./part-file.js";
 import { readSecretFile } from "./read-text.js";
 
@@ -168,12 +168,11 @@ export async function clusterCacheOptions(
   cluster: { readonly endpoints: readonly string[]; readonly login: Login | undefined },
   environment: Environment,
 ): Promise<Pick<ConnectOptions, "cacheFile" | "connectFromCache">> {
-  const { XDG_CACHE_HOME, HOME } = environment;
-  const directory = XDG_CACHE_HOME || (HOME && join(HOME, ".cache"));
+  const directory = cacheDirectory(environment);
   if (!directory) return {};
   const login = cluster.login ?? (await loginInEnvironment(environment)) ?? (await loginAt(cluster.endpoints));
   const name = `cluster-${encodeURIComponent(login?.clusterId ?? "open")}`;
-  return { cacheFile: join(directory, "quorumfs", name), connectFromCache: false };
+  return { cacheFile: join(directory, name), connectFromCache: false };
 }
 
 /** The stored login that the SDK uses for these endpoints. */

@@ -2,6 +2,9 @@ import type { Stats } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { type ByteSink, type ByteSource, invalidArgument, QuorumError } from "@quorumfs/core";
 import { digestOf, fileSource, localError } from "@quorumfs/platform";
+import type { LocalFile } from "../transfer/local-file.js";
+import type { LocalDigests } from "./local-digests.js";
+import { localFileOf } from "./local-tree.js";
 
 // How much of a file's start is compared to tell a rewrite from an append.
 const headBytes = 4096;
@@ -49,6 +52,11 @@ export class LocalFileReader implements ByteSource {
 
   get modifiedMs(): number {
     return this.#statsAtOpen.mtimeMs;
+  }
+
+  /** The file as it was when opened. */
+  get file(): LocalFile {
+    return localFileOf(this.path, "", this.#statsAtOpen);
   }
 
   /** The error that ended the read early, if any. */
@@ -114,10 +122,13 @@ async function hasHiddenSize(handle: FileHandle): Promise<boolean> {
 }
 
 /** The SHA-256 of a local file in hexadecimal, which is what its etag would be. @throws QuorumError */
-export async function hashLocal(path: string): Promise<string> {
+export async function hashLocal(path: string, digests: LocalDigests): Promise<string> {
   const reader = await LocalFileReader.open(path);
   try {
-    return await digestOf(reader, { size: reader.size });
+    const remember = digests.reading(reader.file);
+    const digest = await digestOf(reader, { size: reader.size });
+    remember(digest);
+    return digest;
   } finally {
     await reader.close();
   }

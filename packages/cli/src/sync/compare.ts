@@ -1,6 +1,7 @@
 import { basename } from "node:path";
 import { QuorumError } from "@quorumfs/core";
 import { statOf } from "../adapters/find-local.js";
+import { localFileOf } from "../adapters/local-tree.js";
 import type { Context } from "../context.js";
 import { directoryOf, isLocalPath, splitRemote } from "../transfer/remote-files.js";
 import { fileNamed } from "../transfer/search-remote.js";
@@ -55,8 +56,7 @@ export async function singleFile(context: Context, operand: string): Promise<Tre
   if (isLocalPath(operand)) {
     const stats = await statOf(operand);
     if (!stats) throw new QuorumError({ code: "not_found", message: `${operand} does not exist` });
-    const { size, mode, mtimeMs: modifiedMs } = stats;
-    return stats.isFile() ? { kind: "local", relative, path: operand, size, mode, modifiedMs } : undefined;
+    return stats.isFile() ? { kind: "local", ...localFileOf(operand, relative, stats), size: stats.size } : undefined;
   }
   const { bucket, rest } = splitRemote(operand);
   const prefix = directoryOf(rest);

@@ -35,7 +35,7 @@ function isEncrypted(file: TreeFile): boolean {
 }
 
 async function hashOf(context: Context, file: TreeFile): Promise<string> {
-  if (file.kind === "local") return hashLocal(file.path);
+  if (file.kind === "local") return context.digests.find(file) ?? hashLocal(file.path, context.digests);
   // The hash of ciphertext says nothing about the content.
   return isContentHash(file.etag) && !isEncrypted(file) ? file.etag : hashRemote(context, file);
 }

@@ -1,4 +1,5 @@
 import type { QuorumError } from "@quorumfs/core";
+import type { LocalFile } from "../transfer/local-file.js";
 
 /** Files below a local directory, or below a path in a bucket. */
 export type Place =
@@ -7,15 +8,7 @@ export type Place =
   /** `prefix` is empty or ends with a slash. */
   | { readonly kind: "remote"; readonly bucket: string; readonly prefix: string };
 
-export type LocalTreeFile = {
-  readonly kind: "local";
-  /** Relative to the place, with slashes. */
-  readonly relative: string;
-  readonly path: string;
-  readonly size: number;
-  readonly mode: number;
-  readonly modifiedMs: number;
-};
+export type LocalTreeFile = LocalFile & { readonly kind: "local"; readonly size: number };
 
 export type RemoteTreeFile = {
   readonly kind: "remote";

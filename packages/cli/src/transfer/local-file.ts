@@ -1,13 +1,21 @@
 import type { QuorumError } from "@quorumfs/core";
 
-export interface LocalFile {
+/** Tells one state of a local file from every other. */
+export interface FileStamp {
+  readonly device: number;
+  readonly inode: number;
+  /** Undefined for a pipe or a device. */
+  readonly size: number | undefined;
+  readonly modifiedMs: number;
+  /** The ctime. */
+  readonly changedMs: number;
+}
+
+export interface LocalFile extends FileStamp {
   readonly path: string;
   /** Where it goes below the target, with slashes: `css/main.css`. */
   readonly relative: string;
-  /** Undefined for a pipe or a device. */
-  readonly size: number | undefined;
   readonly mode: number;
-  readonly modifiedMs: number;
 }
 
 /** The result of a search for local files: a file, or something that cannot be uploaded. */

@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { ignore, parseFileName, QuorumError } from "@quorumfs/core";
+import { hasEnvelope, ignore, isContentHash, parseFileName, QuorumError } from "@quorumfs/core";
 import type { PutOptions, PutResult, QuorumFs } from "@quorumfs/client";
 import { LocalFileReader } from "../adapters/read-local.js";
 import { type Context, operationOptions } from "../context.js";
@@ -52,6 +52,7 @@ export async function upload(
       size === undefined || size < checkpointBytesMin || hasUserRequestId
         ? undefined
         : await beginCheckpoint(context, { name, path: resolve(path), size, modifiedMs: reader.modifiedMs }, resume);
+    const remember = context.digests.reading(reader.file);
     let durableBytes = 0;
     let resumedBytes = 0;
     let result: PutResult;
@@ -84,6 +85,9 @@ export async function upload(
       throw error;
     }
     await checkpoint?.remove();
+    const { file } = result;
+    // The etag of an encrypted file is the hash of its ciphertext.
+    if (isContentHash(file.etag) && !hasEnvelope(file)) remember(file.etag);
     if (resumedBytes > 0 && !context.config.quiet)
       context.printer.note(`quorumfs: resumed ${path}: ${sizeText(resumedBytes)} had already been uploaded`);
     const isOutdated = checkpoint?.isResumed === true && (await hasChanged(context, result));

@@ -1,0 +1,180 @@
+/**
+ * Remembers the SHA-256 of local files, so that comparing an unchanged file does not read it again.
+ *
+ * A digest holds while the file's device, inode, size, mtime and ctime are the same. Programs can set the mtime back,
+ * but not the ctime. That proves nothing on a file system without a ctime of its own, or for a file that was read within
+ * the clock tick of its last change: a further change in that tick would leave the same ctime.
+ *
+ * The cache is a hash table of a fixed size, in sparse files that are read and written in place, so no run loads it
+ * into memory. There are no locks and no fsync. Instead, each entry has a checksum over its digest and the file's stamp:
+ * a torn, damaged or outdated entry is just a miss.
+ */
+import { hash } from "node:crypto";
+import { closeSync, constants, fstatSync, mkdirSync, openSync, readSync, statfsSync, writeSync } from "node:fs";
+import { join } from "node:path";
+import type { Clock } from "@quorumfs/core";
+import type { Environment } from "../settings.js";
+import type { FileStamp } from "../transfer/local-file.js";
+import { cacheDirectory } from "./context-file.js";
+
+/** The coarsest of the trusted file systems count whole seconds. */
+const ageMsMin = 2000;
+
+/**
+ * ext2 to ext4, XFS, Btrfs, ZFS, F2FS and bcachefs. FAT has no ctime; shares and FUSE cache or invent it; the layers of
+ * an overlay may be images with fixed times; tmpfs misses writes through a mapping.
+ */
+const trustedOnLinux = [0xef53, 0x58465342, 0x9123683e, 0x2fc12fc1, 0xf2f52010, 0xca451a4e];
+
+// An entry has the digest, the checksum, and a tag that tells which file's older entry to replace; 0 means empty.
+const [checksumAt, tagAt, entryBytes] = [32, 44, 48];
+const rowEntries = 4;
+const rowBytes = rowEntries * entryBytes;
+// Four million entries, in at most 256 files of 768 KiB. A prime, because inode numbers come in aligned runs.
+const rowCount = 1_048_573;
+const rowsPerFile = 4096;
+
+/** Most runs write only at their end. So a run that uploads the cache itself does not find it changing. */
+const unsavedMax = 10_000;
+
+type StampedFile = FileStamp & { readonly path: string };
+
+export interface LocalDigestsOptions {
+  readonly environment: Environment;
+  readonly clock: Pick<Clock, "wallMs">;
+  /** Replaces the check of a file's file system in tests. */
+  readonly hasOwnCtime?: (path: string) => boolean;
+}
+
+/** Never fails: without a usable cache, nothing is found. The creator closes it. */
+export class LocalDigests {
+  readonly #options: LocalDigestsOptions;
+  readonly #directory: string | undefined;
+  readonly #trustedDevices = new Map<number, boolean>();
+  #unsaved: { readonly row: number; readonly entry: Buffer }[] = [];
+  /** Neighbouring files have neighbouring inodes, so one open file of the table is enough. */
+  #open: { readonly index: number; readonly fd: number | undefined } | undefined;
+  readonly #row = Buffer.alloc(rowBytes);
+
+  constructor(options: LocalDigestsOptions) {
+    const directory = cacheDirectory(options.environment);
+    this.#options = options;
+    this.#directory = directory && join(directory, "digests");
+  }
+
+  /** @returns the SHA-256 in hexadecimal, if the file is unchanged since that was remembered */
+  find(file: StampedFile): string | undefined {
+    if (!this.#isTrusted(file)) return undefined;
+    try {
+      const { row, tag } = placeOf(file);
+      const at = this.#read(row) ? this.#offsetOf(tag) : undefined;
+      if (at === undefined) return undefined;
+      const digest = this.#row.toString("hex", at, at + checksumAt);
+      return this.#row.toString("hex", at + checksumAt, at + tagAt) === checksumOf(file, digest) ? digest : undefined;
+    } catch {
+      return undefined;
+    }
+  }
+
+  /**
+   * Call this before the first byte is read. A change after that gives the file another stamp.
+   *
+   * @param file as its open handle shows it, since the path may lead to another file by now
+   * @returns takes the SHA-256 of all the file's bytes
+   */
+  reading(file: StampedFile): (digest: string) => void {
+    const isSettled = this.#options.clock.wallMs() - file.changedMs >= ageMsMin;
+    return (digest) => {
+      if (!isSettled || !this.#isTrusted(file)) return;
+      const { row, tag } = placeOf(file);
+      const entry = Buffer.from(digest + checksumOf(file, digest) + tag.toString(16).padStart(8, "0"), "hex");
+      if (this.#unsaved.push({ row, entry }) >= unsavedMax) this.close();
+    };
+  }
+
+  /** Saves the new digests. Idempotent. */
+  close(): void {
+    const unsaved = this.#unsaved.sort((a, b) => a.row - b.row);
+    this.#unsaved = [];
+    try {
+      this.#closeFile();
+      if (this.#directory === undefined || unsaved.length === 0) return;
+      mkdirSync(this.#directory, { recursive: true, mode: 0o700 });
+      for (const { row, entry } of unsaved) this.#write(row, entry);
+      this.#closeFile();
+    } catch {
+      // The next run reads these files again.
+    }
+  }
+
+  #write(row: number, entry: Buffer): void {
+    const fd = this.#read(row, constants.O_RDWR | constants.O_CREAT);
+    if (fd === undefined) return;
+    const anyOffset = (entry.readUInt8(checksumAt) % rowEntries) * entryBytes;
+    const at = this.#offsetOf(entry.readUInt32BE(tagAt)) ?? this.#offsetOf(0) ?? anyOffset;
+    writeSync(fd, entry, 0, entryBytes, (row % rowsPerFile) * rowBytes + at);
+  }
+
+  /** Fills `#row`. @returns its file, unless that is missing or unusable */
+  #read(row: number, flags: number = constants.O_RDONLY): number | undefined {
+    const index = Math.floor(row / rowsPerFile);
+    if (this.#open?.index !== index) {
+      this.#closeFile();
+      this.#open = { index, fd: this.#directory ? openPrivate(join(this.#directory, `${index}`), flags) : undefined };
+    }
+    const { fd } = this.#open;
+    if (fd !== undefined) readSync(fd, this.#row.fill(0), 0, rowBytes, (row % rowsPerFile) * rowBytes);
+    return fd;
+  }
+
+  #offsetOf(tag: number): number | undefined {
+    for (let at = 0; at < rowBytes; at += entryBytes) if (this.#row.readUInt32BE(at + tagAt) === tag) return at;
+    return undefined;
+  }
+
+  #closeFile(): void {
+    const fd = this.#open?.fd;
+    this.#open = undefined;
+    if (fd !== undefined) closeSync(fd);
+  }
+
+  #isTrusted({ device, path }: StampedFile): boolean {
+    const isTrusted = this.#trustedDevices.get(device) ?? (this.#options.hasOwnCtime ?? hasOwnCtime)(path);
+    this.#trustedDevices.set(device, isTrusted);
+    return isTrusted;
+  }
+}
+
+function placeOf({ device, inode }: FileStamp): { readonly row: number; readonly tag: number } {
+  const key = inode + (device % rowCount) * 2 ** 32;
+  return { row: key % rowCount, tag: 1 + (Math.floor(key / rowCount) % (2 ** 32 - 1)) };
+}
+
+function checksumOf({ device, inode, size, modifiedMs, changedMs }: FileStamp, digest: string): string {
+  const text = `${device} ${inode} ${size} ${modifiedMs} ${changedMs} ${digest}`;
+  return hash("sha256", text, "hex").slice(0, 2 * (tagAt - checksumAt));
+}
+
+/** Whoever can write to the cache can make a changed file pass for unchanged, so only the user's own files count. */
+function openPrivate(path: string, flags: number): number | undefined {
+  try {
+    const fd = openSync(path, flags | constants.O_NOFOLLOW | constants.O_NONBLOCK, 0o600);
+    const { uid, mode } = fstatSync(fd);
+    if (uid === process.geteuid?.() && (mode & 0o022) === 0) return fd;
+    closeSync(fd);
+  } catch {
+    // It counts as empty.
+  }
+  return undefined;
+}
+
+function hasOwnCtime(path: string): boolean {
+  try {
+    const { type } = statfsSync(path);
+    // macOS has no fixed numbers for its file systems, but starts from APFS.
+    if (process.platform === "darwin") return type === statfsSync("/").type;
+    return process.platform === "linux" && trustedOnLinux.includes(type);
+  } catch {
+    return false;
+  }
+}
