@@ -31,6 +31,7 @@ export {
   severalDataNodesEnvironment,
   withinMemoryLimit,
 } from "./adapters/memory-limit.js";
+export { type OpenFile, quickFs } from "./adapters/quick-fs.js";
 export { NameGuard } from "./adapters/name-guard.js";
 export {
   canTransferSockets,

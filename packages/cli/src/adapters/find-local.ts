@@ -1,8 +1,7 @@
 import type { Stats } from "node:fs";
-import { stat } from "node:fs/promises";
 import { basename, join, resolve, sep } from "node:path";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
-import { isMissing, localError } from "@quorumfs/platform";
+import { isMissing, localError, quickFs } from "@quorumfs/platform";
 import { glob, isDynamicPattern } from "tinyglobby";
 import type { Links, LocalEntry } from "../transfer/local-file.js";
 import { localFileOf, walkLocal } from "./local-tree.js";
@@ -44,7 +43,7 @@ export async function* findLocal(
 
 async function fileEntry(path: string, relative: string): Promise<LocalEntry> {
   try {
-    return { kind: "file", file: localFileOf(path, relative, await stat(path)) };
+    return { kind: "file", file: localFileOf(path, relative, await quickFs.stat(path)) };
   } catch (error) {
     return { kind: "problem", relative, problem: localError(`cannot access ${path}`, error) };
   }
@@ -85,7 +84,7 @@ function splitPattern(pattern: string): { readonly base: string; readonly patter
 /** Undefined if the path does not exist. */
 export async function statOf(path: string): Promise<Stats | undefined> {
   try {
-    return await stat(path);
+    return await quickFs.stat(path);
   } catch (error) {
     if (isMissing(error)) return undefined;
     throw localError(`cannot access ${path}`, error);

@@ -1,7 +1,6 @@
-import { lstat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { invalidArgument } from "@quorumfs/core";
-import { isMissing, localError } from "@quorumfs/platform";
+import { isMissing, localError, quickFs } from "@quorumfs/platform";
 
 /** Stops writes below a directory from escaping it through a symbolic link. */
 export class LinkGuard {
@@ -28,7 +27,7 @@ export class LinkGuard {
   /** Whether the path exists. @throws QuorumError if it is a symbolic link */
   async #existsWithoutLink(path: string): Promise<boolean> {
     try {
-      const stats = await lstat(path);
+      const stats = await quickFs.lstat(path);
       if (!stats.isSymbolicLink()) return true;
     } catch (error) {
       if (isMissing(error)) return false;

@@ -3,10 +3,9 @@
  * both are being read. Holds the names of one directory per level, never the whole tree.
  */
 import type { Dirent, Stats } from "node:fs";
-import { lstat, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
-import { localError } from "@quorumfs/platform";
+import { localError, quickFs } from "@quorumfs/platform";
 import type { Links, LocalEntry, LocalFile } from "../transfer/local-file.js";
 import type { PathFilter } from "../transfer/path-filter.js";
 
@@ -35,7 +34,7 @@ interface Child {
 
 /** All files below a directory. @throws QuorumError if the directory itself cannot be read */
 export async function* walkLocal(walk: Walk): AsyncGenerator<LocalEntry, void, undefined> {
-  const rootStats = await tryStat(walk.root, stat);
+  const rootStats = await tryStat(walk.root, quickFs.stat);
   if (rootStats instanceof QuorumError) throw rootStats;
   yield* walkDirectory(walk, { path: walk.root, relative: "", identities: [identityOf(rootStats)] });
 }
@@ -55,7 +54,7 @@ async function* walkDirectory(walk: Walk, directory: Directory): AsyncGenerator<
 async function childrenOf(walk: Walk, { path, relative }: Directory): Promise<readonly Child[]> {
   let dirents: Dirent<Buffer>[];
   try {
-    dirents = await readdir(path, { encoding: "buffer", withFileTypes: true });
+    dirents = await quickFs.entries(path);
   } catch (error) {
     throw localError(`cannot read ${path}`, error);
   }
@@ -75,7 +74,7 @@ async function childrenOf(walk: Walk, { path, relative }: Directory): Promise<re
 const slash = Buffer.from("/");
 
 async function leadsToDirectory(directory: string, { name }: Dirent<Buffer>): Promise<boolean> {
-  const stats = await tryStat(join(directory, name.toString("utf8")), stat);
+  const stats = await tryStat(join(directory, name.toString("utf8")), quickFs.stat);
   return !(stats instanceof QuorumError) && stats.isDirectory();
 }
 
@@ -134,7 +133,7 @@ async function tryStat(path: string, statCall: (path: string) => Promise<Stats>)
 }
 
 function statFor({ links }: Walk): (path: string) => Promise<Stats> {
-  return links === "follow" ? stat : lstat;
+  return links === "follow" ? quickFs.stat : quickFs.lstat;
 }
 
 function pathOf(directory: Directory, { key, isDirectory }: Child): string {

@@ -1,10 +1,10 @@
 /** Downloads are written to a part file, `.NAME.TAG.part`, next to the target, and then renamed. */
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
-import { lstat, open, readlink, realpath, rename, unlink } from "node:fs/promises";
+import { open, readlink, realpath, unlink } from "node:fs/promises";
 import { basename, dirname, isAbsolute, join } from "node:path";
 import type { QuorumError } from "@quorumfs/core";
-import { isMissing, isNodeError, localError, writeAll } from "@quorumfs/platform";
+import { isMissing, isNodeError, localError, quickFs, writeAll } from "@quorumfs/platform";
 
 // File names are at most 255 bytes; this leaves room for the dot, the tag and `.part`.
 const nameBytesMax = 200;
@@ -26,7 +26,7 @@ function shortenName(name: string): string {
 /** Resolves a symbolic link, even a dangling one, so that its target is replaced and the link is kept. */
 export async function resolveLink(path: string): Promise<string> {
   try {
-    return (await lstat(path)).isSymbolicLink() ? await realpath(path) : path;
+    return (await quickFs.lstat(path)).isSymbolicLink() ? await realpath(path) : path;
   } catch (error) {
     if (!isMissing(error)) throw error;
   }
@@ -40,7 +40,7 @@ export async function resolveLink(path: string): Promise<string> {
  *
  * @param move replaces `rename` in tests
  */
-export async function putInPlace(part: string, path: string, move: typeof rename = rename): Promise<void> {
+export async function putInPlace(part: string, path: string, move = quickFs.rename): Promise<void> {
   try {
     return await move(part, path);
   } catch (error) {

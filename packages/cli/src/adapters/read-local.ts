@@ -1,7 +1,7 @@
 import type { Stats } from "node:fs";
-import { type FileHandle, open } from "node:fs/promises";
+import { open } from "node:fs/promises";
 import { type ByteSink, type ByteSource, invalidArgument, QuorumError } from "@quorumfs/core";
-import { digestOf, fileSource, localError } from "@quorumfs/platform";
+import { digestOf, fileSource, localError, type OpenFile, quickFs } from "@quorumfs/platform";
 import type { LocalFile } from "../transfer/local-file.js";
 import type { LocalDigests } from "./local-digests.js";
 import { localFileOf } from "./local-tree.js";
@@ -17,11 +17,11 @@ export class LocalFileReader implements ByteSource {
   readonly path: string;
   /** Undefined for a pipe or a device. */
   readonly size: number | undefined;
-  readonly #handle: FileHandle;
+  readonly #handle: OpenFile;
   readonly #statsAtOpen: Stats;
   #failure: QuorumError | undefined;
 
-  private constructor(path: string, handle: FileHandle, stats: Stats, size: number | undefined) {
+  private constructor(path: string, handle: OpenFile, stats: Stats, size: number | undefined) {
     this.path = path;
     this.#handle = handle;
     this.#statsAtOpen = stats;
@@ -31,7 +31,9 @@ export class LocalFileReader implements ByteSource {
   /** @throws QuorumError */
   static async open(path: string): Promise<LocalFileReader> {
     try {
-      const handle = await open(path);
+      const found = await quickFs.stat(path);
+      // Pipes, devices and the files in /proc may make a reader wait.
+      const handle = await (found.isFile() && found.size > 0 ? quickFs.open(path, "r") : open(path));
       try {
         const stats = await handle.stat();
         if (stats.isDirectory()) throw invalidArgument(`${path} is a directory`);
@@ -116,7 +118,7 @@ export class LocalFileReader implements ByteSource {
 }
 
 /** Files in /proc report a size of 0 although they have content. */
-async function hasHiddenSize(handle: FileHandle): Promise<boolean> {
+async function hasHiddenSize(handle: OpenFile): Promise<boolean> {
   const { bytesRead } = await handle.read(Buffer.alloc(1), 0, 1, 0);
   return bytesRead > 0 && (await handle.stat()).size === 0;
 }

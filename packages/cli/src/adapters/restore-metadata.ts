@@ -1,5 +1,4 @@
-import { chmod, stat, utimes } from "node:fs/promises";
-import { isNodeError, localError } from "@quorumfs/platform";
+import { isNodeError, localError, quickFs } from "@quorumfs/platform";
 import type { FileMetadata } from "../transfer/file-metadata.js";
 
 // Node.js truncates times to microseconds, and .123 as a double may be .1229999.
@@ -15,8 +14,8 @@ export async function restoreMetadata(path: string, { mode, modifiedMs }: FileMe
   // Pass the time as a string, because Node.js replaces a negative number with the current time.
   const time = modifiedMs === undefined ? undefined : String(modifiedMs / 1000 + halfMicrosecond);
   try {
-    const hasTime = time === undefined || (await isPermitted(utimes(path, new Date(), time)));
-    return (mode === undefined || (await isPermitted(chmod(path, mode)))) && hasTime;
+    const hasTime = time === undefined || (await isPermitted(quickFs.utimes(path, new Date(), time)));
+    return (mode === undefined || (await isPermitted(quickFs.chmod(path, mode)))) && hasTime;
   } catch (error) {
     throw localError(`cannot set the mode and time of ${path}`, error);
   }
@@ -28,9 +27,9 @@ export async function restoreMetadata(path: string, { mode, modifiedMs }: FileMe
  */
 export async function inheritMode(part: string, replacedMode: number): Promise<void> {
   try {
-    await chmod(part, replacedMode);
+    await quickFs.chmod(part, replacedMode);
   } catch (error) {
-    if (!isRefusal(error) || ((await stat(part)).mode & ~replacedMode & readableByOthers) !== 0) throw error;
+    if (!isRefusal(error) || ((await quickFs.stat(part)).mode & ~replacedMode & readableByOthers) !== 0) throw error;
   }
 }
 

@@ -1,10 +1,10 @@
 /** Local files are written atomically: to a temporary file next to the target, which is fsynced and then renamed. */
 import { randomUUID } from "node:crypto";
 import { unlinkSync, type Stats } from "node:fs";
-import { type FileHandle, mkdir, open, unlink } from "node:fs/promises";
+import { open, unlink } from "node:fs/promises";
 import { dirname } from "node:path";
 import { type ByteSource, QuorumError } from "@quorumfs/core";
-import { FileSink, isNodeError, localError, writeAll } from "@quorumfs/platform";
+import { FileSink, isNodeError, localError, type OpenFile, quickFs, writeAll } from "@quorumfs/platform";
 import { statOf } from "./find-local.js";
 import { withWriteError, resolveLink, partPathOf, directoryInTheWay, putInPlace } from "./part-file.js";
 import { inheritMode, restoreMetadata } from "./restore-metadata.js";
@@ -64,7 +64,7 @@ export async function writeLocal(path: string, content: ByteSource, options: Wri
 /** Like `mkdir -p`. */
 export async function makeDirectory(path: string): Promise<void> {
   try {
-    await mkdir(path, { recursive: true });
+    await quickFs.makeDirectories(path);
   } catch (error) {
     throw localError(`cannot create directory ${path}`, error);
   }
@@ -92,12 +92,12 @@ async function writeInPlace(path: string, content: ByteSource): Promise<void> {
 class LocalDraft {
   readonly #path: string;
   readonly #temporary: string;
-  readonly #handle: FileHandle;
+  readonly #handle: OpenFile;
   readonly #sink: FileSink;
   readonly #replacedFileMode: number | undefined;
   #isOpen = true;
 
-  private constructor(path: string, temporary: string, handle: FileHandle, replacedFileMode: number | undefined) {
+  private constructor(path: string, temporary: string, handle: OpenFile, replacedFileMode: number | undefined) {
     this.#path = path;
     this.#temporary = temporary;
     this.#handle = handle;
@@ -109,11 +109,11 @@ class LocalDraft {
   static create(path: string, existing: Stats | undefined, mode: number | undefined): Promise<LocalDraft> {
     return withWriteError(path, async () => {
       if (existing?.isDirectory()) throw directoryInTheWay(path);
-      await mkdir(dirname(path), { recursive: true });
+      await quickFs.makeDirectories(dirname(path));
       const temporary = partPathOf(path, randomUUID());
       temporaryFiles.add(temporary);
       try {
-        return new LocalDraft(path, temporary, await open(temporary, "wx", mode), existing?.mode);
+        return new LocalDraft(path, temporary, await quickFs.open(temporary, "wx", mode), existing?.mode);
       } catch (error) {
         temporaryFiles.delete(temporary);
         throw error;

@@ -11,11 +11,11 @@
  * and a hash thread follows a few pieces behind. After a failure, a piece is never reused, since a socket or the disk
  * may still have it.
  */
-import type { FileHandle } from "node:fs/promises";
 import type { Writable } from "node:stream";
 import { bulkPieceBytesMax, type ByteSink, type ByteSource, noop, QuorumError } from "@quorumfs/core";
 import { plainBuffers } from "./buffer-pool.js";
 import { type HashAlgorithm, type StreamingHash, streamingHash } from "./hash-threads.js";
+import type { OpenFile } from "./quick-fs.js";
 
 /** Leaves the last fsync of a file little to do. More often would keep the file system's journal busy. */
 const flushEveryBytes = 16 * 2 ** 20;
@@ -50,7 +50,7 @@ export async function downloading<T>(download: Download, consume: (content: Byte
  * @param range.offset by default, the handle's own position, which also works for pipes
  */
 export function fileSource(
-  handle: Pick<FileHandle, "read">,
+  handle: Pick<OpenFile, "read">,
   { offset, length = Infinity }: { readonly offset?: number | undefined; readonly length?: number | undefined } = {},
 ): ByteSource {
   return {
@@ -101,13 +101,13 @@ export function streamSink(stream: Writable): (bytes: Uint8Array) => Promise<voi
 
 /** Writes to an open file, which the caller closes. */
 export class FileSink {
-  readonly #handle: Pick<FileHandle, "write" | "sync" | "datasync">;
+  readonly #handle: Pick<OpenFile, "write" | "sync" | "datasync">;
   #unflushedBytes = 0;
   /** The flush that is running or has failed. The kernel reports a lost write only once, so its failure is kept. */
   #flushing: Promise<void> | undefined;
 
   /** @param handle of a regular file */
-  constructor(handle: Pick<FileHandle, "write" | "sync" | "datasync">) {
+  constructor(handle: Pick<OpenFile, "write" | "sync" | "datasync">) {
     this.#handle = handle;
   }
 
@@ -127,7 +127,7 @@ export class FileSink {
   }
 }
 
-export async function writeAll(handle: Pick<FileHandle, "write">, bytes: Uint8Array): Promise<void> {
+export async function writeAll(handle: Pick<OpenFile, "write">, bytes: Uint8Array): Promise<void> {
   for (let at = 0; at < bytes.length;) at += (await handle.write(bytes, at)).bytesWritten;
 }
 

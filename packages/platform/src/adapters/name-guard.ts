@@ -3,10 +3,11 @@
  * or the two Unicode forms of `é`, or `a.` and `a`. Only a directory's listing tells how an entry is really spelled:
  * `realpath` repeats the spelling that it is given, and inode numbers differ between spellings under FUSE.
  */
-import { lstat, mkdir, readdir } from "node:fs/promises";
+import { readdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { invalidArgument, KeyedQueue, noop, Semaphore } from "@quorumfs/core";
 import { isMissing, localError } from "./local-error.js";
+import { quickFs } from "./quick-fs.js";
 
 /** Files come in the order of their paths, so few directories are in use at a time. */
 const directoriesMax = 64;
@@ -44,7 +45,7 @@ export class NameGuard {
     } catch (error) {
       if (!isMissing(error)) throw localError(`cannot write ${path}`, error);
       // The write meets the same obstacle, and reports it.
-      await mkdir(dirname(path), { recursive: true }).catch(noop);
+      await quickFs.makeDirectories(dirname(path)).catch(noop);
     }
   }
 
@@ -53,7 +54,7 @@ export class NameGuard {
     let directory = this.#root;
     for (const name of segments) {
       if (!this.#names.get(directory)?.has(name)) {
-        await lstat(join(directory, name));
+        await quickFs.lstat(join(directory, name));
         // Listing is slow for a large directory, and needless where other spellings are other files.
         const names = (await hasAny(directory, otherSpellings(name))) ? await readdir(directory) : [name];
         this.#remember(directory, names);
@@ -93,7 +94,7 @@ function otherSpellings(name: string): readonly string[] {
 }
 
 async function hasAny(directory: string, names: readonly string[]): Promise<boolean> {
-  const results = await Promise.allSettled(names.map((name) => lstat(join(directory, name))));
+  const results = await Promise.allSettled(names.map((name) => quickFs.lstat(join(directory, name))));
   return results.some(({ status }) => status === "fulfilled");
 }
 
