@@ -82,9 +82,9 @@ test("an upload that is aborted and repeated, while a DataNode dies, stores its 
   const requestId = "ab".repeat(16);
   const aborted = lending(4, (index) => void (index === 5 && abort.abort()));
   await expect(put(4, aborted, { requestId, signal: abort.signal })).rejects.toMatchObject({ code: "cancelled" });
-  let killing;
-  const disturbed = lending(4, (index) => void (index === 4 && (killing = cluster.kill(3))));
+  const killing: Promise<void>[] = [];
+  const disturbed = lending(4, (index) => void (index === 4 && killing.push(cluster.kill(3))));
   await Promise.all([put(4, disturbed, { requestId, resume: true }), put(5), traffic()]);
-  await killing;
+  await Promise.all(killing);
   for (const mark of [4, 5]) expect(isAll(mark, (await client.get(`files/${mark}`)).content)).toBe(true);
 });
