@@ -132,7 +132,10 @@ export async function writeAll(handle: Pick<OpenFile, "write">, bytes: Uint8Arra
 }
 
 /** The same content, which also goes into `hash`. */
-export function hashed(source: { writeTo(sink: ByteSink): Promise<unknown> }, hash: StreamingHash): ByteSource {
+export function hashed(
+  source: { writeTo(sink: ByteSink): Promise<unknown> },
+  hash: Pick<StreamingHash, "update">,
+): ByteSource {
   return {
     async writeTo(sink) {
       await source.writeTo((piece) => {

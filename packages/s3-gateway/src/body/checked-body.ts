@@ -1,5 +1,5 @@
 /** Content that is verified, as it is read, against the size and digests that the client declared. */
-import type { ByteSink } from "@quorumfs/client";
+import type { ByteSink, ByteSource } from "@quorumfs/client";
 import { S3Error } from "../s3-error.js";
 import type { ChunkedDecoder } from "./chunked-decoder.js";
 import { checksumHeaderOf, type ClaimedDigests } from "./claimed-digests.js";
@@ -160,17 +160,15 @@ function tooLarge(bytesMax: number, message = "Your proposed upload exceeds the 
 }
 
 /** Content that is in the cluster already, as the body of a new object or part. */
-export function bodyOfPieces(
-  pieces: AsyncIterable<Uint8Array> | readonly Uint8Array[],
+export function bodyOfSource(
+  content: ByteSource,
   options: Pick<CheckedBodyOptions, "size" | "isSha256Given" | "checksum">,
 ): RequestBody {
   return new CheckedBody({
     ...options,
     claimed: { md5: undefined, checksum: undefined },
     source: {
-      writeTo: async (sink) => {
-        for await (const piece of pieces) await sink(Buffer.from(piece.buffer, piece.byteOffset, piece.length));
-      },
+      writeTo: (sink) => content.writeTo((piece) => sink(Buffer.from(piece.buffer, piece.byteOffset, piece.length))),
     },
   });
 }

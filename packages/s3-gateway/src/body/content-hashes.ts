@@ -1,8 +1,9 @@
 /** The digests that S3 needs: an MD5 and a checksum. Each is computed once, and only if required. */
 import { createHash, type Hash } from "node:crypto";
-import { assert } from "@quorumfs/core";
+import { assert, type ByteSource } from "@quorumfs/core";
 import {
   type ChecksumAlgorithm,
+  hashed,
   loadChecksum,
   runningChecksum,
   type RunningChecksum,
@@ -75,12 +76,13 @@ export class ContentHashes {
   }
 
   /** Hashes the content while passing it through unchanged. */
-  async *through(content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
-    await this.load();
-    for await (const bytes of content) {
-      await this.update(bytes);
-      yield bytes;
-    }
+  through(content: ByteSource): ByteSource {
+    return {
+      writeTo: async (sink) => {
+        await this.load();
+        await hashed(content, this).writeTo(sink);
+      },
+    };
   }
 
   /**

@@ -1,6 +1,7 @@
 /** UploadPart and UploadPartCopy. */
 import { noop, plaintextSizeOf, type S3UploadTarget } from "@quorumfs/core";
-import { bodyOfPieces } from "../body/checked-body.js";
+import { downloading } from "@quorumfs/platform";
+import { bodyOfSource } from "../body/checked-body.js";
 import { type BodyOptions, factsOfBody, type RequestBody } from "../body/request-body.js";
 import { encryptionHeaders } from "../encryption/headers.js";
 import type { ObjectKey } from "../encryption/object-key.js";
@@ -43,8 +44,8 @@ export async function uploadPartCopy(call: Call): Promise<Answer> {
   const range = copyRange(call.header("x-amz-copy-source-range"));
   return slowAnswer(call, async () => {
     const { download } = await readSource(call, source, range);
-    const { file, body, length } = download;
-    try {
+    const { file, length } = download;
+    return downloading(download, async (content) => {
       checkReadConditions(file, call.headers, { prefix: "x-amz-copy-source-" });
       if (range && length < range.length) {
         throw new S3Error(
@@ -55,7 +56,7 @@ export async function uploadPartCopy(call: Call): Promise<Answer> {
       const { etag, checksum, modifiedAt } = await storePart(
         call,
         part,
-        bodyOfPieces(body, { size: length, ...hashOptionsOf(part) }),
+        bodyOfSource(content, { size: length, ...hashOptionsOf(part) }),
       );
       const result = xmlDocument(
         "CopyPartResult",
@@ -64,9 +65,7 @@ export async function uploadPartCopy(call: Call): Promise<Answer> {
         checksumXml(checksum),
       );
       return { headers: { ...sourceHeaders(file), ...encryptionHeaders(call, part.upload) }, body: result };
-    } finally {
-      await body.cancel().catch(noop);
-    }
+    });
   });
 }
 

@@ -13,6 +13,7 @@ import {
 } from "@quorumfs/core";
 import type { FileInfo } from "@quorumfs/client";
 import {
+  downloading,
   attributeOfFacts,
   type Checksum,
   type ChecksumAlgorithm,
@@ -20,7 +21,7 @@ import {
   factsOf,
 } from "@quorumfs/platform";
 import { onFile, onVersionId } from "../auth/authorize.js";
-import { bodyOfPieces } from "../body/checked-body.js";
+import { bodyOfSource } from "../body/checked-body.js";
 import { type ContentHashes, contentHashes } from "../body/content-hashes.js";
 import { factsOfBody } from "../body/request-body.js";
 import { encryptionHeader } from "../encryption/headers.js";
@@ -148,10 +149,7 @@ async function factsInPlace(
   algorithm: ChecksumAlgorithm | undefined,
 ): Promise<ContentFacts> {
   const hashes = hashesForMissingChecksum(file, algorithm);
-  if (hashes) {
-    await hashes.load();
-    for await (const bytes of (await fs.read(name, { signal })).body) await hashes.update(bytes);
-  }
+  if (hashes) await downloading(await fs.read(name, { signal }), (content) => hashes.through(content).writeTo(noop));
   return withChecksum({ ...factsOf(file), upload: undefined }, hashes);
 }
 
@@ -215,13 +213,13 @@ async function putCopy(
 ): Promise<Written> {
   const { name, fs, signal } = call;
   const { download, facts: sourceFacts } = await readSource(call, source);
-  const { file, body, length } = download;
-  try {
+  const { file, length } = download;
+  return downloading(download, async (content) => {
     const attributes = attributesFrom(file);
     // If the source changed since an earlier attempt, this is a different copy.
     const { requestId } = call.mutation(source.name, source.versionId, file.version);
     const hashedBody = () =>
-      bodyOfPieces(body, { size: length, checksum: algorithm ?? sourceFacts.checksum?.algorithm });
+      bodyOfSource(content, { size: length, checksum: algorithm ?? sourceFacts.checksum?.algorithm });
     if (wrapping) {
       const key = await ObjectKey.wrap(call, wrapping);
       return await putEncrypted(call, name, {
@@ -238,7 +236,7 @@ async function putCopy(
     const hashes = decrypted ? undefined : hashesForMissingChecksum(file, algorithm);
     const facts = () =>
       decrypted ? factsOfBody(decrypted.check()) : withChecksum({ ...sourceFacts, upload: undefined }, hashes);
-    const result = await fs.put(name, decrypted ?? hashes?.through(body) ?? body, {
+    const result = await fs.put(name, decrypted ?? hashes?.through(content) ?? content, {
       ...writeOptions,
       ...(lock && { lock }),
       requestId: uploadIdFor({ attributes }, requestId),
@@ -250,9 +248,7 @@ async function putCopy(
     });
     // Describe the copy itself: if an earlier attempt made it, the object may have been replaced since.
     return { file: { ...result.file, attributes }, facts: facts() };
-  } finally {
-    await body.cancel().catch(noop);
-  }
+  });
 }
 
 /** @returns true for `REPLACE` */

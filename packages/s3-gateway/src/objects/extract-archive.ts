@@ -5,10 +5,10 @@
  */
 import { posix } from "node:path";
 import { inlineBytesMax, KeyedQueue, checkPath, sharerOf } from "@quorumfs/core";
-import { objectKeyBytes } from "@quorumfs/platform";
+import { iteratedSource, objectKeyBytes } from "@quorumfs/platform";
 import { factsOfHeaders } from "../auth/authorize.js";
 import { latin1OfUtf8 } from "../auth/hoisted-headers.js";
-import { bodyOfPieces } from "../body/checked-body.js";
+import { bodyOfSource } from "../body/checked-body.js";
 import { factsOfBody } from "../body/request-body.js";
 import { type TarEntry, tarEntries } from "../body/tar-entries.js";
 import { ObjectKey } from "../encryption/object-key.js";
@@ -139,7 +139,7 @@ async function* writesOf(call: Call, objects: AsyncIterable<ArchivedObject>): As
     const { size } = entry;
     const mutation = call.step((steps += 1));
     const store = (pieces: AsyncIterable<Uint8Array> | readonly Uint8Array[]) => {
-      const openBody = () => bodyOfPieces(pieces, { size });
+      const openBody = () => bodyOfSource(iteratedSource(pieces), { size });
       return queueByKey.run(key, () => storeObject(call, { key, headers, openBody, mutation }));
     };
     if (size > inlineBytesMax) {
