@@ -12,13 +12,20 @@
 import { hash } from "node:crypto";
 import { closeSync, constants, fstatSync, mkdirSync, openSync, readSync, statfsSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import type { Clock } from "@quorumfs/core";
+import { type Clock, noop } from "@quorumfs/core";
 import type { Environment } from "../settings.js";
 import type { FileStamp } from "../transfer/local-file.js";
 import { cacheDirectory } from "./context-file.js";
 
 /** The coarsest of the trusted file systems count whole seconds. */
 const ageMsMin = 2000;
+/**
+ * A write through `mmap` sets the ctime only if its page is clean. The kernel cleans a page within about half a minute,
+ * so a file that has changed more recently than this must be flushed before it is read.
+ */
+const cleanAfterMs = 300_000;
+/** A smaller file is quicker to read again than to flush. */
+const flushedBytesMin = 128 * 1024;
 
 /**
  * ext2 to ext4, XFS, Btrfs, ZFS, F2FS and bcachefs. FAT has no ctime; shares and FUSE cache or invent it; the layers of
@@ -82,10 +89,18 @@ export class LocalDigests {
    * @param file as its open handle shows it, since the path may lead to another file by now
    * @returns takes the SHA-256 of all the file's bytes
    */
-  reading(file: StampedFile): (digest: string) => void {
-    const isSettled = this.#options.clock.wallMs() - file.changedMs >= ageMsMin;
+  async reading(file: StampedFile, flush: () => Promise<void>): Promise<(digest: string) => void> {
+    const ageMs = this.#options.clock.wallMs() - file.changedMs;
+    if (ageMs < ageMsMin || file.size === undefined || !this.#isTrusted(file)) return noop;
+    if (ageMs < cleanAfterMs) {
+      if (file.size < flushedBytesMin) return noop;
+      try {
+        await flush();
+      } catch {
+        return noop;
+      }
+    }
     return (digest) => {
-      if (!isSettled || !this.#isTrusted(file)) return;
       const { row, tag } = placeOf(file);
       const entry = Buffer.from(digest + checksumOf(file, digest) + tag.toString(16).padStart(8, "0"), "hex");
       if (this.#unsaved.push({ row, entry }) >= unsavedMax) this.close();

@@ -2,7 +2,6 @@ import type { Stats } from "node:fs";
 import { open } from "node:fs/promises";
 import { type ByteSink, type ByteSource, invalidArgument, QuorumError } from "@quorumfs/core";
 import { digestOf, fileSource, localError, type OpenFile, quickFs } from "@quorumfs/platform";
-import type { LocalFile } from "../transfer/local-file.js";
 import type { LocalDigests } from "./local-digests.js";
 import { localFileOf } from "./local-tree.js";
 
@@ -56,9 +55,9 @@ export class LocalFileReader implements ByteSource {
     return this.#statsAtOpen.mtimeMs;
   }
 
-  /** The file as it was when opened. */
-  get file(): LocalFile {
-    return localFileOf(this.path, "", this.#statsAtOpen);
+  /** Call it before reading. @returns takes the SHA-256 of the content, for `digests` */
+  rememberIn(digests: LocalDigests): Promise<(digest: string) => void> {
+    return digests.reading(localFileOf(this.path, "", this.#statsAtOpen), () => this.#handle.datasync());
   }
 
   /** The error that ended the read early, if any. */
@@ -127,7 +126,7 @@ async function hasHiddenSize(handle: OpenFile): Promise<boolean> {
 export async function hashLocal(path: string, digests: LocalDigests): Promise<string> {
   const reader = await LocalFileReader.open(path);
   try {
-    const remember = digests.reading(reader.file);
+    const remember = await reader.rememberIn(digests);
     const digest = await digestOf(reader, { size: reader.size });
     remember(digest);
     return digest;
