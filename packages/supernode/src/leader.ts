@@ -85,6 +85,7 @@ import {
 } from "./metrics.js";
 import { relayedNodes } from "./cluster/relay.js";
 import { Reseeder } from "./reseed/reseeder.js";
+import { BucketCommits } from "./snapshots/bucket-commits.js";
 import { SnapshotScheduler } from "./snapshots/scheduler.js";
 import { snapshotRoutes } from "./snapshots/snapshot-routes.js";
 import { Snapshots } from "./snapshots/snapshots.js";
@@ -308,7 +309,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     servers,
     timeoutMs: config.deletionTimeoutMs,
   };
-  const snapshotOptions = { ...quotas, requests, dataNodes };
+  const snapshotOptions = { ...quotas, requests, dataNodes, commits: new BucketCommits({ ...quotas, requests }) };
   const snapshots = new Snapshots(snapshotOptions);
   const sites = new Sites({ ...settings, buckets, snapshots, keys, documents, run: options.runLink, disk, random });
   declareSites(gauges, sites);

@@ -27,8 +27,8 @@ import { rethrowUnlessCorrupt, Repository, type SnapshotSummary, summaryOf } fro
 import type { BackupRun } from "./run.js";
 import { ContentKey } from "./sealed-content.js";
 
-/** A snapshot is several changes of the cluster, and those that come together reach the servers together. */
-const bucketsAtOnce = 8;
+/** A snapshot is several changes of the cluster, which commits those of different buckets together. */
+const bucketsAtOnce = 16;
 
 export interface CreateOptions {
   /** The buckets to back up; if empty, all except the internal ones. */

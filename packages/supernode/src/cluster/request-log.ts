@@ -28,9 +28,13 @@ export class RequestLog {
     return requestId !== undefined && this.#done.has(hex(requestId));
   }
 
-  /** Stores the change and the id of its request in one commit. */
-  async apply(change: ControlChange, requestId: Uint8Array | undefined): Promise<void> {
-    await this.#state.apply(change, requestId && this.#rows.add(Buffer.from(requestId)));
-    if (requestId) this.#done.set(hex(requestId), true);
+  /** Stores the change and the ids of its requests in one commit. */
+  async apply(change: ControlChange, ...requestIds: readonly (Uint8Array | undefined)[]): Promise<void> {
+    const ids = requestIds.filter((id) => id !== undefined);
+    await this.#state.apply(
+      change,
+      ids.flatMap((id) => this.#rows.add(Buffer.from(id))),
+    );
+    for (const requestId of ids) this.#done.set(hex(requestId), true);
   }
 }

@@ -17,11 +17,13 @@ import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireConfirmed } from "../cluster/confirmation.js";
 import type { RequestLog } from "../cluster/request-log.js";
 import type { DataNodes } from "../state/data-nodes.js";
+import type { BucketCommits } from "./bucket-commits.js";
 
 export interface SnapshotListOptions {
   readonly state: ClusterState;
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
+  readonly commits: BucketCommits;
   readonly requests: RequestLog;
   readonly dataNodes: Pick<DataNodes, "call">;
   readonly stopping: AbortSignal;
@@ -58,19 +60,19 @@ export class SnapshotList {
   }
 
   /** An old copy of the store has forgotten snapshots, so only a confirmed leader changes them. */
-  change(edit: (before: BucketSnapshots) => BucketSnapshots, requestId?: Uint8Array): Promise<BucketSnapshots> {
-    const { state, changes, requests } = this.#options;
-    return changes.run(async () => {
+  async change(edit: (before: BucketSnapshots) => BucketSnapshots, requestId?: Uint8Array): Promise<BucketSnapshots> {
+    const { state, commits } = this.#options;
+    const { id, name } = this.#bucket;
+    const prepare = () => {
       requireConfirmed(state);
-      const { id, name } = this.#bucket;
       const bucket = requireChangeable(state, name);
       if (bucket.id !== id) throw new QuorumError({ code: "not_found", message: `bucket ${name} was deleted` });
       const before = this.current;
       // After a reseed, this is above the revision of a DataNode that was not asked.
       const snapshots = { ...edit(before), revision: Math.max(before.revision, state.revision) + 1 };
-      await requests.apply({ buckets: [{ ...bucket, snapshots }] }, requestId);
-      return snapshots;
-    });
+      return { ...bucket, snapshots };
+    };
+    return (await commits.add({ name, requestId, prepare })).snapshots;
   }
 
   /** @returns a test for whether some nodes can decide on every file, so that the others cannot */
