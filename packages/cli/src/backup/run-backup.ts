@@ -13,6 +13,7 @@ import {
   verifySnapshots,
 } from "@quorumfs/connectors/backup";
 import {
+  type ByteSource,
   checkBucketName,
   countText,
   type ErrorCode,
@@ -21,7 +22,7 @@ import {
   parseDuration,
   QuorumError,
 } from "@quorumfs/core";
-import { iteratedSource, readKey, systemRandom } from "@quorumfs/platform";
+import { readKey, systemRandom } from "@quorumfs/platform";
 import { isDirectory, statOf } from "../adapters/find-local.js";
 import { writeLocal } from "../adapters/write-local.js";
 import type { Context } from "../context.js";
@@ -184,12 +185,10 @@ export async function get(
     throw invalidArgument("name one file as BUCKET/PATH; `quorumfs backup restore` brings back directories");
   }
   const options = { snapshot: values.snapshot, bucket, path, secretsKey: await secretsKeyOf(values) };
-  const extract = (write: (content: AsyncIterable<Uint8Array>) => Promise<void>) =>
+  const extract = (write: (content: ByteSource) => Promise<void>) =>
     withRun(context, values, (run) => extractFile(run, { ...options, write }));
   if (values.local === "-") {
-    await extract(async (content) => {
-      for await (const bytes of content) await context.terminal.write(bytes);
-    });
+    await extract((content) => content.writeTo((bytes) => context.terminal.write(bytes)));
     return;
   }
   const isInDirectory = values.local.endsWith("/") || (await isDirectory(values.local));
@@ -199,7 +198,7 @@ export async function get(
     throw new QuorumError({ code: "precondition_failed", message });
   }
   const result = await extract((content) =>
-    writeLocal(local, iteratedSource(content), values.overwrite ? {} : { replacing: "nothing" }),
+    writeLocal(local, content, values.overwrite ? {} : { replacing: "nothing" }),
   );
   const line = `${result.name} -> ${local}  snapshot ${result.snapshot}  ${formatBytes(result.size)}`;
   await context.printer.one({ ...result, local }, printable(line));

@@ -1,105 +1,37 @@
-/**
- * Stores file content in packs: backup objects that are named by their SHA-256. Small files share a pack; a large file
- * is split into packs of its own, so identical large files are stored once.
- */
-import { createHash } from "node:crypto";
-import { groupBy, Semaphore } from "@quorumfs/core";
+/** Reads file content from its packs. */
+import { bulkPieceBytesMax, type ByteSource, groupBy, noop, Semaphore } from "@quorumfs/core";
+import { free, hashed, streamingHash } from "@quorumfs/platform";
 import type { LRUCache } from "lru-cache";
 import { inParallel } from "../in-parallel.js";
-import { type Entry, type Extent, packBytesMax } from "./format.js";
-import { corruptError, packName, sha256 } from "./repository.js";
-import { type BackupRun } from "./run.js";
+import { type Entry, packBytesMax } from "./format.js";
+import { packsAtOnce } from "./pack-writer.js";
+import { corruptError, packName } from "./repository.js";
+import type { BackupRun } from "./run.js";
 
-/** Files up to this size share a pack. */
-const sharedBytesMax = packBytesMax / 4;
-/** Bounds the memory of a run, whatever `parallel` is. */
-export const packsAtOnce = 4;
 export const recentPacksMax = 2;
 
-export class PackWriter {
-  /** Bytes that this run has added to the backup. */
-  addedBytes = 0;
-  readonly #run: BackupRun;
-  readonly #storedPacks: Map<string, number>;
-  /** Admits two writers, so that one shared pack can fill while another is being written. */
-  readonly #sharedPackWriters = new Semaphore({ unitsMax: 2 });
-  #pendingFiles: { readonly bytes: Buffer; readonly content: Extent[] }[] = [];
-  #pendingBytes = 0;
-
-  /** @param stored sizes of the packs that need not be written again, by id */
-  constructor(run: BackupRun, stored: Map<string, number>) {
-    this.#run = run;
-    this.#storedPacks = stored;
-  }
-
-  /** The `content` of a small file is filled in when its pack is written, at the latest by {@link flush}. */
-  async add(
-    size: number,
-    body: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  ): Promise<Pick<Entry, "sha256" | "content">> {
-    const hash = createHash("sha256");
-    const content: Extent[] = [];
-    const buffer = Buffer.allocUnsafe(Math.min(size, packBytesMax));
-    let filled = 0;
-    const writeOwnPack = async (): Promise<void> => {
-      content.push({ pack: await this.#write(buffer.subarray(0, filled)), offset: 0, length: filled });
-      filled = 0;
-    };
-    for await (const bytes of body) {
-      hash.update(bytes);
-      for (let at = 0; at < bytes.length;) {
-        if (filled === buffer.length) await writeOwnPack();
-        const piece = bytes.subarray(at, at + buffer.length - filled);
-        buffer.set(piece, filled);
-        filled += piece.length;
-        at += piece.length;
-      }
-      this.#run.progress.bytes += bytes.length;
-    }
-    if (size > sharedBytesMax) await writeOwnPack();
-    else if (size > 0) await this.#sharedPackWriters.run(() => this.#addToSharedPack(buffer, content));
-    return { sha256: hash.digest("hex"), content };
-  }
-
-  async flush(): Promise<void> {
-    const files = this.#pendingFiles;
-    if (files.length === 0) return;
-    this.#pendingFiles = [];
-    this.#pendingBytes = 0;
-    const pack = await this.#write(Buffer.concat(files.map(({ bytes }) => bytes)));
-    let offset = 0;
-    for (const { bytes, content } of files) {
-      content.push({ pack, offset, length: bytes.length });
-      offset += bytes.length;
-    }
-  }
-
-  async #addToSharedPack(bytes: Buffer, content: Extent[]): Promise<void> {
-    const writing = this.#pendingBytes + bytes.length > packBytesMax ? this.flush() : undefined;
-    this.#pendingFiles.push({ bytes, content });
-    this.#pendingBytes += bytes.length;
-    await writing;
-  }
-
-  async #write(bytes: Buffer): Promise<string> {
-    const id = sha256(bytes);
-    if (this.#storedPacks.get(id) === bytes.length) return id;
-    await this.#run.place.write(packName(id), bytes);
-    this.#storedPacks.set(id, bytes.length);
-    this.addedBytes += bytes.length;
-    return id;
-  }
+/** The stored bytes of an entry. It ends with a QuorumError `corrupt` unless their SHA-256 is right. */
+export interface StoredBytes extends ByteSource {
+  /** The same bytes, for a reader that has their digest anyway, and calls {@link requireDigest}. */
+  readonly unhashed: ByteSource;
 }
 
 export interface ReadContentsOptions {
-  /**
-   * Receives the stored bytes of an entry. The stream ends with a QuorumError `corrupt` unless their SHA-256 is right.
-   */
-  readonly act: (entry: Entry, content: AsyncIterable<Buffer>) => Promise<void>;
-  /** Called for each pack that was read. @param bytes undefined if it is missing */
-  readonly onPack?: (id: string, bytes: Buffer | undefined) => void;
+  readonly act: (entry: Entry, content: StoredBytes) => Promise<void>;
+  /** Called for each pack that was read, before its bytes are used. @param bytes undefined if it is missing */
+  readonly onPack?: (id: string, bytes: Buffer | undefined) => Promise<void>;
   /** A cache of recently read packs, shared between consecutive calls. */
   readonly recent?: LRUCache<string, Buffer>;
+}
+
+/** @param digest of the stored bytes */
+export function requireDigest(entry: Entry, digest: string): void {
+  if (digest !== (entry.sealed ?? entry).sha256) throw corruptError("its bytes in the backup are damaged");
+}
+
+/** Whether the entry's stored bytes are exactly one pack, so that its name is their digest. */
+export function isWholePack(entry: Entry): boolean {
+  return entry.content.length === 1 && entry.content[0]?.pack === (entry.sealed ?? entry).sha256;
 }
 
 /**
@@ -114,30 +46,57 @@ export async function readContents(
     run.call.signal.throwIfAborted();
     const bytes = recent?.get(id) ?? (await run.place.read(packName(id)));
     if (bytes) recent?.set(id, bytes);
-    onPack?.(id, bytes);
+    await onPack?.(id, bytes);
     return bytes;
   };
-  async function* contentOf(entry: Entry, firstPack: Buffer | undefined): AsyncGenerator<Buffer> {
-    const hash = createHash("sha256");
-    for (const [index, { pack, offset, length }] of entry.content.entries()) {
-      const bytes = (index === 0 ? firstPack : await load(pack))?.subarray(offset, offset + length);
-      if (bytes?.length !== length) throw corruptError(`${packName(pack)} is ${bytes ? "too short" : "missing"}`);
-      hash.update(bytes);
-      run.progress.bytes += length;
-      yield bytes;
-    }
-    if (hash.digest("hex") !== (entry.sealed ?? entry).sha256)
-      throw corruptError("its bytes in the backup are damaged");
+  function contentOf(entry: Entry, firstPack: Buffer | undefined): StoredBytes {
+    const unhashed: ByteSource = {
+      async writeTo(sink) {
+        let loading: Promise<Buffer | undefined> | undefined;
+        for (const [index, { pack, offset, length }] of entry.content.entries()) {
+          const packBytes = loading ? await loading : firstPack;
+          const next = entry.content[index + 1];
+          loading = next && load(next.pack);
+          loading?.catch(noop);
+          const bytes = packBytes?.subarray(offset, offset + length);
+          if (bytes?.length !== length) throw corruptError(`${packName(pack)} is ${bytes ? "too short" : "missing"}`);
+          for (let at = 0; at < length; at += bulkPieceBytesMax) await sink(bytes.subarray(at, at + bulkPieceBytesMax));
+          run.progress.bytes += length;
+          if (index > 0 && packBytes && !recent) free(packBytes);
+        }
+      },
+    };
+    const writeTo: ByteSource["writeTo"] = async (sink) => {
+      const size = entry.content.reduce((sum, { length }) => sum + length, 0);
+      using hash = streamingHash("sha256", size);
+      await hashed(unhashed, hash).writeTo(sink);
+      requireDigest(entry, (await hash.digest()).toString("hex"));
+    };
+    return { writeTo, unhashed };
   }
-  const byFirstPack = groupBy(entries, ({ content }) => [content[0]?.pack]);
   const limit = new Semaphore({ unitsMax: run.parallel });
-  await inParallel(byFirstPack, { ...run, parallel: Math.min(packsAtOnce, run.parallel) }, async ([pack, group]) => {
-    const firstPack = pack === undefined ? undefined : await load(pack);
-    // Copies of one large file share their first pack, and each loads the remaining packs, so read them one at a time.
-    const parallel = group.some(({ content }) => content.length > 1) ? 1 : run.parallel;
-    await inParallel(group, { ...run, parallel }, async (entry) => {
-      await limit.run(() => act(entry, contentOf(entry, firstPack)));
-      run.progress.files += 1;
-    });
-  });
+  const memory = new Semaphore({ unitsMax: packsAtOnce * packBytesMax });
+  await inParallel(
+    groupBy(entries, ({ content }) => [content[0]?.pack]),
+    run,
+    async ([pack, group]) => {
+      // Copies of one large file share their first pack, and each loads the remaining packs, so read them one at a time.
+      const isLarge = group.some(({ content }) => content.length > 1);
+      const packBytes = Math.min(packBytesMax, group.find(isWholePack)?.size ?? packBytesMax);
+      const endUse = await memory.acquire(isLarge ? 2 * packBytesMax : packBytes);
+      try {
+        const firstPack = pack === undefined ? undefined : await load(pack);
+        await inParallel(
+          group,
+          { ...run, parallel: isLarge ? 1 : Math.min(group.length, run.parallel) },
+          async (entry) => {
+            await limit.run(() => act(entry, contentOf(entry, firstPack)));
+            run.progress.files += 1;
+          },
+        );
+      } finally {
+        endUse();
+      }
+    },
+  );
 }

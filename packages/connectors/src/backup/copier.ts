@@ -2,29 +2,30 @@
  * Copies a bucket into a backup. It walks the bucket's listing in step with its earlier index, one page at a time, and
  * reads only the files whose etag has changed.
  */
-import { createHash } from "node:crypto";
 import type { BucketInfo, QuorumFs } from "@quorumfs/client";
 import {
+  type ByteSource,
   comparePaths,
   countText,
   gapError,
+  isContentHash,
   ListingGaps,
   QuorumError,
   reliesOnDisks,
   s3EnvelopeAttribute,
   Semaphore,
 } from "@quorumfs/core";
-import { ciphertextSizeOf, consuming, crc32 } from "@quorumfs/platform";
+import { ciphertextSizeOf, crc32, downloading, hashed, streamingHash } from "@quorumfs/platform";
 import { hiddenAttributesAdvice } from "../hidden-attributes.js";
 import { inParallel } from "../in-parallel.js";
 import { unlessMissing } from "../unless-missing.js";
-import { packsAtOnce, PackWriter } from "./content.js";
 import { type Entry, historiesOf, type History, packBytesMax, type Page, type SavedBucket, totalOf } from "./format.js";
 import { type ListedFile, listHistories, listHistoriesAt } from "./listing.js";
 import type { Lock } from "./lock.js";
+import { packsAtOnce, PackWriter } from "./pack-writer.js";
 import { type Repository, rethrowUnlessCorrupt, sha256 } from "./repository.js";
 import { type BackupRun, countSkipped, Cursor } from "./run.js";
-import type { Bytes, ContentKey } from "./sealed-content.js";
+import type { ContentKey } from "./sealed-content.js";
 
 // A page ends at a path whose hash is a multiple of this, so a new file changes one page and does not shift the others.
 const pageFilesMean = 2048;
@@ -245,15 +246,14 @@ export class Copier {
   /** @returns undefined if the file was deleted meanwhile */
   async #copy(info: BucketInfo, listed: ListedFile, stored: StoredContent | undefined): Promise<Entry | undefined> {
     const { run, cluster } = this.#deps;
-    const release = await this.#memory.acquire(Math.min(listed.size, packBytesMax));
+    const release = await this.#memory.acquire(Math.min(listed.size, packsAtOnce * packBytesMax));
     try {
       const read = (versionId?: string) => cluster.read(listed.name, { ...run.call, versionId, ciphertext: true });
       const source = await (listed.isInSnapshot ? read() : unlessMissing(read(listed.versionId)));
       if (!source) return undefined;
-      const { file, content } = source;
+      const { file } = source;
       // By what was read, which may be newer than the listing.
-      const add = (body: Bytes) => this.#add(body, { size: file.size, needsKey: this.#needsKey(info, file) });
-      const newContent = await (content ? add([content]) : consuming(source.body, add));
+      const newContent = await downloading(source, (content) => this.#add(content, file, this.#needsKey(info, file)));
       if (!newContent) return failedEntry(listed, plaintextAdvice);
       run.reporter.detail(`copied ${info.name}/${file.path}`);
       this.copied += 1;
@@ -273,19 +273,17 @@ export class Copier {
   }
 
   /** @returns undefined if the content needs a key, and there is none */
-  async #add(body: Bytes, { size, needsKey }: { size: number; needsKey: boolean }): Promise<StoredContent | undefined> {
+  async #add(content: ByteSource, { size, etag }: ListedFile, needsKey: boolean): Promise<StoredContent | undefined> {
     const { run, key } = this.#deps;
-    if (!needsKey) return this.writer.add(size, body);
+    // The download checks such an etag.
+    const known = isContentHash(etag) ? etag : undefined;
+    if (!needsKey) return this.writer.add(content, { size, sha256: known });
     if (!key) return undefined;
-    const hash = createHash("sha256");
-    async function* hashed(): AsyncGenerator<Uint8Array> {
-      for await (const bytes of body) {
-        hash.update(bytes);
-        yield bytes;
-      }
-    }
-    const stored = await this.writer.add(ciphertextSizeOf(size), key.seal(hashed(), size, run.random));
-    return { ...stored, sha256: hash.digest("hex"), sealed: { key: key.fingerprint, sha256: stored.sha256 } };
+    using hash = known === undefined ? streamingHash("sha256", size) : undefined;
+    const sealed = key.seal(hash ? hashed(content, hash) : content, size, run.random);
+    const stored = await this.writer.add(sealed, { size: ciphertextSizeOf(size) });
+    const digest = hash ? (await hash.digest()).toString("hex") : etag;
+    return { ...stored, sha256: digest, sealed: { key: key.fingerprint, sha256: stored.sha256 } };
   }
 }
 

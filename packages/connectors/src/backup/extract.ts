@@ -1,5 +1,5 @@
 /** Reads one file from a backup, without a cluster. */
-import { comparePaths, gapOfFile, gapsOverlap, hasEnvelope, QuorumError } from "@quorumfs/core";
+import { type ByteSource, comparePaths, gapOfFile, gapsOverlap, hasEnvelope, QuorumError } from "@quorumfs/core";
 import { readContents } from "./content.js";
 import { corruptError, Repository } from "./repository.js";
 import { chooseSnapshot } from "./restore.js";
@@ -12,8 +12,8 @@ interface ExtractOptions {
   readonly bucket: string;
   readonly path: string;
   readonly secretsKey: Uint8Array | undefined;
-  /** Gets the version that was current. The stream ends with a QuorumError `corrupt` if its bytes are damaged. */
-  readonly write: (content: AsyncIterable<Uint8Array>) => Promise<void>;
+  /** Gets the version that was current. It ends with a QuorumError `corrupt` if its bytes are damaged. */
+  readonly write: (content: ByteSource) => Promise<void>;
 }
 
 /** @throws QuorumError `not_found`, `corrupt`, or `precondition_failed` for an encrypted object */

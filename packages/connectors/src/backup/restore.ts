@@ -40,7 +40,7 @@ import { LRUCache } from "lru-cache";
 import { sseRefusal } from "../sse-refusal.js";
 import { unlessMissing, unlessDenied } from "../unless-missing.js";
 import { addPermissionAdvice, openKeys } from "./access-keys.js";
-import { readContents, recentPacksMax } from "./content.js";
+import { readContents, recentPacksMax, requireDigest, type StoredBytes } from "./content.js";
 import {
   type BucketSettings,
   type Entry,
@@ -613,7 +613,7 @@ class BucketRestorer {
         ...cacheOption,
         act: async (entry, content) => {
           const file = filesByEntry.get(entry);
-          if (file) await this.#write(entry, openedContent(entry, content, this.#key), { file, target });
+          if (file) await this.#write(entry, content, { file, target });
         },
       });
       remainingFiles = remainingFiles.filter(({ entries }) => entries.length > round + 1);
@@ -655,7 +655,7 @@ class BucketRestorer {
 
   async #write(
     entry: Entry,
-    content: AsyncIterable<Uint8Array>,
+    stored: StoredBytes,
     { file, target }: { readonly file: FileWrites; readonly target: Target },
   ): Promise<void> {
     const { version } = file;
@@ -671,7 +671,13 @@ class BucketRestorer {
         else await cluster.delete(name, { ...callOptions, evenIfAbsent: true });
         file.version = undefined;
       } else {
-        const details = { ...(lock && { lock }), size: entry.size, attributes: attributesOf(entry) };
+        const content = entry.sealed ? openedContent(entry, stored, this.#key) : stored.unhashed;
+        // The put hashes the content, and calls this before it commits.
+        const attributes = ({ etag }: { readonly etag: string }) => {
+          if (!entry.sealed) requireDigest(entry, etag);
+          return attributesOf(entry);
+        };
+        const details = { ...(lock && { lock }), size: entry.size, attributes };
         const encryption = { ciphertext: hasEnvelope(entry), keepEncryption: !file.isHistory };
         await this.#deps.namedKeys.note(entry);
         file.version = (await cluster.put(name, content, { ...callOptions, ...details, ...encryption })).file.version;

@@ -2,11 +2,9 @@
  * Encrypts the content that only the cluster's disks had encrypted, under the backup's own key. It has the format of
  * an encrypted object's part, whose random salt gives each file a key of its own.
  */
-import { QuorumError, type Random } from "@quorumfs/core";
-import { deriveKey, PartEncryption, RangeDecryption } from "@quorumfs/platform";
+import { type ByteSource, QuorumError, type Random } from "@quorumfs/core";
+import { deriveKey, encrypted, lendOnce, RangeDecryption } from "@quorumfs/platform";
 import type { Entry } from "./format.js";
-
-export type Bytes = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 const fingerprintBytes = 6;
 
@@ -19,16 +17,14 @@ export class ContentKey {
     this.fingerprint = deriveKey(secretsKey, "backup fingerprint").toString("hex", 0, fingerprintBytes);
   }
 
-  async *seal(plaintext: Bytes, size: number, random: Random): AsyncGenerator<Uint8Array> {
-    const encryption = new PartEncryption(this.#key, { number: 0, size }, random);
-    for await (const bytes of plaintext) yield* encryption.push(bytes);
-    yield* encryption.end();
+  seal(plaintext: ByteSource, size: number, random: Random): ByteSource {
+    return encrypted(plaintext, { dataKey: this.#key, number: 0, size, random });
   }
 
-  async *open({ path, size }: Entry, stored: Bytes): AsyncGenerator<Uint8Array> {
+  open({ path, size }: Entry, stored: ByteSource): ByteSource {
     const object = { name: path, dataKey: this.#key, parts: [{ size, count: 1, step: 0 }] };
     const decryption = new RangeDecryption(object, { offset: 0, length: size });
-    for await (const bytes of stored) yield* decryption.push(bytes);
+    return { writeTo: (sink) => stored.writeTo((piece) => lendOnce(decryption.push(piece), sink)) };
   }
 }
 
@@ -40,6 +36,6 @@ export function keyRefusal({ sealed }: Entry, key: ContentKey | undefined): Quor
 }
 
 /** Call it only if there is no {@link keyRefusal}. */
-export function openedContent(entry: Entry, stored: AsyncIterable<Uint8Array>, key: ContentKey | undefined) {
+export function openedContent(entry: Entry, stored: ByteSource, key: ContentKey | undefined): ByteSource {
   return entry.sealed && key ? key.open(entry, stored) : stored;
 }

@@ -1,9 +1,10 @@
 /** Reads and checks everything that snapshots need. Data that several snapshots share is read once, unless damaged. */
-import { countText, gapText, invalidArgument, QuorumError } from "@quorumfs/core";
+import { countText, gapText, invalidArgument, noop, QuorumError } from "@quorumfs/core";
+import { digestOf, iteratedSource } from "@quorumfs/platform";
 import { openKeys } from "./access-keys.js";
-import { readContents } from "./content.js";
+import { isWholePack, readContents } from "./content.js";
 import { liveNotes, type Page } from "./format.js";
-import { rethrowUnlessCorrupt, packName, Repository, sha256, type SnapshotName } from "./repository.js";
+import { rethrowUnlessCorrupt, packName, Repository, type SnapshotName } from "./repository.js";
 import { type BackupRun, countSkipped } from "./run.js";
 import { ContentKey, keyRefusal } from "./sealed-content.js";
 
@@ -70,14 +71,16 @@ export async function verifySnapshots(run: BackupRun, options: VerifyOptions): P
     const fileDamage: Omit<Damage, "snapshot">[] = [];
     const packMessages = new Set<string>();
     await readContents(run, unchecked, {
-      onPack(id, bytes) {
+      async onPack(id, bytes) {
         readBytes += bytes?.length ?? 0;
-        if (bytes && sha256(bytes) === id) intactIds.add(id);
+        if (bytes && (await digestOf(iteratedSource([bytes]), { size: bytes.length })) === id) intactIds.add(id);
         else packMessages.add(`${packName(id)} is ${bytes ? "damaged" : "missing"}`);
       },
-      async act({ path, versionId }, content) {
+      async act(entry, content) {
+        const { path, versionId } = entry;
+        const isHashed = isWholePack(entry) && entry.content.every(({ pack }) => intactIds.has(pack));
         try {
-          for await (const _ of content);
+          await (isHashed ? content.unhashed : content).writeTo(noop);
         } catch (thrown) {
           const versionPrefix = versionId === undefined ? "" : `version ${versionId}: `;
           fileDamage.push({ name: `${bucket}/${path}`, message: versionPrefix + rethrowUnlessCorrupt(thrown).message });

@@ -127,6 +127,34 @@ describe("create and restore", () => {
     expect(objects(".").filter((path) => statSync(path).mode & 0o077)).toEqual([]);
   });
 
+  test("give each file and pack its SHA-256, whether or not the cluster knows it", async () => {
+    const contents = { "one-pack": randomBytes(2 * mebibyte), "six-packs": randomBytes(81 * mebibyte) };
+    await putAll({ known: contents["one-pack"].subarray(1) });
+    for (const [path, whole] of Object.entries(contents)) {
+      const [name, uploadId] = [`${bucket}/${path}`, randomBytes(16).toString("hex")];
+      const pieces = [whole.subarray(0, 1_000_001), whole.subarray(1_000_001)];
+      const parts = await Promise.all(
+        pieces.map((content, at) => fs.uploads.part(name, { uploadId, number: at + 1, content })),
+      );
+      await fs.uploads.complete(name, { uploadId, parts });
+    }
+    expect(await create()).toMatchObject({ code: 0, copied: 3 });
+    const lines = gunzipSync(readFileSync(objects("index")[0]))
+      .toString()
+      .trim()
+      .split("\n");
+    const digests = [contents["one-pack"].subarray(1), ...Object.values(contents)].map(sha256);
+    expect(lines.map((line) => JSON.parse(line).sha256)).toEqual(digests);
+    expect(objects("packs").filter((path) => path.endsWith(sha256(readFileSync(path))))).toHaveLength(8);
+
+    flip(
+      objects("packs").find((path) => path.endsWith(digests[0])),
+      0,
+    );
+    expect(await backup("verify")).toMatchObject({ code: 7, summary: { damagedFiles: 1 } });
+    expect(await backup("restore", [], { on: target })).toMatchObject({ code: 9, restored: 2, damaged: 1 });
+  });
+
   test("keep a bucket's settings, except quorums that were meant for a different N", async () => {
     await using wide = await startCluster({ nodes: 3, superNode: { partitions: 4 } });
     const client = await wide.client();

@@ -1,19 +1,8 @@
 import { randomBytes } from "node:crypto";
-import {
-  type FileHandle,
-  mkdir,
-  open,
-  readdir,
-  readFile,
-  readlink,
-  realpath,
-  rename,
-  rm,
-  stat,
-} from "node:fs/promises";
+import { type FileHandle, mkdir, open, readdir, readlink, realpath, rename, rm, stat } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { noop, QuorumError } from "@quorumfs/core";
-import { closeDirectory, isMissing, isNodeError, localError } from "@quorumfs/platform";
+import { closeDirectory, isMissing, isNodeError, localError, writeAll } from "@quorumfs/platform";
 import { markerName } from "../format.js";
 import type { Place } from "../place.js";
 
@@ -30,19 +19,22 @@ export function directoryPlace(directory: string): Place {
   const throwUnlessMissing = (verb: string, name: string) => (error: unknown) =>
     isMissing(error) ? undefined : throwLocalError(verb, name)(error);
 
+  const folders = new Set<string>();
   let isClosed = false;
   let owner: Promise<Owner | undefined> | undefined;
 
   async function write(name: string, bytes: Buffer): Promise<void> {
     const [draft, path] = [join(root, "tmp", randomBytes(16).toString("hex")), join(root, name)];
     const heir = await (owner ??= otherOwnerOf(root));
-    await makeDirectory(dirname(draft), heir);
-    await makeDirectory(dirname(path), heir);
+    for (const folder of [dirname(draft), dirname(path)]) {
+      if (!folders.has(folder)) await makeDirectory(folder, heir);
+      folders.add(folder);
+    }
     // Not earlier: only a write shows that the directory is a backup's.
     if (!isClosed) closeDirectory(root);
     isClosed = true;
     await withOpen(open(draft, "wx", 0o600), async (file) => {
-      await file.writeFile(bytes);
+      await writeAll(file, bytes);
       await file.sync();
       const isOwed = heir && (await file.stat()).uid !== heir.uid;
       // Some shares, whose files all have one owner, cannot rename an open one.
@@ -68,7 +60,7 @@ export function directoryPlace(directory: string): Place {
 
   return {
     url: directory,
-    read: (name) => readFile(join(root, name)).catch(throwUnlessMissing("read", name)),
+    read: (name) => withOpen(open(join(root, name)), readWhole).catch(throwUnlessMissing("read", name)),
     write: (name, bytes) => write(name, bytes).catch(throwLocalError("write", name)),
     // The removal is fsynced too: a snapshot that reappeared after a power loss would lack its packs.
     remove: (name) =>
@@ -129,7 +121,21 @@ async function sync(handle: FileHandle): Promise<void> {
   });
 }
 
-async function withOpen(opening: Promise<FileHandle>, act: (handle: FileHandle) => Promise<void>): Promise<void> {
+/** `readFile` would return to the main thread 32 times for one pack. */
+async function readWhole(file: FileHandle): Promise<Buffer> {
+  const bytes = Buffer.allocUnsafeSlow((await file.stat()).size);
+  for (let at = 0; at < bytes.length;) {
+    const { bytesRead } = await file.read(bytes, at, bytes.length - at, at);
+    if (bytesRead === 0) return bytes.subarray(0, at);
+    at += bytesRead;
+  }
+  return bytes;
+}
+
+async function withOpen<Result>(
+  opening: Promise<FileHandle>,
+  act: (handle: FileHandle) => Promise<Result>,
+): Promise<Result> {
   await using handle = await opening;
-  await act(handle);
+  return await act(handle);
 }
