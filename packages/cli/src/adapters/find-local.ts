@@ -84,7 +84,7 @@ function splitPattern(pattern: string): { readonly base: string; readonly patter
 /** Undefined if the path does not exist. */
 export async function statOf(path: string): Promise<Stats | undefined> {
   try {
-    return await quickFs.stat(path);
+    return await quickFs.statIfExists(path);
   } catch (error) {
     if (isMissing(error)) return undefined;
     throw localError(`cannot access ${path}`, error);

@@ -10,20 +10,20 @@ import { promisify } from "node:util";
 import { assert } from "@quorumfs/core";
 
 /** How long a call may block this thread, on average: a little more than the way through the pool costs. */
-const allowanceMs = 0.2;
+const allowanceMs = 0.15;
 /** Outlasts a few slow calls, such as those that wait for a journal. */
 const creditMsMax = 50;
 /** The pool also gets every so many calls, so that a loop of quick ones lets timers, signals and sockets through. */
 const callsPerTurn = 256;
 const quickBytesMax = 128 * 1024;
 
-/** Decides where each call runs. */
+/** Decides where calls of one kind run. A disk may be quick to `stat` a file, and slow to read it. */
 export class CallPlacement {
   readonly #nowMs: () => number;
   #creditMs = creditMsMax / 10;
   #calls = 0;
 
-  constructor(nowMs: () => number) {
+  constructor(nowMs = () => performance.now()) {
     this.#nowMs = nowMs;
   }
 
@@ -40,12 +40,11 @@ export class CallPlacement {
   }
 }
 
-const placement = new CallPlacement(() => performance.now());
-
 function quick<Args extends unknown[], Result>(
   here: (...args: Args) => Result,
   onPool: (...args: Args) => Promise<Result>,
 ): (...args: Args) => Promise<Result> {
+  const placement = new CallPlacement();
   return (...args) =>
     placement.run(
       () => here(...args),
@@ -65,11 +64,17 @@ const pool = {
 const asEntries = { encoding: "buffer", withFileTypes: true } as const;
 const open = quick<[string, string, number | undefined], number>(fs.openSync, pool.open);
 const fstat = quick<[number], fs.Stats>(fs.fstatSync, pool.fstat);
+const [reads, writes] = [new CallPlacement(), new CallPlacement()];
 const close = quick<[number], void>(fs.closeSync, pool.close);
 
 /** Like their namesakes in `node:fs/promises`. */
 export const quickFs = {
   stat: quick<[string], fs.Stats>(fs.statSync, (path) => fs.promises.stat(path)),
+  /** May return undefined instead of throwing `ENOENT`, since an error costs more than the call. */
+  statIfExists: quick(
+    (path: string) => fs.statSync(path, { throwIfNoEntry: false }),
+    (path) => fs.promises.stat(path),
+  ),
   lstat: quick<[string], fs.Stats>(fs.lstatSync, (path) => fs.promises.lstat(path)),
   chmod: quick<[string, number], void>(fs.chmodSync, (...args) => fs.promises.chmod(...args)),
   utimes: quick<[string, fs.TimeLike, fs.TimeLike], void>(fs.utimesSync, (...args) => fs.promises.utimes(...args)),
@@ -114,7 +119,7 @@ class QuickFile implements OpenFile {
     return this.#use((fd) => {
       const onPool = (): Promise<{ bytesRead: number }> => pool.read(fd, buffer, at, length, position);
       const here = () => ({ bytesRead: fs.readSync(fd, buffer, at, length, position) });
-      return length > quickBytesMax ? onPool() : placement.run(here, onPool);
+      return length > quickBytesMax ? onPool() : reads.run(here, onPool);
     });
   }
 
@@ -122,7 +127,7 @@ class QuickFile implements OpenFile {
     return this.#use((fd) => {
       const onPool = (): Promise<{ bytesWritten: number }> => pool.write(fd, bytes, at);
       const here = () => ({ bytesWritten: fs.writeSync(fd, bytes, at) });
-      return bytes.length > quickBytesMax ? onPool() : placement.run(here, onPool);
+      return bytes.length > quickBytesMax ? onPool() : writes.run(here, onPool);
     });
   }
 
