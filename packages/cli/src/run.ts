@@ -80,11 +80,12 @@ export async function runCommandLine(options: CommandRun): Promise<number> {
  */
 function withinFileLimit(config: CommonConfig, filesMax = Infinity, printer: Printer): CommonConfig {
   const parallel = Math.max(1, Math.floor(filesMax / 2));
-  if (config.parallel <= parallel) return config;
+  if (config.parallel * (config.smallFilesAsOne ?? 1) <= parallel) return config;
+  if (config.parallel <= parallel) return { ...config, smallFilesAsOne: 1 };
   printer.note(
     `quorumfs: working on ${parallel} files at once instead of ${config.parallel}, because this process may only open ${filesMax}; see ulimit -n`,
   );
-  return { ...config, parallel };
+  return { ...config, parallel, smallFilesAsOne: 1 };
 }
 
 function reportFailure(thrown: unknown, printer: Printer, stopping: AbortSignal): number {

@@ -78,6 +78,8 @@ export interface CommonConfig extends ClusterAddress {
   readonly output: OutputFormat;
   readonly consistency: "linearizable" | "relaxed";
   readonly parallel: number;
+  /** How many small files count as one of `parallel`. Default: 1. */
+  readonly smallFilesAsOne?: number;
   readonly quiet: boolean;
   readonly verbose: boolean;
 }

@@ -62,8 +62,10 @@ export async function parseCommandLine(line: CommandLine): Promise<Parsed> {
   const choice = layers.find((layer) => (layer.endpoint ?? layer.context) !== undefined);
   const config = { ...common, ...(await chosenCluster(choice, environment)) };
   if (values["print-config"] === true) return { kind: "config", config };
-  if (chosenRun) return { kind: "run", run: chosenRun, config: { ...config, isClusterNamed: choice !== undefined } };
-  throw usageError("missing command", commandName);
+  if (!chosenRun) throw usageError("missing command", commandName);
+  // A small file mostly waits for a round trip and an fsync, which more of them can share.
+  const smallFilesAsOne = [flags, fromEnvironment, fromFile].some((layer) => "parallel" in layer) ? 1 : 4;
+  return { kind: "run", run: chosenRun, config: { ...config, smallFilesAsOne, isClusterNamed: choice !== undefined } };
 }
 
 /**

@@ -76,13 +76,14 @@ export async function mirror(context: Context, job: Mirror): Promise<void> {
   let doneBefore = 0;
   const extras = new Extras({
     onSpecial: ({ message }) => context.printer.note(`quorumfs: ${message}; skipped`),
-    shouldKeep: (file) => isMarkerOfDirectory(source, file),
+    shouldKeep: async (file) => !deletesExtras || isMarkerOfDirectory(source, file),
   });
   const blockedPairs: Difference[] = [];
   const pairs = pairsOf(filesOf(context, source, options), filesOf(context, target, options));
   try {
     doneBefore = await forEachFile(context, extras.filterOut(pairs), {
       bytesOf: (pair) => (pair.kind === "pair" && pair.source.size !== pair.target?.size ? pair.source.size : 0),
+      sizeOf: (pair) => (pair.kind === "pair" ? pair.source.size : 0),
       act: async (pair, meter) => {
         if (pair.kind !== "pair") throw pair.problem;
         try {
@@ -95,8 +96,7 @@ export async function mirror(context: Context, job: Mirror): Promise<void> {
       },
     });
   } catch (thrown) {
-    if (deletesExtras && extras.files.length > 0)
-      context.printer.note("quorumfs: nothing was deleted, because some files failed");
+    if (extras.files.length > 0) context.printer.note("quorumfs: nothing was deleted, because some files failed");
     throw thrown;
   }
   if (!deletesExtras || context.stopping.aborted) return;
@@ -116,7 +116,7 @@ export async function mirror(context: Context, job: Mirror): Promise<void> {
 interface ExtrasOptions {
   /** Called for sockets and similar files. They are not errors, or a tree that has one could never be mirrored. */
   readonly onSpecial: (problem: QuorumError) => void;
-  /** Whether to keep the file because the source has it in another form. */
+  /** Whether the file stays, as one does that the source has in another form. */
   readonly shouldKeep: (file: TreeFile) => Promise<boolean>;
 }
 

@@ -1,4 +1,4 @@
-import { exitCodeOf, QuorumError } from "@quorumfs/core";
+import { exitCodeOf, inlineBytesMax, QuorumError } from "@quorumfs/core";
 import { prefetch } from "./prefetch.js";
 import type { Context } from "../context.js";
 import { progressLine } from "../output/progress-line.js";
@@ -29,6 +29,8 @@ export interface Transfers<Item> {
   readonly act: (item: Item, meter: FileMeter) => Promise<void>;
   /** The bytes that an item will transfer, if known. Setting this turns on the progress display. */
   readonly bytesOf?: (item: Item) => number | undefined;
+  /** The size of an item's file, if that is not the same. */
+  readonly sizeOf?: (item: Item) => number | undefined;
   /** Files that earlier steps of the command completed; they count as done. */
   readonly doneBefore?: number;
 }
@@ -46,10 +48,12 @@ export async function forEachFile<Item>(
   options: Transfers<Item>,
 ): Promise<number> {
   const { stopping, config, printer, clock } = context;
-  const { act, bytesOf, doneBefore = 0 } = options;
+  const { act, bytesOf, sizeOf = bytesOf, doneBefore = 0 } = options;
+  const { parallel, smallFilesAsOne = 1 } = config;
   const tally = new TransferTally(context, doneBefore);
   const meter = new TransferMeter(clock);
   const endDisplay = bytesOf ? printer.progress((columns) => progressLine(meter.read(), columns)) : () => undefined;
+  /** Counts small files as 1, and others as `smallFilesAsOne`. */
   let runningCount = 0;
   let onEnded: () => void = () => undefined;
   const waitUntilFewerThan = async (count: number): Promise<void> => {
@@ -59,15 +63,16 @@ export async function forEachFile<Item>(
     for await (const item of bytesOf ? prefetch(addToTotal(items, meter, bytesOf), prefetchMax) : items) {
       if (stopping.aborted || !tally.shouldContinue()) break;
       const fileMeter = meter.begin(bytesOf?.(item));
-      runningCount += 1;
+      const count = (sizeOf?.(item) ?? Infinity) <= inlineBytesMax ? 1 : smallFilesAsOne;
+      runningCount += count;
       void tally
         .runAndCount(() => act(item, fileMeter))
         .then(() => {
           fileMeter.end();
-          runningCount -= 1;
+          runningCount -= count;
           onEnded();
         });
-      await waitUntilFewerThan(config.parallel);
+      await waitUntilFewerThan(parallel * smallFilesAsOne);
     }
   } catch (thrown) {
     // Listing the items failed partway.
