@@ -430,13 +430,15 @@ export {
 export { s3UploadRecords, type S3UploadTarget } from "./file/s3-upload-records.js";
 export { abridged, quote, quoteJson } from "./file/quote.js";
 export { BackOff, backOffMs } from "./flow/back-off.js";
+export { CancelScope } from "./flow/cancel-scope.js";
 export { CancelSource } from "./flow/cancel-source.js";
 export { GenerationCache } from "./flow/generation-cache.js";
 export { KeyedQueue, type Turn } from "./flow/keyed-queue.js";
 export { LatencyEstimate } from "./flow/latency-estimate.js";
 export { noop } from "./flow/noop.js";
 export { alignedMs, Pace, restAfterMs, restTickMs, routineOf } from "./flow/pace.js";
-export { pause } from "./flow/pause.js";
+export { Notifier } from "./flow/notifier.js";
+export { pause, within } from "./flow/pause.js";
 export { RateLimiter } from "./flow/rate-limiter.js";
 export { Semaphore, type SemaphoreOptions } from "./flow/semaphore.js";
 export { type ShareCounts, type Sharer, Shares, strangerAt } from "./flow/shares.js";

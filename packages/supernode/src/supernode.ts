@@ -7,6 +7,7 @@ import {
   type Listener,
   type Log,
   type Network,
+  Notifier,
   QuorumError,
   type Random,
   type SiteLink,
@@ -35,7 +36,6 @@ import { type EarlierEvent, type Leader, openLeader } from "./leader.js";
 import type { ScheduledPass } from "./lifecycle/schedule.js";
 import { ReportedClock } from "./membership/reported-clock.js";
 import { declareGroup, LeaderGauges, meteredDisk, type SuperNodeInstruments, superNodeInstruments } from "./metrics.js";
-import { Notifier } from "./notifier.js";
 import { withRelay } from "./relay/relay-route.js";
 import { reseed } from "./reseed/reseed.js";
 import { NodeChannels } from "./state/node-channels.js";

@@ -1,7 +1,7 @@
 import {
   alignedMs,
+  CancelScope,
   type CancelSignal,
-  CancelSource,
   type Clock,
   type Method,
   type Principal,
@@ -50,18 +50,7 @@ export const sharedWatchLayout: Method<WatchLayoutRequest, WatchLayoutResponse> 
  */
 export async function* watchCluster(options: WatchOptions): AsyncGenerator<WatchLayoutResponse> {
   // Listen only once: adding a listener to a signal that all watchers share takes a walk through all of theirs.
-  const over = new CancelSource();
-  const end = (): void => over.abort(undefined);
-  if (options.signals.some((signal) => signal.aborted)) return;
-  for (const signal of options.signals) signal.addEventListener("abort", end);
-  try {
-    yield* updates(options, over);
-  } finally {
-    for (const signal of options.signals) signal.removeEventListener("abort", end);
-  }
-}
-
-async function* updates(options: WatchOptions, over: CancelSignal): AsyncGenerator<WatchLayoutResponse> {
+  using over = new CancelScope(...options.signals);
   const { state, loads, loadsEveryMs, principal, clock } = options;
   let revision = options.revision;
   let loadsDueMs = clock.nowMs();
@@ -80,19 +69,8 @@ async function* updates(options: WatchOptions, over: CancelSignal): AsyncGenerat
       sent = { loads: report, nextDueMs: loadsDueMs };
       yield { update: { $case: "loads", value: report } };
     } else {
-      await sleepUntilChange(options, loadsDueMs, over);
+      using wake = new CancelScope(over).abortAfter(routineOf(clock), Math.max(1, loadsDueMs - clock.nowMs()));
+      await state.changed.next(wake);
     }
   }
-}
-
-/** Sleeps until the cluster changes, the next load figures are due, or the watch is over. */
-function sleepUntilChange({ state, clock }: WatchOptions, untilMs: number, over: CancelSignal): Promise<void> {
-  const wake = new CancelSource();
-  const end = (): void => wake.abort(undefined);
-  const cancel = routineOf(clock).after(Math.max(1, untilMs - clock.nowMs()), end);
-  over.addEventListener("abort", end);
-  return state.changed.next(wake).finally(() => {
-    cancel();
-    over.removeEventListener("abort", end);
-  });
 }

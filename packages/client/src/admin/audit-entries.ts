@@ -1,6 +1,12 @@
 /** Merges the entries of all nodes in time order, holding at most one message per node. */
-import { setMaxListeners } from "node:events";
-import { checkBucketName, checkPrefix, invalidArgument, type NodeFailure, QuorumError } from "@quorumfs/core";
+import {
+  CancelScope,
+  checkBucketName,
+  checkPrefix,
+  invalidArgument,
+  type NodeFailure,
+  QuorumError,
+} from "@quorumfs/core";
 import { type AuditFilter, AuditServiceService, type ListAuditEntriesResponse } from "@quorumfs/proto";
 import type { NodeChannels } from "../cluster/ask-nodes.js";
 import { type AuditEntry, toAuditEntry } from "../model/audit.js";
@@ -19,25 +25,16 @@ export async function* auditEntries(
   const { timeoutMs } = toCallOptions({ timeoutMs: auditTimeoutMsDefault, ...query });
   // Use a signal of our own: every stream adds a listener, and Node.js warns when the caller's signal has more than
   // ten.
-  const controller = new AbortController();
-  setMaxListeners(0, controller.signal);
-  const abort = (): void => controller.abort();
-  query.signal?.addEventListener("abort", abort, { once: true });
-  if (query.signal?.aborted === true) abort();
-  const call = { timeoutMs, signal: controller.signal };
+  using signal = new CancelScope(query.signal);
+  const call = { timeoutMs, signal };
   const streams = [...nodes()].map(
     ([node, { channel }]) =>
       new NodeEntries(node, channel.serverStream(AuditServiceService.listAuditEntries, request, call)),
   );
-  try {
-    await Promise.all(streams.map(async (stream) => stream.advance()));
-    if (request.newest === 0) yield* mergeByTime(streams);
-    else yield* await lastOf(mergeByTime(streams), request.newest);
-    throwIfAnyFailed(streams);
-  } finally {
-    query.signal?.removeEventListener("abort", abort);
-    abort();
-  }
+  await Promise.all(streams.map(async (stream) => stream.advance()));
+  if (request.newest === 0) yield* mergeByTime(streams);
+  else yield* await lastOf(mergeByTime(streams), request.newest);
+  throwIfAnyFailed(streams);
 }
 
 /** A cursor over one node's entries. */

@@ -1,13 +1,10 @@
-import { type Channel, invalidArgument } from "@quorumfs/core";
+import { type CallOptions, type Channel, invalidArgument } from "@quorumfs/core";
 import { MaintenanceServiceService, type ScrubStatus } from "@quorumfs/proto";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import { required } from "../model/required.js";
 import { type NodeScrub, toScrubInfo } from "../model/scrub.js";
-import type { toCallOptions } from "../operation/call-options.js";
 import type { MaintenanceOptions, StartScrubOptions } from "../options.js";
 import type { Scrub } from "../quorumfs.js";
-
-type CallOptions = ReturnType<typeof toCallOptions>;
 
 type AskNode = (channel: Channel, call: CallOptions) => Promise<{ readonly status?: ScrubStatus | undefined }>;
 

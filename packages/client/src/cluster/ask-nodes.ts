@@ -1,5 +1,4 @@
-import { setMaxListeners } from "node:events";
-import { type Channel, invalidArgument, QuorumError } from "@quorumfs/core";
+import { type CallOptions, CancelScope, type Channel, invalidArgument, QuorumError } from "@quorumfs/core";
 import { toCallOptions } from "../operation/call-options.js";
 import type { MaintenanceOptions } from "../options.js";
 
@@ -19,30 +18,20 @@ export type NodeAnswer<Answer> =
 export async function askNodes<Answer>(
   nodes: NodeChannels,
   options: MaintenanceOptions,
-  ask: (channel: Channel, call: ReturnType<typeof toCallOptions>, node: number) => Promise<Answer>,
+  ask: (channel: Channel, call: CallOptions & { readonly timeoutMs: number }, node: number) => Promise<Answer>,
 ): Promise<readonly NodeAnswer<Answer>[]> {
   const peers = nodes();
   // Use a signal of our own: every call adds a listener, and Node.js warns when the caller's signal has more than ten.
-  const controller = new AbortController();
-  setMaxListeners(0, controller.signal);
-  const abort = (): void => controller.abort();
-  options.signal?.addEventListener("abort", abort, { once: true });
-  if (options.signal?.aborted === true) abort();
-  const call = { ...toCallOptions(options), signal: controller.signal };
+  using signal = new CancelScope(options.signal);
+  const call = { ...toCallOptions(options), signal };
   const requests = (options.nodes ?? [...peers.keys()]).map(async (node): Promise<NodeAnswer<Answer>> => {
     const peer = peers.get(node);
-    if (!peer) {
-      throw invalidArgument(`there is no DataNode ${node}`);
-    }
+    if (!peer) throw invalidArgument(`there is no DataNode ${node}`);
     try {
       return { node, answer: await ask(peer.channel, call, node) };
     } catch (thrown) {
       return { node, error: QuorumError.from(thrown) };
     }
   });
-  try {
-    return (await Promise.all(requests)).sort((a, b) => a.node - b.node);
-  } finally {
-    options.signal?.removeEventListener("abort", abort);
-  }
+  return (await Promise.all(requests)).sort((a, b) => a.node - b.node);
 }

@@ -1,10 +1,11 @@
 import {
-  type CancelTimer,
+  CancelScope,
   type Clock,
   continues,
   type Log,
+  Notifier,
+  pause,
   positionOf,
-  noop,
   QuorumError,
   type Random,
 } from "@quorumfs/core";
@@ -47,8 +48,7 @@ export class ClusterWatch {
   #isViewFromCache = false;
   #isDisconnected = false;
   #lastError: QuorumError | undefined;
-  #cancelPause: CancelTimer | undefined;
-  readonly #viewWaiters = new Set<() => void>();
+  readonly #changed = new Notifier();
   #running: Promise<void> | undefined;
 
   constructor(options: ClusterWatchOptions) {
@@ -77,22 +77,10 @@ export class ClusterWatch {
     this.#options.control.channel.learn({ superNodes: this.#cachedCluster?.superNodes });
     this.#running ??= this.#run();
     const waitMs = this.#cachedCluster ? Math.min(timeoutMs, cacheFallbackMs) : timeoutMs;
-    let endWait = noop;
-    await new Promise<void>((resolve) => {
-      const cancel = this.#options.clock.after(waitMs, () => {
-        this.#useCached();
-        resolve();
-      });
-      endWait = () => {
-        cancel();
-        resolve();
-      };
-      this.#viewWaiters.add(endWait);
-      signal?.addEventListener("abort", endWait);
-      if (signal?.aborted) endWait();
-    });
-    signal?.removeEventListener("abort", endWait);
+    using wait = new CancelScope(signal).abortAfter(this.#options.clock, waitMs);
+    await this.#changed.next(wait);
     if (signal?.aborted) throw new QuorumError({ code: "cancelled", message: "connecting was cancelled" });
+    this.#useCached();
     if (this.#view) return this.#view;
     // The SuperNode is reachable, and a retry would be refused too.
     if (this.#lastError?.code === "permission_denied") throw this.#lastError;
@@ -101,15 +89,7 @@ export class ClusterWatch {
 
   /** Resolves with the view's revision once that is not this one, or the signal is aborted. */
   async nextRevision(known: number, signal: AbortSignal): Promise<number> {
-    while ((this.#view?.revision ?? known) === known && !signal.aborted) {
-      let wake = noop;
-      await new Promise<void>((resolve) => {
-        this.#viewWaiters.add((wake = resolve));
-        signal.addEventListener("abort", wake);
-      });
-      this.#viewWaiters.delete(wake);
-      signal.removeEventListener("abort", wake);
-    }
+    while ((this.#view?.revision ?? known) === known && !signal.aborted) await this.#changed.next(signal);
     return this.#view?.revision ?? known;
   }
 
@@ -136,41 +116,32 @@ export class ClusterWatch {
       }
       // A stream that lasted this long was working, so the back-off starts over.
       if (clock.nowMs() - startedAtMs > silenceMaxMs) round = 1;
-      await this.#pause(backoffMs(round, random));
+      await pause(clock, backoffMs(round, random), this.#abort.signal);
     }
   }
 
   /** Applies updates until the stream breaks; it never ends normally. */
   async #follow(): Promise<never> {
     const { control, clock } = this.#options;
-    const attempt = new AbortController();
-    const abort = (): void => attempt.abort();
-    this.#abort.signal.addEventListener("abort", abort, { once: true });
-    let cancelSilenceTimer = clock.after(silenceMaxMs, abort);
-    try {
-      const position = this.#cachedCluster ? positionOf(this.#cachedCluster) : this.#view?.position;
-      // Revision 0 means that we have none. A cached view counts as none until a SuperNode has confirmed it.
-      const updates = control.channel.serverStream(
-        ClusterServiceService.watchLayout,
-        {
-          revision: this.#isViewFromCache ? 0 : (this.#view?.revision ?? 0),
-          position,
-          loads: LoadDetail.LOAD_DETAIL_ROUTING,
-        },
-        { signal: attempt.signal },
-      );
-      for await (const { update, relayPort } of updates) {
-        cancelSilenceTimer();
-        cancelSilenceTimer = clock.after(silenceMaxMs, abort);
-        if (update?.$case === "cluster")
-          this.#relay = relayPort === undefined ? undefined : { address: control.channel.address, ownPort: relayPort };
-        this.#applyUpdate(update);
-      }
-      throw new QuorumError({ code: "unavailable", message: "the SuperNode closed the connection" });
-    } finally {
-      cancelSilenceTimer();
-      this.#abort.signal.removeEventListener("abort", abort);
+    using attempt = new CancelScope(this.#abort.signal).abortAfter(clock, silenceMaxMs);
+    const position = this.#cachedCluster ? positionOf(this.#cachedCluster) : this.#view?.position;
+    // Revision 0 means that we have none. A cached view counts as none until a SuperNode has confirmed it.
+    const updates = control.channel.serverStream(
+      ClusterServiceService.watchLayout,
+      {
+        revision: this.#isViewFromCache ? 0 : (this.#view?.revision ?? 0),
+        position,
+        loads: LoadDetail.LOAD_DETAIL_ROUTING,
+      },
+      { signal: attempt },
+    );
+    for await (const { update, relayPort } of updates) {
+      attempt.abortAfter(clock, silenceMaxMs);
+      if (update?.$case === "cluster")
+        this.#relay = relayPort === undefined ? undefined : { address: control.channel.address, ownPort: relayPort };
+      this.#applyUpdate(update);
     }
+    throw new QuorumError({ code: "unavailable", message: "the SuperNode closed the connection" });
   }
 
   #applyUpdate(update: WatchLayoutResponse["update"]): void {
@@ -216,12 +187,7 @@ export class ClusterWatch {
     this.#view = view;
     this.#cachedCluster = undefined;
     this.#options.onView(view);
-    this.#wakeWaiters();
-  }
-
-  #wakeWaiters(): void {
-    for (const wake of this.#viewWaiters) wake();
-    this.#viewWaiters.clear();
+    this.#changed.announce();
   }
 
   #useCached(): void {
@@ -236,27 +202,15 @@ export class ClusterWatch {
     if (this.#abort.signal.aborted) return;
     this.#lastError = error;
     this.#useCached();
-    if (error.code === "permission_denied" && !this.#view) this.#wakeWaiters();
+    if (error.code === "permission_denied" && !this.#view) this.#changed.announce();
     if (this.#isDisconnected) return;
     this.#isDisconnected = true;
     if (this.#view && !this.#isViewFromCache) this.#options.log.warn("cluster.lost", { error: error.message });
   }
 
-  #pause(pauseMs: number): Promise<void> {
-    if (this.#abort.signal.aborted) return Promise.resolve();
-    return new Promise((resolve) => {
-      const cancel = this.#options.clock.after(pauseMs, resolve);
-      this.#cancelPause = () => {
-        cancel();
-        resolve();
-      };
-    });
-  }
-
   /** Idempotent. */
   async close(): Promise<void> {
     this.#abort.abort();
-    this.#cancelPause?.();
     await this.#running;
     await this.#options.cache?.settled();
   }

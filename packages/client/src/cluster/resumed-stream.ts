@@ -1,4 +1,12 @@
-import { type CallOptions, type Channel, type Clock, noop, pause, QuorumError, type Random } from "@quorumfs/core";
+import {
+  type CallOptions,
+  CancelScope,
+  type Channel,
+  type Clock,
+  pause,
+  QuorumError,
+  type Random,
+} from "@quorumfs/core";
 import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 import { backoffMs } from "../retry/backoff.js";
@@ -30,29 +38,21 @@ export async function* resumedStream<Message>(
   let lastContactAtMs = clock.nowMs();
   for (let round = 1; ; round += 1) {
     const { channel } = control;
-    const attempt = new AbortController();
-    const abort = (): void => attempt.abort();
-    signal?.addEventListener("abort", abort, { once: true });
-    if (signal?.aborted === true) abort();
-    const startSilenceTimer = () => (silenceMaxMs === undefined ? noop : clock.after(silenceMaxMs, abort));
-    let cancelSilenceTimer = startSilenceTimer();
+    using attempt = new CancelScope(signal).abortAfter(clock, silenceMaxMs);
     let failure: QuorumError | undefined;
     try {
-      for await (const message of open(channel, { signal: attempt.signal })) {
-        cancelSilenceTimer();
+      for await (const message of open(channel, { signal: attempt })) {
+        attempt.abortAfter(clock, undefined);
         round = 0;
         yield message;
         lastContactAtMs = clock.nowMs();
-        cancelSilenceTimer = startSilenceTimer();
+        attempt.abortAfter(clock, silenceMaxMs);
       }
     } catch (thrown) {
       failure = QuorumError.from(thrown);
-    } finally {
-      cancelSilenceTimer();
-      signal?.removeEventListener("abort", abort);
     }
     if (signal?.aborted === true) throw cancelledError(failure);
-    const isSilent = attempt.signal.aborted;
+    const isSilent = attempt.aborted;
     if (failure && failure.code !== "unavailable" && !isSilent) throw failure;
     // A stream that has delivered something worked until it broke, however long it was quiet in between.
     if (round === 0 && !isSilent) lastContactAtMs = clock.nowMs();

@@ -1,5 +1,5 @@
 /** Sends the requests of one watch. They go to the same DataNode until it fails, and are retried until the timeout. */
-import { backOffMs, pause, QuorumError } from "@quorumfs/core";
+import { backOffMs, CancelScope, type CancelSignal, pause, QuorumError } from "@quorumfs/core";
 import { type FeedCursor, FeedServiceService, type ReadChangesResponse } from "@quorumfs/proto";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
@@ -40,25 +40,7 @@ export class FeedCalls {
 
   /** @param cursor if undefined, requests an initial cursor and turns the feed on if necessary */
   async read(cursor: FeedCursor | undefined, waitMs = 0): Promise<ReadChangesResponse> {
-    // AbortSignal.any() is avoided: on Node.js 20, its result stays in memory for as long as the signals that it
-    // follows.
-    const controller = new AbortController();
-    const abort = (): void => controller.abort();
-    const sources = [this.#context.closed, this.#options.signal];
-    for (const source of sources) source?.addEventListener("abort", abort);
-    if (sources.some((source) => source?.aborted)) abort();
-    try {
-      return await this.#readWithRetries(cursor, waitMs, controller.signal);
-    } finally {
-      for (const source of sources) source?.removeEventListener("abort", abort);
-    }
-  }
-
-  async #readWithRetries(
-    cursor: FeedCursor | undefined,
-    waitMs: number,
-    signal: AbortSignal,
-  ): Promise<ReadChangesResponse> {
+    using signal = new CancelScope(this.#context.closed, this.#options.signal);
     const { clock, random, view } = this.#context;
     const { bucket, timeoutMs, onRetry } = this.#options;
     const deadlineMs = clock.nowMs() + waitMs + timeoutMs;
@@ -87,7 +69,7 @@ export class FeedCalls {
   async #attempt(
     request: { readonly cursor: FeedCursor | undefined; readonly waitMs: number },
     tried: number[],
-    call: { readonly timeoutMs: number; readonly signal: AbortSignal },
+    call: { readonly timeoutMs: number; readonly signal: CancelSignal },
   ): Promise<ReadChangesResponse> {
     const { control, dataNodes, clock, view } = this.#context;
     const { bucket, prefix, continues, withHistory, onGap } = this.#options;
@@ -108,7 +90,7 @@ export class FeedCalls {
 }
 
 /** A connection that breaks under a call can look like a cancellation. */
-function failureOf(thrown: unknown, signal: AbortSignal): QuorumError {
+function failureOf(thrown: unknown, signal: CancelSignal): QuorumError {
   const error = QuorumError.from(thrown);
   if (error.code !== "cancelled" || signal.aborted) return error;
   return new QuorumError({ code: "unavailable", message: "the connection to a DataNode was cut", cause: error });

@@ -10,11 +10,11 @@ import {
   keyVersionOf,
   keyVersionText,
   noop,
-  pause,
   QuorumError,
   type RecordedKeys,
   type RecordedVersion,
   versionIn,
+  within,
 } from "@quorumfs/core";
 import { gatewaysBehind } from "./holders.js";
 import { checkOf, isNeeded, type KeyRecord, withVersion } from "./key-record.js";
@@ -112,12 +112,7 @@ export class AcceptedKeys implements KeyService {
   async #versionFor(preferred: KeyVersion): Promise<string> {
     let keys = await this.record.read();
     if (!keys.isComplete && neededVersions(keys, preferred).length === 0) {
-      const waiting = new AbortController();
-      await Promise.race([
-        this.completeRecord().catch(noop),
-        pause(this.record.options.clock, scanWaitMs, waiting.signal),
-      ]);
-      waiting.abort();
+      await within(this.record.options.clock, scanWaitMs, this.completeRecord().catch(noop), undefined);
       keys = await this.record.read();
     }
     const agreed = await this.#requireAgreement(keys, preferred);

@@ -27,7 +27,7 @@ export class CancelSource implements CancelSignal {
     this.#listeners?.delete(listener);
   }
 
-  abort(reason: unknown): void {
+  abort(reason?: unknown): void {
     if (this.#aborted) return;
     this.#aborted = true;
     this.#reason = reason;

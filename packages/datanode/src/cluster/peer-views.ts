@@ -1,4 +1,4 @@
-import { type Clock, type Log, type NodeId, noop, QuorumError } from "@quorumfs/core";
+import { type Clock, type Log, type NodeId, QuorumError, within } from "@quorumfs/core";
 import { type Cluster, MaintenanceServiceService } from "@quorumfs/proto";
 import type { Peers } from "./peers.js";
 import type { ClusterStore } from "./cluster-store.js";
@@ -36,23 +36,11 @@ export class PeerViews {
   async follow(): Promise<void> {
     const { refresh, clock } = this.#options;
     const refreshing = refresh();
-    const answer = await new Promise<"answered" | "silent">((resolve) => {
-      const cancel = clock.after(superNodeWaitMs, () => resolve("silent"));
-      refreshing
-        .then(
-          () => resolve("answered"),
-          () => resolve("silent"),
-        )
-        .finally(cancel);
-    });
-    if (answer === "answered") return;
+    const isAnswered = refreshing.then(() => true).catch(() => false);
+    if (await within(clock, superNodeWaitMs, isAnswered, false)) return;
     // Concurrent callers share one request.
     this.#peerQuery ??= this.#askPeers().finally(() => (this.#peerQuery = undefined));
-    if (await this.#peerQuery) {
-      refreshing.catch(noop);
-      return;
-    }
-    await refreshing;
+    if (!(await this.#peerQuery)) await refreshing;
   }
 
   /** @returns whether a newer view was found and installed */

@@ -3,7 +3,7 @@
  * so they survive a lost heartbeat, connection or SuperNode; the SuperNode removes duplicates by sequence number. They
  * are not stored, so a restart discards them.
  */
-import { type Clock, type EventKind, eventKinds, type EventSeverity, type Log, noop } from "@quorumfs/core";
+import { type Clock, type EventKind, eventKinds, type EventSeverity, type Log, noop, within } from "@quorumfs/core";
 import { type NoticedEvent, Severity } from "@quorumfs/proto";
 
 /** Enough for an eventful hour without a SuperNode. The oldest are dropped first, which shows as a sequence gap. */
@@ -116,13 +116,8 @@ export class EventOutbox {
   /** Resolves when all events are delivered, or after the timeout. */
   async allDelivered(timeoutMs: number): Promise<void> {
     if (this.#pending.length === 0) return;
-    await new Promise<void>((resolve) => {
-      const cancel = this.#options.clock.after(timeoutMs, resolve);
-      this.#onDelivered = () => {
-        cancel();
-        resolve();
-      };
-    });
+    const delivered = new Promise<void>((resolve) => (this.#onDelivered = resolve));
+    await within(this.#options.clock, timeoutMs, delivered, undefined);
   }
 }
 

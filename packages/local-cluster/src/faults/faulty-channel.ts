@@ -1,5 +1,6 @@
 import {
   type CallOptions,
+  CancelScope,
   type CancelSignal,
   type Channel,
   type Duplex,
@@ -63,7 +64,7 @@ export class FaultyChannel implements Channel {
     request: Request,
     options: CallOptions,
   ): AsyncGenerator<Response> {
-    const stop = new AbortController();
+    using stop = new CancelScope(options.signal);
     let linkError: QuorumError | undefined;
     let onBroken: (error: QuorumError) => void = () => undefined;
     const link = new FaultyLink(this.#link(), (error) => {
@@ -80,11 +81,10 @@ export class FaultyChannel implements Channel {
     const passThrough = (pipe: FaultyLink["outbound"]): Promise<void> =>
       unlessBroken((resolve) => pipe.send(resolve, { essential: true }));
 
-    const removeAbortListener = onAbort(options.signal, () => stop.abort());
     const unwatchPower = this.#power.onCut(() => stop.abort());
     try {
       await passThrough(link.outbound);
-      const stream = this.#inner.serverStream(method, request, { ...options, signal: stop.signal });
+      const stream = this.#inner.serverStream(method, request, { ...options, signal: stop });
       const iterator = stream[Symbol.asyncIterator]();
       for (;;) {
         const next = await unlessBroken<IteratorResult<Response, unknown>>((resolve, reject) => {
@@ -100,9 +100,7 @@ export class FaultyChannel implements Channel {
       throw error;
     } finally {
       link.close();
-      removeAbortListener();
       unwatchPower();
-      stop.abort();
     }
   }
 

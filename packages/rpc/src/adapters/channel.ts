@@ -4,7 +4,7 @@ import { status as Status } from "@grpc/grpc-js";
 import {
   assert,
   type CallOptions,
-  CancelSource,
+  CancelScope,
   type Channel,
   type Clock,
   type ConnectOptions,
@@ -204,14 +204,8 @@ export class GrpcChannel implements Channel {
     session: Session<GrpcJsTransport>,
     { signal, timeoutMs }: { readonly signal: CallOptions["signal"]; readonly timeoutMs: number },
   ): Promise<unknown> {
-    const wait = new CancelSource();
-    const endWait = (): void => wait.abort(undefined);
-    const cancelTimer = this.#clock.after(Math.min(timeoutMs, timeoutMsMax), endWait);
-    signal?.addEventListener("abort", endWait);
-    const failure = await session.settled(wait);
-    signal?.removeEventListener("abort", endWait);
-    cancelTimer();
-    return failure;
+    using wait = new CancelScope(signal).abortAfter(this.#clock, Math.min(timeoutMs, timeoutMsMax));
+    return await session.settled(wait);
   }
 
   #open<Request, Response>(

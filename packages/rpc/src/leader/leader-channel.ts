@@ -10,6 +10,7 @@
 import {
   alignedMs,
   type CallOptions,
+  CancelScope,
   type CancelSignal,
   type CancelTimer,
   type Channel,
@@ -198,20 +199,12 @@ export class LeaderChannel implements Channel {
     const { clock } = this.#options;
     const { timeoutMs, signal } = options;
     const remainingMs = () => Math.max(1, Math.ceil(startedAtMs + (timeoutMs ?? 2 ** 30) - clock.nowMs()));
-    const wait = new AbortController();
-    const endWait = (): void => wait.abort();
-    signal?.addEventListener("abort", endWait, { once: true });
-    if (signal?.aborted) endWait();
-    try {
-      const isFound = await Promise.race([this.#search().then(() => true), pause(clock, remainingMs(), wait.signal)]);
-      if (signal?.aborted) throw notSentError("cancelled", "the call was cancelled");
-      if (!isFound)
-        throw notSentError("unavailable", `found no leading SuperNode within ${Math.round(timeoutMs ?? 0)} ms`);
-      return timeoutMs === undefined ? options : { ...options, timeoutMs: remainingMs() };
-    } finally {
-      endWait();
-      signal?.removeEventListener("abort", endWait);
-    }
+    using wait = new CancelScope(signal);
+    const isFound = await Promise.race([this.#search().then(() => true), pause(clock, remainingMs(), wait)]);
+    if (signal?.aborted) throw notSentError("cancelled", "the call was cancelled");
+    if (!isFound)
+      throw notSentError("unavailable", `found no leading SuperNode within ${Math.round(timeoutMs ?? 0)} ms`);
+    return timeoutMs === undefined ? options : { ...options, timeoutMs: remainingMs() };
   }
 
   #search(): Promise<void> {

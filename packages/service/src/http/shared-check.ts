@@ -1,4 +1,4 @@
-import type { Clock } from "@quorumfs/core";
+import { type Clock, within } from "@quorumfs/core";
 
 /** A verdict is reused for this long, and a caller waits this long for a newer one. */
 const freshMs = 1000;
@@ -31,11 +31,7 @@ export class SharedCheck<Verdict> {
     const ageMs = last ? clock.nowMs() - last.atMs : Infinity;
     if (last && ageMs < freshMs) return Promise.resolve(last.verdict);
     const running = (this.#running ??= this.#run());
-    if (!last || ageMs >= usableMs) return running;
-    return new Promise((resolve) => {
-      const cancel = clock.after(freshMs, () => resolve(last.verdict));
-      void running.then(resolve).finally(cancel);
-    });
+    return !last || ageMs >= usableMs ? running : within(clock, freshMs, running, last.verdict);
   }
 
   async #run(): Promise<Verdict> {

@@ -12,13 +12,13 @@ import {
   type ItemHistory,
   lastChangeOf,
   type Log,
+  Notifier,
   parseAccessRule,
   QuorumError,
   type TableWrite,
   withChanges,
 } from "@quorumfs/core";
 import { type AccessKey, AccessKeySecrets } from "@quorumfs/proto";
-import { Notifier } from "../notifier.js";
 import { takesNothingAway } from "./change-effect.js";
 import { type AccessChange, documentKeyOf, type Tombstone, KeyStore } from "./key-store.js";
 

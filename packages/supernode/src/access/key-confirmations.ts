@@ -1,6 +1,5 @@
 /** Which revision of the keys each gateway enforces, so that a change can be answered once all of them do. */
-import type { CallContext, Clock, Log } from "@quorumfs/core";
-import { Notifier } from "../notifier.js";
+import { type CallContext, CancelScope, type Clock, type Log, Notifier } from "@quorumfs/core";
 
 interface Watcher {
   readonly peer: string;
@@ -58,10 +57,8 @@ export class KeyConfirmations {
   async wait(revision: number): Promise<void> {
     const { clock, log } = this.#options;
     const behind = () => [...this.#watchers.values()].filter((one) => !one.isLate && one.revision < revision);
-    const deadline = new AbortController();
-    const cancel = clock.after(waitMsMax, () => deadline.abort());
-    while (behind().length > 0 && !deadline.signal.aborted) await this.#changed.next(deadline.signal);
-    cancel();
+    using deadline = new CancelScope().abortAfter(clock, waitMsMax);
+    while (behind().length > 0 && !deadline.aborted) await this.#changed.next(deadline);
     for (const watcher of behind()) {
       watcher.isLate = true;
       log.warn("access.not-confirmed", { gateway: watcher.peer, revision });

@@ -2,6 +2,7 @@
 import {
   type AccessDocument,
   anonymousName,
+  CancelScope,
   type CancelSignal,
   type Clock,
   pause,
@@ -124,31 +125,23 @@ export interface WatchKeysOptions extends KeyFeedOptions {
 /** Nothing is queued: a slow reader gets only the newest keys. */
 export async function* watchKeys(options: WatchKeysOptions): AsyncGenerator<WatchAccessKeysResponse> {
   const { keys, isDataNode, clock, refusal } = options;
-  const signals = [...options.signals, refusal];
   const feed = new KeyFeed(options);
-  const done = new AbortController();
-  const end = (): void => done.abort();
-  for (const signal of signals) signal.addEventListener("abort", end, { once: true });
-  if (signals.some((signal) => signal.aborted)) end();
-  try {
-    let dueMs = Infinity;
-    let sentDay: number | undefined;
-    while (!done.signal.aborted) {
-      // After a step of the clock, the day keys that were sent may be for the wrong days.
-      const needsDayKeys = isDataNode && (dayOf(clock.wallMs()) !== sentDay || clock.nowMs() >= dueMs);
-      if (!feed.isBehind && !needsDayKeys) {
-        await waitForChangeOrDeadline(keys, { clock, dueMs, signal: done.signal });
-        continue;
-      }
-      if (needsDayKeys) [sentDay, dueMs] = [dayOf(clock.wallMs()), clock.nowMs() + dayKeysEveryMs];
-      yield* feed.next({ isWhole: needsDayKeys });
-      const pauseMs = Math.floor(keys.state.keys.size * pauseMsPerKey);
-      if (pauseMs > 0) await pause(clock, pauseMs, done.signal);
+  using done = new CancelScope(...options.signals, refusal);
+  let dueMs = Infinity;
+  let sentDay: number | undefined;
+  while (!done.aborted) {
+    // After a step of the clock, the day keys that were sent may be for the wrong days.
+    const needsDayKeys = isDataNode && (dayOf(clock.wallMs()) !== sentDay || clock.nowMs() >= dueMs);
+    if (!feed.isBehind && !needsDayKeys) {
+      await waitForChangeOrDeadline(keys, { clock, dueMs, signal: done });
+      continue;
     }
-    if (refusal.aborted) yield* shutOut(options);
-  } finally {
-    for (const signal of signals) signal.removeEventListener("abort", end);
+    if (needsDayKeys) [sentDay, dueMs] = [dayOf(clock.wallMs()), clock.nowMs() + dayKeysEveryMs];
+    yield* feed.next({ isWhole: needsDayKeys });
+    const pauseMs = Math.floor(keys.state.keys.size * pauseMsPerKey);
+    if (pauseMs > 0) await pause(clock, pauseMs, done);
   }
+  if (refusal.aborted) yield* shutOut(options);
 }
 
 /** For a watcher of too old a release. A mere refusal would leave it serving by the keys that it has. */
@@ -163,15 +156,11 @@ export async function* shutOut({
 
 async function waitForChangeOrDeadline(
   keys: AccessKeys,
-  { clock, dueMs, signal }: { readonly clock: Clock; readonly dueMs: number; readonly signal: AbortSignal },
+  { clock, dueMs, signal }: { readonly clock: Clock; readonly dueMs: number; readonly signal: CancelSignal },
 ): Promise<void> {
   if (dueMs === Infinity) return keys.state.changed.next(signal);
-  const wake = new AbortController();
-  const end = (): void => wake.abort();
-  signal.addEventListener("abort", end, { once: true });
-  await Promise.race([keys.state.changed.next(wake.signal), watchForStep(clock)(dueMs - clock.nowMs(), wake.signal)]);
-  signal.removeEventListener("abort", end);
-  end();
+  using wake = new CancelScope(signal);
+  await Promise.race([keys.state.changed.next(wake), watchForStep(clock)(dueMs - clock.nowMs(), wake)]);
 }
 
 /** The daily signing keys that DataNodes get instead of secrets. If stolen, they expire within days. */

@@ -9,13 +9,13 @@ import {
   latencyBuckets,
   type Log,
   type NodeId,
+  Notifier,
   pathBytesMax,
   restTickMs,
   type TableWrite,
 } from "@quorumfs/core";
 import { type Activity, ActivitySample, type Load, type Node, NodeState, type NodeSample } from "@quorumfs/proto";
 import { RowQueue } from "../cluster/row-queue.js";
-import { Notifier } from "../notifier.js";
 import { addActivity } from "./add-activity.js";
 
 export const historySecondsMax = 900;

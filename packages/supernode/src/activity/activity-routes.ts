@@ -1,5 +1,5 @@
 /** Streams the cluster's activity to clients. */
-import { type CallContext, type CancelSignal, type Route, serverStreamRoute } from "@quorumfs/core";
+import { type CallContext, CancelScope, type CancelSignal, type Route, serverStreamRoute } from "@quorumfs/core";
 import { AdminServiceService, type WatchActivityRequest, type WatchActivityResponse } from "@quorumfs/proto";
 import { checkCallersCluster } from "../caller.js";
 import type { Watchers } from "../watchers.js";
@@ -30,23 +30,16 @@ async function* watchActivity(
   { historySeconds }: WatchActivityRequest,
   signals: readonly CancelSignal[],
 ): AsyncGenerator<WatchActivityResponse> {
-  const done = new AbortController();
-  const end = (): void => done.abort();
-  for (const signal of signals) signal.addEventListener("abort", end, { once: true });
-  if (signals.some((signal) => signal.aborted)) end();
-  try {
-    let sentCount = history.count;
-    yield { samples: history.last(Math.min(historySecondsMax, historySeconds)) };
-    while (!done.signal.aborted) {
-      const { latest, count } = history;
-      if (latest && count !== sentCount) {
-        sentCount = count;
-        yield { samples: [latest] };
-      } else {
-        await history.sampled.next(done.signal);
-      }
+  using done = new CancelScope(...signals);
+  let sentCount = history.count;
+  yield { samples: history.last(Math.min(historySecondsMax, historySeconds)) };
+  while (!done.aborted) {
+    const { latest, count } = history;
+    if (latest && count !== sentCount) {
+      sentCount = count;
+      yield { samples: [latest] };
+    } else {
+      await history.sampled.next(done);
     }
-  } finally {
-    for (const signal of signals) signal.removeEventListener("abort", end);
   }
 }

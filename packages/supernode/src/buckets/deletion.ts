@@ -6,7 +6,15 @@
  * A bucket with any version or delete marker is not empty, and there is no way to force it. Locked versions rely on
  * that.
  */
-import { type Clock, type Log, type NodeFailure, QuorumError, type Semaphore } from "@quorumfs/core";
+import {
+  CancelScope,
+  type CancelSignal,
+  type Clock,
+  type Log,
+  type NodeFailure,
+  QuorumError,
+  type Semaphore,
+} from "@quorumfs/core";
 import type { Bucket, DeleteBucketRequest } from "@quorumfs/proto";
 import type { FormerAuditModes } from "../audit/former-modes.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
@@ -53,13 +61,10 @@ export class Deletion {
     const { requests, notice, log, clock } = this.#options;
     const bucket = await this.#markDeleting(name, requestId);
     if (!bucket) return;
-    const deadline = new AbortController();
-    const cancel = clock.after(this.#options.timeoutMs, () => deadline.abort());
-    const abort = (): void => deadline.abort();
-    this.#stop.signal.addEventListener("abort", abort, { once: true });
+    using deadline = new CancelScope(this.#stop.signal).abortAfter(clock, this.#options.timeoutMs);
     try {
-      await this.#awaitDataNodes(this.#options.state.revision, deadline.signal);
-      await this.#requireEmpty(bucket, deadline.signal);
+      await this.#awaitDataNodes(this.#options.state.revision, deadline);
+      await this.#requireEmpty(bucket, deadline);
       await this.#options.auditModes.remember(bucket);
       await this.#options.changes.run(() => requests.apply({ removedBuckets: [bucket] }, requestId));
       log.info("bucket.deleted", { bucket: name, bucketId: bucket.id });
@@ -70,8 +75,6 @@ export class Deletion {
       throw thrown;
     } finally {
       this.#inProgress.delete(name);
-      this.#stop.signal.removeEventListener("abort", abort);
-      cancel();
     }
   }
 
@@ -114,7 +117,7 @@ export class Deletion {
     });
   }
 
-  async #awaitDataNodes(revision: number, signal: AbortSignal): Promise<void> {
+  async #awaitDataNodes(revision: number, signal: CancelSignal): Promise<void> {
     const { state } = this.#options;
     for (;;) {
       const behind = this.#membersNotLost().filter(({ id }) => state.confirmedRevisionOf(id) < revision);
@@ -127,7 +130,7 @@ export class Deletion {
     }
   }
 
-  async #requireEmpty(bucket: Bucket, signal: AbortSignal): Promise<void> {
+  async #requireEmpty(bucket: Bucket, signal: CancelSignal): Promise<void> {
     const { state, queries } = this.#options;
     const layoutAtStart = state.layout?.number;
     const { unreachable, example } = await queries.firstFile(bucket, signal);

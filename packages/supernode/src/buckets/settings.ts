@@ -13,6 +13,7 @@ import {
   actionsToRead,
   type BucketSettings,
   type BucketSettingsChange,
+  CancelScope,
   changeSettings,
   compilePolicy,
   copiedSettingKinds,
@@ -228,10 +229,8 @@ export async function awaitDataNodes(bucket: string, { state, clock, timeoutMs }
     state.members.filter(
       ({ id, role }) => role !== "lost" && state.healthOf(id) !== "down" && state.confirmedRevisionOf(id) < revision,
     );
-  const deadline = new AbortController();
-  const cancel = clock.after(timeoutMs, () => deadline.abort());
-  while (laggingMembers().length > 0 && !deadline.signal.aborted) await state.heartbeatReceived.next(deadline.signal);
-  cancel();
+  using deadline = new CancelScope().abortAfter(clock, timeoutMs);
+  while (laggingMembers().length > 0 && !deadline.aborted) await state.heartbeatReceived.next(deadline);
   const nodes = laggingMembers().map(({ id }) => id);
   if (nodes.length === 0) return;
   const message = `the settings of bucket ${bucket} are stored, but DataNodes ${nodes.join(", ")} have not confirmed them; set them again to wait longer`;

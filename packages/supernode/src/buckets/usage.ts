@@ -14,6 +14,7 @@ import {
   QuorumError,
   type Route,
   unaryRoute,
+  within,
 } from "@quorumfs/core";
 import { AdminServiceService, type Bucket, GetBucketUsageResponse, type UsageSample } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
@@ -71,9 +72,7 @@ export class BucketUsage {
         checkCallersCluster(call, state.clusterId);
         if (!mayInCluster(call.principal, "observe")) requireMayWatch(call.principal, name);
         const bucket = state.requireBucket(name);
-        const measurementDone = new AbortController();
-        void this.#measure(bucket, pauseFactors.requested, totalsOf).then(() => measurementDone.abort());
-        await pause(clock, waitMs, measurementDone.signal);
+        await within(clock, waitMs, this.#measure(bucket, pauseFactors.requested, totalsOf), undefined);
         return { samples: this.#samplesOf(bucket) };
       }),
     ];

@@ -14,6 +14,7 @@ import {
   isMoving,
   type Layout,
   type NodeId,
+  Notifier,
   parseSnapshotBucket,
   QuorumError,
   type QuorumSettings,
@@ -38,7 +39,6 @@ import {
 import type { TlsSetting } from "../authority/tls-setting.js";
 import { type Change, isUnderWay } from "../layout/change.js";
 import type { Health } from "../membership/membership.js";
-import { Notifier } from "../notifier.js";
 import type { ControlChange, ControlStore } from "./control-store.js";
 import { outdatedMessage, revisionsPerChange } from "./identity.js";
 import { layoutFromWire } from "./layout-wire.js";

@@ -15,10 +15,10 @@ import {
   type EventSeverity,
   type Log,
   type NodeId,
+  Notifier,
   QuorumError,
 } from "@quorumfs/core";
 import { type Event, type NoticedEvent, Severity } from "@quorumfs/proto";
-import { Notifier } from "../notifier.js";
 import { EventRates } from "./event-rates.js";
 import { EventStore, type NodeCursor, type ReportedHealth } from "./event-store.js";
 

@@ -1,5 +1,6 @@
 import {
   type CallContext,
+  CancelScope,
   type CancelSignal,
   invalidArgument,
   type Route,
@@ -67,25 +68,18 @@ async function* watchEvents(
   signals: readonly CancelSignal[],
 ): AsyncGenerator<WatchEventsResponse> {
   const matches = eventFilter(filter);
-  const done = new AbortController();
-  const end = (): void => done.abort();
-  for (const signal of signals) signal.addEventListener("abort", end, { once: true });
-  if (signals.some((signal) => signal.aborted)) end();
-  try {
-    const { newestId } = log;
-    // An id of 0 asks for new events only. An id beyond the end of the log means that the store has been rebuilt, so
-    // the client gets the whole log.
-    let lastSeenId = afterId === 0 ? newestId : afterId > newestId ? 0 : afterId;
-    let isFirst = true;
-    while (!done.signal.aborted) {
-      const batch = log.after(lastSeenId, { matches, limit: eventsPerMessageMax });
-      lastSeenId = batch.through;
-      if (isFirst || batch.events.length > 0) yield { events: batch.events };
-      else if (lastSeenId === log.newestId) await log.appended.next(done.signal);
-      isFirst = false;
-    }
-  } finally {
-    for (const signal of signals) signal.removeEventListener("abort", end);
+  using done = new CancelScope(...signals);
+  const { newestId } = log;
+  // An id of 0 asks for new events only. An id beyond the end of the log means that the store has been rebuilt, so
+  // the client gets the whole log.
+  let lastSeenId = afterId === 0 ? newestId : afterId > newestId ? 0 : afterId;
+  let isFirst = true;
+  while (!done.aborted) {
+    const batch = log.after(lastSeenId, { matches, limit: eventsPerMessageMax });
+    lastSeenId = batch.through;
+    if (isFirst || batch.events.length > 0) yield { events: batch.events };
+    else if (lastSeenId === log.newestId) await log.appended.next(done);
+    isFirst = false;
   }
 }
 

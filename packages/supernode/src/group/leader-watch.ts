@@ -1,5 +1,4 @@
-import { type CancelSignal, type CancelTimer, type Clock, noop, zeroBallot } from "@quorumfs/core";
-import { Notifier } from "../notifier.js";
+import { type CancelSignal, type CancelTimer, type Clock, noop, Notifier, zeroBallot } from "@quorumfs/core";
 import type { ElectionBackOff } from "./election-back-off.js";
 import { memberOf, votersOf } from "./group.js";
 import type { Peers } from "./peers.js";

@@ -1,5 +1,14 @@
 /** The leader's management of the group: it lets SuperNodes in, removes them, and reports which of them are up. */
-import { type Clock, type EventKind, type Log, pause, QuorumError, type Random, type Semaphore } from "@quorumfs/core";
+import {
+  CancelScope,
+  type Clock,
+  type EventKind,
+  type Log,
+  pause,
+  QuorumError,
+  type Random,
+  type Semaphore,
+} from "@quorumfs/core";
 import type { ChangeSuperNodesRequest, Group, SuperNodeStatus } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import type { EventLog } from "../events/event-log.js";
@@ -61,12 +70,8 @@ export class Roster {
       if (!term.group) await this.#foundGroup();
       await this.#write(withMember(this.#group, newcomer));
     });
-    const deadline = new AbortController();
-    const cancel = clock.after(copyTimeoutMs, () => deadline.abort());
-    while (!term.isUp(newcomer.id) && !term.isOver && !deadline.signal.aborted) {
-      await term.progress.next(deadline.signal);
-    }
-    cancel();
+    using deadline = new CancelScope().abortAfter(clock, copyTimeoutMs);
+    while (!term.isUp(newcomer.id) && !term.isOver && !deadline.aborted) await term.progress.next(deadline);
     if (!term.isUp(newcomer.id)) {
       const message = `the SuperNode at ${newcomer.address} has no copy of the control state yet`;
       throw new QuorumError({ code: "unavailable", message });

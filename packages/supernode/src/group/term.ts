@@ -13,12 +13,12 @@ import {
   compareBallots,
   type Disk,
   type Log,
+  Notifier,
   QuorumError,
   Semaphore,
   type TableWrite,
 } from "@quorumfs/core";
 import type { ControlRow, Group } from "@quorumfs/proto";
-import { Notifier } from "../notifier.js";
 import type { ElectionBackOff } from "./election-back-off.js";
 import { Follower } from "./follower.js";
 import { hasQuorum, memberOf, withHeld } from "./group.js";

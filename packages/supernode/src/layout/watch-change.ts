@@ -1,4 +1,4 @@
-import type { CancelSignal, Clock } from "@quorumfs/core";
+import { CancelScope, type CancelSignal, type Clock, pause } from "@quorumfs/core";
 import type { WatchLayoutChangeResponse } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { isUnderWay } from "./change.js";
@@ -21,25 +21,12 @@ export interface WatchChangeOptions {
 export async function* watchChange(options: WatchChangeOptions): AsyncGenerator<WatchLayoutChangeResponse> {
   const { state, driver, clock, signals } = options;
   const changeId = (state.change ?? state.changes.at(-1))?.id;
-  const isOver = (): boolean => signals.some((signal) => signal.aborted);
-  while (!isOver()) {
+  using over = new CancelScope(...signals);
+  while (!over.aborted) {
     const change = state.changes.find(({ id }) => id === changeId);
     if (!change) return;
     yield { change: driver.describe(change) };
     if (!isUnderWay(change)) return;
-    await pause(clock, signals);
+    await pause(clock, everyMs, over);
   }
-}
-
-function pause(clock: Clock, signals: readonly CancelSignal[]): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      cancel();
-      for (const signal of signals) signal.removeEventListener("abort", end);
-      resolve();
-    };
-    const cancel = clock.after(everyMs, end);
-    for (const signal of signals) signal.addEventListener("abort", end, { once: true });
-    if (signals.some((signal) => signal.aborted)) end();
-  });
 }

@@ -10,11 +10,11 @@ import {
   type Duplex,
   type Log,
   type Network,
+  Notifier,
   QuorumError,
 } from "@quorumfs/core";
 import { ControlServiceService, type RelayedCall, type RelayRequest, type RelayResponse } from "@quorumfs/proto";
 import { peerConnection } from "../group/peers.js";
-import { Notifier } from "../notifier.js";
 
 /** A takeover needs the CPU more than the first check does. */
 const firstCheckMs = 500;

@@ -1,8 +1,7 @@
 /** A follower's end of a relayed call. It decides nothing: only the leader knows who may do what. */
-import { type CallContext, type Method, QuorumError, type Route, type ServedDuplex } from "@quorumfs/core";
+import { type CallContext, type Method, Notifier, QuorumError, type Route, type ServedDuplex } from "@quorumfs/core";
 import { relayHeader } from "@quorumfs/rpc";
 import { notLeader } from "../group/term.js";
-import { Notifier } from "../notifier.js";
 import type { AcceptedCall, LeaderLink } from "./leader-link.js";
 import { describeCall } from "./relayed-call.js";
 

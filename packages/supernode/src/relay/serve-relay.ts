@@ -1,7 +1,14 @@
 /** The leader's end of a relayed call. It runs the route that a direct call would, with all its checks. */
-import { type CallContext, invalidArgument, noop, QuorumError, type Route, type ServedDuplex } from "@quorumfs/core";
+import {
+  type CallContext,
+  invalidArgument,
+  noop,
+  Notifier,
+  QuorumError,
+  type Route,
+  type ServedDuplex,
+} from "@quorumfs/core";
 import type { RelayRequest, RelayResponse } from "@quorumfs/proto";
-import { Notifier } from "../notifier.js";
 import { contextOf } from "./relayed-call.js";
 
 type RelayStream = ServedDuplex<RelayResponse, RelayRequest>;

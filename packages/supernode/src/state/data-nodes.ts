@@ -1,6 +1,7 @@
 import {
   assignmentsOf,
   type CallOptions,
+  CancelScope,
   type CancelSignal,
   type Channel,
   type Clock,
@@ -55,30 +56,14 @@ export class DataNodes {
   }
 
   /** Undefined if the node does not answer in time, or with an error. Never rejects. */
-  ask<Request, Response>(
+  async ask<Request, Response>(
     node: NodeId,
     method: Method<Request, Response>,
     request: Request,
     signal: CancelSignal,
   ): Promise<Response | undefined> {
-    return new Promise((resolve) => {
-      const cancellation = new AbortController();
-      const giveUp = (): void => {
-        resolve(undefined);
-        cancellation.abort();
-      };
-      const cancelTimer = this.#clock.after(answerTimeoutMs, giveUp);
-      signal.addEventListener("abort", giveUp, { once: true });
-      const end = (answer: Response | undefined): void => {
-        cancelTimer();
-        signal.removeEventListener("abort", giveUp);
-        resolve(answer);
-      };
-      if (signal.aborted) giveUp();
-      this.#channelTo(node)
-        .unary(method, request, { signal: cancellation.signal })
-        .then(end, () => end(undefined));
-    });
+    using deadline = new CancelScope(signal).abortAfter(this.#clock, answerTimeoutMs);
+    return await this.call(node, method, request, { signal: deadline }).catch(() => undefined);
   }
 
   call<Request, Response>(

@@ -3,6 +3,7 @@
  * Each entry is linearizable at some instant within the call, but the page is not a snapshot (PROTOCOL.md, "Listings").
  */
 import {
+  type CancelSignal,
   type Clock,
   gapOfFile,
   ListAssembly,
@@ -24,6 +25,7 @@ import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { CancelOperation, Done } from "../../vote/coordinator/operations.js";
+import { startCancellable } from "../files/current-file.js";
 import { attributesBytesOf } from "./packed-files.js";
 import type { RangeQuery, RangeQuorum } from "./range-quorum.js";
 import { keysToSpan, type RangeYield } from "./range-size.js";
@@ -69,7 +71,7 @@ interface PageDraft {
   readonly assembly: ListAssembly;
   /** From this time on, the page ends as soon as it has made progress. */
   readonly endAtMs: number;
-  readonly signal: AbortSignal;
+  readonly signal: CancelSignal;
 }
 
 /** How far a range has taken a page. */
@@ -97,15 +99,10 @@ export class Lister {
   }
 
   list(request: ListRequest, done: Done<ListPage>): CancelOperation {
-    const abort = new AbortController();
-    this.#page(request, abort.signal).then(
-      (page) => done(undefined, page),
-      (thrown: unknown) => done(QuorumError.from(thrown), undefined),
-    );
-    return () => abort.abort();
+    return startCancellable((signal) => this.#page(request, signal), done);
   }
 
-  async #page(request: ListRequest, signal: AbortSignal): Promise<ListPage> {
+  async #page(request: ListRequest, signal: CancelSignal): Promise<ListPage> {
     const { clock } = this.#options;
     const assembly = new ListAssembly(request.query);
     // Leave half of the time for the range that is under way by then.

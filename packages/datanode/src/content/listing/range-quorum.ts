@@ -5,24 +5,7 @@
  * without another request. If one of them fails or is slow, it asks all the others too. The first nodes omit the values
  * that this node reads from its own store.
  */
-import {
-  assert,
-  assignmentsOf,
-  type Channel,
-  type Clock,
-  type Electorate,
-  gapsOverlap,
-  hasQuorum,
-  LatencyEstimate,
-  type ListingGap,
-  type NodeFailure,
-  type NodeId,
-  noop,
-  type PartitionId,
-  QuorumError,
-  quorumShortfall,
-  type RangePage,
-} from "@quorumfs/core";
+import { assert, assignmentsOf, type CancelSignal, type Channel, type Clock, type Electorate, gapsOverlap, hasQuorum, LatencyEstimate, type ListingGap, type NodeFailure, type NodeId, noop, type PartitionId, QuorumError, quorumShortfall, type RangePage } from "@quorumfs/core";
 import { type RangeReadRequest, type RangeReadResponse, ReplicaServiceService } from "@quorumfs/proto";
 import { errorFromDetail } from "@quorumfs/rpc";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
@@ -53,7 +36,7 @@ export interface RangeQuery {
   /** The deadline, on the monotonic clock. */
   readonly deadlineMs: number;
   /** Cancels the request. */
-  readonly signal: AbortSignal;
+  readonly signal: CancelSignal;
 }
 
 export interface RangePages {

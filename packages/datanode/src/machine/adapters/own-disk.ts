@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, realpathSync, rmSync, statSync } from "node:fs";
 import { readdir, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { type Clock, pause, QuorumError } from "@quorumfs/core";
+import { type Clock, pause, QuorumError, within } from "@quorumfs/core";
 import { type DiskKey } from "@quorumfs/platform";
 import { type DiskFacts, joinFile } from "../disks.js";
 import { hasStore, mainStore } from "./machine-directory.js";
@@ -53,10 +53,7 @@ export async function probeDisk(
 export async function waitForDiskFailure(probe: () => Promise<string | undefined>, clock: Clock): Promise<string> {
   for (;;) {
     await pause(clock, probeEveryMs);
-    const reason = await new Promise<string | undefined>((resolve) => {
-      const cancel = clock.after(hangsAfterMs, () => resolve(`it has not answered for ${hangsAfterMs / 1000} s`));
-      void probe().then(resolve).finally(cancel);
-    });
+    const reason = await within(clock, hangsAfterMs, probe(), `it has not answered for ${hangsAfterMs / 1000} s`);
     if (reason !== undefined) return reason;
   }
 }

@@ -16,6 +16,7 @@ import {
   Semaphore,
   subRangeOf,
   SubRangeSet,
+  within,
 } from "@quorumfs/core";
 import type {
   PartitionFloor,
@@ -83,7 +84,8 @@ export class RecordSource {
     if (!after && (yield* this.#listRecent(selection)) && message.recentOnly) return;
     const slot = this.#scanSlots.acquire(1, signal);
     try {
-      while (!(await this.#startsInTime(slot))) yield { records: [], floors: [], last: false };
+      while (!(await within(this.#options.clock, keepAliveMs, slot, false)))
+        yield { records: [], floors: [], last: false };
       yield* this.#listAll({ filter: this.#filterOf(selection), ...(after && { after }) }, signal);
       // Read the floors last, so that they cover any record that was erased during the scan.
       const floors = await this.#floors(selection.keys());
@@ -139,14 +141,6 @@ export class RecordSource {
       floors.push({ partition, floor });
     }
     return floors;
-  }
-
-  /** @returns false if the scan is still queued when the caller needs a keep-alive message */
-  #startsInTime(slot: Promise<unknown>): Promise<boolean> {
-    return new Promise((resolve, reject) => {
-      const cancel = this.#options.clock.after(keepAliveMs, () => resolve(false));
-      slot.then(() => resolve(true), reject).finally(cancel);
-    });
   }
 }
 

@@ -1,5 +1,5 @@
 /** Both ends of a call in which one DataNode lists its records or chunks for another. */
-import { type CancelSignal, type Channel, type Clock, type NodeId, QuorumError } from "@quorumfs/core";
+import { CancelScope, type CancelSignal, type Channel, type Clock, type NodeId, QuorumError } from "@quorumfs/core";
 import type { Peers } from "../../cluster/peers.js";
 import type { Job } from "../../jobs/job.js";
 import { ProgressWatch } from "../../content/pieces/progress-watch.js";
@@ -52,21 +52,17 @@ export async function* watchedStream<Message>(options: {
   readonly signal: CancelSignal;
 }): AsyncGenerator<Message> {
   const { open, clock, signal } = options;
-  const callAbort = new AbortController();
-  const cancelCall = (): void => callAbort.abort();
-  if (signal.aborted) cancelCall();
-  signal.addEventListener("abort", cancelCall, { once: true });
-  const watch = new ProgressWatch({ clock, limitMs: idleTimeoutMs, onStall: cancelCall });
+  using call = new CancelScope(signal);
+  const watch = new ProgressWatch({ clock, limitMs: idleTimeoutMs, onStall: () => call.abort() });
   try {
     watch.wait();
-    for await (const message of open(callAbort.signal)) {
+    for await (const message of open(call)) {
       watch.stopWaiting();
       yield message;
       watch.wait();
     }
   } finally {
     watch.end();
-    signal.removeEventListener("abort", cancelCall);
   }
 }
 

@@ -1,6 +1,13 @@
 /** The change logs of all DataNodes, this one included. */
-import { setMaxListeners } from "node:events";
-import { type CancelSignal, type Channel, type NodeFailure, type NodeId, noop, QuorumError } from "@quorumfs/core";
+import {
+  CancelScope,
+  type CancelSignal,
+  type Channel,
+  type NodeFailure,
+  type NodeId,
+  noop,
+  QuorumError,
+} from "@quorumfs/core";
 import {
   type FeedCursor,
   FeedServiceService,
@@ -71,19 +78,14 @@ export class ClusterLogs {
     { waitMs, signal }: { readonly waitMs: number; readonly signal: CancelSignal },
   ): Promise<void> {
     const { localLog, isLocal } = this.#options;
-    const pendingWaits = new AbortController();
-    setMaxListeners(0, pendingWaits.signal);
-    const cancel = (): void => pendingWaits.abort();
-    signal.addEventListener("abort", cancel);
-    const call = { signal: pendingWaits.signal, timeoutMs: waitMs + pageTimeoutMs.up };
+    using pendingWaits = new CancelScope(signal);
+    const call = { signal: pendingWaits, timeoutMs: waitMs + pageTimeoutMs.up };
     const waits = [...view.nodes.keys()].map(async (node) => {
       const request = { bucket: cursor.bucket, epoch: cursor.epoch, after: cursor.positions.get(node) ?? 0, waitMs };
-      if (isLocal(node)) await localLog.wait(request, pendingWaits.signal);
+      if (isLocal(node)) await localLog.wait(request, pendingWaits);
       else await this.#channelTo(node).unary(FeedServiceService.awaitChangeLog, request, call);
     });
     await Promise.any(waits).catch(noop);
-    signal.removeEventListener("abort", cancel);
-    cancel();
   }
 
   #channelTo(node: NodeId): Channel {

@@ -2,7 +2,6 @@
 import {
   blockOf,
   type CancelSignal,
-  CancelSource,
   checkAttributes,
   checkPath,
   type Clock,
@@ -48,7 +47,7 @@ import { contentFields, manifestTagOf } from "./known-manifest.js";
 import { checkFile, listQuery, type MutationParams, parseMutation, refuseDryRun } from "./requests.js";
 import { ciphertextRefusal, fileInfo, gapsFor, voteOf, withRequestId } from "./responses.js";
 import { snapshotFileInfo, type SnapshotReads } from "./snapshot-reads.js";
-import { asPromise } from "../../content/files/current-file.js";
+import { asPromise, startCancellable } from "../../content/files/current-file.js";
 import type { ReadOptions, VersionHistory } from "../../content/files/history.js";
 import {
   type VersionChangeResult,
@@ -86,12 +85,7 @@ export class VersionCalls {
   }
 
   start(operation: VersionOperation, scope: Omit<CallScope, "signal">, done: Done<FileResult>): CancelOperation {
-    const signal = new CancelSource();
-    this.#run(operation, { ...scope, signal }).then(
-      (result) => done(undefined, result),
-      (thrown: unknown) => done(QuorumError.from(thrown), undefined),
-    );
-    return () => signal.abort(undefined);
+    return startCancellable((signal) => this.#run(operation, { ...scope, signal }), done);
   }
 
   async #run({ $case, value }: VersionOperation, scope: CallScope): Promise<FileResult> {

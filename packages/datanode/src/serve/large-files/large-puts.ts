@@ -6,8 +6,8 @@
  * applied.
  */
 import {
+  CancelScope,
   type CancelSignal,
-  CancelSource,
   type ChunkRange,
   type Clock,
   findMark,
@@ -112,18 +112,13 @@ export class LargePuts {
   async #check(request: LargePutRequest, signal: CancelSignal): Promise<UploadVerdict> {
     const { clock, check } = this.#options;
     const { intent, deadlineMs } = request;
-    const checkCancellation = new CancelSource();
-    const abort = () => checkCancellation.abort(undefined);
-    signal.addEventListener("abort", abort, { once: true });
-    const cancelTimer = clock.after(Math.max(0, deadlineMs - clock.nowMs()), abort);
+    using checkCancellation = new CancelScope(signal).abortAfter(clock, Math.max(0, deadlineMs - clock.nowMs()));
     try {
       return await check.check({ ...request, size: intent.size }, checkCancellation);
     } catch (thrown) {
       if (signal.aborted || !checkCancellation.aborted) throw thrown;
       const message = "timed out while checking that its chunks are stored; try again";
       throw new QuorumError({ code: "unavailable", message, cause: thrown });
-    } finally {
-      cancelTimer();
     }
   }
 

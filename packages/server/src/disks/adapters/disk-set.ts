@@ -9,7 +9,7 @@ import { existsSync } from "node:fs";
 import { lstat, mkdir, readdir, realpath, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { type Clock, invalidArgument, type Log, noop, pause, QuorumError, Semaphore } from "@quorumfs/core";
+import { type Clock, invalidArgument, type Log, noop, QuorumError, Semaphore, within } from "@quorumfs/core";
 import { joinFile, parseRoster } from "@quorumfs/datanode/config";
 import { DiskKey, doubledFile, privateFile } from "@quorumfs/platform";
 import { ownWhenFree } from "../../adapters/own-when-free.js";
@@ -289,10 +289,8 @@ export class DiskSet {
       await task(disk).then((result) => results.set(disk, result), noop);
       this.#busy.delete(disk.path);
     };
-    const done = new AbortController();
     const tasks = disks.filter(({ path }) => !this.#busy.has(path)).map(run);
-    await Promise.race([Promise.all(tasks), pause(this.#clock, patienceMs, done.signal)]);
-    done.abort();
+    await within(this.#clock, patienceMs, Promise.all(tasks), undefined);
     return disks.flatMap((disk) => results.get(disk) ?? []);
   }
 

@@ -20,9 +20,19 @@ import {
   type Sampler,
   TraceIdRatioBasedSampler,
 } from "@opentelemetry/sdk-trace-base";
+import { systemClock } from "@quorumfs/platform";
 import type { Collector } from "../collector.js";
 import { parseTraceparent, traceparentOf } from "../traceparent.js";
-import type { RootSpanOptions, Span, SpanAttributes, SpanOptions, SpanRole, Tracer } from "@quorumfs/core";
+import {
+  noop,
+  type RootSpanOptions,
+  type Span,
+  type SpanAttributes,
+  type SpanOptions,
+  type SpanRole,
+  type Tracer,
+  within,
+} from "@quorumfs/core";
 import type { Tracing } from "./open-tracing.js";
 
 // The export queue holds about 3 MiB of spans; any more are dropped.
@@ -50,22 +60,15 @@ export function otlpTracing(collector: Collector, version: string): Tracing {
   });
   const tracer = new OtlpTracer(provider.getTracer("quorumfs", version));
   let closing: Promise<void> | undefined;
-  return { tracer, close: () => (closing ??= within(closeTimeoutMs, provider.shutdown())) };
+  return {
+    tracer,
+    close: () => (closing ??= within(systemClock(), closeTimeoutMs, provider.shutdown().catch(noop), undefined)),
+  };
 }
 
 function samplerOf({ ratio, ignoresParent }: Collector): Sampler {
   const root = new TraceIdRatioBasedSampler(ratio);
   return ignoresParent ? root : new ParentBasedSampler({ root });
-}
-
-/** Resolves when `work` settles or the timeout expires. */
-async function within(timeoutMs: number, work: Promise<void>): Promise<void> {
-  let timer: ReturnType<typeof setTimeout> | undefined;
-  const timeout = new Promise<void>((resolve) => {
-    timer = setTimeout(resolve, timeoutMs);
-  });
-  await Promise.race([work.catch(() => undefined), timeout]);
-  clearTimeout(timer);
 }
 
 class OtlpTracer implements Tracer {

@@ -1,4 +1,4 @@
-import type { CancelSignal } from "@quorumfs/core";
+import type { CancelSignal } from "../ports/network.js";
 
 /**
  * A condition variable: lets many callers wait for the next change. It carries no data: a waiter reads the current
