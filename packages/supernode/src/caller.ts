@@ -1,19 +1,4 @@
-import { type CallContext, describeAuditName, describePrincipal, type Principal, QuorumError } from "@quorumfs/core";
-
-/**
- * Rejects a node that belongs to another cluster. Callers that name no cluster, such as clients, pass.
- *
- * @throws QuorumError `permission_denied`
- */
-export function checkCallersCluster(call: CallContext, clusterId: string): void {
-  const claimed = call.identity.get("quorumfs-cluster");
-  if (claimed === undefined || claimed === "" || claimed === clusterId) return;
-  throw new QuorumError({
-    code: "permission_denied",
-    message: `this is cluster ${clusterId}, but the caller belongs to cluster ${JSON.stringify(claimed.slice(0, 80))}`,
-    details: { storeFault: "foreign" },
-  });
-}
+import { describeAuditName, describePrincipal, type Principal } from "@quorumfs/core";
 
 /**
  * Names the caller that made a change, for its event.

@@ -373,18 +373,18 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     endAutoEncryptionRoute({ state, keyHolder, changes, notice }),
     ...explainRoutes({ state, dataNodes, keys, knownKeys, changes, settingsOf, clock }),
     ...loginRoutes({ keys, knownKeys, clusterId, clock, random, log }),
-    ...gatewayRoutes({ state, keys, knownKeys, gateways, gatewayList, clusterId, clock, log }),
+    ...gatewayRoutes({ state, keys, knownKeys, gateways, gatewayList, clock, log }),
     ...auditRoutes({
       heads: new AuditHeads({ disk, clock, log }),
       gaps: new AcceptedGaps({ disk, notice, clock, log }),
       state,
     }),
     ...trustRoutes({ authority, tlsMode, clusterId, keys: knownKeys, storedKeys: keys, gateways, notice, clock }),
-    ...activityRoutes({ history, clusterId, watchers, stopping: stopping.signal }),
+    ...activityRoutes({ history, watchers, stopping: stopping.signal }),
     ...workloadRoutes({ disk, log }),
     ...rosterRoutes({ roster, address, network, hasTls }),
     reseeder.route,
-    ...eventRoutes({ events, clusterId, watchers, stopping: stopping.signal }),
+    ...eventRoutes({ events, watchers, stopping: stopping.signal }),
   ];
   const stop = (): void => {
     stopping.abort();

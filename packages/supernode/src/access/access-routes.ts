@@ -1,5 +1,4 @@
 import {
-  type CallContext,
   type CancelSignal,
   type Clock,
   describePrincipal,
@@ -14,13 +13,7 @@ import {
   serverStreamRoute,
   unaryRoute,
 } from "@quorumfs/core";
-import {
-  AccessServiceService,
-  IdentityServiceService,
-  type RevokeAccessKeyRequest,
-  RevokeAccessKeyResponse,
-} from "@quorumfs/proto";
-import { checkCallersCluster } from "../caller.js";
+import { AccessServiceService, IdentityServiceService, RevokeAccessKeyResponse } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireConfirmed, requireFollowable } from "../cluster/confirmation.js";
 import { outdatedMessage } from "../cluster/identity.js";
@@ -49,91 +42,47 @@ export interface AccessRoutesOptions {
 }
 
 /** The routes of AccessService, and those of IdentityService that change something. */
-export function accessRoutes({
-  keys,
-  documents,
-  gateways,
-  confirmations,
-  servers,
-  keysOfferedTo,
-  state,
-  clock,
-  stopping,
-}: AccessRoutesOptions): readonly Route[] {
+export function accessRoutes(options: AccessRoutesOptions): readonly Route[] {
+  const { keys, documents, gateways, confirmations, servers, keysOfferedTo, state, clock, stopping } = options;
   const { clusterId } = state;
-  const {
-    createAccessKey,
-    listAccessKeys,
-    setAccessKeyEnabled,
-    deleteAccessKey,
-    rotateAccessKey,
-    revokeAccessKey,
-    watchAccessKeys,
-  } = AccessServiceService;
   // A separate limit, so that consoles watching the cluster cannot keep a gateway from getting its keys.
   const watchers = new Watchers();
-  const checkCluster = (call: CallContext): void => checkCallersCluster(call, clusterId);
-  const withClusterCheck =
-    <Request, Response>(handle: (request: Request, by: string, call: CallContext) => Response | Promise<Response>) =>
-    async (request: Request, call: CallContext): Promise<Response> => {
-      checkCluster(call);
-      return handle(request, describePrincipal(call.principal), call);
-    };
   return [
-    unaryRoute(
-      createAccessKey,
-      withClusterCheck((request, by, { principal }) => keys.create(request, by, makerOf(principal))),
+    unaryRoute(AccessServiceService.createAccessKey, async (request, { principal }) =>
+      keys.create(request, describePrincipal(principal), makerOf(principal)),
     ),
-    unaryRoute(
-      listAccessKeys,
-      withClusterCheck((_request, _by, { principal }) => ({
-        keys: keysOfferedTo(principal)?.map(({ key }) => withoutClientSecret(key)) ?? keys.list(),
-      })),
+    unaryRoute(AccessServiceService.listAccessKeys, async (_request, { principal }) => ({
+      keys: keysOfferedTo(principal)?.map(({ key }) => withoutClientSecret(key)) ?? keys.list(),
+    })),
+    unaryRoute(AccessServiceService.setAccessKey, async (request, { principal }) =>
+      keys.set(request, describePrincipal(principal), makerOf(principal)),
     ),
-    unaryRoute(
-      AccessServiceService.setAccessKey,
-      withClusterCheck((request, by, { principal }) => keys.set(request, by, makerOf(principal))),
+    unaryRoute(AccessServiceService.setAccessKeyEnabled, async (request, { principal }) => ({
+      key: await keys.setEnabled(request, describePrincipal(principal)),
+    })),
+    unaryRoute(AccessServiceService.deleteAccessKey, async ({ name }, { principal }) => {
+      await keys.delete(name, describePrincipal(principal));
+      return {};
+    }),
+    unaryRoute(AccessServiceService.rotateAccessKey, async (request, { principal }) =>
+      keys.rotate(request, describePrincipal(principal), makerOf(principal)),
     ),
-    unaryRoute(
-      setAccessKeyEnabled,
-      withClusterCheck(async (request, by) => ({ key: await keys.setEnabled(request, by) })),
-    ),
-    unaryRoute(
-      deleteAccessKey,
-      withClusterCheck(async ({ name }, by) => {
-        await keys.delete(name, by);
-        return {};
-      }),
-    ),
-    unaryRoute(
-      rotateAccessKey,
-      withClusterCheck((request, by, { principal }) => keys.rotate(request, by, makerOf(principal))),
-    ),
-    unaryRoute(
-      AccessServiceService.exportAccessKeys,
-      withClusterCheck((_request, by, { principal }) => ({ keys: keys.export(by, keysOfferedTo(principal)) })),
-    ),
-    unaryRoute(
-      AccessServiceService.importAccessKey,
-      withClusterCheck(async ({ key, replaces }, by, { principal }) => {
-        await keys.import(key, by, { replaces, maker: makerOf(principal) });
-        return {};
-      }),
-    ),
-    unaryRoute(
-      IdentityServiceService.setAccessDocument,
-      withClusterCheck(async (request, by) => ({ changed: await documents.set(request, by) })),
-    ),
-    unaryRoute(
-      IdentityServiceService.listAccessDocuments,
-      withClusterCheck((_request, _by, { principal }) => {
-        // A caller that may see keys may see the documents that they name.
-        keysOfferedTo(principal);
-        return { documents: documents.list() };
-      }),
-    ),
-    unaryRoute(revokeAccessKey, async (request: RevokeAccessKeyRequest, call) => {
-      checkCluster(call);
+    unaryRoute(AccessServiceService.exportAccessKeys, async (_request, { principal }) => ({
+      keys: keys.export(describePrincipal(principal), keysOfferedTo(principal)),
+    })),
+    unaryRoute(AccessServiceService.importAccessKey, async ({ key, replaces }, { principal }) => {
+      await keys.import(key, describePrincipal(principal), { replaces, maker: makerOf(principal) });
+      return {};
+    }),
+    unaryRoute(IdentityServiceService.setAccessDocument, async (request, { principal }) => ({
+      changed: await documents.set(request, describePrincipal(principal)),
+    })),
+    unaryRoute(IdentityServiceService.listAccessDocuments, async (_request, { principal }) => {
+      // A caller that may see keys may see the documents that they name.
+      keysOfferedTo(principal);
+      return { documents: documents.list() };
+    }),
+    unaryRoute(AccessServiceService.revokeAccessKey, async (request, call) => {
       const { principal } = call;
       // DataNodes forward the revocations that they received while no SuperNode was up.
       if (principal?.kind !== "datanode" && !mayInCluster(principal, "operate")) {
@@ -155,7 +104,6 @@ export function accessRoutes({
       return RevokeAccessKeyResponse.create({ ...outcome, revokedAtMs: atMs });
     }),
     unaryRoute(AccessServiceService.removeAnonymousRules, async (request, call) => {
-      checkCluster(call);
       const { bucket, dryRun } = request;
       if (!dryRun) requireAction(call.principal, { action: "s3:PutBucketPolicy", bucket, isPartial: true });
       const rules = await keys.removeAnonymousRules(request, describePrincipal(call.principal));
@@ -164,16 +112,12 @@ export function accessRoutes({
         requireEnforced(await awaitServers(servers, { keys: keys.revision }, call.signal), "unavailable");
       return { rules };
     }),
-    unaryRoute(
-      AccessServiceService.confirmAccessKeys,
-      withClusterCheck(({ watcherId, revision }) => {
-        confirmations.confirm(watcherId, revision);
-        return {};
-      }),
-    ),
-    serverStreamRoute(watchAccessKeys, (request, call) => {
+    unaryRoute(AccessServiceService.confirmAccessKeys, async ({ watcherId, revision }) => {
+      confirmations.confirm(watcherId, revision);
+      return {};
+    }),
+    serverStreamRoute(AccessServiceService.watchAccessKeys, (request, call) => {
       const { knowsPolicies, position, watcherId } = request;
-      checkCluster(call);
       if (state.isOutdated) requireConfirmed(state);
       requireFollowable(state, position);
       if (!knowsPolicies) return shutOut({ keys, clusterId });

@@ -9,7 +9,6 @@ import {
   unaryRoute,
 } from "@quorumfs/core";
 import { AccessServiceService } from "@quorumfs/proto";
-import { checkCallersCluster } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { ControlStore } from "../cluster/control-store.js";
 import type { Notice } from "../events/event-log.js";
@@ -25,7 +24,6 @@ interface AutoEncryptionOptions {
 
 export function endAutoEncryptionRoute({ state, keyHolder, changes, notice }: AutoEncryptionOptions): Route {
   return unaryRoute(AccessServiceService.endAutoEncryption, async (_request, call) => {
-    checkCallersCluster(call, state.clusterId);
     if (keyHolder?.encryptsByDefault) {
       const message =
         "the leading SuperNode would turn it on again; first restart all servers without --kms-auto-encryption";

@@ -12,7 +12,6 @@ import {
 import { AccessServiceService, type AwaitAccessKeysResponse } from "@quorumfs/proto";
 import { AccessKeyStream } from "@quorumfs/security";
 import { packRights } from "@quorumfs/service/access";
-import { checkCallersCluster } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import type { GatewayList } from "../gateways/gateway-list.js";
 import type { AccessKeys } from "./access-keys.js";
@@ -35,9 +34,8 @@ export interface AwaitKeysOptions {
 export type Unconfirmed = Omit<AwaitAccessKeysResponse, "rights">;
 
 export function awaitKeysRoute(options: AwaitKeysOptions): Route {
-  const { keys, state } = options;
+  const { keys } = options;
   return unaryRoute(AccessServiceService.awaitAccessKeys, async (_request, call) => {
-    checkCallersCluster(call, state.clusterId);
     const behind = await awaitServers(options, { keys: keys.revision }, call.signal);
     return { ...behind, rights: behind.nodes.length + behind.gateways.length > 0 ? rightsOf(options) : undefined };
   });

@@ -39,7 +39,6 @@ import {
   type CheckAccessResponse,
   IdentityServiceService,
 } from "@quorumfs/proto";
-import { checkCallersCluster } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import type { DataNodes } from "../state/data-nodes.js";
 import type { AccessKeys } from "./access-keys.js";
@@ -76,14 +75,10 @@ const factByKey = {
 export function explainRoutes(options: ExplainOptions): readonly Route[] {
   const { state } = options;
   return [
-    unaryRoute(IdentityServiceService.checkAccess, (request, call) => {
-      checkCallersCluster(call, state.clusterId);
-      return check(request, options);
-    }),
-    unaryRoute(IdentityServiceService.listBucketAccess, async ({ bucket }, call) => {
-      checkCallersCluster(call, state.clusterId);
-      return { entries: await listAccess(state.requireBucket(bucket).name, options) };
-    }),
+    unaryRoute(IdentityServiceService.checkAccess, (request) => check(request, options)),
+    unaryRoute(IdentityServiceService.listBucketAccess, async ({ bucket }) => ({
+      entries: await listAccess(state.requireBucket(bucket).name, options),
+    })),
   ];
 }
 

@@ -5,6 +5,7 @@ import {
   type CallContext,
   type Clock,
   type Directory,
+  QuorumError,
   type Route,
 } from "@quorumfs/core";
 import {
@@ -124,5 +125,16 @@ export function guardSuperNode(
   guard.onKeyUsed = (name) => keys.noteUse(name);
   guard.onFailed = (failed) => auditIfRefused(refusals, failed);
   keys.onChange(() => guard.recheck());
-  return guard.protect(routes);
+  return guard.protect(routes.map((route) => withClusterCheck(route, state.clusterId)));
+}
+
+/** Rejects a node that belongs to another cluster. Callers that name no cluster, such as clients, pass. */
+function withClusterCheck<Checked extends Route>(route: Checked, clusterId: string): Checked {
+  const handle = (input: never, call: CallContext) => {
+    const claimed = call.identity.get("quorumfs-cluster");
+    if (!claimed || claimed === clusterId) return route.handle(input, call);
+    const message = `this is cluster ${clusterId}, but the caller belongs to cluster ${JSON.stringify(claimed.slice(0, 80))}`;
+    throw new QuorumError({ code: "permission_denied", message, details: { storeFault: "foreign" } });
+  };
+  return { ...route, handle };
 }

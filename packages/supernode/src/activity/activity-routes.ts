@@ -1,13 +1,11 @@
 /** Streams the cluster's activity to clients. */
-import { type CallContext, CancelScope, type CancelSignal, type Route, serverStreamRoute } from "@quorumfs/core";
+import { CancelScope, type CancelSignal, type Route, serverStreamRoute } from "@quorumfs/core";
 import { AdminServiceService, type WatchActivityRequest, type WatchActivityResponse } from "@quorumfs/proto";
-import { checkCallersCluster } from "../caller.js";
 import type { Watchers } from "../watchers.js";
 import { type ActivityHistory, historySecondsMax } from "./activity-history.js";
 
 export interface ActivityRoutesOptions {
   readonly history: ActivityHistory;
-  readonly clusterId: string;
   readonly watchers: Watchers;
   /** Aborted when the SuperNode stops. */
   readonly stopping: CancelSignal;
@@ -15,12 +13,11 @@ export interface ActivityRoutesOptions {
 
 /** The WatchActivity route of AdminService. */
 export function activityRoutes(options: ActivityRoutesOptions): readonly Route[] {
-  const { history, clusterId, watchers, stopping } = options;
+  const { history, watchers, stopping } = options;
   return [
-    serverStreamRoute(AdminServiceService.watchActivity, (request: WatchActivityRequest, call: CallContext) => {
-      checkCallersCluster(call, clusterId);
-      return watchers.track(watchActivity(history, request, [call.signal, stopping]), call.principal);
-    }),
+    serverStreamRoute(AdminServiceService.watchActivity, (request, call) =>
+      watchers.track(watchActivity(history, request, [call.signal, stopping]), call.principal),
+    ),
   ];
 }
 

@@ -12,7 +12,6 @@ import {
   unaryRoute,
 } from "@quorumfs/core";
 import { AuditServiceService } from "@quorumfs/proto";
-import { checkCallersCluster } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import type { AcceptedGaps } from "./accepted-gaps.js";
 import { type AuditHeads, headOf } from "./audit-heads.js";
@@ -24,20 +23,17 @@ const headsPerMessage = 5000;
 export function auditRoutes(options: {
   readonly heads: AuditHeads;
   readonly gaps: AcceptedGaps;
-  readonly state: Pick<ClusterState, "clusterId" | "formers">;
+  readonly state: Pick<ClusterState, "formers">;
 }): readonly Route[] {
   const { heads, gaps, state } = options;
-  const { clusterId } = state;
   return [
     unaryRoute(AuditServiceService.recordAuditHead, async (request, call) => {
-      checkCallersCluster(call, clusterId);
       const head = headOf(request);
       requireSameNode(call, head.node);
       await heads.record(head, request.expiredEntries);
       return {};
     }),
-    serverStreamRoute(AuditServiceService.listAuditHeads, async function* (_request, call) {
-      checkCallersCluster(call, clusterId);
+    serverStreamRoute(AuditServiceService.listAuditHeads, async function* () {
       const { heads: all, expired } = heads.list();
       const formerNodes = state.formers.filter(({ wasAudited }) => wasAudited).map(({ id }) => id);
       yield { heads: [], expired, accepted: gaps.list(), formerNodes };
@@ -46,7 +42,6 @@ export function auditRoutes(options: {
       }
     }),
     unaryRoute(AuditServiceService.acceptAuditGaps, async (request, call) => {
-      checkCallersCluster(call, clusterId);
       await gaps.accept(request, describePrincipal(call.principal));
       return {};
     }),

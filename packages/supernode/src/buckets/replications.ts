@@ -5,7 +5,6 @@
 import { type Clock, dayMs, describePrincipal, invalidArgument, type Route, unaryRoute } from "@quorumfs/core";
 import { AdminServiceService, type ReplicationReport } from "@quorumfs/proto";
 import { LRUCache } from "lru-cache";
-import { checkCallersCluster } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireMayWatch } from "./settings.js";
 import type { Sites } from "../sites/sites.js";
@@ -25,7 +24,6 @@ export function replicationRoutes(options: {
   });
   return [
     unaryRoute(AdminServiceService.reportReplication, async ({ name, report }, call) => {
-      checkCallersCluster(call, state.clusterId);
       if (!report?.target || report.target.length + report.prefix.length > textLengthMax) {
         throw invalidArgument(`a report needs a target, which with its prefix has at most ${textLengthMax} characters`);
       }
@@ -36,7 +34,6 @@ export function replicationRoutes(options: {
       return {};
     }),
     unaryRoute(AdminServiceService.listReplications, async ({ name }, call) => {
-      checkCallersCluster(call, state.clusterId);
       requireMayWatch(call.principal, name);
       const { id } = state.requireBucket(name);
       const reports = [...latestReports.values()]

@@ -39,7 +39,7 @@ import {
   type StoredBucketSettings,
 } from "@quorumfs/proto";
 import { type AwaitKeysOptions, awaitServers, requireEnforced } from "../access/await-keys.js";
-import { checkCallersCluster, describeCaller } from "../caller.js";
+import { describeCaller } from "../caller.js";
 import type { RequestLog } from "../cluster/request-log.js";
 import { parseSettings, requireChangeable } from "./buckets.js";
 import type { NotificationTargets } from "./notification-targets.js";
@@ -64,7 +64,6 @@ export function settingsRoutes(options: SettingsOptions): readonly Route[] {
   const { state, changes } = options;
   return [
     unaryRoute(AdminServiceService.getBucketSettings, async ({ name }, call) => {
-      checkCallersCluster(call, state.clusterId);
       const { principal } = call;
       if (!settingReads.some((action) => may(principal, { action, bucket: name }))) {
         requireAction(principal, { action: "s3:GetBucketPolicy", bucket: name });
@@ -77,10 +76,9 @@ export function settingsRoutes(options: SettingsOptions): readonly Route[] {
       }
       return { settings };
     }),
-    unaryRoute(AdminServiceService.setBucketSettings, async (request, call) => {
-      checkCallersCluster(call, state.clusterId);
-      return setSettings(request, call.principal, options);
-    }),
+    unaryRoute(AdminServiceService.setBucketSettings, async (request, call) =>
+      setSettings(request, call.principal, options),
+    ),
   ];
 }
 

@@ -18,7 +18,6 @@ import {
 } from "@quorumfs/core";
 import { AdminServiceService, type Bucket, GetBucketUsageResponse, type UsageSample } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
-import { checkCallersCluster } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import type { BucketTotals, StateQueries } from "../state/state-queries.js";
 import { requireMayWatch } from "./settings.js";
@@ -69,7 +68,6 @@ export class BucketUsage {
     const totalsOf = async (bucket: Bucket) => (await queries.totalsOfMany([bucket], stopping))(bucket);
     return [
       unaryRoute(AdminServiceService.getBucketUsage, async ({ name }, call) => {
-        checkCallersCluster(call, state.clusterId);
         if (!mayInCluster(call.principal, "observe")) requireMayWatch(call.principal, name);
         const bucket = state.requireBucket(name);
         await within(clock, waitMs, this.#measure(bucket, pauseFactors.requested, totalsOf), undefined);

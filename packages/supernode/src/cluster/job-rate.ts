@@ -8,7 +8,6 @@ import {
   unaryRoute,
 } from "@quorumfs/core";
 import { AdminServiceService } from "@quorumfs/proto";
-import { checkCallersCluster } from "../caller.js";
 import type { Notice } from "../events/event-log.js";
 import type { ClusterState } from "./cluster-state.js";
 
@@ -25,7 +24,6 @@ export interface JobRateOptions {
 
 export function jobRateRoute({ state, changes, notice }: JobRateOptions): Route {
   return unaryRoute(AdminServiceService.setJobRate, async ({ bytesPerSecond }, call) => {
-    checkCallersCluster(call, state.clusterId);
     if (bytesPerSecond !== 0 && (bytesPerSecond < bytesPerSecondMin || bytesPerSecond > bytesPerSecondMax)) {
       throw invalidArgument(`the rate must be between 1 MiB and 1 TiB per second, got ${formatBytes(bytesPerSecond)}`);
     }

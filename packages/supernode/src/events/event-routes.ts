@@ -1,5 +1,4 @@
 import {
-  type CallContext,
   CancelScope,
   type CancelSignal,
   invalidArgument,
@@ -17,7 +16,6 @@ import {
   type WatchEventsRequest,
   type WatchEventsResponse,
 } from "@quorumfs/proto";
-import { checkCallersCluster } from "../caller.js";
 import type { Watchers } from "../watchers.js";
 import type { EventLog } from "./event-log.js";
 
@@ -32,7 +30,6 @@ const kindsMax = 100;
 
 export interface EventRoutesOptions {
   readonly events: EventLog;
-  readonly clusterId: string;
   readonly watchers: Watchers;
   /** Aborted when the SuperNode stops. */
   readonly stopping: CancelSignal;
@@ -40,16 +37,12 @@ export interface EventRoutesOptions {
 
 /** The ListEvents and WatchEvents routes of AdminService. */
 export function eventRoutes(options: EventRoutesOptions): readonly Route[] {
-  const { events, clusterId, watchers, stopping } = options;
+  const { events, watchers, stopping } = options;
   return [
-    unaryRoute(AdminServiceService.listEvents, async (request: ListEventsRequest, call: CallContext) => {
-      checkCallersCluster(call, clusterId);
-      return listEvents(events, request);
-    }),
-    serverStreamRoute(AdminServiceService.watchEvents, (request: WatchEventsRequest, call: CallContext) => {
-      checkCallersCluster(call, clusterId);
-      return watchers.track(watchEvents(events, request, [call.signal, stopping]), call.principal);
-    }),
+    unaryRoute(AdminServiceService.listEvents, async (request) => listEvents(events, request)),
+    serverStreamRoute(AdminServiceService.watchEvents, (request, call) =>
+      watchers.track(watchEvents(events, request, [call.signal, stopping]), call.principal),
+    ),
   ];
 }
 

@@ -2,17 +2,13 @@ import { isReleaseTooOld, type Route, tooOldError, unaryRoute } from "@quorumfs/
 import { AccessServiceService } from "@quorumfs/proto";
 import type { GatewayKeys } from "../access/gateway-keys.js";
 import { gatewayCallerOf } from "../access/key-confirmations.js";
-import { checkCallersCluster } from "../caller.js";
 import { createLink, type ShareLinkOptions } from "./share-links.js";
 
 /** The routes of AccessService that concern running gateways. */
-export function gatewayRoutes(
-  options: ShareLinkOptions & { readonly gateways: GatewayKeys; readonly clusterId: string },
-): readonly Route[] {
-  const { gatewayList, gateways, keys, clusterId } = options;
+export function gatewayRoutes(options: ShareLinkOptions & { readonly gateways: GatewayKeys }): readonly Route[] {
+  const { gatewayList, gateways, keys } = options;
   return [
     unaryRoute(AccessServiceService.reportGateway, async (report, call) => {
-      checkCallersCluster(call, clusterId);
       if (isReleaseTooOld(report.version)) {
         // Such a gateway ignores this error. So it also loses its keys, and the list tells the operator why.
         const error = tooOldError("it", "permission_denied");
@@ -24,18 +20,11 @@ export function gatewayRoutes(
       for (const name of report.usedKeys) keys.noteUse(name);
       return { keysRound: gatewayList.keysRound };
     }),
-    unaryRoute(AccessServiceService.listGatewayKeys, async ({ refresh }, call) => {
-      checkCallersCluster(call, clusterId);
+    unaryRoute(AccessServiceService.listGatewayKeys, async ({ refresh }) => {
       if (refresh) gatewayList.beginKeysRound();
       return { gateways: gatewayList.keys() };
     }),
-    unaryRoute(AccessServiceService.listGateways, async (_request, call) => {
-      checkCallersCluster(call, clusterId);
-      return { gateways: gatewayList.list() };
-    }),
-    unaryRoute(AccessServiceService.createLink, async (request, call) => {
-      checkCallersCluster(call, clusterId);
-      return createLink(request, call, options);
-    }),
+    unaryRoute(AccessServiceService.listGateways, async () => ({ gateways: gatewayList.list() })),
+    unaryRoute(AccessServiceService.createLink, async (request, call) => createLink(request, call, options)),
   ];
 }

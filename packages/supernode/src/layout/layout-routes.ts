@@ -1,5 +1,5 @@
 import {
-  type CallContext,
+  type Clock,
   describePrincipal,
   invalidArgument,
   nodeId,
@@ -7,22 +7,9 @@ import {
   serverStreamRoute,
   unaryRoute,
 } from "@quorumfs/core";
-import {
-  AdminServiceService,
-  type ApplyLayoutRequest,
-  type ApplyLayoutResponse,
-  type GetLayoutResponse,
-  type ListLayoutChangesResponse,
-  type NodeChange,
-  type PlanLayoutRequest,
-  type PlanLayoutResponse,
-  type StopLayoutResponse,
-  type WatchLayoutChangeResponse,
-} from "@quorumfs/proto";
-import { checkCallersCluster } from "../caller.js";
+import { AdminServiceService, type NodeChange } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { roleFromWire } from "../cluster/member.js";
-import type { Clock } from "@quorumfs/core";
 import type { LayoutChanges } from "./layout-changes.js";
 import type { LayoutDriver } from "./layout-driver.js";
 import { estimateMs } from "./eta.js";
@@ -40,73 +27,36 @@ export interface LayoutRoutesOptions {
 }
 
 /** The layout routes of AdminService. */
-export function layoutRoutes(options: LayoutRoutesOptions): readonly Route[] {
-  const service = new LayoutService(options);
+export function layoutRoutes({ state, layoutChanges, driver, clock, stopping }: LayoutRoutesOptions): readonly Route[] {
   const { getLayout, planLayout, applyLayout, stopLayout, watchLayoutChange, listLayoutChanges } = AdminServiceService;
   return [
-    unaryRoute(getLayout, (_, call) => service.get(call)),
-    unaryRoute(planLayout, (request, call) => service.plan(request, call)),
-    unaryRoute(applyLayout, (request, call) => service.apply(request, call)),
-    unaryRoute(stopLayout, (_, call) => service.stop(call)),
-    serverStreamRoute(watchLayoutChange, (_, call) => service.watch(call)),
-    unaryRoute(listLayoutChanges, (_, call) => service.list(call)),
+    unaryRoute(getLayout, async () => {
+      const { layout, members, change } = state;
+      const shares = layout ? [...sharesOf({ layout, members })] : [];
+      return { number: layout?.number ?? 0, shares, change: change && driver.describe(change) };
+    }),
+    unaryRoute(planLayout, async ({ changes, replicas }) => {
+      const plan = layoutChanges.plan(changes.map(roleChange), replicas);
+      return { plan: planToWire(plan, estimateMs(plan, state.changes)) };
+    }),
+    unaryRoute(applyLayout, async ({ changes, baseLayout, replicas }, call) => {
+      const by = describePrincipal(call.principal);
+      const change = await layoutChanges.apply(changes.map(roleChange), { baseLayout, replicas, by });
+      driver.wake();
+      return { change: change && driver.describe(change) };
+    }),
+    unaryRoute(stopLayout, async (_request, call) => {
+      const change = await layoutChanges.stop(describePrincipal(call.principal));
+      driver.wake();
+      return { change: driver.describe(change) };
+    }),
+    serverStreamRoute(watchLayoutChange, (_request, call) =>
+      watchChange({ state, driver, clock, signals: [call.signal, stopping] }),
+    ),
+    unaryRoute(listLayoutChanges, async () => ({
+      changes: state.changes.map((one) => driver.describe(one)).reverse(),
+    })),
   ];
-}
-
-class LayoutService {
-  readonly #options: LayoutRoutesOptions;
-
-  constructor(options: LayoutRoutesOptions) {
-    this.#options = options;
-  }
-
-  async get(call: CallContext): Promise<GetLayoutResponse> {
-    const { state, driver } = this.#options;
-    checkCallersCluster(call, state.clusterId);
-    const { layout, members, change } = state;
-    return {
-      number: layout?.number ?? 0,
-      shares: layout ? [...sharesOf({ layout, members })] : [],
-      change: change && driver.describe(change),
-    };
-  }
-
-  async plan(request: PlanLayoutRequest, call: CallContext): Promise<PlanLayoutResponse> {
-    const { state, layoutChanges } = this.#options;
-    checkCallersCluster(call, state.clusterId);
-    const plan = layoutChanges.plan(request.changes.map(roleChange), request.replicas);
-    return { plan: planToWire(plan, estimateMs(plan, state.changes)) };
-  }
-
-  async apply(request: ApplyLayoutRequest, call: CallContext): Promise<ApplyLayoutResponse> {
-    const { state, layoutChanges, driver } = this.#options;
-    checkCallersCluster(call, state.clusterId);
-    const by = describePrincipal(call.principal);
-    const { baseLayout, replicas } = request;
-    const change = await layoutChanges.apply(request.changes.map(roleChange), { baseLayout, replicas, by });
-    driver.wake();
-    return { change: change && driver.describe(change) };
-  }
-
-  async stop(call: CallContext): Promise<StopLayoutResponse> {
-    const { state, layoutChanges, driver } = this.#options;
-    checkCallersCluster(call, state.clusterId);
-    const change = await layoutChanges.stop(describePrincipal(call.principal));
-    driver.wake();
-    return { change: driver.describe(change) };
-  }
-
-  watch(call: CallContext): AsyncIterable<WatchLayoutChangeResponse> {
-    const { state, driver, clock, stopping } = this.#options;
-    checkCallersCluster(call, state.clusterId);
-    return watchChange({ state, driver, clock, signals: [call.signal, stopping] });
-  }
-
-  async list(call: CallContext): Promise<ListLayoutChangesResponse> {
-    const { state, driver } = this.#options;
-    checkCallersCluster(call, state.clusterId);
-    return { changes: state.changes.map((change) => driver.describe(change)).reverse() };
-  }
 }
 
 /** @throws QuorumError `invalid_argument` */

@@ -17,7 +17,7 @@ import {
 } from "@quorumfs/core";
 import { AdminServiceService, type Bucket, LifecyclePass, type ReportLifecyclePassRequest } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
-import { checkCallersCluster, describeCaller } from "../caller.js";
+import { describeCaller } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireConfirmed } from "../cluster/confirmation.js";
 import type { Notice } from "../events/event-log.js";
@@ -58,7 +58,6 @@ export class LifecyclePasses {
     const { state, changes, settingsOf, dayMs, clock } = this.#options;
     return [
       unaryRoute(AdminServiceService.getLifecycle, ({ name, toRun }, call) => {
-        checkCallersCluster(call, state.clusterId);
         requireAction(call.principal, { action: "s3:GetLifecycleConfiguration", bucket: name });
         // A caller that intends to apply the rules must also have the right to report the result.
         if (toRun) requireAction(call.principal, { action: "quorumfs:ConfigureBucket", bucket: name });
@@ -74,7 +73,6 @@ export class LifecyclePasses {
         });
       }),
       unaryRoute(AdminServiceService.reportLifecyclePass, async (request, call) => {
-        checkCallersCluster(call, state.clusterId);
         await changes.run(() => this.#record(request, call));
         return {};
       }),

@@ -11,7 +11,6 @@ import {
 import type { HeartbeatRequest, HeartbeatResponse } from "@quorumfs/proto";
 import { type ActivityHistory, isQuiet } from "../activity/activity-history.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
-import { checkCallersCluster } from "../caller.js";
 import type { EventLog } from "../events/event-log.js";
 import { HealthEvents } from "../events/health-events.js";
 import { relayOf } from "../relay/relayed-call.js";
@@ -127,7 +126,6 @@ export class Heartbeats {
   /** Serves the stream of one node. */
   serve(stream: BeatStream, call: CallContext): void {
     const { state, events, clock, log } = this.#options;
-    checkCallersCluster(call, state.clusterId);
     this.#relays.set(stream, relayOf(call));
     let sender: NodeId | undefined;
     let isWritable = true;

@@ -25,7 +25,7 @@ import { awaitServers, requireEnforced } from "../access/await-keys.js";
 import type { KnownKeys } from "../access/guard.js";
 import type { KeyConfirmations } from "../access/key-confirmations.js";
 import { setSettings } from "../buckets/settings.js";
-import { checkCallersCluster, describeCaller } from "../caller.js";
+import { describeCaller } from "../caller.js";
 import { type AdminCall, type AdminParts, requireAdmin, type Task } from "./admin-call.js";
 import { policyTasks } from "./policies.js";
 import { userTasks } from "./users.js";
@@ -69,7 +69,6 @@ export function administerRoute(options: AdminRouteOptions): Route {
     message: `${waitingMax} administrative calls are already waiting; try again later`,
   });
   return unaryRoute(AccessServiceService.administer, async (request, context) => {
-    checkCallersCluster(context, settings.state.clusterId);
     const sharer = sharerOf(callerOf(context.principal, request.caller, options));
     const task = tasks.get(request.task);
     if (!task && context.principal?.kind === "key") throw notAllowed(context.principal, "to make an unknown call");

@@ -20,7 +20,6 @@ import {
   type StartRecoveryRequest,
   type StartRecoveryResponse,
 } from "@quorumfs/proto";
-import { checkCallersCluster } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { layoutToWire } from "../cluster/layout-wire.js";
 import type { Notice } from "../events/event-log.js";
@@ -43,86 +42,77 @@ export interface RecoveryRoutesOptions {
  * quorums allow (PROTOCOL.md, "Recovery").
  */
 export function recoveryRoutes(options: RecoveryRoutesOptions): readonly Route[] {
-  const service = new RecoveryService(options);
   return [
-    unaryRoute(RecoveryServiceService.planRecovery, (request, call) => service.plan(request, call)),
-    unaryRoute(RecoveryServiceService.startRecovery, (request, call) => service.start(request, call)),
-    unaryRoute(RecoveryServiceService.finishRecovery, (_, call) => service.finish(call)),
+    unaryRoute(RecoveryServiceService.planRecovery, async (request) => plan(request, options)),
+    unaryRoute(RecoveryServiceService.startRecovery, (request, call) => start(request, call, options)),
+    unaryRoute(RecoveryServiceService.finishRecovery, () => finish(options)),
   ];
 }
 
-class RecoveryService {
-  readonly #options: RecoveryRoutesOptions;
+function plan({ lostNodes }: PlanRecoveryRequest, options: RecoveryRoutesOptions): PlanRecoveryResponse {
+  const { state, layoutChanges } = options;
+  const { lost, losses, withoutSurvivor, change } = planFor(lostNodes, options);
+  const buckets = state.buckets.filter(({ name }) => !isInternalBucket(name));
+  return {
+    plan: {
+      baseLayout: layoutChanges.requireLayout().number,
+      lostNodes: [...lost],
+      replicas: change.replicas,
+      partitions: assignmentsOf(change.base).length,
+      partitionsWithoutQuorum: losses.reduce((sum, { partitions }) => sum + partitions.length, 0),
+      partitionsWithoutSurvivor: withoutSurvivor,
+      buckets: buckets.map((bucket) => ({
+        name: bucket.name,
+        partitions: partitionsAtRisk({ losses }, firstQuorumsOf(bucket, state.replicas)).size,
+      })),
+    },
+  };
+}
 
-  constructor(options: RecoveryRoutesOptions) {
-    this.#options = options;
-  }
+/** Declares the nodes lost, and hands each partition that has lost its quorum to its surviving nodes. */
+async function start(
+  request: StartRecoveryRequest,
+  call: CallContext,
+  options: RecoveryRoutesOptions,
+): Promise<StartRecoveryResponse> {
+  const { layoutChanges, driver, changes, notice } = options;
+  const { lostNodes, baseLayout } = request;
+  const by = describePrincipal(call.principal);
+  const startedChange = await changes.run(async () => {
+    const { number } = layoutChanges.requireLayout();
+    if (baseLayout !== number) {
+      const message = `the plan is for layout ${baseLayout}, but the cluster now has layout ${number}; plan again`;
+      throw new QuorumError({ code: "precondition_failed", message });
+    }
+    const { lost, change } = planFor(lostNodes, options);
+    const reason = `recovery from the loss of ${dataNodes(lost)}`;
+    const started = await layoutChanges.begin(change, { reason, automatic: false, without: [], by, isNewBase: true });
+    notice("layout.recovered", `${reason}, confirmed by ${by}`, { fields: { lost: lost.join(" "), by } });
+    return started;
+  });
+  driver.wake();
+  return { change: driver.describe(startedChange) };
+}
 
-  async plan({ lostNodes }: PlanRecoveryRequest, call: CallContext): Promise<PlanRecoveryResponse> {
-    const { state, layoutChanges } = this.#options;
-    checkCallersCluster(call, state.clusterId);
-    const { lost, losses, withoutSurvivor, change } = this.#plan(lostNodes);
-    const buckets = state.buckets.filter(({ name }) => !isInternalBucket(name));
-    return {
-      plan: {
-        baseLayout: layoutChanges.requireLayout().number,
-        lostNodes: [...lost],
-        replicas: change.replicas,
-        partitions: assignmentsOf(change.base).length,
-        partitionsWithoutQuorum: losses.reduce((sum, { partitions }) => sum + partitions.length, 0),
-        partitionsWithoutSurvivor: withoutSurvivor,
-        buckets: buckets.map((bucket) => ({
-          name: bucket.name,
-          partitions: partitionsAtRisk({ losses }, firstQuorumsOf(bucket, state.replicas)).size,
-        })),
-      },
-    };
-  }
+/** Ends the recovery by forgetting which partitions may have lost writes. Idempotent. */
+async function finish({ state, layoutChanges, changes }: RecoveryRoutesOptions): Promise<object> {
+  await changes.run(async () => {
+    const layout = layoutChanges.requireLayout();
+    if (!layout.recovery || !isRecovering(layout)) return;
+    const finished = { ...layout, number: layout.number + 1, recovery: { ...layout.recovery, losses: [] } };
+    await layoutChanges.publish(state.change, { layout: layoutToWire(finished) });
+  });
+  return {};
+}
 
-  /** Declares the nodes lost, and hands each partition that has lost its quorum to its surviving nodes. */
-  async start({ lostNodes, baseLayout }: StartRecoveryRequest, call: CallContext): Promise<StartRecoveryResponse> {
-    const { state, layoutChanges, driver, changes, notice } = this.#options;
-    checkCallersCluster(call, state.clusterId);
-    const by = describePrincipal(call.principal);
-    const startedChange = await changes.run(async () => {
-      const { number } = layoutChanges.requireLayout();
-      if (baseLayout !== number) {
-        const message = `the plan is for layout ${baseLayout}, but the cluster now has layout ${number}; plan again`;
-        throw new QuorumError({ code: "precondition_failed", message });
-      }
-      const { lost, change } = this.#plan(lostNodes);
-      const reason = `recovery from the loss of ${dataNodes(lost)}`;
-      const started = await layoutChanges.begin(change, { reason, automatic: false, without: [], by, isNewBase: true });
-      notice("layout.recovered", `${reason}, confirmed by ${by}`, { fields: { lost: lost.join(" "), by } });
-      return started;
-    });
-    driver.wake();
-    return { change: driver.describe(startedChange) };
-  }
-
-  /** Ends the recovery by forgetting which partitions may have lost writes. Idempotent. */
-  async finish(call: CallContext): Promise<object> {
-    const { state, layoutChanges, changes } = this.#options;
-    checkCallersCluster(call, state.clusterId);
-    await changes.run(async () => {
-      const layout = layoutChanges.requireLayout();
-      if (!layout.recovery || !isRecovering(layout)) return;
-      const finished = { ...layout, number: layout.number + 1, recovery: { ...layout.recovery, losses: [] } };
-      await layoutChanges.publish(state.change, { layout: layoutToWire(finished) });
-    });
-    return {};
-  }
-
-  #plan(lostNodes: readonly number[]): RecoveryPlan {
-    const { state, layoutChanges } = this.#options;
-    if (lostNodes.includes(0)) throw invalidArgument("0 is not the id of a DataNode");
-    return planRecovery(
-      {
-        ...layoutChanges.view(),
-        quorums: state.firstQuorums,
-        hasLearned: (id, layout) => state.hasLearned(id, layout),
-      },
-      lostNodes.map(nodeId),
-    );
-  }
+function planFor(lostNodes: readonly number[], { state, layoutChanges }: RecoveryRoutesOptions): RecoveryPlan {
+  if (lostNodes.includes(0)) throw invalidArgument("0 is not the id of a DataNode");
+  return planRecovery(
+    {
+      ...layoutChanges.view(),
+      quorums: state.firstQuorums,
+      hasLearned: (id, layout) => state.hasLearned(id, layout),
+    },
+    lostNodes.map(nodeId),
+  );
 }

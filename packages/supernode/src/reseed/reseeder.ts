@@ -10,7 +10,6 @@ import {
   unaryRoute,
 } from "@quorumfs/core";
 import { NodeRole, type ReseedResponse, SuperNodeServiceService } from "@quorumfs/proto";
-import { checkCallersCluster } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { dataNodes } from "../layout/reason.js";
 import { fetchMemories, type NodeMemory } from "./memory.js";
@@ -36,10 +35,9 @@ export class Reseeder {
 
   constructor(options: ReseederOptions) {
     this.#options = options;
-    this.route = unaryRoute(SuperNodeServiceService.reseed, async (request, call) => {
-      checkCallersCluster(call, options.state.clusterId);
-      return this.#reseed(await findMemories(request.addresses.map(parseEndpoint), options), request.lostNodes);
-    });
+    this.route = unaryRoute(SuperNodeServiceService.reseed, async (request) =>
+      this.#reseed(await findMemories(request.addresses.map(parseEndpoint), options), request.lostNodes),
+    );
   }
 
   /**

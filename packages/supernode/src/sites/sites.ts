@@ -36,7 +36,7 @@ import {
 import { parseLogin } from "@quorumfs/security";
 import { SealedTable } from "@quorumfs/storage";
 import type { StoredKey } from "../access/access-state.js";
-import { checkCallersCluster, describeCaller } from "../caller.js";
+import { describeCaller } from "../caller.js";
 import { FormerUsers } from "./former-users.js";
 import { OfferedUsers } from "./offered-users.js";
 import { noProgress, notYet, Peer } from "./peer.js";
@@ -87,40 +87,31 @@ export class Sites {
   }
 
   get routes(): readonly Route[] {
-    const { clusterId } = this.#options.state;
     return [
       unaryRoute(SiteServiceService.listSites, async ({ usersFor }, { principal }) =>
         usersFor
           ? ListSitesResponse.fromPartial({ users: this.#userChanges(usersFor, principal) })
           : this.#list(principal),
       ),
-      unaryRoute(SiteServiceService.restoreUsers, async (request, call) => {
-        checkCallersCluster(call, clusterId);
-        return this.#former.restore(request, describePrincipal(call.principal));
-      }),
-      unaryRoute(SiteServiceService.previewRestoreUsers, async ({ restore }, call) => {
-        checkCallersCluster(call, clusterId);
+      unaryRoute(SiteServiceService.restoreUsers, async (request, call) =>
+        this.#former.restore(request, describePrincipal(call.principal)),
+      ),
+      unaryRoute(SiteServiceService.previewRestoreUsers, async ({ restore }) => {
         if (!restore) throw invalidArgument("name a bucket and a snapshot");
         return { result: await this.#former.preview(restore) };
       }),
-      unaryRoute(SiteServiceService.previewFollow, async (request, call) => {
-        checkCallersCluster(call, clusterId);
-        return this.#previewFollow(request);
-      }),
+      unaryRoute(SiteServiceService.previewFollow, async (request) => this.#previewFollow(request)),
       unaryRoute(SiteServiceService.setSite, async ({ site, force = false }, call) => {
-        checkCallersCluster(call, clusterId);
         if (!site || !/^[\w-]{1,32}$/.test(site.name))
           throw invalidArgument("the name of a site has 1 to 32 letters, digits, - and _");
         const by = describePrincipal(call.principal);
         await (site.endpoints.length > 0 ? this.#add(site, by) : this.#remove(site.name, { by, force }));
         return {};
       }),
-      unaryRoute(SiteServiceService.checkSite, async ({ name }, call) => {
-        checkCallersCluster(call, clusterId);
-        return { unreached: [...(await this.#check(this.#peerNamed(name), call.signal))] };
-      }),
+      unaryRoute(SiteServiceService.checkSite, async ({ name }, call) => ({
+        unreached: [...(await this.#check(this.#peerNamed(name), call.signal))],
+      })),
       unaryRoute(SiteServiceService.setBucketSite, async (request, call) => {
-        checkCallersCluster(call, clusterId);
         await this.#setRole(request, call.principal);
         // The role has changed either way, and the rights are tried again in the background.
         await this.#rights.update().catch(noop);

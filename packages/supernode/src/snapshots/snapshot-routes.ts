@@ -10,7 +10,7 @@ import {
 } from "@quorumfs/core";
 import { SnapshotServiceService, type ListSnapshotsResponse } from "@quorumfs/proto";
 import { requireMayWatch } from "../buckets/settings.js";
-import { checkCallersCluster, describeCaller } from "../caller.js";
+import { describeCaller } from "../caller.js";
 import { requireConfirmed } from "../cluster/confirmation.js";
 import { SnapshotList, type SnapshotListOptions, snapshotIdOf } from "./snapshot-list.js";
 import type { Snapshots } from "./snapshots.js";
@@ -33,7 +33,6 @@ export function snapshotRoutes(options: SnapshotListOptions & { readonly snapsho
     const isForOperators = isOfCopy && maySee(call.principal, bucket);
     if (isForOperators) requireAction(call.principal, { action: "quorumfs:Operate" });
     else if (!isOwn) requireAction(call.principal, { action: "quorumfs:ConfigureBucket", bucket });
-    checkCallersCluster(call, state.clusterId);
     return describeCaller(call.principal, undefined);
   };
   return [
@@ -62,7 +61,6 @@ export function snapshotRoutes(options: SnapshotListOptions & { readonly snapsho
     unaryRoute(
       SnapshotServiceService.listSnapshots,
       async ({ bucket, withSpace, spaceAfter, forCopy }, call): Promise<ListSnapshotsResponse> => {
-        checkCallersCluster(call, state.clusterId);
         if (withSpace && !mayInCluster(call.principal, "operate")) requireMayWatch(call.principal, bucket);
         const list = new SnapshotList(options, state.requireBucket(bucket));
         const ready = list.current.list.filter((snapshot) => snapshot.ready && !snapshot.arrivesAs);

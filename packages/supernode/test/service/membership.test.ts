@@ -381,8 +381,7 @@ describe("callers", () => {
   test("a caller from another cluster is refused", async () => {
     const identity = new Map([["quorumfs-cluster", "other"]]);
     const stranger = fixture.network.connect({ address: fixture.superNode.address, purpose: "control", identity });
-    await expect(stranger.unary(AdminServiceService.getStatus, {}, {})).rejects.toMatchObject({
-      code: "permission_denied",
-    });
+    for (const method of [AdminServiceService.getStatus, AdminServiceService.listNotificationTargets])
+      await expect(stranger.unary(method, {}, {})).rejects.toMatchObject({ code: "permission_denied" });
   });
 });

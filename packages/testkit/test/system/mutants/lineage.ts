@@ -53,7 +53,7 @@ export const mutants = withHarms([
     "a client gets no view of another history",
     "upgrade",
     "supernode/src/cluster-service.ts",
-    "requireFollowable(state, request.position);",
+    "requireFollowable(state, position);",
     "",
     /lost the bucket/,
   ],
