@@ -4,7 +4,7 @@
  */
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
-import { QuorumError, type Table, type TableWrite } from "@quorumfs/core";
+import { noop, QuorumError, type Table, type TableWrite } from "@quorumfs/core";
 import { differByOneBit, flippedBit, isSingleBit, keysOneBitAway } from "./journal/flipped-bit.js";
 
 const checksumBytes = 4;
@@ -14,6 +14,8 @@ export interface SealedEntry {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
 }
+
+type OnDamaged = (reason: string, key: Buffer) => void;
 
 export class SealedTable {
   readonly #table: Table;
@@ -40,6 +42,30 @@ export class SealedTable {
       if (!originalKey) return [{ key, value: this.#unseal(key, row) }];
       // If the row has since been rewritten under its correct key, this copy is stale.
       return this.#table.get(originalKey) ? [] : [{ key: originalKey, value: valueOf(row) }];
+    });
+  }
+
+  /** The keys as they are stored, also those of damaged rows. */
+  keys(): Buffer[] {
+    return Array.from(this.#table.range({ start: lowestKey }), ({ key }) => Buffer.from(key));
+  }
+
+  /** Like {@link get}, for a row that its owner can do without: a damaged one counts as absent. */
+  find(key: Uint8Array, onDamaged: OnDamaged = noop): Uint8Array | undefined {
+    try {
+      return this.get(key);
+    } catch (thrown) {
+      const { code, message } = QuorumError.from(thrown);
+      if (code !== "corrupt") throw thrown;
+      return void onDamaged(message, Buffer.from(key));
+    }
+  }
+
+  /** All rows but the damaged ones. */
+  intact(onDamaged: OnDamaged): { readonly key: Buffer; readonly value: Uint8Array }[] {
+    return this.keys().flatMap((key) => {
+      const value = this.find(key, onDamaged);
+      return value ? { key, value } : [];
     });
   }
 

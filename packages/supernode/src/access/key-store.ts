@@ -8,7 +8,6 @@ import {
   type ItemHistory,
   type Log,
   parseAccessRule,
-  QuorumError,
   type TableWrite,
 } from "@quorumfs/core";
 import { type AccessKey, AccessKeySecrets } from "@quorumfs/proto";
@@ -42,27 +41,27 @@ export type Tombstone = Pick<AccessKey, "name" | "createdAtMs">;
 
 const historyPrefix = "history/";
 const revisionKey = Buffer.from("revision");
-const lowestRowKey = new Uint8Array(1);
 /** The access keys by name, and the texts of the documents by `KIND/NAME`. */
 const tables = { keys: "access-keys", documents: "access-documents", meta: "access-meta" };
 
 export class KeyStore {
   readonly #disk: Disk;
-  readonly #log: Log;
+  readonly #onDamaged: (reason: string, key: Buffer) => void;
 
   constructor(options: { readonly disk: Disk; readonly log: Log }) {
     this.#disk = options.disk;
-    this.#log = options.log;
+    this.#onDamaged = (reason, key) => options.log.error("access.row-damaged", { row: key.toString("latin1"), reason });
   }
 
   /** Skips damaged rows: the clients that need them are refused from then on, but the cluster keeps running. */
   read(): StoredKeys {
-    const meta = this.#rowOf(tables.meta, revisionKey);
+    const meta = this.#table(tables.meta).find(revisionKey, this.#onDamaged);
+    const rowsOf = (table: string) => this.#table(table).intact(this.#onDamaged);
     return {
-      keys: this.#rowsOf(tables.keys).map(([, row]) => decodeKey(row)),
-      documents: this.#rowsOf(tables.documents).map(([key, row]) => {
-        const [kind = "", ...name] = key.split("/");
-        return { kind, name: name.join("/"), text: Buffer.from(row).toString() };
+      keys: rowsOf(tables.keys).map(({ value }) => decodeKey(value)),
+      documents: rowsOf(tables.documents).map(({ key, value }) => {
+        const [kind = "", ...name] = key.toString().split("/");
+        return { kind, name: name.join("/"), text: Buffer.from(value).toString() };
       }),
       revision: meta ? new StoredRow("the revision of the access keys", meta).count("revision") : 0,
     };
@@ -72,7 +71,7 @@ export class KeyStore {
   readHistories(): Map<string, ItemHistory> {
     return new Map(
       this.rowNames(historyPrefix).map((name) => {
-        const row = this.#rowOf(tables.meta, Buffer.from(name));
+        const row = this.#table(tables.meta).find(Buffer.from(name), this.#onDamaged);
         const history = row ? (JSON.parse(Buffer.from(row).toString()) as ItemHistory) : { ids: ["damaged"] };
         return [name.slice(historyPrefix.length), history];
       }),
@@ -117,24 +116,6 @@ export class KeyStore {
   /** A `SealedTable` adds a checksum to each row; it does not encrypt. */
   #table(name: string): SealedTable {
     return new SealedTable(this.#disk.table(name));
-  }
-
-  /** Lists the names first, so that each row can be read, and fail, by itself. */
-  #rowsOf(table: string): [string, Uint8Array][] {
-    const names = [...this.#disk.table(table).range({ start: lowestRowKey })].map(({ key }) => Buffer.from(key));
-    return names.flatMap((name): [string, Uint8Array][] => {
-      const row = this.#rowOf(table, name);
-      return row ? [[name.toString(), row]] : [];
-    });
-  }
-
-  #rowOf(table: string, key: Buffer): Uint8Array | undefined {
-    try {
-      return this.#table(table).get(key);
-    } catch (thrown) {
-      this.#log.error("access.row-damaged", { row: key.toString("latin1"), reason: QuorumError.from(thrown).message });
-      return undefined;
-    }
   }
 }
 

@@ -49,12 +49,8 @@ export class KeyUse {
   }
 
   #lastMs(name: string): number {
-    try {
-      return this.#pendingUses.get(name) ?? Number(Buffer.from(this.#table.get(Buffer.from(name)) ?? []).toString());
-    } catch {
-      // The key's next use replaces a damaged row.
-      return 0;
-    }
+    // The key's next use replaces a damaged row.
+    return this.#pendingUses.get(name) ?? Number(Buffer.from(this.#table.find(Buffer.from(name)) ?? []).toString());
   }
 
   #set(name: string, atMs: number): void {

@@ -3,7 +3,7 @@
  * them and why.
  */
 import { createHash } from "node:crypto";
-import { type Clock, type Disk, invalidArgument, type Log, type Table } from "@quorumfs/core";
+import { type Clock, type Disk, invalidArgument, type Log } from "@quorumfs/core";
 import { type AcceptAuditGapsRequest, AuditGap } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import type { Notice } from "../events/event-log.js";
@@ -22,13 +22,11 @@ export interface AcceptedGapsOptions {
 
 export class AcceptedGaps {
   readonly #options: AcceptedGapsOptions;
-  readonly #rows: Table;
-  readonly #checksummedRows: SealedTable;
+  readonly #rows: SealedTable;
 
   constructor(options: AcceptedGapsOptions) {
     this.#options = options;
-    this.#rows = options.disk.table("audit-gaps");
-    this.#checksummedRows = new SealedTable(this.#rows);
+    this.#rows = new SealedTable(options.disk.table("audit-gaps"));
   }
 
   /** The accepted gaps, oldest first. */
@@ -50,7 +48,7 @@ export class AcceptedGaps {
     await disk.commit(
       accepted.map((gap) => {
         const row = AuditGap.encode(gap).finish();
-        return this.#checksummedRows.write(keyOf(gap, row), row);
+        return this.#rows.write(keyOf(gap, row), row);
       }),
     );
     for (const { node, message } of accepted) {

@@ -7,7 +7,7 @@
  * deleted: all heads of the last hour are kept, the first of each minute for a day, and the first of each hour forever.
  * A daily verification finds every change made more than two minutes after the entry was written.
  */
-import { type Clock, type Disk, type Log, QuorumError, type Table, type TableWrite } from "@quorumfs/core";
+import { type Clock, type Disk, type Log, QuorumError, type TableWrite } from "@quorumfs/core";
 import { AuditHead, ExpiredAudit, type RecordAuditHeadRequest } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 
@@ -18,7 +18,6 @@ const dayMs = 24 * hourMs;
 const thinnedAfterMs = dayMs + 2 * hourMs;
 /** How long the heads of an abandoned log are kept, after its node has left or the log was removed. */
 const forgottenAfterMs = 400 * dayMs;
-const firstKey = new Uint8Array(1);
 
 export interface AuditHeadsOptions {
   readonly disk: Disk;
@@ -28,9 +27,7 @@ export interface AuditHeadsOptions {
 
 export class AuditHeads {
   readonly #options: AuditHeadsOptions;
-  readonly #rows: Table;
   readonly #heads: SealedTable;
-  readonly #expiredRows: Table;
   readonly #expired: SealedTable;
   /** For each node, oldest first: the heads that may still be thinned out, and the last permanent one. */
   readonly #recent = new Map<number, AuditHead[]>();
@@ -38,10 +35,8 @@ export class AuditHeads {
   constructor(options: AuditHeadsOptions) {
     const { disk, clock } = options;
     this.#options = options;
-    this.#rows = disk.table("audit-heads");
-    this.#heads = new SealedTable(this.#rows);
-    this.#expiredRows = disk.table("audit-expired");
-    this.#expired = new SealedTable(this.#expiredRows);
+    this.#heads = new SealedTable(disk.table("audit-heads"));
+    this.#expired = new SealedTable(disk.table("audit-expired"));
     const sinceMs = clock.wallMs() - thinnedAfterMs;
     for (const head of this.list().heads) if (head.atMs >= sinceMs) this.#recentOf(head.node).push(head);
   }
@@ -71,8 +66,8 @@ export class AuditHeads {
    */
   list(): { readonly heads: AuditHead[]; readonly expired: ExpiredAudit[] } {
     const { log } = this.#options;
-    const heads = intactRows(this.#rows, log).map((row) => AuditHead.decode(row));
-    const expired = intactRows(this.#expiredRows, log).map((row) => ExpiredAudit.decode(row));
+    const heads = intactRows(this.#heads, log).map((row) => AuditHead.decode(row));
+    const expired = intactRows(this.#expired, log).map((row) => ExpiredAudit.decode(row));
     return { heads: heads.sort((a, b) => a.node - b.node || a.atMs - b.atMs || a.entries - b.entries), expired };
   }
 
@@ -83,7 +78,7 @@ export class AuditHeads {
   #expire(head: AuditHead, entries: number): readonly TableWrite[] {
     const key = logKeyOf(head);
     // A damaged row counts as absent, so the node's announcement replaces it.
-    const storedExpiry = intactRow(this.#expired, key, this.#options.log);
+    const storedExpiry = this.#expired.find(key);
     if (entries === 0 || (storedExpiry && ExpiredAudit.decode(storedExpiry).entries >= entries)) return [];
     const { node, log } = head;
     const { heads } = this.list();
@@ -106,21 +101,9 @@ export class AuditHeads {
   }
 }
 
-/** The rows that a `SealedTable` wrote, without those that fail their checksum. */
-export function intactRows(rows: Table, log: Log): readonly Uint8Array[] {
-  const checksummedRows = new SealedTable(rows);
-  const keys = [...rows.range({ start: firstKey })].map(({ key }) => Buffer.from(key));
-  return keys.flatMap((key) => intactRow(checksummedRows, key, log) ?? []);
-}
-
-/** @returns undefined if the row is absent or damaged */
-function intactRow(table: SealedTable, key: Uint8Array, log: Log): Uint8Array | undefined {
-  try {
-    return table.get(key);
-  } catch (thrown) {
-    log.warn("audit.head-damaged", { reason: QuorumError.from(thrown).message });
-    return undefined;
-  }
+/** Reads the rows of a table, without those that fail their checksum. */
+export function intactRows(table: SealedTable, log: Log): readonly Uint8Array[] {
+  return table.intact((reason) => log.warn("audit.head-damaged", { reason })).map(({ value }) => value);
 }
 
 /**

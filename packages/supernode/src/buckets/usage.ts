@@ -140,21 +140,15 @@ export class BucketUsage {
 
   /** A damaged row counts as empty: the next sample replaces it. */
   #storedSamples(id: number): UsageSample[] {
-    try {
-      const row = this.#table.get(Buffer.from(String(id)));
-      return row ? GetBucketUsageResponse.decode(row).samples : [];
-    } catch (thrown) {
-      if (QuorumError.from(thrown).code === "corrupt") return [];
-      throw thrown;
-    }
+    const row = this.#table.find(Buffer.from(String(id)));
+    return row ? GetBucketUsageResponse.decode(row).samples : [];
   }
 
   async #store(): Promise<void> {
     const { state, disk, clock } = this.#options;
     const ids = new Set(state.buckets.map(({ id }) => id));
     for (const id of this.#measurements.keys()) if (!ids.has(id)) this.#measurements.delete(id);
-    const keys = Array.from(disk.table(tableName).range({ start: new Uint8Array(1) }), ({ key }) => Buffer.from(key));
-    const staleKeys = keys.filter((key) => !ids.has(Number(key.toString())));
+    const staleKeys = this.#table.keys().filter((key) => !ids.has(Number(key.toString())));
     if (staleKeys.length > 0) await disk.commit(staleKeys.map((key) => this.#table.write(key, undefined)));
     const buckets = state.buckets.filter(({ id }) => this.#measurements.has(id));
     for (let start = 0; start < buckets.length; start += rowsPerCommit) {

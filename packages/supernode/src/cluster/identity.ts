@@ -1,4 +1,5 @@
 import { QuorumError } from "@quorumfs/core";
+import { StoredRow } from "./stored-row.js";
 
 /** A cluster's identity and its durable counters. */
 export interface Identity {
@@ -48,44 +49,22 @@ export function encodeIdentity(identity: Identity): Uint8Array {
 
 /** @throws QuorumError `corrupt` if the bytes are invalid, or were written by a later release */
 export function decodeIdentity(bytes: Uint8Array): Identity {
-  const content = parse(Buffer.from(bytes).toString("utf8"));
-  const { format, clusterId, replicas, starts, changes, bucketsMade } = content;
-  if (!isCount(format) || format < firstFormat || format > storeFormat) {
-    throw corrupt(`format ${String(format)}; this program reads formats ${firstFormat} to ${storeFormat}`);
-  }
-  const isComplete =
-    isCount(replicas) && isCount(starts) && isCount(changes) && isCount(bucketsMade) && typeof clusterId === "string";
-  if (!isComplete) {
-    throw corrupt("missing or invalid fields");
+  const row = new StoredRow("the cluster's identity", bytes);
+  const format = row.count("format");
+  if (format < firstFormat || format > storeFormat) {
+    const message = `the SuperNode's store has format ${format}; this program reads formats ${firstFormat} to ${storeFormat}`;
+    throw new QuorumError({ code: "corrupt", message });
   }
   return {
     format,
-    migrations: isCount(content.migrations) ? content.migrations : 0,
-    clusterId,
-    replicas,
-    starts,
-    changes,
-    bucketsMade,
-    ...(content.hasEnvelopes === true && { hasEnvelopes: true }),
-    ...(content.isResized === true && { isResized: true }),
-    ...(content.isOutdated === true && { isOutdated: true }),
+    migrations: row.optionalCount("migrations"),
+    clusterId: row.text("clusterId"),
+    replicas: row.count("replicas"),
+    starts: row.count("starts"),
+    changes: row.count("changes"),
+    bucketsMade: row.count("bucketsMade"),
+    ...(row.optionalFlag("hasEnvelopes") && { hasEnvelopes: true }),
+    ...(row.optionalFlag("isResized") && { isResized: true }),
+    ...(row.optionalFlag("isOutdated") && { isOutdated: true }),
   };
-}
-
-function parse(text: string): Partial<Record<keyof Identity, unknown>> {
-  try {
-    const content: unknown = JSON.parse(text);
-    if (typeof content === "object" && content !== null) return content;
-  } catch {
-    // Reported below, like any other invalid text.
-  }
-  throw corrupt("an unreadable identity");
-}
-
-function isCount(value: unknown): value is number {
-  return Number.isSafeInteger(value);
-}
-
-function corrupt(what: string): QuorumError {
-  return new QuorumError({ code: "corrupt", message: `the SuperNode's store has ${what}` });
 }

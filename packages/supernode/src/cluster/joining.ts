@@ -13,6 +13,7 @@ import {
   QuorumError,
   quote,
   rollbackEvidence,
+  sameBytes,
   type StoreFault,
 } from "@quorumfs/core";
 import type { JoinRequest } from "@quorumfs/proto";
@@ -276,10 +277,6 @@ function checkCertificate(view: JoinView, id: NodeId, certificateId: string): Me
     throw refuse("unavailable", `this DataNode has the certificate of node ${owner.id}, which is up`);
   }
   return owner;
-}
-
-function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return Buffer.compare(a, b) === 0;
 }
 
 function refuse(

@@ -1,7 +1,6 @@
-import { type Disk, type Log, QuorumError, type TableWrite } from "@quorumfs/core";
+import type { Disk, Log, TableWrite } from "@quorumfs/core";
 import { SealedTable } from "@quorumfs/storage";
 
-const firstKey = new Uint8Array(1);
 const keyBytes = 6;
 
 export interface RowQueueOptions {
@@ -29,15 +28,11 @@ export class RowQueue {
     const { disk, table, log } = options;
     this.#options = options;
     this.#table = new SealedTable(disk.table(table));
-    for (const key of Array.from(disk.table(table).range({ start: firstKey }), (row) => Buffer.from(row.key))) {
-      try {
-        const value = this.#table.get(key);
-        if (value) this.#append(key, value);
-      } catch (thrown) {
-        log.warn("supernode.row-damaged", { table, reason: QuorumError.from(thrown).message });
-        this.#keysToDelete.push(key);
-      }
-    }
+    const rows = this.#table.intact((reason, key) => {
+      log.warn("supernode.row-damaged", { table, reason });
+      this.#keysToDelete.push(key);
+    });
+    for (const { key, value } of rows) this.#append(key, value);
   }
 
   /** The rows, oldest first, including those that are not durable yet. */

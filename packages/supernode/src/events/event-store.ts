@@ -1,5 +1,5 @@
 /** Stores events, and in the same commit the sequence numbers that prevent duplicates. */
-import { type Disk, type Log, QuorumError, type Table, type TableWrite } from "@quorumfs/core";
+import type { Disk, Log, TableWrite } from "@quorumfs/core";
 import { Event } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { StoredRow } from "../cluster/stored-row.js";
@@ -39,13 +39,10 @@ export interface EventCommit {
 }
 
 const aliveKey = Buffer.from("alive");
-const firstKey = new Uint8Array(1);
 
 export class EventStore {
   readonly #disk: Disk;
   readonly #log: Log;
-  readonly #eventRows: Table;
-  readonly #cursorRows: Table;
   readonly #events: SealedTable;
   readonly #cursors: SealedTable;
   readonly #meta: SealedTable;
@@ -54,21 +51,20 @@ export class EventStore {
     const { disk, log } = options;
     this.#disk = disk;
     this.#log = log;
-    this.#eventRows = disk.table("events");
+    this.#events = new SealedTable(disk.table("events"));
     // The table of cursors keeps its name, because existing stores have it.
-    this.#cursorRows = disk.table("event-trails");
-    this.#events = new SealedTable(this.#eventRows);
-    this.#cursors = new SealedTable(this.#cursorRows);
+    this.#cursors = new SealedTable(disk.table("event-trails"));
     this.#meta = new SealedTable(disk.table("event-meta"));
   }
 
   /** Skips damaged rows: a damaged event is no reason to stop serving. */
   read(): StoredEvents {
-    const aliveRow = this.#rowOf(this.#meta, aliveKey);
+    const onDamaged = (reason: string) => this.#log.warn("events.row-damaged", { reason });
+    const aliveRow = this.#meta.find(aliveKey, onDamaged);
     const alive = aliveRow && new StoredRow("the SuperNode's last sign of life", aliveRow);
     return {
-      events: this.#rowsOf(this.#eventRows, this.#events).map((row) => Event.decode(row)),
-      cursors: this.#rowsOf(this.#cursorRows, this.#cursors).map(decodeCursor),
+      events: this.#events.intact(onDamaged).map(({ value }) => Event.decode(value)),
+      cursors: this.#cursors.intact(onDamaged).map(({ value }) => decodeCursor(value)),
       aliveAtMs: alive?.count("aliveAtMs") ?? 0,
       mayRest: alive?.optionalFlag("mayRest") ?? false,
     };
@@ -84,20 +80,6 @@ export class EventStore {
       this.#meta.write(aliveKey, Buffer.from(JSON.stringify({ aliveAtMs, mayRest }))),
     ];
     await this.#disk.commit(writes);
-  }
-
-  #rowsOf(rows: Table, sealed: SealedTable): readonly Uint8Array[] {
-    const keys = [...rows.range({ start: firstKey })].map(({ key }) => Buffer.from(key));
-    return keys.flatMap((key) => this.#rowOf(sealed, key) ?? []);
-  }
-
-  #rowOf(sealed: SealedTable, key: Uint8Array): Uint8Array | undefined {
-    try {
-      return sealed.get(key);
-    } catch (thrown) {
-      this.#log.warn("events.row-damaged", { reason: QuorumError.from(thrown).message });
-      return undefined;
-    }
   }
 }
 

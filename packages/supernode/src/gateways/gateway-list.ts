@@ -68,17 +68,9 @@ export class GatewayList {
     this.#startedMs = options.clock.nowMs();
     // So that it differs from the rounds of former leaders.
     this.#keysRound = Math.floor(options.clock.wallMs());
-    const table = options.disk.table(tableName);
-    this.#table = new SealedTable(table);
-    for (const key of Array.from(table.range({ start: new Uint8Array(1) }), (row) => Buffer.from(row.key))) {
-      try {
-        const row = this.#table.get(key);
-        if (row) this.#note(ReportGatewayRequest.decode(row), { isInherited: true });
-      } catch (thrown) {
-        if (QuorumError.from(thrown).code !== "corrupt") throw thrown;
-        this.#unstored.add(key.toString());
-      }
-    }
+    this.#table = new SealedTable(options.disk.table(tableName));
+    for (const { value } of this.#table.intact((_reason, key) => this.#unstored.add(key.toString())))
+      this.#note(ReportGatewayRequest.decode(value), { isInherited: true });
   }
 
   /** @throws QuorumError `invalid_argument` */

@@ -9,7 +9,6 @@ import {
   formatBytes,
   invalidArgument,
   type Log,
-  QuorumError,
   requireAction,
   type Route,
   type Semaphore,
@@ -81,13 +80,8 @@ export class LifecyclePasses {
 
   /** A damaged row counts as absent: the next pass replaces it. */
   lastOf(bucketId: number): LifecyclePass | undefined {
-    try {
-      const row = this.#table.get(Buffer.from(String(bucketId)));
-      return row && LifecyclePass.decode(row);
-    } catch (thrown) {
-      if (QuorumError.from(thrown).code === "corrupt") return undefined;
-      throw thrown;
-    }
+    const row = this.#table.find(Buffer.from(String(bucketId)));
+    return row && LifecyclePass.decode(row);
   }
 
   async #record({ name, bucketId, pass: reportedPass }: ReportLifecyclePassRequest, call: CallContext): Promise<void> {
@@ -99,10 +93,12 @@ export class LifecyclePasses {
     if (isRepeated || state.requireBucket(name).id !== bucketId) return;
     const pass = { ...reportedPass, error: reportedPass.error.slice(0, errorCharsMax) };
     const ids = new Set(state.buckets.map(({ id }) => String(id)));
-    const keys = Array.from(disk.table(tableName).range({ start: new Uint8Array(1) }), ({ key }) => Buffer.from(key));
     // The same commit deletes the rows of buckets that no longer exist.
     await disk.commit([
-      ...keys.filter((key) => !ids.has(key.toString())).map((key) => this.#table.write(key, undefined)),
+      ...this.#table
+        .keys()
+        .filter((key) => !ids.has(key.toString()))
+        .map((key) => this.#table.write(key, undefined)),
       this.#table.write(Buffer.from(String(bucketId)), LifecyclePass.encode(pass).finish()),
     ]);
     const by = call.principal?.kind === "key" ? describeCaller(call.principal, undefined) : undefined;
