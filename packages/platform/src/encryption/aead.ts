@@ -15,19 +15,23 @@ export function deriveKey(key: Uint8Array, purpose: string, salt: Uint8Array = n
 interface KeyAndNonce {
   readonly key: Uint8Array;
   readonly nonce: Uint8Array;
+  /** Not encrypted, but covered by the tag. */
+  readonly context?: Uint8Array;
 }
 
-export function encrypt(plaintext: Uint8Array, { key, nonce }: KeyAndNonce): [ciphertext: Buffer, tag: Buffer] {
+export function encrypt(plaintext: Uint8Array, { key, nonce, context }: KeyAndNonce): [text: Buffer, tag: Buffer] {
   const cipher = createCipheriv(algorithm, key, nonce);
+  if (context) cipher.setAAD(context);
   const ciphertext = cipher.update(plaintext);
   cipher.final();
   return [ciphertext, cipher.getAuthTag()];
 }
 
 /** @returns undefined unless the tag at the end of `encrypted` is right */
-export function decrypt(encrypted: Uint8Array, { key, nonce }: KeyAndNonce): Buffer | undefined {
+export function decrypt(encrypted: Uint8Array, { key, nonce, context }: KeyAndNonce): Buffer | undefined {
   if (encrypted.length < tagBytes) return undefined;
   const decipher = createDecipheriv(algorithm, key, nonce).setAuthTag(encrypted.subarray(-tagBytes));
+  if (context) decipher.setAAD(context);
   const plaintext = decipher.update(encrypted.subarray(0, -tagBytes));
   try {
     decipher.final();

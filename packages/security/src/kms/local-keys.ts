@@ -4,9 +4,9 @@
  * A version is identified by a fingerprint, not a number, so that two machines cannot mean different keys by it. Each
  * wrap derives a key of its own with HKDF, since random nonces would limit a named key to 2^32 objects.
  */
-import { createCipheriv, createDecipheriv, createHmac, hkdfSync } from "node:crypto";
+import { createHmac, hkdfSync } from "node:crypto";
 import { invalidArgument, isKmsKeyName, type KeyService, QuorumError, type Random } from "@quorumfs/core";
-import { parseKeyText } from "@quorumfs/platform";
+import { decryptGcm, encryptGcm, parseKeyText } from "@quorumfs/platform";
 import { differentKey, noSuchKey } from "./key-errors.js";
 
 export interface LocalKey {
@@ -16,7 +16,6 @@ export interface LocalKey {
 }
 
 const saltBytes = 24;
-const authTagLength = 16;
 /** Each derived key encrypts one message. */
 const nonce = Buffer.alloc(12);
 
@@ -57,22 +56,18 @@ export function localKeys(options: {
       const key = (await versionsOf(keyName)).find((one) => version === undefined || one.version === version);
       if (!key) throw differentKey(keyName, `local:${version}`);
       const salt = options.random.bytes(saltBytes);
-      const cipher = createCipheriv("aes-256-gcm", derive(key, salt), nonce).setAAD(Buffer.from(context));
-      const sealed = Buffer.concat([salt, cipher.update(dataKey), cipher.final(), cipher.getAuthTag()]);
+      const encrypted = encryptGcm(dataKey, { key: derive(key, salt), nonce, context: Buffer.from(context) });
+      const sealed = Buffer.concat([salt, ...encrypted]);
       return `local:${key.version}:${sealed.toString("base64")}`;
     },
     async unwrap(wrapped, { keyName, context }) {
       const key = (await versionsOf(keyName)).find(({ version }) => wrapped.startsWith(`local:${version}:`));
       if (!key) throw differentKey(keyName, wrapped);
       const sealed = Buffer.from(wrapped.slice(wrapped.lastIndexOf(":") + 1), "base64");
-      try {
-        const salt = sealed.subarray(0, saltBytes);
-        const decipher = createDecipheriv("aes-256-gcm", derive(key, salt), nonce, { authTagLength });
-        decipher.setAAD(Buffer.from(context)).setAuthTag(sealed.subarray(-authTagLength));
-        return Buffer.concat([decipher.update(sealed.subarray(saltBytes, -authTagLength)), decipher.final()]);
-      } catch (cause) {
-        throw new QuorumError({ code: "corrupt", message: "the wrapped data key of the object is damaged", cause });
-      }
+      const [salt, encrypted] = [sealed.subarray(0, saltBytes), sealed.subarray(saltBytes)];
+      const dataKey = decryptGcm(encrypted, { key: derive(key, salt), nonce, context: Buffer.from(context) });
+      if (dataKey) return dataKey;
+      throw new QuorumError({ code: "corrupt", message: "the wrapped data key of the object is damaged" });
     },
     currentVersion: async (keyName) => (await versionsOf(keyName))[0].version,
     versions: async () => (await options.keys()).map(({ name, version }) => ({ key: name, version })),

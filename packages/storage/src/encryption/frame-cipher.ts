@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
-import { createCipheriv, createDecipheriv } from "node:crypto";
 import { assert } from "@quorumfs/core";
-import { algorithm, type DataKeys, nonceOf, tagBytes } from "./data-keys.js";
+import { decryptGcm, encryptGcm } from "@quorumfs/platform";
+import { type DataKeys, nonceOf } from "./data-keys.js";
 
 /** Encrypts journal frames. The nonce is the frame number, which is unique per salt. */
 export class FrameCipher {
@@ -19,24 +19,11 @@ export class FrameCipher {
 
   /** @returns ciphertext of the same length, followed by a tag */
   encrypt(plaintext: Uint8Array, frameNumber: number): Buffer {
-    const cipher = createCipheriv(algorithm, this.#key, nonceOf(frameNumber));
-    const encrypted = cipher.update(plaintext);
-    cipher.final();
-    return Buffer.concat([encrypted, cipher.getAuthTag()]);
+    return Buffer.concat(encryptGcm(plaintext, { key: this.#key, nonce: nonceOf(frameNumber) }));
   }
 
   /** @returns undefined if this was not written with the same key */
   decrypt(encrypted: Uint8Array, frameNumber: number): Buffer | undefined {
-    const end = encrypted.length - tagBytes;
-    if (end < 0) return undefined;
-    const decipher = createDecipheriv(algorithm, this.#key, nonceOf(frameNumber));
-    decipher.setAuthTag(encrypted.subarray(end));
-    const plaintext = decipher.update(encrypted.subarray(0, end));
-    try {
-      decipher.final();
-      return plaintext;
-    } catch {
-      return undefined;
-    }
+    return decryptGcm(encrypted, { key: this.#key, nonce: nonceOf(frameNumber) });
   }
 }

@@ -9,8 +9,6 @@
  * gets nothing that guesses could be tested against.
  */
 import {
-  createCipheriv,
-  createDecipheriv,
   createHmac,
   createPublicKey,
   diffieHellman,
@@ -20,7 +18,7 @@ import {
   timingSafeEqual,
 } from "node:crypto";
 import { invalidArgument, isLoopback, isRecord, type Log, pause } from "@quorumfs/core";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { decryptGcm, encryptGcm, systemClock, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import {
   healthRoute,
@@ -41,7 +39,6 @@ const retryMs = 500;
 const remindEveryMs = 30_000;
 /** Each key encrypts one message. */
 const nonce = Buffer.alloc(12);
-const tagBytes = 16;
 
 const refusals = new Map([
   ["password", "has another MINIO_ROOT_USER or MINIO_ROOT_PASSWORD"],
@@ -123,8 +120,8 @@ export class SecretExchange {
       if (!isAdmitted) return sendJson(response, { refused: isAdmitted === false ? "outdated" : "unavailable" });
       const secret = (await directory.storedSecret.read())?.trim() ?? "";
       const { key, privateKey } = oneTimeKey();
-      const cipher = createCipheriv("aes-256-gcm", this.#answerKey(privateKey, theirKey), nonce);
-      const sealed = Buffer.concat([cipher.update(secret), cipher.final(), cipher.getAuthTag()]).toString("base64url");
+      const encrypted = encryptGcm(Buffer.from(secret), { key: this.#answerKey(privateKey, theirKey), nonce });
+      const sealed = Buffer.concat(encrypted).toString("base64url");
       if (secret !== "") {
         const reason = "it knows the password of the root user";
         log.info("server.secret-shared", { with: request.socket.remoteAddress ?? "", reason });
@@ -145,11 +142,9 @@ export class SecretExchange {
       const failure = refusals.get(field("refused"));
       if (failure) return { address, failure };
       const sealed = Buffer.from(field("sealed"), "base64url");
-      const answerKey = this.#answerKey(privateKey, field("key"));
-      const decipher = createDecipheriv("aes-256-gcm", answerKey, nonce, { authTagLength: tagBytes });
-      decipher.setAuthTag(sealed.subarray(-tagBytes));
-      const secret = Buffer.concat([decipher.update(sealed.subarray(0, -tagBytes)), decipher.final()]).toString();
-      return { address, secret };
+      const secret = decryptGcm(sealed, { key: this.#answerKey(privateKey, field("key")), nonce });
+      if (!secret) throw new Error("the answer is not genuine");
+      return { address, secret: secret.toString() };
     } catch {
       return { address, failure: `does not answer at ${server}, or has a --secret-file` };
     }
