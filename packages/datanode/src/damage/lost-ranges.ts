@@ -5,7 +5,7 @@
  * The sealed table `lost` is part of the storage format: "r" and the first key → the key after the last; empty for none.
  */
 import { Buffer } from "node:buffer";
-import type { BucketId, Disk, TableWrite } from "@quorumfs/core";
+import { bisect, type BucketId, type Disk, type TableWrite } from "@quorumfs/core";
 import { joinedRanges, type LostRange, SealedTable } from "@quorumfs/storage";
 import { keyAfter } from "../store/chunks/row-range.js";
 import { prefixRange, wholeRange } from "../store/records/record-key.js";
@@ -75,13 +75,8 @@ export class LostRanges {
   }
 
   #firstEndingAfter(key: Buffer): LostRange | undefined {
-    let [low, high] = [0, this.#ranges.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#ranges[middle]?.end?.compare(key) ?? 1) <= 0) low = middle + 1;
-      else high = middle;
-    }
-    return this.#ranges[low];
+    const at = bisect(this.#ranges.length, (one) => (this.#ranges[one]?.end?.compare(key) ?? 1) <= 0);
+    return this.#ranges[at];
   }
 }
 

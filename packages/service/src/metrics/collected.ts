@@ -5,6 +5,7 @@
 import * as prom from "prom-client";
 import type { HistogramCounts } from "./histogram.js";
 import type { Labels } from "./family.js";
+import type { MetricDescription } from "./metrics.js";
 
 export interface Sample {
   readonly labels: Labels;
@@ -15,22 +16,16 @@ export interface HistogramSample extends HistogramCounts {
   readonly labels: Labels;
 }
 
-export interface MetricDefinition {
-  readonly name: string;
-  readonly help: string;
-  readonly labels: readonly string[];
-  readonly registry: prom.Registry;
-}
+/** A line of the page. Without `metricName`, it has the name of its metric. */
+type Line = Sample & { readonly metricName?: string };
 
-function configurationOf({ name, help, labels, registry }: MetricDefinition) {
-  return { name, help, labelNames: [...labels], registers: [registry] };
-}
+/** Adds itself to the registry, which prints whatever `get` returns, also for a counter or a histogram. */
+export class CollectedMetric extends prom.Gauge {
+  readonly #read: () => Iterable<Line>;
 
-export class CollectedCounter extends prom.Counter {
-  readonly #read: () => Iterable<Sample>;
-
-  constructor(definition: MetricDefinition, read: () => Iterable<Sample>) {
-    super(configurationOf(definition));
+  constructor(registry: prom.Registry, { name, type, help, labels }: MetricDescription, read: () => Iterable<Line>) {
+    super({ name, help, labelNames: [...labels], registers: [registry] });
+    Object.assign(this, { type });
     this.#read = read;
   }
 
@@ -39,49 +34,16 @@ export class CollectedCounter extends prom.Counter {
   }
 }
 
-export class CollectedGauge extends prom.Gauge {
-  readonly #read: () => Iterable<Sample>;
-
-  constructor(definition: MetricDefinition, read: () => Iterable<Sample>) {
-    super(configurationOf(definition));
-    this.#read = read;
-  }
-
-  override async get() {
-    return { ...(await super.get()), values: [...this.#read()] };
-  }
-}
-
-export class CollectedHistogram extends prom.Histogram {
-  readonly #head: { readonly name: string; readonly help: string; readonly type: "histogram" };
-  readonly #bounds: readonly number[];
-  readonly #read: () => Iterable<HistogramSample>;
-
-  constructor(definition: MetricDefinition, bounds: readonly number[], read: () => Iterable<HistogramSample>) {
-    super({ ...configurationOf(definition), buckets: [...bounds] });
-    this.#head = { name: definition.name, help: definition.help, type: "histogram" };
-    this.#bounds = bounds;
-    this.#read = read;
-  }
-
-  /** The registry calls this on histograms instead of `get`. */
-  async getForPromString() {
-    const values = [...this.#read()].flatMap((sample) => this.#lines(sample));
-    return { ...this.#head, values };
-  }
-
-  #lines({ labels, counts, sum }: HistogramSample) {
-    let total = 0;
-    const cumulativeCount = (bucket: number): number => (total += counts[bucket] ?? 0);
-    const buckets = [...this.#bounds, "+Inf"].map((le, bucket) => ({
-      metricName: `${this.#head.name}_bucket`,
-      labels: { le, ...labels },
-      value: cumulativeCount(bucket),
-    }));
-    return [
-      ...buckets,
-      { metricName: `${this.#head.name}_sum`, labels, value: sum },
-      { metricName: `${this.#head.name}_count`, labels, value: total },
-    ];
-  }
+export function histogramLines(name: string, bounds: readonly number[], { labels, counts, sum }: HistogramSample) {
+  let total = 0;
+  const buckets = [...bounds, "+Inf"].map((le, bucket) => ({
+    metricName: `${name}_bucket`,
+    labels: { le: String(le), ...labels },
+    value: (total += counts[bucket] ?? 0),
+  }));
+  return [
+    ...buckets,
+    { metricName: `${name}_sum`, labels, value: sum },
+    { metricName: `${name}_count`, labels, value: total },
+  ];
 }

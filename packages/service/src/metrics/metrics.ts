@@ -1,12 +1,5 @@
 import { assert, type Log, QuorumError } from "@quorumfs/core";
-import {
-  CollectedCounter,
-  CollectedGauge,
-  CollectedHistogram,
-  type HistogramSample,
-  type Sample,
-  type MetricDefinition,
-} from "./collected.js";
+import { CollectedMetric, histogramLines, type HistogramSample, type Sample } from "./collected.js";
 import { Family, type Labels } from "./family.js";
 import { Histogram } from "./histogram.js";
 import * as prom from "prom-client";
@@ -78,8 +71,7 @@ export class Metrics {
   counter<Name extends string = never>(options: CountedOptions<Name>): CounterFamily<Name> {
     const family = new Family<Name, Counter>(options, () => new Counter());
     const read = () => Array.from(family.entries(), ({ labels, child }) => ({ labels, value: child.value }));
-    // A prom-client metric adds itself to the registry when it is constructed.
-    new CollectedCounter(this.#declare("counter", options), read);
+    this.#declare("counter", options, read);
     return family;
   }
 
@@ -95,7 +87,7 @@ export class Metrics {
     const readFamily = () =>
       Array.from(family.entries(), ({ labels, child }) => ({ labels, counts: child.counts, sum: child.sum }));
     const read = this.#catchingErrors(name, options.read ?? readFamily);
-    new CollectedHistogram(this.#declare("histogram", options), bounds, read);
+    this.#declare("histogram", options, () => [...read()].flatMap((sample) => histogramLines(name, bounds, sample)));
     return family;
   }
 
@@ -103,9 +95,7 @@ export class Metrics {
   gauge<Name extends string = never>(options: ReadOptions<Name>): void {
     const { type = "gauge" } = options;
     const read = this.#catchingErrors(options.name, () => samplesOf(options.read()));
-    const definition = this.#declare(type, options);
-    if (type === "counter") new CollectedCounter(definition, read);
-    else new CollectedGauge(definition, read);
+    this.#declare(type, options, read);
   }
 
   /** In Prometheus' text format. Concurrent callers share one rendering. */
@@ -119,7 +109,7 @@ export class Metrics {
     return this.#descriptions;
   }
 
-  #declare(type: MetricType, { name, help, labels = [] }: MetricOptions<string>): MetricDefinition {
+  #declare(type: MetricType, { name, help, labels = [] }: MetricOptions<string>, read: () => Iterable<Sample>): void {
     assert(namePattern.test(name), `${name} is not a valid metric name`);
     assert(
       name.endsWith("_total") === (type === "counter"),
@@ -131,7 +121,7 @@ export class Metrics {
       `${name} is declared twice`,
     );
     this.#descriptions.push({ name, type, help, labels });
-    return { name, help, labels, registry: this.#registry };
+    new CollectedMetric(this.#registry, { name, type, help, labels }, read);
   }
 
   #catchingErrors<Read>(name: string, read: () => Iterable<Read>): () => Iterable<Read> {

@@ -1,5 +1,6 @@
 /** What can be read of one table of a damaged store, and the parts from which both kinds of tree assemble that. */
 import { Buffer } from "node:buffer";
+import { bisect } from "@quorumfs/core";
 import type { RowCheck } from "../lmdb/page-cache.js";
 import type { PageRun } from "../lmdb/page-set.js";
 
@@ -114,13 +115,8 @@ export function forEachKey(table: SalvagedTable, action: (key: Buffer) => void):
 /** Whether a table has no row under this key, but may have had one. */
 export function isLost(table: SalvagedTable, key: Uint8Array): boolean {
   const { lost } = table;
-  let [low, high] = [0, lost.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((lost[middle]?.end?.compare(key) ?? 1) <= 0) low = middle + 1;
-    else high = middle;
-  }
-  const range = lost[low];
+  const at = bisect(lost.length, (one) => (lost[one]?.end?.compare(key) ?? 1) <= 0);
+  const range = lost[at];
   return range !== undefined && isInRange(key, range) && !table.get(key);
 }
 
@@ -158,13 +154,8 @@ export function tableOfLeaves(
 ): SalvagedTable {
   const leaves = [...unsorted].sort((a, b) => Buffer.compare(a.first, b.first));
   const leafFor = (key: Uint8Array): SalvagedSpan | undefined => {
-    let [low, high] = [0, leaves.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((leaves[middle]?.last.compare(key) ?? 0) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return leaves[low];
+    const at = bisect(leaves.length, (one) => (leaves[one]?.last.compare(key) ?? 0) < 0);
+    return leaves[at];
   };
   function* withValues(rows: readonly LeafRow[]): Generator<SalvagedRow> {
     ahead?.readValuesAhead(rows);

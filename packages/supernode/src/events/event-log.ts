@@ -7,6 +7,7 @@
  */
 import {
   assert,
+  bisect,
   type CancelTimer,
   type Clock,
   type Disk,
@@ -262,14 +263,7 @@ export class EventLog {
 
   /** Index of the first event with a higher id. */
   #indexAfter(id: number): number {
-    let low = 0;
-    let high = this.#events.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#events[middle]?.id ?? Infinity) <= id) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return bisect(this.#events.length, (one) => (this.#events[one]?.id ?? Infinity) <= id);
   }
 
   /** @param force commit even without changes, to store the time at which the SuperNode was last alive */

@@ -1,4 +1,5 @@
 import { crc32 } from "node:zlib";
+import { bisect } from "@quorumfs/core";
 
 /** Lives outside the heap, whose limit must not decide how many chunks a node can start with. */
 export class HashList {
@@ -66,13 +67,8 @@ export class PlaceSet {
 
   #find(place: string): number | undefined {
     const hash = hashOf(place);
-    let [low, high] = [0, this.#hashes.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#hashes[middle] ?? Infinity) < hash) low = middle + 1;
-      else high = middle;
-    }
-    return this.#hashes[low] === hash && !this.#isDeleted[low] ? low : undefined;
+    const at = bisect(this.#hashes.length, (one) => (this.#hashes[one] ?? Infinity) < hash);
+    return this.#hashes[at] === hash && !this.#isDeleted[at] ? at : undefined;
   }
 }
 

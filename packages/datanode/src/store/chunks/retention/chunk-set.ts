@@ -1,4 +1,4 @@
-import { type ChunkRange, invalidArgument } from "@quorumfs/core";
+import { bisect, type ChunkRange, invalidArgument } from "@quorumfs/core";
 import { uploadIdBytes, uploadName } from "../chunk-key.js";
 
 /** More chunks than the largest file can have, including its manifest pages. */
@@ -48,15 +48,9 @@ export class ChunkSet {
 
   has(upload: Uint8Array, index: number): boolean {
     const spans = this.spansOf(upload);
-    let low = 0;
-    let high = spans.length;
     // Binary search for the first span that ends after the index.
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((spans[middle]?.end ?? 0) <= index) low = middle + 1;
-      else high = middle;
-    }
-    return (spans[low]?.first ?? Infinity) <= index;
+    const at = bisect(spans.length, (one) => (spans[one]?.end ?? 0) <= index);
+    return (spans[at]?.first ?? Infinity) <= index;
   }
 }
 
