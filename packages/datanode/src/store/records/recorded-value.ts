@@ -1,20 +1,12 @@
 import type { Ballot, Content, RequestMark, Value } from "@quorumfs/core";
 import type { StoredRecord } from "./record.js";
 
-/**
- * A value together with its encoded record. The record is the same on all replicas, so the coordinator encodes it once,
- * and the others verify its bytes and store them. They rarely need the ring, so it is decoded lazily.
- *
- * Its fields are getters, which a spread would drop: copy it with `withContent`.
- */
-export class RecordedValue implements Value {
+/** The fields of a value that its record holds. They are getters, which a spread would drop: copy it with `withContent`. */
+export abstract class RecordFields {
   readonly record: StoredRecord;
-  readonly content: Content;
 
-  /** @param content the content from which the record's checksum was computed */
-  constructor(record: StoredRecord, content: Content) {
+  constructor(record: StoredRecord) {
     this.record = record;
-    this.content = content;
   }
 
   get kind(): Value["kind"] {
@@ -39,6 +31,20 @@ export class RecordedValue implements Value {
 
   get attributes(): ReadonlyMap<string, string> {
     return this.record.attributes;
+  }
+}
+
+/**
+ * A value together with its encoded record. The record is the same on all replicas, so the coordinator encodes it once,
+ * and the others verify its bytes and store them. They rarely need the ring, so it is decoded lazily.
+ */
+export class RecordedValue extends RecordFields implements Value {
+  readonly content: Content;
+
+  /** @param content the content from which the record's checksum was computed */
+  constructor(record: StoredRecord, content: Content) {
+    super(record);
+    this.content = content;
   }
 
   get ring(): readonly RequestMark[] {

@@ -18,35 +18,16 @@ export function reportMutationEnd(
   end: OperationEnd<MutationOutcome>,
   done: Done<MutateResult>,
 ): void {
-  if (end.error) {
-    done(end.error, undefined);
-    return;
-  }
+  if (end.error) return done(end.error, undefined);
   const { outcome, place } = end;
   const { bucket, path, intent } = request;
   const file = `${bucket.name}/${path}`;
-  switch (outcome.kind) {
-    case "applied":
-      done(undefined, {
-        value: outcome.value,
-        version: outcome.version,
-        replaced: outcome.replaced,
-        acknowledged: outcome.acknowledged,
-        place,
-      });
-      break;
-    case "condition_failed":
-      done(refusedVoteError({ ...request, intent: intent.kind, file }, outcome), undefined);
-      break;
-    case "quorum_unavailable":
-    case "contended":
-    case "stale_layout":
-    case "unknown":
-    case "unproven":
-    case "outdated":
-      done(errorOfOutcome(outcome, file), undefined);
-      break;
-  }
+  if (outcome.kind === "applied") {
+    const { value, version, replaced, acknowledged } = outcome;
+    done(undefined, { value, version, replaced, acknowledged, place });
+  } else if (outcome.kind === "condition_failed") {
+    done(refusedVoteError({ ...request, intent: intent.kind, file }, outcome), undefined);
+  } else done(errorOfOutcome(outcome, file), undefined);
 }
 
 export function reportUpdateEnd(
@@ -54,10 +35,7 @@ export function reportUpdateEnd(
   end: OperationEnd<MutationOutcome>,
   done: Done<UpdateResult>,
 ): void {
-  if (end.error) {
-    done(end.error, undefined);
-    return;
-  }
+  if (end.error) return done(end.error, undefined);
   const { outcome, place } = end;
   if (outcome.kind === "applied" || outcome.kind === "condition_failed" || outcome.kind === "outdated") {
     done(undefined, { ...outcome, place });
@@ -69,28 +47,14 @@ export function reportIdentityEnd(
   end: OperationEnd<MutationOutcome>,
   done: Done<SettleResult>,
 ): void {
-  if (end.error) {
-    done(end.error, undefined);
-    return;
-  }
+  if (end.error) return done(end.error, undefined);
   const { outcome, place } = end;
-  switch (outcome.kind) {
-    case "applied":
-      done(undefined, { value: outcome.value, ballot: outcome.ballot, acknowledged: outcome.acknowledged, place });
-      break;
-    case "condition_failed":
-      // An identity round has no condition. This outcome means that it found no value to vote for.
-      done(undefined, { value: undefined, ballot: undefined, acknowledged: [], place });
-      break;
-    case "quorum_unavailable":
-    case "contended":
-    case "stale_layout":
-    case "unknown":
-    case "unproven":
-    case "outdated":
-      done(errorOfOutcome(outcome, `${bucket.name}/${path}`), undefined);
-      break;
-  }
+  if (outcome.kind === "applied") {
+    done(undefined, { value: outcome.value, ballot: outcome.ballot, acknowledged: outcome.acknowledged, place });
+  } else if (outcome.kind === "condition_failed") {
+    // An identity round has no condition. This outcome means that it found no value to vote for.
+    done(undefined, { value: undefined, ballot: undefined, acknowledged: [], place });
+  } else done(errorOfOutcome(outcome, `${bucket.name}/${path}`), undefined);
 }
 
 export function reportReadEnd(request: ReadRequest, end: OperationEnd<ReadingOutcome>, done: Done<ReadResult>): void {
