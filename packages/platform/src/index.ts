@@ -24,7 +24,7 @@ export {
   serverRuntime,
 } from "./adapters/installation.js";
 export { parseKeyText, readKey, readKeyFile } from "./adapters/key-source.js";
-export { isInTheWay, isMissing, isNodeError, localError } from "./adapters/local-error.js";
+export { ignoreMissing, isInTheWay, isMissing, isNodeError, localError } from "./adapters/local-error.js";
 export {
   isMemoryScarce,
   memoryLimitBytes,
@@ -46,7 +46,7 @@ export { outerAddress } from "./adapters/outer-address.js";
 export { requireOwnData } from "./adapters/own-data.js";
 export { LocalSockets } from "./adapters/local-sockets.js";
 export { holdsSecret, protectOutput } from "./adapters/secret-output.js";
-export { privateFile, type PrivateFile } from "./adapters/private-file.js";
+export { flushDirectory, privateFile, type PrivateFile } from "./adapters/private-file.js";
 export { proxyAgent, proxyFor } from "./adapters/proxy.js";
 export { punchHole } from "./adapters/punch-hole.js";
 export { closeSecretFile } from "./adapters/secret-file.js";

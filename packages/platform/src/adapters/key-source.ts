@@ -6,6 +6,7 @@ import { execFile } from "node:child_process";
 import { open } from "node:fs/promises";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
 import { decodeText } from "./decode-text.js";
+import { isNodeError } from "./local-error.js";
 import { readSmallFile } from "./small-file.js";
 
 export const keyBytes = 32;
@@ -46,25 +47,21 @@ async function exists(path: string): Promise<boolean> {
     await (await open(path, "r")).close();
     return true;
   } catch (error) {
-    return !(typeof error === "object" && error !== null && "code" in error && error.code === "ENOENT");
+    return !isNodeError(error) || error.code !== "ENOENT";
   }
 }
 
 /** @throws QuorumError `invalid_argument` if others can read it; `unavailable` */
 export async function readKeyFile(path: string): Promise<Buffer> {
   try {
-    const file = await open(path, "r");
-    try {
-      const { mode, uid } = await file.stat();
-      // As in ssh, permissions are checked only on our own files, not on another user's, such as a secret mounted into
-      // a container.
-      if (process.getuid?.() === uid && (mode & 0o077) !== 0) {
-        throw invalidArgument(`others can read the key file ${path}; run: chmod 600 ${path}`);
-      }
-      return await readSmallFile(path);
-    } finally {
-      await file.close();
+    await using file = await open(path, "r");
+    const { mode, uid } = await file.stat();
+    // As in ssh, permissions are checked only on our own files, not on another user's, such as a secret mounted into
+    // a container.
+    if (process.getuid?.() === uid && (mode & 0o077) !== 0) {
+      throw invalidArgument(`others can read the key file ${path}; run: chmod 600 ${path}`);
     }
+    return await readSmallFile(path);
   } catch (cause) {
     if (cause instanceof QuorumError) throw cause;
     throw new QuorumError({ code: "unavailable", message: `cannot read the key file: ${String(cause)}`, cause });

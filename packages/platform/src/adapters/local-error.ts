@@ -55,3 +55,8 @@ export function isNodeError(error: unknown): error is NodeJS.ErrnoException {
 export function isMissing(error: unknown): boolean {
   return isNodeError(error) && (error.code === "ENOENT" || error.code === "ENOTDIR");
 }
+
+/** For `catch`: turns `ENOENT` into undefined. */
+export function ignoreMissing(error: unknown): undefined {
+  if (!isNodeError(error) || error.code !== "ENOENT") throw error;
+}

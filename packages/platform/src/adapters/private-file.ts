@@ -1,6 +1,7 @@
 import { mkdir, open, readFile, rename, rm } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { decodeText } from "./decode-text.js";
+import { ignoreMissing } from "./local-error.js";
 import { readSmallFile } from "./small-file.js";
 
 /** Durable storage for one string. */
@@ -25,13 +26,8 @@ export function privateFile(path: string, { isUsers = false } = {}): PrivateFile
   return {
     path: target,
     async read() {
-      try {
-        return isUsers ? decodeText(await readSmallFile(target), path) : await readFile(target, "utf8");
-      } catch (error) {
-        // Not `instanceof Error`: under Jest, Node.js errors come from another realm.
-        if (typeof error === "object" && error !== null && "code" in error && error.code === "ENOENT") return undefined;
-        throw error;
-      }
+      const bytes = await (isUsers ? readSmallFile(target) : readFile(target)).catch(ignoreMissing);
+      return bytes && (isUsers ? decodeText(bytes, path) : bytes.toString());
     },
     async write(text) {
       await mkdir(dirname(target), { recursive: true });
@@ -39,7 +35,7 @@ export function privateFile(path: string, { isUsers = false } = {}): PrivateFile
       try {
         await writePrivately(draft, text);
         await rename(draft, target);
-        await syncDirectory(dirname(target));
+        await flushDirectory(dirname(target));
       } catch (error) {
         await rm(draft, { force: true });
         throw error;
@@ -48,26 +44,18 @@ export function privateFile(path: string, { isUsers = false } = {}): PrivateFile
   };
 }
 
-/** Without this sync, a power cut may undo the rename. */
-async function syncDirectory(path: string): Promise<void> {
-  // Windows cannot fsync directories.
+/** Makes a directory's entries durable. Without it, a power cut may undo a rename, or take a new file away. */
+export async function flushDirectory(path: string): Promise<void> {
+  // Windows cannot fsync directories; it keeps their entries in order by itself.
   if (process.platform === "win32") return;
-  const directory = await open(path, "r");
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
-  }
+  await using directory = await open(path, "r");
+  await directory.sync();
 }
 
 async function writePrivately(path: string, text: string): Promise<void> {
-  const file = await open(path, "w", 0o600);
-  try {
-    // Set the mode explicitly: a file left over from a crash would keep its old one.
-    await file.chmod(0o600);
-    await file.writeFile(text);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path, "w", 0o600);
+  // Set the mode explicitly: a file left over from a crash would keep its old one.
+  await file.chmod(0o600);
+  await file.writeFile(text);
+  await file.sync();
 }

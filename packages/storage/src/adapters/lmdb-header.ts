@@ -1,5 +1,6 @@
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { QuorumError } from "@quorumfs/core";
+import { ignoreMissing } from "@quorumfs/platform";
 import { isMetaPage, metaHeadBytes, pageBytesIn } from "../lmdb/meta-page.js";
 
 const pageBytesMin = 256;
@@ -39,7 +40,6 @@ export function openIfExists(path: string): number | undefined {
   try {
     return openSync(path, "r");
   } catch (error) {
-    if (typeof error === "object" && error !== null && "code" in error && error.code === "ENOENT") return undefined;
-    throw error;
+    return ignoreMissing(error);
   }
 }

@@ -1,7 +1,8 @@
 import { join } from "node:path";
 import { type Clock, QuorumError } from "@quorumfs/core";
+import { ignoreMissing } from "@quorumfs/platform";
 import type { FileSystem } from "./file-system.js";
-import { exhaustionOf, ignoreMissing } from "./system-error.js";
+import { exhaustionOf } from "./system-error.js";
 
 /** Measures how long a disk takes to make something durable. */
 export interface DiskProbe {

@@ -4,10 +4,11 @@
  */
 import { Buffer } from "node:buffer";
 import { QuorumError } from "@quorumfs/core";
+import { ignoreMissing } from "@quorumfs/platform";
 import type { EncryptedFileSystem } from "../encryption/encrypted-file-system.js";
 import type { Rewritable, RewriteStep } from "../encryption/rewrite-step.js";
 import type { DiskTrust } from "./disk-trust.js";
-import { ignoreMissing, isMissing, systemCodeOf } from "./system-error.js";
+import { isMissing, systemCodeOf } from "./system-error.js";
 
 const pieceBytes = 256 * 1024;
 

@@ -10,10 +10,6 @@ export function isMissing(error: unknown): boolean {
   return systemCodeOf(error) === "ENOENT";
 }
 
-export function ignoreMissing(error: unknown): undefined {
-  if (!isMissing(error)) throw error;
-}
-
 // Disk full, quota exceeded, file too large, and too many open files in the process or the system.
 const exhaustionCodes = new Set(["ENOSPC", "EDQUOT", "EFBIG", "EMFILE", "ENFILE"]);
 

@@ -202,12 +202,8 @@ async function copyStore({ from, to, log }: { from: string; to: string; log: Log
   for (const directory of directories) await mkdir(directory, { recursive: true });
   for (const { name } of entries.filter(({ stats }) => !stats.isDirectory())) {
     await copyFile(join(from, name), join(to, name));
-    const file = await open(join(to, name), "r+");
-    try {
-      await file.sync();
-    } finally {
-      await file.close();
-    }
+    await using file = await open(join(to, name), "r+");
+    await file.sync();
   }
   for (const directory of directories) syncDirectory(directory);
 }

@@ -11,7 +11,7 @@ import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { type Clock, invalidArgument, type Log, noop, QuorumError, Semaphore, within } from "@quorumfs/core";
 import { joinFile, parseRoster } from "@quorumfs/datanode/config";
-import { DiskKey, doubledFile, privateFile } from "@quorumfs/platform";
+import { DiskKey, doubledFile, ignoreMissing, privateFile } from "@quorumfs/platform";
 import { ownWhenFree } from "../../adapters/own-when-free.js";
 import type { ServerConfig } from "../../config.js";
 import { systemFiles } from "../../minio/adapters/system-files.js";
@@ -314,9 +314,7 @@ export async function removeCopies({ dataDirectory, disks }: ServerConfig): Prom
 }
 
 async function inspect(path: string): Promise<DiskState> {
-  const found = await stat(path).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== "ENOENT") throw error;
-  });
+  const found = await stat(path).catch(ignoreMissing);
   const names = found ? await readdir(path) : [];
   return {
     path,

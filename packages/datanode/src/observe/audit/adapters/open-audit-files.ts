@@ -1,9 +1,9 @@
 import { randomBytes } from "node:crypto";
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { mkdir, open, readdir, rm, stat, truncate } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { Log } from "@quorumfs/core";
-import { doubledFile, watchRoomForLogs } from "@quorumfs/platform";
+import { doubledFile, flushDirectory, ignoreMissing, watchRoomForLogs } from "@quorumfs/platform";
 import type { KeyRing } from "@quorumfs/storage";
 import { auditCipher, newAuditKey, unwrapAuditKey, wrapAuditKey } from "../audit-cipher.js";
 import type { AuditCipher, AuditFiles } from "../audit-files.js";
@@ -29,33 +29,25 @@ export function openAuditFiles(options: {
     cipher: keys && openCipher({ directory, keys, log }),
     hasRoom: watchRoomForLogs(dirname(directory)),
     async list() {
-      const names = (await unlessMissing(readdir(directory))) ?? [];
+      const names = (await readdir(directory).catch(ignoreMissing)) ?? [];
       const logs = names.filter((name) => name.endsWith(".log")).sort();
       return Promise.all(logs.map(async (name) => ({ name, bytes: (await stat(pathOf(name))).size })));
     },
     async read(name, offset, length) {
-      const file = await unlessMissing(open(pathOf(name), "r"));
+      await using file = await open(pathOf(name), "r").catch(ignoreMissing);
       if (!file) return new Uint8Array(0);
-      try {
-        const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(length), 0, length, offset);
-        return buffer.subarray(0, bytesRead);
-      } finally {
-        await file.close();
-      }
+      const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(length), 0, length, offset);
+      return buffer.subarray(0, bytesRead);
     },
     async write(name, offset, bytes) {
       if (offset === 0) await mkdir(directory, { recursive: true, mode: directoryMode });
-      const file = await open(pathOf(name), offset === 0 ? "w" : "r+", fileMode);
-      try {
-        for (let written = 0; written < bytes.length;) {
-          const rest = bytes.length - written;
-          written += (await file.write(bytes, written, rest, offset + written)).bytesWritten;
-        }
-        await file.datasync();
-      } finally {
-        await file.close();
+      await using file = await open(pathOf(name), offset === 0 ? "w" : "r+", fileMode);
+      for (let written = 0; written < bytes.length;) {
+        const rest = bytes.length - written;
+        written += (await file.write(bytes, written, rest, offset + written)).bytesWritten;
       }
-      if (offset === 0) await syncDirectory(directory);
+      await file.datasync();
+      if (offset === 0) await flushDirectory(directory);
     },
     truncate: (name, bytes) => truncate(pathOf(name), bytes),
     remove: (name) => rm(pathOf(name), { force: true }),
@@ -80,7 +72,7 @@ function openCipher(options: {
 }): AuditCipher {
   const { directory, keys, log } = options;
   const path = join(directory, keyFile);
-  const line = readIfExists(path);
+  const line = statSync(path, { throwIfNoEntry: false }) && readFileSync(path, "utf8");
   const stored = line === undefined ? undefined : unwrapAuditKey(line, keys);
   if (line !== undefined && !stored) log.error("audit.key-lost", { file: path });
   const key = stored?.key ?? newAuditKey(randomBytes);
@@ -90,37 +82,4 @@ function openCipher(options: {
     renameSync(`${path}.new`, path);
   }
   return auditCipher(key, randomBytes);
-}
-
-function readIfExists(path: string): string | undefined {
-  try {
-    return readFileSync(path, "utf8");
-  } catch (error) {
-    if (isMissing(error)) return undefined;
-    throw error;
-  }
-}
-
-async function unlessMissing<T>(result: Promise<T>): Promise<T | undefined> {
-  try {
-    return await result;
-  } catch (error) {
-    if (isMissing(error)) return undefined;
-    throw error;
-  }
-}
-
-function isMissing(error: unknown): boolean {
-  return typeof error === "object" && error !== null && "code" in error && error.code === "ENOENT";
-}
-
-async function syncDirectory(directory: string): Promise<void> {
-  // Windows has no fsync of directories; it keeps their entries in order by itself.
-  if (process.platform === "win32") return;
-  const handle = await open(directory, "r");
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
 }
