@@ -86,7 +86,7 @@ import type {
   WatchEventsOptions,
   WatchOptions,
 } from "./options.js";
-import { toCallOptions, checkTimeout } from "./operation/call-options.js";
+import { checkTimeout } from "./operation/call-options.js";
 import type { Buckets, Checkup, Layout, QuorumFs, Scrub, Uploads } from "./quorumfs.js";
 import { attributesOf, checkPageSize, lockOf, mutationOf } from "./files/mutation-request.js";
 import { hedgesPerRead, RetryBudget } from "./retry/retry-budget.js";
@@ -475,12 +475,12 @@ export class Client implements QuorumFs {
   }
 
   async nodes(options: OperationOptions = {}): Promise<readonly NodeInfo[]> {
-    const { nodes } = await this.#control.ask(AdminServiceService.listNodes, {}, toCallOptions(options));
+    const { nodes } = await this.#control.ask(AdminServiceService.listNodes, {}, options);
     return nodes.map(toNodeInfo).sort((a, b) => a.id - b.id);
   }
 
   async status(options: OperationOptions = {}): Promise<ClusterStatus> {
-    return toClusterStatus(await this.#control.ask(AdminServiceService.getStatus, {}, toCallOptions(options)));
+    return toClusterStatus(await this.#control.ask(AdminServiceService.getStatus, {}, options));
   }
 
   state(options: StateOptions = {}): StateQuery {

@@ -24,7 +24,6 @@ import {
   toNewAccessKey,
 } from "../model/access-key.js";
 import { required } from "../model/required.js";
-import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 import {
   confirmKeys,
@@ -200,14 +199,14 @@ export function accessKeysOf(watch: AccessKeyWatch & ListRevocationsDeps): Acces
     create: (name, options) => create(control, name, options),
     set: (name, options) => set(control, name, options),
     async list(options = {}) {
-      const { keys } = await control.ask(AccessServiceService.listAccessKeys, {}, toCallOptions(options));
+      const { keys } = await control.ask(AccessServiceService.listAccessKeys, {}, options);
       return keys.map(toAccessKeyInfo);
     },
     enable: (name, options) => setEnabled(control, { name, enabled: true }, options),
     disable: (name, options) => setEnabled(control, { name, enabled: false }, options),
     async delete(name, options = {}) {
       const title = `key delete ${name}`;
-      await control.command(AccessServiceService.deleteAccessKey, { name }, { title, ...toCallOptions(options) });
+      await control.command(AccessServiceService.deleteAccessKey, { name }, { ...options, title });
     },
     async rotate(name, options = {}) {
       const { graceMs = graceMsDefault } = options;
@@ -216,21 +215,17 @@ export function accessKeysOf(watch: AccessKeyWatch & ListRevocationsDeps): Acces
       }
       const title = `key rotate ${name}`;
       return toNewAccessKey(
-        await control.command(
-          AccessServiceService.rotateAccessKey,
-          { name, graceMs },
-          { title, ...toCallOptions(options) },
-        ),
+        await control.command(AccessServiceService.rotateAccessKey, { name, graceMs }, { ...options, title }),
       );
     },
     async export(options = {}) {
-      const { keys } = await control.ask(AccessServiceService.exportAccessKeys, {}, toCallOptions(options));
+      const { keys } = await control.ask(AccessServiceService.exportAccessKeys, {}, options);
       return keys.map(toExportedAccessKey);
     },
     async import(key, options = {}) {
       const request = { key: fromExportedAccessKey(key), replaces: options.replaces };
       const title = `key import ${key.name}`;
-      await control.command(AccessServiceService.importAccessKey, request, { title, ...toCallOptions(options) });
+      await control.command(AccessServiceService.importAccessKey, request, { ...options, title });
     },
     async revoke(name, options = {}) {
       if (name !== anonymousName) return revoke(watch, name, options);
@@ -250,7 +245,7 @@ async function create(control: ControlPlane, name: string, options: CreateAccess
   const { allow = [], pair: { accessKey, secretKey } = noPair } = options;
   checkKeyName(name);
   const identity = identityChangeOf(options);
-  const call = { title: `key create ${name}`, ...toCallOptions(options) };
+  const call = { ...options, title: `key create ${name}` };
   const request = {
     name,
     rules: [...allow],
@@ -278,7 +273,7 @@ async function set(control: ControlPlane, name: string, options: SetAccessKeyOpt
     dryRun,
     ...identity,
   };
-  const response = await control.ask(AccessServiceService.setAccessKey, request, toCallOptions(options));
+  const response = await control.ask(AccessServiceService.setAccessKey, request, options);
   const differs = {
     allow: response.rulesChanged,
     expiresAt: response.expiryChanged,
@@ -318,7 +313,7 @@ async function setEnabled(
   request: { readonly name: string; readonly enabled: boolean },
   options: OperationOptions = {},
 ): Promise<AccessKeyInfo> {
-  const { key } = await control.ask(AccessServiceService.setAccessKeyEnabled, request, toCallOptions(options));
+  const { key } = await control.ask(AccessServiceService.setAccessKeyEnabled, request, options);
   return toAccessKeyInfo(required(key, "key"));
 }
 
@@ -328,7 +323,7 @@ async function removeAnonymousRules(
   options: OperationOptions & { readonly dryRun?: boolean },
 ): Promise<readonly string[]> {
   const request = { bucket: checkBucketName(bucket), dryRun: options.dryRun ?? false };
-  return (await control.ask(AccessServiceService.removeAnonymousRules, request, toCallOptions(options))).rules;
+  return (await control.ask(AccessServiceService.removeAnonymousRules, request, options)).rules;
 }
 
 async function* watchKeys(
@@ -357,6 +352,6 @@ async function* watchKeys(
     lastRevision = revision;
     if (watcherId === undefined) continue;
     // If this is lost, the SuperNode stops waiting for it after a while.
-    watch.control.ask(AccessServiceService.confirmAccessKeys, { watcherId, revision }, toCallOptions(call)).catch(noop);
+    watch.control.ask(AccessServiceService.confirmAccessKeys, { watcherId, revision }, call).catch(noop);
   }
 }

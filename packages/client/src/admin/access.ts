@@ -7,7 +7,6 @@ import {
   sessionRevocationName,
 } from "@quorumfs/core";
 import { IdentityServiceService } from "@quorumfs/proto";
-import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 import { revoke, type RevocationDeps, type RevocationResult } from "./revocation.js";
 
@@ -110,12 +109,12 @@ export function accessOf(deps: RevocationDeps): Access {
   const { control } = deps;
   const service = IdentityServiceService;
   const list = async (kind: string, options: OperationOptions = {}) => {
-    const { documents } = await control.ask(service.listAccessDocuments, {}, toCallOptions(options));
+    const { documents } = await control.ask(service.listAccessDocuments, {}, options);
     return documents.filter((document) => document.kind === kind);
   };
   const set = async (document: { kind: string; name: string; text: string }, options: SetDocumentOptions = {}) => {
     const request = { document, dryRun: options.dryRun ?? false };
-    return (await control.ask(service.setAccessDocument, request, toCallOptions(options))).changed;
+    return (await control.ask(service.setAccessDocument, request, options)).changed;
   };
   return {
     policies: async (options) => (await list("policy", options)).map(({ name, text }) => ({ name, policy: text })),
@@ -131,15 +130,11 @@ export function accessOf(deps: RevocationDeps): Access {
     async check({ who, action, resource = "", context = {} }, options = {}) {
       const [bucket = "", ...path] = resource.split("/");
       const request = { who, action, bucket, path: path.join("/"), context: new Map(Object.entries(context)) };
-      const { allowed, reason, statement } = await control.ask(service.checkAccess, request, toCallOptions(options));
+      const { allowed, reason, statement } = await control.ask(service.checkAccess, request, options);
       return { allowed, reason, ...(statement !== "" && { statement }) };
     },
     async reach(bucket, options = {}) {
-      const { entries } = await control.ask(
-        service.listBucketAccess,
-        { bucket: checkBucketName(bucket) },
-        toCallOptions(options),
-      );
+      const { entries } = await control.ask(service.listBucketAccess, { bucket: checkBucketName(bucket) }, options);
       return entries.map(({ who, rules, sources, restricted }) => ({ who, allow: rules, sources, restricted }));
     },
     async revokeSessions(target, options = {}) {

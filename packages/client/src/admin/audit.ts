@@ -66,7 +66,7 @@ export function auditOf(sources: AuditSources): Audit {
       if (check.error) throw check.error;
       const request = { gaps: gaps.map((gap) => AuditGap.fromPartial(gap)), reason };
       const title = `audit accept ${node}`;
-      await control.command(AuditServiceService.acceptAuditGaps, request, { title, ...toCallOptions(options) });
+      await control.command(AuditServiceService.acceptAuditGaps, request, { ...options, title });
       return check.findings;
     },
     async recordRefusals(refusals, options = {}) {

@@ -56,7 +56,7 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
   const { control, view } = deps;
   const info = async (name: string, options: OperationOptions = {}): Promise<BucketInfo> => {
     checkBucketName(name);
-    const response = await control.ask(AdminServiceService.getBucket, { name }, toCallOptions(options));
+    const response = await control.ask(AdminServiceService.getBucket, { name }, options);
     return toBucketInfo(required(response.bucket, "bucket"), response.replicas);
   };
   return {
@@ -77,12 +77,12 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
         actsFor: options.actsFor,
       };
       const title = `bucket create ${name}`;
-      await control.commandWithId(AdminServiceService.createBucket, request, { title, ...toCallOptions(options) });
+      await control.commandWithId(AdminServiceService.createBucket, request, { ...options, title });
       return info(name, options);
     },
     async list(options = {}) {
       const { internal = false } = options;
-      const { buckets, replicas } = await control.ask(AdminServiceService.listBuckets, {}, toCallOptions(options));
+      const { buckets, replicas } = await control.ask(AdminServiceService.listBuckets, {}, options);
       const visibleBuckets = buckets.filter(({ name }) => internal || !isInternalBucket(name));
       return visibleBuckets.map((bucket) => toBucketInfo(bucket, replicas)).sort(byName);
     },
@@ -90,18 +90,18 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
       checkBucketName(name);
       const request = { name, audit: fromAuditSetting(setting) };
       // Idempotent, so it is safe to retry.
-      await control.ask(AdminServiceService.setBucketAudit, request, toCallOptions(options));
+      await control.ask(AdminServiceService.setBucketAudit, request, options);
       return info(name, options);
     },
     async setFeed(name, keepMs, options = {}) {
       checkBucketName(name);
-      await control.ask(FeedServiceService.setFeed, { name, keepMs: checkFeedKeepMs(keepMs) }, toCallOptions(options));
+      await control.ask(FeedServiceService.setFeed, { name, keepMs: checkFeedKeepMs(keepMs) }, options);
       return info(name, options);
     },
     async setStore(name, change, options = {}) {
       const request = { name: checkBucketName(name), change: fromBucketStoreChange(change) };
       // Idempotent, so it is safe to retry.
-      await control.ask(AdminServiceService.setBucketStore, request, toCallOptions(options));
+      await control.ask(AdminServiceService.setBucketStore, request, options);
       return info(name, options);
     },
     async planStore(name, change, options = {}) {
@@ -111,13 +111,13 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
         readQuorum: quorumToWire("R", options.readQuorum),
         writeQuorum: quorumToWire("W", options.writeQuorum),
       };
-      return toStorePlan(await control.ask(AdminServiceService.planBucketStore, request, toCallOptions(options)));
+      return toStorePlan(await control.ask(AdminServiceService.planBucketStore, request, options));
     },
     async settings(name, options = {}) {
       const { id, settingsRevision } = await info(name, options);
       // Without settings, the caller needs no right to read them.
       if (settingsRevision === undefined) return { id, revision: 0, settings: {} };
-      const { settings } = await control.ask(AdminServiceService.getBucketSettings, { name }, toCallOptions(options));
+      const { settings } = await control.ask(AdminServiceService.getBucketSettings, { name }, options);
       return toBucketSettingsInfo(required(settings, "settings"));
     },
     async setSettings(name, change, options = {}) {
@@ -126,7 +126,7 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
       const { ifRevision, actsFor, encryptionForm } = options;
       const feedCursor = change.notifications ? await feedCursorFor(deps, { name, change }, options) : undefined;
       const request = { name, documents: JSON.stringify(change), ifRevision, feedCursor, actsFor, encryptionForm };
-      const call = { title: `bucket set ${name}`, ...toCallOptions(options) };
+      const call = { ...options, title: `bucket set ${name}` };
       const { settings, unconfirmedGateways } = await control.commandWithId(
         AdminServiceService.setBucketSettings,
         request,
@@ -146,7 +146,7 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
       checkBucketName(name);
       const title = `bucket delete ${name}`;
       const request = { name, actsFor: options.actsFor };
-      await control.commandWithId(AdminServiceService.deleteBucket, request, { title, ...toCallOptions(options) });
+      await control.commandWithId(AdminServiceService.deleteBucket, request, { ...options, title });
     },
   };
 }
@@ -174,7 +174,7 @@ function encryptionOf({
       return { isOn: true, leaderLacks: offer.leaderLacksFlag ? "flag" : undefined };
     },
     async endAutoEncryption(options = {}) {
-      await control.ask(AccessServiceService.endAutoEncryption, {}, toCallOptions(options));
+      await control.ask(AccessServiceService.endAutoEncryption, {}, options);
     },
   };
 }
@@ -182,17 +182,17 @@ function encryptionOf({
 function monitoringOf(control: ControlPlane): Pick<Buckets, "usage" | "replications" | "reportReplication"> {
   return {
     async usage(name, options = {}) {
-      const { samples } = await control.ask(AdminServiceService.getBucketUsage, { name }, toCallOptions(options));
+      const { samples } = await control.ask(AdminServiceService.getBucketUsage, { name }, options);
       return samples.map(({ atMs, ...sizes }) => ({ at: wallDate(atMs), ...sizes }));
     },
     async replications(name, options = {}) {
-      const { reports } = await control.ask(AdminServiceService.listReplications, { name }, toCallOptions(options));
+      const { reports } = await control.ask(AdminServiceService.listReplications, { name }, options);
       return reports.map(({ reportedAtMs, ...report }) => ({ ...report, reportedAt: wallDate(reportedAtMs) }));
     },
     async reportReplication(name, report, options = {}) {
       // The SuperNode fills in `reportedAtMs`.
       const request = { name, report: { ...report, lagMs: Math.max(0, Math.round(report.lagMs)), reportedAtMs: 0 } };
-      await control.ask(AdminServiceService.reportReplication, request, toCallOptions(options));
+      await control.ask(AdminServiceService.reportReplication, request, options);
     },
   };
 }
@@ -207,7 +207,7 @@ async function feedCursorFor(
   options: OperationOptions,
 ): Promise<string | undefined> {
   checkSettingsChange(change, name);
-  const { names } = await control.ask(AdminServiceService.listNotificationTargets, {}, toCallOptions(options));
+  const { names } = await control.ask(AdminServiceService.listNotificationTargets, {}, options);
   const allTargetsExist = change.notifications?.every(({ target }) => names.includes(target));
   return allTargetsExist ? feed.watchCursor(name, options) : undefined;
 }

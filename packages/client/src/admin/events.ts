@@ -3,7 +3,6 @@ import { AdminServiceService, type EventFilter, Severity, type WatchEventsRespon
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { resumedStream, type ResumedStreamOptions } from "../cluster/resumed-stream.js";
 import { type ClusterEvent, type EventPage, severities, toEvent } from "../model/event.js";
-import { toCallOptions } from "../operation/call-options.js";
 import type { EventFilterOptions, ListEventsOptions, WatchEventsOptions } from "../options.js";
 
 /** The most events in one SuperNode response. */
@@ -17,7 +16,7 @@ export async function listEvents(control: ControlPlane, options: ListEventsOptio
   const { limit = limitDefault, before } = options;
   requireWholeNumber("limit", limit, { max: limitMax });
   const request = { filter: toFilter(options), beforeId: checkId("before", before), limit };
-  const { events, more } = await control.ask(AdminServiceService.listEvents, request, toCallOptions(options));
+  const { events, more } = await control.ask(AdminServiceService.listEvents, request, options);
   return { events: events.map(toEvent), more };
 }
 

@@ -177,7 +177,7 @@ export function gatewaysOf(control: ControlPlane, views: Pick<ClusterWatch, "nex
   return {
     nextView: (known, signal) => views.nextRevision(known, signal),
     async list(options = {}) {
-      const { gateways } = await control.ask(AccessServiceService.listGateways, {}, toCallOptions(options));
+      const { gateways } = await control.ask(AccessServiceService.listGateways, {}, options);
       return gateways.map(({ up, lastSeenAtMs, fault, keyServiceFault, settings, ...gateway }) => ({
         ...gateway,
         ...(settings && {
@@ -192,7 +192,7 @@ export function gatewaysOf(control: ControlPlane, views: Pick<ClusterWatch, "nex
       }));
     },
     async keys({ refresh = false, ...options } = {}) {
-      return (await control.ask(AccessServiceService.listGatewayKeys, { refresh }, toCallOptions(options))).gateways;
+      return (await control.ask(AccessServiceService.listGatewayKeys, { refresh }, options)).gateways;
     },
     async report(report, options = {}) {
       const heldKeys = report.heldKeys && { ...report.heldKeys, versions: [...report.heldKeys.versions] };
@@ -208,7 +208,7 @@ export function gatewaysOf(control: ControlPlane, views: Pick<ClusterWatch, "nex
     async administer(caller, { name = "", names = [], ...fields }, options = {}) {
       const claimedAddresses = [...(caller?.claimedAddresses ?? [])];
       const request = { ...fields, caller: caller && { ...caller, claimedAddresses }, name, names: [...names] };
-      const call = { title: fields.task, ...toCallOptions(options) };
+      const call = { ...options, title: fields.task };
       const { obstacle, keys, documents, ...rest } = await control.command(
         AccessServiceService.administer,
         request,
@@ -233,6 +233,6 @@ export async function createLink(control: ControlPlane, name: string, options: S
     throw invalidArgument(`validMs must be a whole number of milliseconds, got ${validMs}`);
   }
   const request = { ...parseFileName(name), validMs, upload, versionId, gatewayUrl, prefersHttp };
-  const { url, expiresAtMs, key } = await control.ask(AccessServiceService.createLink, request, toCallOptions(options));
+  const { url, expiresAtMs, key } = await control.ask(AccessServiceService.createLink, request, options);
   return { url, method: upload ? "PUT" : "GET", expiresAt: wallDate(expiresAtMs), key };
 }

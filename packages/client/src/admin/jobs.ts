@@ -4,7 +4,6 @@ import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { type JobReport, type NodeJobs, sumJobs, toJobInfo } from "../model/job.js";
 import { required } from "../model/required.js";
-import { toCallOptions } from "../operation/call-options.js";
 import type { MaintenanceOptions, OperationOptions } from "../options.js";
 
 /** The DataNodes' background work: repair, rebalancing, scrubbing and cleaning up. */
@@ -28,7 +27,7 @@ export interface Jobs {
 export function jobsOf({ control, nodes }: { readonly control: ControlPlane; readonly nodes: NodeChannels }): Jobs {
   return {
     async list(options = {}) {
-      const status = await control.ask(AdminServiceService.getStatus, {}, toCallOptions(options));
+      const status = await control.ask(AdminServiceService.getStatus, {}, options);
       const cluster = required(status.cluster, "cluster");
       const members = new Map(cluster.nodes.map((node) => [node.id, node]));
       const present = () => new Map([...nodes()].filter(([id]) => members.get(id)?.role !== NodeRole.NODE_ROLE_LOST));
@@ -49,7 +48,7 @@ export function jobsOf({ control, nodes }: { readonly control: ControlPlane; rea
         throw invalidArgument(`the rate must be "auto" or a whole number of bytes above 0, got ${rate}`);
       }
       const bytesPerSecond = rate === "auto" ? 0 : rate;
-      await control.ask(AdminServiceService.setJobRate, { bytesPerSecond }, toCallOptions(options));
+      await control.ask(AdminServiceService.setJobRate, { bytesPerSecond }, options);
     },
   };
 }

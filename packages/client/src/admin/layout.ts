@@ -1,13 +1,11 @@
-import { assignmentsOf, completeQuorum, type Clock, invalidArgument, QuorumError, type Random } from "@quorumfs/core";
+import { assignmentsOf, completeQuorum, type Clock, invalidArgument, type Random } from "@quorumfs/core";
 import { AdminServiceService } from "@quorumfs/proto";
 import type { ControlPlane } from "../cluster/control-plane.js";
-import { noSuperNodeError } from "../cluster/control-plane.js";
+import { resumedStream } from "../cluster/resumed-stream.js";
 import { hasEnded, type LayoutChange, type NodeChange } from "../model/layout.js";
 import { fromNodeChange, toLayoutChange, toLayoutInfo, toLayoutPlan } from "../model/layout.js";
-import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 import type { Layout } from "../quorumfs.js";
-import { backoffMs } from "../retry/backoff.js";
 import { required } from "../model/required.js";
 
 export interface LayoutOptions {
@@ -22,9 +20,9 @@ export function layoutOf(options: LayoutOptions): Layout {
   const { control } = options;
   const layout: Layout = {
     hasSingleNode: () => options.nodeCount() === 1,
-    show: async (call = {}) => toLayoutInfo(await control.ask(AdminServiceService.getLayout, {}, toCallOptions(call))),
+    show: async (call = {}) => toLayoutInfo(await control.ask(AdminServiceService.getLayout, {}, call)),
     partitions: async (call = {}) => {
-      const { cluster } = await control.ask(AdminServiceService.getStatus, {}, toCallOptions(call));
+      const { cluster } = await control.ask(AdminServiceService.getStatus, {}, call);
       return assignmentsOf(cluster?.layout).map(({ nodes, joining }) => ({ nodes, joining }));
     },
     plan: async (changes = [], call = {}) => {
@@ -32,7 +30,7 @@ export function layoutOf(options: LayoutOptions): Layout {
       // Called only because it throws for an invalid N.
       if (replicas !== undefined) completeQuorum({ replicas });
       const request = { changes: changes.map(checkNodeChange), replicas };
-      const { plan } = await control.ask(AdminServiceService.planLayout, request, toCallOptions(call));
+      const { plan } = await control.ask(AdminServiceService.planLayout, request, call);
       return toLayoutPlan(required(plan, "plan"));
     },
     apply: async (changes = [], call = {}) => {
@@ -42,18 +40,18 @@ export function layoutOf(options: LayoutOptions): Layout {
       if (replicas !== undefined) completeQuorum({ replicas });
       const request = { changes: changes.map(checkNodeChange), baseLayout, replicas };
       const { change } = await control.command(AdminServiceService.applyLayout, request, {
+        ...call,
         title: "the layout change",
-        ...toCallOptions(call),
       });
       return change && toLayoutChange(change);
     },
     stop: async (call = {}) => {
       const title = "stopping the layout change";
-      const { change } = await control.command(AdminServiceService.stopLayout, {}, { title, ...toCallOptions(call) });
+      const { change } = await control.command(AdminServiceService.stopLayout, {}, { ...call, title });
       return change && toLayoutChange(change);
     },
     history: async (call = {}) => {
-      const { changes } = await control.ask(AdminServiceService.listLayoutChanges, {}, toCallOptions(call));
+      const { changes } = await control.ask(AdminServiceService.listLayoutChanges, {}, call);
       return changes.map(toLayoutChange);
     },
     watch: (call = {}) => watchChange({ ...options, layout, call }),
@@ -79,37 +77,19 @@ function checkNodeChange(change: NodeChange) {
 async function* watchChange(
   options: LayoutOptions & { readonly layout: Layout; readonly call: OperationOptions },
 ): AsyncGenerator<LayoutChange, void, undefined> {
-  const { control, clock, random, layout, call } = options;
-  const { timeoutMs, signal } = toCallOptions(call);
-  const streamOptions = signal ? { signal } : {};
-  let lastChange: LayoutChange | undefined;
-  let lastMessageAtMs = clock.nowMs();
-  for (let round = 1; ; round += 1) {
-    const { channel } = control;
-    try {
-      for await (const { change } of channel.serverStream(AdminServiceService.watchLayoutChange, {}, streamOptions)) {
-        round = 0;
-        lastMessageAtMs = clock.nowMs();
-        lastChange = toLayoutChange(required(change, "change"));
-        yield lastChange;
-        if (hasEnded(lastChange)) return;
-      }
-      // Either no change was in progress, or it ended while we were disconnected.
-      if (lastChange) yield* await outcomeOf(lastChange, layout, call);
-      return;
-    } catch (thrown) {
-      const error = QuorumError.from(thrown);
-      if (error.code !== "unavailable") throw error;
-      if (clock.nowMs() - lastMessageAtMs >= timeoutMs) throw noSuperNodeError([channel.address], error);
-    }
-    await new Promise<void>((resolve) => void clock.after(backoffMs(Math.max(1, round), random), resolve));
+  const responses = resumedStream({
+    ...options,
+    async *open(channel, call) {
+      yield* channel.serverStream(AdminServiceService.watchLayoutChange, {}, call);
+      yield undefined;
+    },
+  });
+  let last: LayoutChange | undefined;
+  for await (const response of responses) {
+    if (!response) break;
+    yield (last = toLayoutChange(required(response.change, "change")));
+    if (hasEnded(last)) return;
   }
-}
-
-async function outcomeOf(
-  lastChange: LayoutChange,
-  layout: Layout,
-  call: OperationOptions,
-): Promise<readonly LayoutChange[]> {
-  return (await layout.history(call)).filter(({ id }) => id === lastChange.id);
+  // Either no change was in progress, or it ended while we were disconnected.
+  if (last) yield* (await options.layout.history(options.call)).filter(({ id }) => id === last.id);
 }

@@ -1,6 +1,5 @@
 import { AdminServiceService } from "@quorumfs/proto";
 import type { ControlPlane } from "../cluster/control-plane.js";
-import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 
 /**
@@ -28,11 +27,11 @@ export function notificationTargetsOf(control: ControlPlane): NotificationTarget
   const set =
     (exists: boolean) =>
     async (name: string, options: OperationOptions = {}) => {
-      await control.ask(AdminServiceService.setNotificationTarget, { name, exists }, toCallOptions(options));
+      await control.ask(AdminServiceService.setNotificationTarget, { name, exists }, options);
     };
   return {
     async list(options = {}) {
-      return (await control.ask(AdminServiceService.listNotificationTargets, {}, toCallOptions(options))).names;
+      return (await control.ask(AdminServiceService.listNotificationTargets, {}, options)).names;
     },
     add: set(true),
     remove: set(false),

@@ -50,17 +50,13 @@ export class ClusterRecovery implements Recovery {
       if (!Number.isInteger(id) || id < 1 || id > 0xffff_ffff)
         throw invalidArgument(`${id} is not the id of a DataNode`);
     }
-    const { plan } = await this.#control.ask(
-      RecoveryServiceService.planRecovery,
-      { lostNodes: [...lost] },
-      toCallOptions(options),
-    );
+    const { plan } = await this.#control.ask(RecoveryServiceService.planRecovery, { lostNodes: [...lost] }, options);
     return required(plan, "plan");
   }
 
   async start({ lostNodes, baseLayout }: RecoveryPlan, options: OperationOptions = {}): Promise<LayoutChange> {
     const request = { lostNodes: [...lostNodes], baseLayout };
-    const call = { title: "the recovery", ...toCallOptions(options) };
+    const call = { ...options, title: "the recovery" };
     const { change } = await this.#control.command(RecoveryServiceService.startRecovery, request, call);
     try {
       await this.#reinstateVersions(await this.#fetchCluster(options), options);
@@ -141,7 +137,7 @@ export class ClusterRecovery implements Recovery {
     await this.#control.command(
       RecoveryServiceService.finishRecovery,
       {},
-      { title: "finishing the recovery", ...toCallOptions(options) },
+      { ...options, title: "finishing the recovery" },
     );
   }
 
@@ -215,7 +211,7 @@ export class ClusterRecovery implements Recovery {
   }
 
   async #fetchCluster(options: OperationOptions): Promise<Cluster> {
-    const { cluster } = await this.#control.ask(AdminServiceService.getStatus, {}, toCallOptions(options));
+    const { cluster } = await this.#control.ask(AdminServiceService.getStatus, {}, options);
     return required(cluster, "cluster");
   }
 

@@ -115,7 +115,7 @@ export async function confirmKeys(
   const { rights, slowNodes, slowGateways, ...behind } = await control.ask(
     AccessServiceService.awaitAccessKeys,
     {},
-    toCallOptions(options),
+    options,
   );
   const without = (confirmed: readonly number[]): UnconfirmedServers => ({
     nodes: behind.nodes.filter((node) => !confirmed.includes(node)),

@@ -4,7 +4,6 @@ import { type Login, newCertificateKeys } from "@quorumfs/security";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
-import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 
 export interface JoinToken {
@@ -60,24 +59,20 @@ export function securityOf(options: {
   return {
     async createJoinToken(call = {}) {
       const { validMs = 0 } = call;
-      const answer = await control.ask(TrustServiceService.createJoinToken, { validMs }, toCallOptions(call));
+      const answer = await control.ask(TrustServiceService.createJoinToken, { validMs }, call);
       return { token: answer.joinToken, expiresAt: wallDate(answer.expiresAtMs) };
     },
     async createCertificate(keyName, call = {}) {
       const { validMs = 0 } = call;
       const { privateKey, publicKey } = newCertificateKeys();
       const request = { name: keyName, publicKey, validMs };
-      const { chain, authority } = await control.ask(
-        TrustServiceService.issueClientCertificate,
-        request,
-        toCallOptions(call),
-      );
+      const { chain, authority } = await control.ask(TrustServiceService.issueClientCertificate, request, call);
       return { endpoints, clusterId: clusterId(), authority, certificate: { chain, privateKey } };
     },
     async plaintextCallers(call = {}) {
       const method = MaintenanceServiceService.listPlaintextCallers;
       const [superNode, dataNodes] = await Promise.all([
-        control.ask(method, {}, toCallOptions(call)),
+        control.ask(method, {}, call),
         askNodes(nodes, call, (channel, callOptions) => channel.unary(method, {}, callOptions)),
       ]);
       const answers = [{ node: 0, answer: superNode }, ...dataNodes];

@@ -121,11 +121,7 @@ const checkTimeoutMs = 60_000;
 
 export function sitesOf(control: ControlPlane, clock: Clock): Sites {
   const set = async (site: Partial<Site>, options: OperationOptions & { readonly force?: boolean } = {}) => {
-    await control.ask(
-      SiteServiceService.setSite,
-      { site: Site.fromPartial(site), force: options.force },
-      toCallOptions(options),
-    );
+    await control.ask(SiteServiceService.setSite, { site: Site.fromPartial(site), force: options.force }, options);
   };
   /** The SuperNode waits only a moment for the other site. */
   const untilAnswered = async <Answer>(timeoutMs: number, ask: () => Promise<Answer>): Promise<Answer> => {
@@ -157,12 +153,7 @@ export function sitesOf(control: ControlPlane, clock: Clock): Sites {
     },
     remove: (name, options) => set({ name }, options),
     async status(options = {}) {
-      const {
-        sites,
-        buckets,
-        users: _users,
-        ...rest
-      } = await control.ask(SiteServiceService.listSites, {}, toCallOptions(options));
+      const { sites, buckets, users: _users, ...rest } = await control.ask(SiteServiceService.listSites, {}, options);
       return {
         ...rest,
         sites: sites.map(({ login: _, ...site }) => site),
@@ -171,7 +162,7 @@ export function sitesOf(control: ControlPlane, clock: Clock): Sites {
     },
     async snapshots(bucket, options = {}) {
       const request = { bucket, withSpace: false, forCopy: true };
-      const answer = await control.ask(SnapshotServiceService.listSnapshots, request, toCallOptions(options));
+      const answer = await control.ask(SnapshotServiceService.listSnapshots, request, options);
       const list = answer.snapshots.map((one) => ({ ...one, id: required(one.id, "id") }));
       return { list, deleted: answer.deleted?.ids ?? [] };
     },
@@ -188,7 +179,7 @@ export function sitesOf(control: ControlPlane, clock: Clock): Sites {
       );
     },
     async userChanges(usersFor, options = {}) {
-      const { users } = await control.ask(SiteServiceService.listSites, { usersFor }, toCallOptions(options));
+      const { users } = await control.ask(SiteServiceService.listSites, { usersFor }, options);
       if (!users)
         throw new QuorumError({ code: "internal", message: "the SuperNode has not listed the users' changes" });
       return { ...users, histories: new Map(users.histories.map(({ title, ids }) => [title, ids])) };

@@ -59,11 +59,11 @@ export interface SuperNodes {
 export function superNodesOf(control: ControlPlane): SuperNodes {
   const change = async (request: { add: string; remove: string }, options: OperationOptions = {}): Promise<void> => {
     const title = "the change of SuperNodes";
-    await control.command(SuperNodeServiceService.changeSuperNodes, request, { title, ...toCallOptions(options) });
+    await control.command(SuperNodeServiceService.changeSuperNodes, request, { ...options, title });
   };
   return {
     async list(options = {}) {
-      const { superNodes } = await control.ask(SuperNodeServiceService.listSuperNodes, {}, toCallOptions(options));
+      const { superNodes } = await control.ask(SuperNodeServiceService.listSuperNodes, {}, options);
       return superNodes.map(toSuperNodeInfo);
     },
     known: () => control.channel.addresses,
@@ -82,7 +82,7 @@ export function superNodesOf(control: ControlPlane): SuperNodes {
     async createJoinToken(options = {}) {
       // On the wire, 0 means the default.
       const request = { validMs: options.validMs ?? 0, superNode: true };
-      const answer = await control.ask(TrustServiceService.createJoinToken, request, toCallOptions(options));
+      const answer = await control.ask(TrustServiceService.createJoinToken, request, options);
       return { token: answer.joinToken, expiresAt: wallDate(answer.expiresAtMs) };
     },
   };

@@ -1,6 +1,5 @@
 import { AdminServiceService } from "@quorumfs/proto";
 import type { ControlPlane } from "../cluster/control-plane.js";
-import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 
 /**
@@ -17,10 +16,10 @@ export interface WorkloadReports {
 export function workloadReportsOf(control: ControlPlane): WorkloadReports {
   return {
     async save(report, options = {}) {
-      await control.ask(AdminServiceService.saveWorkloadReport, { report }, toCallOptions(options));
+      await control.ask(AdminServiceService.saveWorkloadReport, { report }, options);
     },
     async list(options = {}) {
-      return (await control.ask(AdminServiceService.listWorkloadReports, {}, toCallOptions(options))).reports;
+      return (await control.ask(AdminServiceService.listWorkloadReports, {}, options)).reports;
     },
   };
 }

@@ -1,13 +1,6 @@
-import {
-  type CallOptions,
-  type Clock,
-  type Method,
-  type Network,
-  pause,
-  QuorumError,
-  type Random,
-} from "@quorumfs/core";
+import { type Clock, type Method, type Network, pause, QuorumError, type Random } from "@quorumfs/core";
 import { LeaderChannel } from "@quorumfs/rpc";
+import { checkTimeout, type ControlOptions, toCallOptions } from "../operation/call-options.js";
 import { backoffMs } from "../retry/backoff.js";
 
 // Longer than a SuperNode restart; a longer outage should be reported to the user.
@@ -22,11 +15,14 @@ export interface ControlPlaneOptions {
   readonly random: Random;
 }
 
-interface CommandOptions {
+interface CommandOptions extends ControlOptions {
   /** What the request does, for messages. */
   readonly title: string;
-  readonly timeoutMs: number;
-  readonly signal?: CallOptions["signal"];
+}
+
+interface Retries {
+  readonly isRetryable: (error: QuorumError) => boolean;
+  readonly retryLimitMs: number;
 }
 
 /** Calls to the leading SuperNode. */
@@ -53,7 +49,7 @@ export class ControlPlane {
   async ask<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
-    options: { readonly timeoutMs: number; readonly signal?: CallOptions["signal"] },
+    options: ControlOptions = {},
   ): Promise<Response> {
     try {
       return await this.#callWithRetries(method, request, options, {
@@ -69,23 +65,21 @@ export class ControlPlane {
   async #callWithRetries<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
-    options: Omit<CommandOptions, "title">,
-    {
-      isRetryable,
-      retryLimitMs,
-    }: { readonly isRetryable: (error: QuorumError) => boolean; readonly retryLimitMs: number },
+    options: ControlOptions,
+    { isRetryable, retryLimitMs }: Retries,
   ): Promise<Response> {
     const { clock, random } = this.#options;
+    const call = toCallOptions(options);
     const startedAtMs = clock.nowMs();
     for (let round = 1; ; round += 1) {
-      const remainingMs = startedAtMs + options.timeoutMs - clock.nowMs();
+      const remainingMs = startedAtMs + call.timeoutMs - clock.nowMs();
       const channel = this.channel;
       try {
-        return await channel.unary(method, request, callOptions(Math.max(1, remainingMs), options.signal));
+        return await channel.unary(method, request, { ...call, timeoutMs: Math.max(1, remainingMs) });
       } catch (thrown) {
         const error = QuorumError.from(thrown);
         const elapsedMs = clock.nowMs() - startedAtMs;
-        if (!isRetryable(error) || elapsedMs >= Math.min(retryLimitMs, options.timeoutMs) || this.#closed) throw error;
+        if (!isRetryable(error) || elapsedMs >= Math.min(retryLimitMs, call.timeoutMs) || this.#closed) throw error;
       }
       await pause(clock, backoffMs(round, random));
     }
@@ -127,7 +121,7 @@ export class ControlPlane {
     const { clock, random } = this.#options;
     if (!this.channel.isGroup) return this.command(method, request, options);
     const requestWithId = { ...request, requestId: random.bytes(16) };
-    const deadlineMs = clock.nowMs() + options.timeoutMs;
+    const deadlineMs = clock.nowMs() + checkTimeout(options.timeoutMs);
     try {
       return await this.command(method, requestWithId, options);
     } catch (firstError) {
@@ -173,8 +167,4 @@ export function noSuperNodeError(endpoints: readonly string[], cause: QuorumErro
       "start the server, or if it has another address now, name that or run `quorumfs login HOST`",
     cause,
   });
-}
-
-function callOptions(timeoutMs: number, signal: CallOptions["signal"]): CallOptions {
-  return signal ? { timeoutMs, signal } : { timeoutMs };
 }

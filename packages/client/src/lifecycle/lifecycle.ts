@@ -21,7 +21,6 @@ import {
 import { AdminServiceService, LifecyclePass as WirePass } from "@quorumfs/proto";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { type LifecycleAction, type LifecyclePass, type LifecycleStatus, toLifecyclePass } from "../model/lifecycle.js";
-import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 import type { QuorumFs } from "../quorumfs.js";
 import { dueRemovals, type Removal } from "./due-removals.js";
@@ -79,11 +78,7 @@ async function fetchRules(
   options: OperationOptions,
 ) {
   checkBucketName(request.name);
-  const response = await control.ask(
-    AdminServiceService.getLifecycle,
-    { ...request, ...claimedAbilities },
-    toCallOptions(options),
-  );
+  const response = await control.ask(AdminServiceService.getLifecycle, { ...request, ...claimedAbilities }, options);
   return { ...response, rules: JSON.parse(response.rules) as readonly LifecycleRule[] };
 }
 
@@ -97,11 +92,7 @@ async function run(deps: LifecycleDeps, name: string, options: RunLifecycleOptio
   const startedAtMs = clock.nowMs();
   const finishedPass = () => ({ ...pass, endedAtMs: nowMs + Math.round(clock.nowMs() - startedAtMs) });
   const report = (callOptions: OperationOptions) =>
-    control.ask(
-      AdminServiceService.reportLifecyclePass,
-      { name, bucketId, pass: finishedPass() },
-      toCallOptions(callOptions),
-    );
+    control.ask(AdminServiceService.reportLifecyclePass, { name, bucketId, pass: finishedPass() }, callOptions);
 
   let policy = new LifecyclePolicy(selectedRules ?? rules, dayMs);
   const apply = async (batch: readonly Removal[]): Promise<void> => {

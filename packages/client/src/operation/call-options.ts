@@ -1,4 +1,4 @@
-import { invalidArgument } from "@quorumfs/core";
+import { type CancelSignal, invalidArgument } from "@quorumfs/core";
 import type { OperationOptions } from "../options.js";
 
 const timeoutMsDefault = 30_000;
@@ -11,8 +11,14 @@ export function checkTimeout(timeoutMs: number = timeoutMsDefault): number {
   throw invalidArgument(`timeoutMs must be above 0 and at most ${timeoutMsMax} (24 hours), got ${timeoutMs}`);
 }
 
+export type ControlOptions<Signal = CancelSignal> = Pick<OperationOptions, "timeoutMs"> & {
+  readonly signal?: Signal | undefined;
+};
+
 /** Validates the options of a call to the SuperNode. */
-export function toCallOptions(options: OperationOptions): { timeoutMs: number; signal?: AbortSignal } {
+export function toCallOptions<Signal = AbortSignal>(
+  options: ControlOptions<Signal>,
+): { timeoutMs: number; signal?: Signal } {
   const timeoutMs = checkTimeout(options.timeoutMs);
   return options.signal ? { timeoutMs, signal: options.signal } : { timeoutMs };
 }

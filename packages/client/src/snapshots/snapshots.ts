@@ -54,12 +54,12 @@ export function snapshotsOf(deps: RestoreDeps & { readonly control: ControlPlane
       const request = { bucket, name, lockedUntilMs: endOf(until) };
       checkNames(bucket, name);
       // Idempotent, so it is safe to retry.
-      const { snapshot } = await control.ask(SnapshotServiceService.lockSnapshot, request, toCallOptions(options));
+      const { snapshot } = await control.ask(SnapshotServiceService.lockSnapshot, request, options);
       return toSnapshotInfo(bucket, required(snapshot, "snapshot"));
     },
     async delete(bucket, name, options = {}) {
       checkNames(bucket, name);
-      const call = { title: `snapshot delete ${bucket} ${name}`, ...toCallOptions(options) };
+      const call = { ...options, title: `snapshot delete ${bucket} ${name}` };
       await control.commandWithId(SnapshotServiceService.deleteSnapshot, { bucket, name }, call);
     },
     diff: (where, name, options = {}) => diffSnapshot(deps, { where, name }, options),
