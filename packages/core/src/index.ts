@@ -14,6 +14,7 @@ export { invalidArgument } from "./errors/invalid-argument.js";
 export { denied, refused } from "./errors/refusals.js";
 export { clusterVersionOf, ownClusterVersion } from "./cluster-version.js";
 export {
+  callSinceOldestRelease,
   claimedAbilities,
   claimedVotes,
   isDataNodeTooOld,

@@ -27,6 +27,12 @@ export function isDataNodeTooOld({
   return fileRules < oldestClusterVersion || (fileRules === oldestClusterVersion && isReleaseTooOld(version));
 }
 
+/**
+ * A following SuperNode does not name its release, and since 0.4.0 reports the same format. But it refuses this call of
+ * AccessService because it does not lead, whereas one before 0.7.0 does not know the call.
+ */
+export const callSinceOldestRelease = "compareWrite";
+
 /** @param server such as "this DataNode" */
 export function tooOldError(server: string, code: QuorumError["code"]): QuorumError {
   const message = `${server} runs a release before 0.7.0, which cannot share a cluster with this one; stop all machines, upgrade them, and start them`;

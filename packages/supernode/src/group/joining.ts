@@ -1,6 +1,19 @@
 /** Joins this SuperNode to an existing group. */
-import { type CancelSignal, type Clock, type Log, type Network, pause, QuorumError } from "@quorumfs/core";
-import { ControlServiceService, type FindLeaderResponse, SuperNodeServiceService } from "@quorumfs/proto";
+import {
+  callSinceOldestRelease,
+  type CancelSignal,
+  type Clock,
+  type Log,
+  type Network,
+  pause,
+  QuorumError,
+} from "@quorumfs/core";
+import {
+  AccessServiceService,
+  ControlServiceService,
+  type FindLeaderResponse,
+  SuperNodeServiceService,
+} from "@quorumfs/proto";
 import { LeaderChannel } from "@quorumfs/rpc";
 import type { Newcomer } from "./group.js";
 import { peerConnection } from "./peers.js";
@@ -62,4 +75,22 @@ export async function probe(
     .unary(ControlServiceService.findLeader, {}, { timeoutMs: probeTimeoutMs })
     .catch(() => undefined)
     .finally(() => channel.close());
+}
+
+/** Whether the SuperNode at this address can share a cluster with this one. */
+export async function probeRelease(address: string, options: ConnectionOptions): Promise<"fits" | "old" | "silent"> {
+  const channel = options.network.connect({ ...peerConnection(options.hasTls), address });
+  try {
+    const method = AccessServiceService[callSinceOldestRelease];
+    await channel.unary(method, method.requestDeserialize(Buffer.alloc(0)), { timeoutMs: probeTimeoutMs });
+    return "fits";
+  } catch (thrown) {
+    const { code, details } = QuorumError.from(thrown);
+    // Other servers do not know the call either.
+    if (code === "unimplemented") return (await probe(address, options)) ? "old" : "silent";
+    // Only a failure of the connection says whether the call may have run.
+    return details.mayHaveRun === undefined ? "fits" : "silent";
+  } finally {
+    channel.close();
+  }
 }

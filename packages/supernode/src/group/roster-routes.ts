@@ -11,8 +11,7 @@ import {
 } from "@quorumfs/core";
 import { type JoinGroupRequest, SuperNodeServiceService } from "@quorumfs/proto";
 import { isLoopback } from "@quorumfs/service/http";
-import { storeFormat } from "../cluster/identity.js";
-import { probe } from "./joining.js";
+import { probeRelease } from "./joining.js";
 import type { Roster } from "./roster.js";
 
 export interface RosterRoutesOptions {
@@ -57,12 +56,12 @@ async function checkNewcomer(newcomer: JoinGroupRequest, call: CallContext, opti
         "of its own that all machines can reach",
     );
   }
-  const answer = await probe(address, options);
-  if (!answer) {
+  const answer = await probeRelease(address, options);
+  if (answer === "silent") {
     const message = `the leader cannot reach the new SuperNode at ${address}; check its --host and --advertise`;
     throw new QuorumError({ code: "unavailable", message });
   }
-  if ((answer.storeFormat ?? 0) < storeFormat) throw tooOldError(`the SuperNode at ${address}`, "precondition_failed");
+  if (answer === "old") throw tooOldError(`the SuperNode at ${address}`, "precondition_failed");
 }
 
 function isLocal(address: string): boolean {

@@ -88,12 +88,20 @@ test("a gateway that reports a release before 0.7.0 loses its keys, and is liste
   expect(await fault()).toBeUndefined();
 });
 
-test("a SuperNode that could not open the store is told the way forward", async () => {
-  const answer = FindLeaderResponse.fromPartial({ storeFormat: 7 });
-  const routes = [unaryRoute(ControlServiceService.findLeader, async () => answer)];
+const joinGroupWith = async (routes) => {
   const { address } = await fixture.network.listen({ host: "127.0.0.1", port: 0, routes });
-  const joined = fixture.channel.unary(SuperNodeServiceService.joinGroup, { id: 7, address, spare: false }, {});
-  await expect(joined).rejects.toThrow(wayForward);
+  return fixture.channel.unary(SuperNodeServiceService.joinGroup, { id: 7, address, spare: false }, {});
+};
+
+// 0.4.0 to 0.6.0 report format 9, as 0.7.0 does, but have no CompareWrite.
+test.each([7, 9])("a SuperNode before 0.7.0 with format %i is told the way forward", async (storeFormat) => {
+  const answer = FindLeaderResponse.fromPartial({ storeFormat });
+  const routes = [unaryRoute(ControlServiceService.findLeader, async () => answer)];
+  await expect(joinGroupWith(routes)).rejects.toThrow(wayForward);
+});
+
+test("another kind of server at a new SuperNode's address is not taken for an old one", async () => {
+  await expect(joinGroupWith([])).rejects.toThrow("check its --host and --advertise");
 });
 
 test("the view tells of encrypted objects once a DataNode has reported one, and not after snapshots", async () => {
