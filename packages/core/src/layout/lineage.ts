@@ -18,7 +18,7 @@ interface Lineage {
 interface View {
   readonly clusterId: string;
   readonly revision: number;
-  /** Undefined if the view comes from a release before 0.3.0. */
+  /** Undefined if its history is unknown, as in the view of a DataNode that has not joined yet. */
   readonly lineage?: Lineage | undefined;
 }
 
@@ -57,8 +57,8 @@ export function hasTombstone(tombstones: BucketList<unknown>["tombstones"], buck
 }
 
 /**
- * The buckets of an earlier view that `view` has neither kept nor deleted. Releases before 0.3.0 write no tombstones,
- * but they too delete a bucket only after every DataNode has seen it as `deleting`.
+ * The buckets of an earlier view that `view` has neither kept nor deleted. One that was `deleting` needs no tombstone:
+ * a bucket is deleted only after every DataNode has seen it in that state.
  */
 export function forgottenBuckets<Bucket extends BucketIdentity & { readonly deleting: boolean }>(
   view: BucketList<Bucket>,

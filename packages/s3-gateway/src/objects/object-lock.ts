@@ -56,7 +56,7 @@ export function lockHeaders(
   const retention = lock?.retention && shows("s3:GetObjectRetention") ? lock.retention : undefined;
   return {
     [modeHeader]: retention?.mode.toUpperCase(),
-    [untilHeader]: retention && untilText(retention.until),
+    [untilHeader]: retention?.until.toISOString(),
     [holdHeader]: lock?.legalHold && shows("s3:GetObjectLegalHold") ? "ON" : undefined,
   };
 }
@@ -78,7 +78,7 @@ export async function getObjectRetention(call: Call): Promise<Answer> {
   if (!mode || !until) {
     throw new S3Error("NoSuchObjectLockConfiguration", "The specified object does not have a retention.");
   }
-  const body = xmlDocument("Retention", text("Mode", mode.toUpperCase()), text("RetainUntilDate", untilText(until)));
+  const body = xmlDocument("Retention", text("Mode", mode.toUpperCase()), text("RetainUntilDate", until.toISOString()));
   return { status: 200, headers: versionHeaders(file), body };
 }
 
@@ -146,11 +146,6 @@ function retentionOf(
   if (lastsMs > retentionMsMax) throw new S3Error("InvalidArgument", "A retention can last at most 100 years.");
   if (lastsMs > 0) return { mode, until };
   throw new S3Error("InvalidArgument", "The retain until date must be in the future.");
-}
-
-/** Release 0.2.0 accepted any end. The AWS SDKs cannot read an object whose year has more than four digits. */
-function untilText(until: Retention["until"]): string {
-  return until.getUTCFullYear() > 9999 ? "9999-12-31T00:00:00.000Z" : until.toISOString();
 }
 
 function isHeld(status: string | undefined, invalid: (fault: string) => S3Error): boolean {

@@ -2,6 +2,7 @@
 import type { AccessKeyInfo, QuorumFs } from "@quorumfs/client";
 import { checkKeyPair, invalidArgument, type KeyPair, type Log, QuorumError } from "@quorumfs/core";
 import { Secret } from "@quorumfs/service/settings";
+import { migrateRootKey } from "./root-migration.js";
 import type { Variables } from "./variables.js";
 
 export interface RootUser {
@@ -53,9 +54,7 @@ export async function setRootUser({ keys }: QuorumFs, root: RootUser, log: Log):
   const all = await keys.list();
   const existing = all.find(({ name }) => name === keyName);
   if (existing && root.keepsExisting && root.isEnabled) {
-    // Release 0.7.0 has not noted whether somebody chose the default pair. Assume that nobody did.
-    const isUnmarked = existing.pairs.some((one) => one.accessKey === accessKey && one.loopbackOnly === undefined);
-    if (isUnmarked && (await hasPair(keys, pair))) await keys.set(keyName, { pair });
+    await migrateRootKey(keys, existing);
     return log.info("server.key-not-set", { key: keyName, reason: "this machine has no MINIO_ROOT_USER" });
   }
   const refuse = async (reason: string) => {

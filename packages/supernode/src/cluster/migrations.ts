@@ -6,10 +6,11 @@
  * after it, and each must leave alone what is converted already. Add new ones at the end.
  */
 import type { Disk, TableWrite } from "@quorumfs/core";
-import { Bucket, Tombstones } from "@quorumfs/proto";
+import { Bucket, type Cluster, Tombstones } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { decodeIdentity, encodeIdentity, type Identity, identityKey, storeFormat } from "./identity.js";
 import { rangesWithout } from "./lineage.js";
+import type { Member } from "./member.js";
 
 interface Store {
   readonly identity: Identity;
@@ -19,7 +20,7 @@ interface Store {
 
 type Migration = (store: Store) => { readonly identity?: Identity; readonly writes?: readonly TableWrite[] };
 
-const migrations: readonly Migration[] = [raiseFormat, addTombstones, mergeSiteFields];
+const migrations: readonly Migration[] = [raiseFormat, addTombstones, mergeSiteFields, noteOriginOfCopies];
 
 /** What the identity of a new store says about its format. */
 export const todaysFormat = { format: storeFormat, migrations: migrations.length } as const;
@@ -93,4 +94,27 @@ function withSiteFields(bucket: Bucket, saved: Bucket): Bucket {
       list: snapshots.list.map((one) => (epochs.has(one.epoch) ? { ...one, own: true, kept: undefined } : one)),
     },
   };
+}
+
+/** 0.4.0 did not note where a bucket began when it was promoted. Its copy counts as the other site's. */
+function noteOriginOfCopies({ buckets }: Store): ReturnType<Migration> {
+  const writes = buckets.entries().flatMap(({ key, value }) => {
+    const { site, ...bucket } = Bucket.decode(value);
+    if (site?.role !== "copy" || site.generation === 0 || site.beganHere !== undefined) return [];
+    return buckets.write(key, Bucket.encode({ ...bucket, site: { ...site, beganHere: false } }).finish());
+  });
+  return { writes };
+}
+
+/**
+ * For a view that a DataNode has stored. One from before 0.3.0 does not say which former nodes were declared lost. So
+ * all count as lost, since a disk may have been stolen.
+ *
+ * @param members those in the SuperNode's store, which may still know the certificates
+ */
+export function migratedView(view: Cluster, members: readonly Member[]): Cluster {
+  if (view.tombstones) return view;
+  const formers = members.filter(({ id }) => view.formerNodes.includes(id));
+  const certificates = formers.map(({ id, certificateId }) => ({ node: id, certificateId }));
+  return { ...view, tombstones: { buckets: [], certificates } };
 }

@@ -14,7 +14,7 @@ import { isAnyAudited } from "../buckets/audit-mode.js";
 import type { StoredCluster } from "../cluster/control-store.js";
 import { type Identity, revisionsPerChange } from "../cluster/identity.js";
 import { type FormerNode, type Member, roleFromWire } from "../cluster/member.js";
-import { todaysFormat } from "../cluster/migrations.js";
+import { migratedView, todaysFormat } from "../cluster/migrations.js";
 import type { NodeMemory } from "./memory.js";
 import { descendsFrom, knowsAll, mergedView } from "./merge.js";
 
@@ -55,7 +55,8 @@ export function seedFrom(memories: readonly NodeMemory[], existing: ExistingStor
   const { identity, view, lost = [] } = existing;
   checkOneCluster(memories, identity);
   if (view && knowsAll(view, memories)) return undefined;
-  const newest = mergedView(memories, view);
+  const migrated = memories.map((one) => ({ ...one, cluster: migratedView(one.cluster, existing.members) }));
+  const newest = mergedView(migrated, view);
   // The high part of a revision is the SuperNode's count of stored changes.
   const changes = Math.floor(newestOf(memories).revision / revisionsPerChange);
   checkMajoritiesAnswered(newest, memories, lost);
@@ -225,9 +226,7 @@ function formerOf(
 ): FormerNode {
   const stored = members.find((member) => member.id === id);
   const storeId = stored?.storeId ?? new Uint8Array(0);
-  // Releases before 0.3.0 do not publish whether it was declared lost. Assume that it was: its disk may have been stolen.
-  const lostCertificateId =
-    tombstones?.certificates.find(({ node }) => node === id)?.certificateId ?? stored?.certificateId;
+  const lostCertificateId = tombstones?.certificates.find(({ node }) => node === id)?.certificateId;
   // Whether the node had an audit log is no longer known, so assume that it did if any bucket is audited.
   return (
     formers.find((former) => former.id === id) ?? {

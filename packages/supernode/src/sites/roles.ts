@@ -244,7 +244,7 @@ function copyOf(theirs: BucketSite, { name, clusterId }: Site, turn: number): Bu
     isForced: false,
     isFenced: false,
     // A rebuilt site has only the other's word for it.
-    beganHere: theirs.beganHere === undefined ? undefined : !theirs.beganHere,
+    beganHere: generation === 0 ? undefined : theirs.beganHere === false,
   };
 }
 
@@ -265,9 +265,7 @@ function ownPart(
 function withOrigin(site: BucketSite | undefined, before: BucketSite | undefined): BucketSite | undefined {
   if (!site || site.generation === 0 || site.family !== before?.family) return site;
   const { generation, role } = before;
-  // After a promotion under release 0.4.0, it counts as the other site's once this one takes it over.
-  const isKnown = generation === 0 || (role === "copy" && site.role === "source");
-  return { ...site, beganHere: before.beganHere ?? (isKnown ? role !== "copy" : site.beganHere) };
+  return { ...site, beganHere: before.beganHere ?? (generation === 0 ? role !== "copy" : site.beganHere) };
 }
 
 function requireWritable(name: string, site: BucketSite | undefined): void {

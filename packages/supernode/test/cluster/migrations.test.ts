@@ -27,18 +27,21 @@ async function writtenBefore({ disk = new MemoryDisk(), format = 2, bucket = who
   return disk;
 }
 
-test.each([0, 1, 2, 3])("a start that is killed after %i commits leaves the rest to the next one", async (commits) => {
-  const disk = await writtenBefore({ bucket: stripped });
-  let left = commits;
-  const commit = async (writes) => ((left -= 1) < 0 ? Promise.reject(new Error("killed")) : disk.commit(writes));
-  await expect(open({ table: (name) => disk.table(name), commit })).rejects.toThrow("killed");
+test.each([0, 1, 2, 3, 4])(
+  "a start that is killed after %i commits leaves the rest to the next one",
+  async (commits) => {
+    const disk = await writtenBefore({ bucket: stripped });
+    let left = commits;
+    const commit = async (writes) => ((left -= 1) < 0 ? Promise.reject(new Error("killed")) : disk.commit(writes));
+    await expect(open({ table: (name) => disk.table(name), commit })).rejects.toThrow("killed");
 
-  const store = await open(disk);
-  expect(store.identity).toMatchObject({ format: 9, starts: 2, changes: 8 });
-  expect(store.identity.hasEnvelopes).toBeUndefined();
-  expect(store.deletedBuckets).toEqual([1, 3].map((id) => ({ first: id, last: id })));
-  expect(store.read().buckets).toEqual([whole]);
-});
+    const store = await open(disk);
+    expect(store.identity).toMatchObject({ format: 9, starts: 2, changes: 8 });
+    expect(store.identity.hasEnvelopes).toBeUndefined();
+    expect(store.deletedBuckets).toEqual([1, 3].map((id) => ({ first: id, last: id })));
+    expect(store.read().buckets).toEqual([whole]);
+  },
+);
 
 test("a second row does not bring back a schedule that was removed", async () => {
   const unscheduled = copy(undefined, { own: true });
@@ -51,4 +54,13 @@ test("a store may have encrypted objects if its format has said so, also after 0
   await open(disk);
   expect((await open(disk)).identity.hasEnvelopes).toBeUndefined();
   expect((await open(await writtenBefore({ disk, format: 9 }))).identity.hasEnvelopes).toBe(true);
+});
+
+test.each([
+  ["copy", 1, false],
+  ["copy", 0, undefined],
+  ["source", 1, undefined],
+])("a %s of generation %i that has not noted where it began gets %s", async (role, generation, beganHere) => {
+  const bucket = Bucket.fromPartial({ id: 2, site: { role, generation } });
+  expect((await open(await writtenBefore({ bucket }))).read().buckets[0].site.beganHere).toBe(beganHere);
 });

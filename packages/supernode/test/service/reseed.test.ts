@@ -194,11 +194,17 @@ describe("an old copy of the SuperNode's store", () => {
     await expect(fixture.createBucket("next")).resolves.toMatchObject({ name: "next" });
   });
 
-  test("still refuses the certificate of a node that was lost after the copy was made", async () => {
+  test("still refuses the certificate of a node that was lost after the copy was made, under 0.2.0", async () => {
     const cluster = await fixture.cluster();
     const identity = ControlStore.identityOn(fixture.disk);
     const members = identity ? ControlStore.peek(fixture.disk, identity).read().members : [];
-    const later = { ...cluster, revision: 2 ** 40, nodes: cluster.nodes.slice(0, 3), formerNodes: [4] };
+    const later = {
+      ...cluster,
+      revision: 2 ** 40,
+      nodes: cluster.nodes.slice(0, 3),
+      formerNodes: [4],
+      tombstones: undefined,
+    };
     const seed = seedFrom(
       fixture.nodes
         .slice(0, 3)

@@ -124,13 +124,13 @@ export const mutants = byStory({
     ["a restore knows this site's revocations", former, "isRevokedHere === true", "isRevokedHere === 0"],
   ],
   "so is one whose first site has lost it meanwhile": [
-    ["a new copy learns where it began", roles, "!theirs.beganHere", "undefined"],
+    ["a new copy learns where it began", roles, "theirs.beganHere === false", "false"],
   ],
   "a copied bucket policy lets nobody configure the copy": [
     ["a copy's policy allows no configuration", core, "!bucket || !isReadOnlyHere(bucket)", "true"],
   ],
   "a bucket that is back from the users' site is closed to them again": [
-    ["a bucket remembers where it began", roles, "before.beganHere ?? ", ""],
+    ["a bucket remembers where it began", roles, "before.beganHere ?? (generation === 0", '(role === "copy"'],
   ],
   "a locked snapshot keeps its name when its original has other files": [
     ["a locked snapshot is not renamed", list, "isLocked(owner)", "false"],
