@@ -8,6 +8,7 @@ import {
   type Network,
   QuorumError,
   type Random,
+  Semaphore,
 } from "@quorumfs/core";
 import {
   type DataNodeOptions,
@@ -97,7 +98,7 @@ export class Member {
   #starting = new AbortController();
   #failure: QuorumError | undefined;
   /** Serializes starts and stops. */
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #turns = new Semaphore({ unitsMax: 1 });
 
   constructor(options: MemberOptions) {
     this.#options = options;
@@ -126,7 +127,7 @@ export class Member {
 
   /** Does nothing if the member is already running. */
   start(): Promise<void> {
-    return this.#enqueue(async () => {
+    return this.#turns.run(async () => {
       this.#running ??= await this.#bootOrSetStoreAside();
     });
   }
@@ -134,7 +135,7 @@ export class Member {
   /** Stops gracefully: finishes pending work, then closes the connections and the disk. */
   stop(): Promise<void> {
     this.#starting.abort();
-    return this.#enqueue(async () => {
+    return this.#turns.run(async () => {
       const running = this.#takeRunning();
       if (!running) return;
       await running.service.close();
@@ -151,18 +152,12 @@ export class Member {
     this.#starting.abort();
     // Cut the power now, and again in the queue, in case a start that is ahead of us still succeeds.
     this.#running?.power.cut();
-    return this.#enqueue(async () => {
+    return this.#turns.run(async () => {
       const running = this.#takeRunning();
       if (!running) return;
       running.power.cut();
       await release(running);
     });
-  }
-
-  #enqueue<T>(action: () => Promise<T>): Promise<T> {
-    const result = this.#queue.then(action);
-    this.#queue = result.catch(() => undefined);
-    return result;
   }
 
   #takeRunning(): RunningMember | undefined {
@@ -223,7 +218,7 @@ export class Member {
     const onFatal = (error: QuorumError): void => {
       log.error("member.failed", { error });
       // `storeFault` means that the node may not go on with this store. After any other error, it stays stopped.
-      if (error.details.storeFault !== undefined) void this.#enqueue(() => this.#reboot());
+      if (error.details.storeFault !== undefined) void this.#turns.run(() => this.#reboot());
       else {
         this.#failure = error;
         void this.kill();

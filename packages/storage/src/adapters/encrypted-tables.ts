@@ -7,7 +7,7 @@
  */
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
-import { type Prefetcher, QuorumError, type Table, type TableRange } from "@quorumfs/core";
+import { type Prefetcher, QuorumError, Semaphore, type Table, type TableRange } from "@quorumfs/core";
 import { type DataKeys, saltBytes } from "../encryption/data-keys.js";
 import type { RewriteStep } from "../encryption/rewrite-step.js";
 import { RowCipher } from "../encryption/row-cipher.js";
@@ -56,7 +56,7 @@ export class EncryptedTables implements Tables {
   #lastCheckedRow = -1;
   #isRewriteComplete = false;
   /** Serializes changes. */
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #turns = new Semaphore({ unitsMax: 1 });
 
   /**
    * @param options.lmdb owned by this object and closed with it
@@ -91,7 +91,7 @@ export class EncryptedTables implements Tables {
   }
 
   apply(writes: readonly LmdbWrite[]): Promise<void> {
-    return this.#serialize(async () => {
+    return this.#turns.run(async () => {
       const changes = this.#changesOf(writes);
       for (let start = 0; start < changes.length; start += itemsPerTurn) {
         if (start > 0) await endOfTurn();
@@ -151,7 +151,7 @@ export class EncryptedTables implements Tables {
   }
 
   #packFrom(start: string): Promise<string | undefined> {
-    return this.#serialize(async () => {
+    return this.#turns.run(async () => {
       await this.#rows.prefetcher?.keys(this.#tree.leavesToPack(start).map(rowKeyOf));
       const { rows, end } = this.#tree.pack(start);
       if (rows.size === 0) return end;
@@ -163,11 +163,11 @@ export class EncryptedTables implements Tables {
   }
 
   async rewriteSome(): Promise<RewriteStep | undefined> {
-    return this.#isRewriteComplete ? undefined : this.#serialize(() => this.#rewrite());
+    return this.#isRewriteComplete ? undefined : this.#turns.run(() => this.#rewrite());
   }
 
   async close(): Promise<void> {
-    await this.#queue;
+    await this.#turns.settled();
     await this.#lmdb.close();
   }
 
@@ -193,12 +193,6 @@ export class EncryptedTables implements Tables {
     this.#lastCheckedRow = lastRow;
     this.#isRewriteComplete = rowsChecked === 0;
     return { bytes, share: this.#isRewriteComplete ? 1 : this.#lastCheckedRow / this.#tree.state.nextRow };
-  }
-
-  #serialize<T>(action: () => Promise<T>): Promise<T> {
-    const done = this.#queue.then(action);
-    this.#queue = done.catch(() => undefined);
-    return done;
   }
 
   /** The last write of each key, in the order of the tree. */

@@ -4,7 +4,7 @@
  * point, the journal brings both up to date and the migration resumes where it stopped.
  */
 import { Buffer } from "node:buffer";
-import type { Prefetcher, Table, TableRange } from "@quorumfs/core";
+import { type Prefetcher, Semaphore, type Table, type TableRange } from "@quorumfs/core";
 import type { RewriteStep } from "../encryption/rewrite-step.js";
 import type { EncryptedTables } from "./encrypted-tables.js";
 import type { LmdbTables, LmdbWrite, Tables } from "./lmdb-tables.js";
@@ -42,7 +42,7 @@ export class MovingTables implements Tables {
   readonly #onMoved: () => void;
   #isMoved = false;
   /** Serializes writes and migration steps. */
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #turns = new Semaphore({ unitsMax: 1 });
 
   /** @param options.onMoved called when the plaintext store is no longer needed */
   constructor(options: {
@@ -69,7 +69,7 @@ export class MovingTables implements Tables {
   }
 
   apply(writes: readonly LmdbWrite[]): Promise<void> {
-    return this.#serialize(async () => {
+    return this.#turns.run(async () => {
       await this.#encrypted.apply(writes);
       if (!this.#isMoved) await this.#plain.apply(writes);
     });
@@ -81,11 +81,11 @@ export class MovingTables implements Tables {
   }
 
   async rewriteSome(): Promise<RewriteStep | undefined> {
-    return this.#isMoved ? this.#encrypted.rewriteSome() : this.#serialize(() => this.#moveBatch());
+    return this.#isMoved ? this.#encrypted.rewriteSome() : this.#turns.run(() => this.#moveBatch());
   }
 
   async close(): Promise<void> {
-    await this.#queue;
+    await this.#turns.settled();
     await Promise.all([this.#plain.close(), this.#encrypted.close()]);
   }
 
@@ -127,12 +127,6 @@ export class MovingTables implements Tables {
       return name < table ? (counts[index] ?? 0) : 0;
     });
     return moved.reduce((sum, count) => sum + count, 0) / Math.max(1, totalRows);
-  }
-
-  #serialize<T>(action: () => Promise<T>): Promise<T> {
-    const done = this.#queue.then(action);
-    this.#queue = done.catch(() => undefined);
-    return done;
   }
 }
 

@@ -21,6 +21,7 @@ import {
   noop,
   QuorumError,
   routineOf,
+  Semaphore,
   type Table,
 } from "@quorumfs/core";
 import { processClock, volumeSpace } from "@quorumfs/platform";
@@ -67,8 +68,7 @@ export class ShrinkingTables implements Tables {
   #cancelTimer: CancelTimer | undefined;
   #isClosing = false;
   /** Serializes writes and steps. */
-  #queue: Promise<unknown> = Promise.resolve();
-  #pendingCount = 0;
+  readonly #turns = new Semaphore({ unitsMax: 1 });
 
   /** Opens or creates the store in a directory. It shrinks by itself after {@link start}. */
   constructor(directory: string, { packTree, ...options }: DamageOptions & { readonly packTree?: PackTree } = {}) {
@@ -79,7 +79,7 @@ export class ShrinkingTables implements Tables {
     const exclusively = <Result>(action: () => Promise<Result>): Promise<Result> =>
       this.#isClosing
         ? Promise.reject(new QuorumError({ code: "unavailable", message: "the store is closed" }))
-        : this.#serialize(action);
+        : this.#turns.run(action);
     this.#inPlace = new InPlaceShrink({ directory, tables: this.#original, exclusively, packTree, log: options.log });
   }
 
@@ -98,7 +98,7 @@ export class ShrinkingTables implements Tables {
 
   apply(writes: readonly LmdbWrite[]): Promise<void> {
     this.#inPlace.countWrites(writes.length);
-    return this.#serialize(async () => {
+    return this.#turns.run(async () => {
       try {
         await this.#original.apply(writes);
       } catch (error) {
@@ -136,7 +136,7 @@ export class ShrinkingTables implements Tables {
   }
 
   #copySome(): Promise<boolean> {
-    return this.#serialize(async () => {
+    return this.#turns.run(async () => {
       if (this.#isClosing) return false;
       try {
         if (this.#copy) await this.#continue(this.#copy);
@@ -152,7 +152,7 @@ export class ShrinkingTables implements Tables {
     this.#isClosing = true;
     this.#cancelTimer?.();
     // With nothing pending, this closes immediately, which a store that failed to open relies on.
-    if (this.#pendingCount > 0 || this.#copy) await this.#serialize(() => this.#discardCopy());
+    if (this.#turns.taken > 0 || this.#copy) await this.#turns.run(() => this.#discardCopy());
     await this.#original.close();
   }
 
@@ -260,13 +260,6 @@ export class ShrinkingTables implements Tables {
     this.#copy = undefined;
     await copy?.tables.close().catch(noop);
     await rm(copyDirectoryOf(this.#directory), { recursive: true, force: true }).catch(noop);
-  }
-
-  #serialize<T>(action: () => Promise<T>): Promise<T> {
-    this.#pendingCount += 1;
-    const done = this.#queue.then(action).finally(() => (this.#pendingCount -= 1));
-    this.#queue = done.catch(noop);
-    return done;
   }
 }
 

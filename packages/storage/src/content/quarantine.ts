@@ -1,3 +1,4 @@
+import { Semaphore } from "@quorumfs/core";
 import type { FileSystem } from "./file-system.js";
 import { isMissing } from "./system-error.js";
 
@@ -21,7 +22,7 @@ export class Quarantine {
   #entries: Entry[] | undefined;
   #nextNumber = 1;
   /** Serializes moves. */
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #turns = new Semaphore({ unitsMax: 1 });
 
   constructor(options: { readonly directory: string; readonly fileSystem: FileSystem; readonly bytesMax: number }) {
     this.#directory = options.directory;
@@ -31,9 +32,7 @@ export class Quarantine {
 
   /** Moves a file into quarantine. Does nothing if the file does not exist. */
   take(path: string, label: string): Promise<void> {
-    const result = this.#queue.then(() => this.#take(path, label));
-    this.#queue = result.catch(() => undefined);
-    return result;
+    return this.#turns.run(() => this.#take(path, label));
   }
 
   async #take(path: string, label: string): Promise<void> {
