@@ -6,6 +6,7 @@ import {
   claimedAbilities,
   invalidArgument,
   noop,
+  requireWholeNumber,
 } from "@quorumfs/core";
 import { AccessServiceService, type KeyIdentityChange, type NameChange, type ViewPosition } from "@quorumfs/proto";
 import { AccessKeyStream } from "@quorumfs/security";
@@ -210,9 +211,7 @@ export function accessKeysOf(watch: AccessKeyWatch & ListRevocationsDeps): Acces
     },
     async rotate(name, options = {}) {
       const { graceMs = graceMsDefault } = options;
-      if (!Number.isSafeInteger(graceMs) || graceMs < 0) {
-        throw invalidArgument(`graceMs must be a whole number of milliseconds, got ${graceMs}`);
-      }
+      requireWholeNumber("graceMs", graceMs, { min: 0 });
       const title = `key rotate ${name}`;
       return toNewAccessKey(
         await control.command(AccessServiceService.rotateAccessKey, { name, graceMs }, { ...options, title }),

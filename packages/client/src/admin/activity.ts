@@ -1,4 +1,4 @@
-import { invalidArgument } from "@quorumfs/core";
+import { requireWholeNumber } from "@quorumfs/core";
 import { AdminServiceService } from "@quorumfs/proto";
 import { toActivitySample } from "../model/activity.js";
 import type { ActivitySample } from "../model/activity.js";
@@ -16,9 +16,7 @@ export async function* watchActivity(
   options: ActivityOptions,
 ): AsyncGenerator<ActivitySample, void, undefined> {
   const { historySeconds = 0 } = options;
-  if (!Number.isInteger(historySeconds) || historySeconds < 0 || historySeconds > historySecondsMax) {
-    throw invalidArgument(`historySeconds must be a whole number up to ${historySecondsMax}, got ${historySeconds}`);
-  }
+  requireWholeNumber("historySeconds", historySeconds, { min: 0, max: historySecondsMax });
   const { clock } = watch;
   let lastSample: { readonly wallMs: number; readonly lastMessageAtMs: number } | undefined;
   let isFirstResponse = true;

@@ -6,6 +6,7 @@ import {
   invalidArgument,
   type NodeFailure,
   QuorumError,
+  requireWholeNumber,
 } from "@quorumfs/core";
 import { type AuditFilter, AuditServiceService, type ListAuditEntriesResponse } from "@quorumfs/proto";
 import type { NodeChannels } from "../cluster/ask-nodes.js";
@@ -21,7 +22,9 @@ export async function* auditEntries(
   nodes: NodeChannels,
   query: AuditQuery,
 ): AsyncGenerator<AuditEntry, void, undefined> {
-  const request = { filter: filterOf(query), newest: checkNewest(query.newest) };
+  // On the wire, 0 means all entries.
+  const newest = query.newest === undefined ? 0 : requireWholeNumber("newest", query.newest, { max: newestMax });
+  const request = { filter: filterOf(query), newest };
   const { timeoutMs } = toCallOptions({ timeoutMs: auditTimeoutMsDefault, ...query });
   // Use a signal of our own: every stream adds a listener, and Node.js warns when the caller's signal has more than
   // ten.
@@ -129,11 +132,4 @@ function filterOf(query: AuditQuery): AuditFilter {
 function checkTime(name: string, ms: number): number {
   if (Number.isSafeInteger(ms) && ms >= 0) return ms;
   throw invalidArgument(`${name} must be a time in ms since 1970, got ${ms}`);
-}
-
-/** On the wire, 0 means all entries. */
-function checkNewest(newest: number | undefined): number {
-  if (newest === undefined) return 0;
-  if (Number.isInteger(newest) && newest >= 1 && newest <= newestMax) return newest;
-  throw invalidArgument(`newest must be a whole number from 1 to ${newestMax}, got ${newest}`);
 }

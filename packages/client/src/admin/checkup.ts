@@ -1,4 +1,4 @@
-import { type Clock, invalidArgument, type PortProbe, QuorumError } from "@quorumfs/core";
+import { type Clock, type PortProbe, QuorumError, requireWholeNumber } from "@quorumfs/core";
 import { AdminServiceService, MaintenanceServiceService, NodeRole, type ProcessFacts } from "@quorumfs/proto";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import type { ClusterView } from "../cluster/cluster-view.js";
@@ -60,9 +60,7 @@ export function checkupOf({ control, view, clock, nodes, probePort }: CheckupOpt
     disks: async (options = {}) => {
       // On the wire, 0 means the default number of files.
       const { files = 0 } = options;
-      if (!Number.isInteger(files) || files < 0 || files > filesMax) {
-        throw invalidArgument(`files must be from 1 to ${filesMax}, got ${files}`);
-      }
+      requireWholeNumber("files", files, { min: 0, max: filesMax });
       const answers = await askNodes(nodes, options, (channel, call) =>
         channel.unary(MaintenanceServiceService.probeDisk, { files }, call),
       );

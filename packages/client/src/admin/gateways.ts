@@ -6,6 +6,7 @@ import {
   type KeyVersion,
   type Origin,
   parseFileName,
+  requireWholeNumber,
 } from "@quorumfs/core";
 import { AccessServiceService } from "@quorumfs/proto";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
@@ -229,9 +230,7 @@ export function gatewaysOf(control: ControlPlane, views: Pick<ClusterWatch, "nex
 
 export async function createLink(control: ControlPlane, name: string, options: ShareOptions): Promise<ShareLink> {
   const { validMs = validMsDefault, upload = false, versionId = "", gatewayUrl = "", prefersHttp } = options;
-  if (!Number.isSafeInteger(validMs) || validMs < 0) {
-    throw invalidArgument(`validMs must be a whole number of milliseconds, got ${validMs}`);
-  }
+  requireWholeNumber("validMs", validMs, { min: 0 });
   const request = { ...parseFileName(name), validMs, upload, versionId, gatewayUrl, prefersHttp };
   const { url, expiresAtMs, key } = await control.ask(AccessServiceService.createLink, request, options);
   return { url, method: upload ? "PUT" : "GET", expiresAt: wallDate(expiresAtMs), key };

@@ -1,4 +1,11 @@
-import { assignmentsOf, completeQuorum, type Clock, invalidArgument, type Random } from "@quorumfs/core";
+import {
+  assignmentsOf,
+  completeQuorum,
+  type Clock,
+  invalidArgument,
+  type Random,
+  requireWholeNumber,
+} from "@quorumfs/core";
 import { AdminServiceService } from "@quorumfs/proto";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { resumedStream } from "../cluster/resumed-stream.js";
@@ -35,8 +42,7 @@ export function layoutOf(options: LayoutOptions): Layout {
     },
     apply: async (changes = [], call = {}) => {
       const { baseLayout = 0, replicas } = call;
-      if (!Number.isSafeInteger(baseLayout) || baseLayout < 0)
-        throw invalidArgument(`${baseLayout} is not the number of a layout`);
+      requireWholeNumber("baseLayout", baseLayout, { min: 0 });
       if (replicas !== undefined) completeQuorum({ replicas });
       const request = { changes: changes.map(checkNodeChange), baseLayout, replicas };
       const { change } = await control.command(AdminServiceService.applyLayout, request, {

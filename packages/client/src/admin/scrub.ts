@@ -1,4 +1,4 @@
-import { type CallOptions, type Channel, invalidArgument } from "@quorumfs/core";
+import { type CallOptions, type Channel, requireWholeNumber } from "@quorumfs/core";
 import { MaintenanceServiceService, type ScrubStatus } from "@quorumfs/proto";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import { required } from "../model/required.js";
@@ -20,9 +20,7 @@ export function scrubOf(nodes: NodeChannels): Scrub {
     start: async (options: StartScrubOptions = {}) => {
       // On the wire, 0 means the default rate.
       const { bytesPerSecond = 0, restart = false } = options;
-      if (!Number.isSafeInteger(bytesPerSecond) || bytesPerSecond < 0) {
-        throw invalidArgument(`bytesPerSecond must be a whole number of bytes, got ${bytesPerSecond}`);
-      }
+      requireWholeNumber("bytesPerSecond", bytesPerSecond, { min: 0 });
       return ask(options, (channel, call) =>
         channel.unary(MaintenanceServiceService.startScrub, { bytesPerSecond, restart }, call),
       );

@@ -1,4 +1,11 @@
-import { checkBucketName, checkPrefix, invalidArgument, parseFileName, QuorumError } from "@quorumfs/core";
+import {
+  checkBucketName,
+  checkPrefix,
+  invalidArgument,
+  parseFileName,
+  QuorumError,
+  requireWholeNumber,
+} from "@quorumfs/core";
 import {
   ClusterServiceService,
   FileHealth,
@@ -107,9 +114,7 @@ class RunningQuery implements StateQuery {
 function requestOf(options: StateOptions): GetFileSystemStateRequest {
   const { after, limit, totalsOnly = false } = options;
   const startAfter = after === undefined ? undefined : parseFileName(after);
-  if (limit !== undefined && (!Number.isSafeInteger(limit) || limit < 1)) {
-    throw invalidArgument(`limit must be a whole number from 1, got ${limit}`);
-  }
+  if (limit !== undefined) requireWholeNumber("limit", limit);
   if (limit !== undefined && totalsOnly) throw invalidArgument("limit cannot be used with totalsOnly");
   return {
     filter: filterOf(options),
@@ -132,8 +137,8 @@ function filterOf({
   node,
   assignedTo,
 }: StateOptions): StateFilter {
-  checkSize("sizeMin", sizeMin);
-  checkSize("sizeMax", sizeMax);
+  requireWholeNumber("sizeMin", sizeMin ?? 0, { min: 0 });
+  requireWholeNumber("sizeMax", sizeMax ?? 0, { min: 0 });
   checkNode("node", node);
   checkNode("assignedTo", assignedTo);
   return {
@@ -158,11 +163,6 @@ function healthOf(health: StateOptions["health"]): FileHealth {
     default:
       throw invalidArgument(`health must be complete or under_replicated, got ${JSON.stringify(health)}`);
   }
-}
-
-function checkSize(name: string, size: number | undefined): void {
-  if (size === undefined || (Number.isSafeInteger(size) && size >= 0)) return;
-  throw invalidArgument(`${name} must be a whole number of bytes, got ${size}`);
 }
 
 function checkNode(name: string, node: number | undefined): void {

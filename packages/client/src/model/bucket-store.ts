@@ -1,4 +1,4 @@
-import { invalidArgument, type Scheme, schemeName } from "@quorumfs/core";
+import { invalidArgument, requireWholeNumber, type Scheme, schemeName } from "@quorumfs/core";
 import type {
   BucketStore,
   BucketStoreChange as WireChange,
@@ -71,9 +71,7 @@ export function toBucketStoreInfo({ scheme, afterMs, classes }: BucketStore): Bu
 
 /** @throws QuorumError `invalid_argument` */
 export function fromBucketStoreChange({ scheme, afterMs, classes = {} }: BucketStoreChange): WireChange {
-  if (afterMs !== undefined && !(Number.isSafeInteger(afterMs) && afterMs >= 0)) {
-    throw invalidArgument(`afterMs must be a whole number from 0, got ${afterMs}`);
-  }
+  if (afterMs !== undefined) requireWholeNumber("afterMs", afterMs, { min: 0 });
   // On the wire, an empty scheme removes the class.
   if (Object.values(classes).includes("")) throw invalidArgument("a storage class needs a scheme, such as 4+2");
   return { scheme, afterMs, classes: new Map(Object.entries(classes).map(([name, text]) => [name, text ?? ""])) };
