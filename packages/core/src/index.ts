@@ -599,6 +599,7 @@ export { formatBytes, parseBytes } from "./units/bytes.js";
 export { countText } from "./units/count.js";
 export { durationText, parseDuration } from "./units/duration.js";
 export { parsePercentage } from "./units/percentage.js";
+export { keyOf } from "./units/key-of.js";
 export { requireWholeNumber } from "./units/whole-number.js";
 export { decideInSnapshot } from "./snapshots/access.js";
 export { claimOf, planGraft } from "./snapshots/graft.js";

@@ -1,4 +1,4 @@
-import type { EventKind, EventSeverity } from "@quorumfs/core";
+import { type EventKind, type EventSeverity, keyOf } from "@quorumfs/core";
 import { type Event, Severity } from "@quorumfs/proto";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 
@@ -36,22 +36,9 @@ export function toEvent({ id, atMs, kind, severity, node, message, fields }: Eve
     id,
     at: wallDate(atMs),
     kind,
-    severity: toSeverity(severity),
+    severity: keyOf(severities, severity) ?? "info",
     node: node === 0 ? undefined : node,
     message,
     fields: Object.fromEntries(fields),
   };
-}
-
-function toSeverity(severity: Severity): EventSeverity {
-  switch (severity) {
-    case Severity.SEVERITY_ERROR:
-      return "error";
-    case Severity.SEVERITY_WARNING:
-      return "warning";
-    case Severity.SEVERITY_INFO:
-    case Severity.SEVERITY_UNSPECIFIED:
-    case Severity.UNRECOGNIZED:
-      return "info";
-  }
 }

@@ -219,7 +219,7 @@ function toCopy(copy: WireCopy): ReplicaCopy {
   const { promised, accepted, committed, version, size, etag, modifiedAtMs, deleted, floor } = copy;
   const { chunksWanted, chunksHeld } = copy;
   return {
-    state: toState(copy),
+    state: copyStates[copy.state] ?? (accepted ? "content_damaged" : "damaged"),
     promised: toBallot(promised),
     accepted: toBallot(accepted),
     committed: toBallot(committed),
@@ -234,20 +234,11 @@ function toCopy(copy: WireCopy): ReplicaCopy {
   };
 }
 
-function toState({ state, accepted }: WireCopy): CopyState {
-  switch (state) {
-    case WireState.COPY_STATE_GOOD:
-      return "good";
-    case WireState.COPY_STATE_ARRIVING:
-      return "arriving";
-    case WireState.COPY_STATE_FORGOTTEN:
-      return "forgotten";
-    case WireState.COPY_STATE_DAMAGED:
-    case WireState.COPY_STATE_UNSPECIFIED:
-    case WireState.UNRECOGNIZED:
-      return accepted ? "content_damaged" : "damaged";
-  }
-}
+const copyStates: Partial<Record<WireState, CopyState>> = {
+  [WireState.COPY_STATE_GOOD]: "good",
+  [WireState.COPY_STATE_ARRIVING]: "arriving",
+  [WireState.COPY_STATE_FORGOTTEN]: "forgotten",
+};
 
 function toBallot(ballot: Ballot | undefined): BallotInfo | undefined {
   if (!ballot) return undefined;

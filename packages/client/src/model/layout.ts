@@ -1,3 +1,4 @@
+import { keyOf } from "@quorumfs/core";
 import {
   type GetLayoutResponse,
   type LayoutChange as WireChange,
@@ -131,15 +132,7 @@ export interface LayoutChange {
 
 /** Whether a change has reached a final state. */
 export function hasEnded({ state }: LayoutChange): boolean {
-  switch (state) {
-    case "moving":
-    case "stopping":
-      return false;
-    case "stopped":
-    case "done":
-    case "superseded":
-      return true;
-  }
+  return state !== "moving" && state !== "stopping";
 }
 
 const rolesToWire: Readonly<Record<NodeRole, WireRole>> = {
@@ -154,18 +147,7 @@ export function fromNodeChange({ node, role, replacedBy = 0 }: NodeChange): Wire
 }
 
 export function toRole(role: WireRole): NodeRole {
-  switch (role) {
-    case WireRole.NODE_ROLE_DRAINING:
-      return "draining";
-    case WireRole.NODE_ROLE_LEAVING:
-      return "leaving";
-    case WireRole.NODE_ROLE_LOST:
-      return "lost";
-    case WireRole.NODE_ROLE_ACTIVE:
-    case WireRole.NODE_ROLE_UNSPECIFIED:
-    case WireRole.UNRECOGNIZED:
-      return "active";
-  }
+  return keyOf(rolesToWire, role) ?? "active";
 }
 
 export function toLayoutInfo({ number, shares, change }: GetLayoutResponse): LayoutInfo {
@@ -196,7 +178,7 @@ export function toLayoutPlan(plan: WirePlan): LayoutPlan {
 export function toLayoutChange(change: WireChange): LayoutChange {
   return {
     id: change.id,
-    state: toState(change.state),
+    state: states[change.state] ?? "moving",
     reason: change.reason,
     startedAt: wallDate(change.startedAtMs),
     endedAt: change.endedAtMs === 0 ? undefined : wallDate(change.endedAtMs),
@@ -211,19 +193,9 @@ export function toLayoutChange(change: WireChange): LayoutChange {
   };
 }
 
-function toState(state: WireState): LayoutChangeState {
-  switch (state) {
-    case WireState.LAYOUT_CHANGE_STATE_STOPPING:
-      return "stopping";
-    case WireState.LAYOUT_CHANGE_STATE_STOPPED:
-      return "stopped";
-    case WireState.LAYOUT_CHANGE_STATE_DONE:
-      return "done";
-    case WireState.LAYOUT_CHANGE_STATE_SUPERSEDED:
-      return "superseded";
-    case WireState.LAYOUT_CHANGE_STATE_MOVING:
-    case WireState.LAYOUT_CHANGE_STATE_UNSPECIFIED:
-    case WireState.UNRECOGNIZED:
-      return "moving";
-  }
-}
+const states: Partial<Record<WireState, LayoutChangeState>> = {
+  [WireState.LAYOUT_CHANGE_STATE_STOPPING]: "stopping",
+  [WireState.LAYOUT_CHANGE_STATE_STOPPED]: "stopped",
+  [WireState.LAYOUT_CHANGE_STATE_DONE]: "done",
+  [WireState.LAYOUT_CHANGE_STATE_SUPERSEDED]: "superseded",
+};

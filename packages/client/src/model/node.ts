@@ -138,7 +138,7 @@ export function toLoadInfo(load: Load): NodeLoadInfo {
 
 function toSyncInfo(sync: SyncStatus): SyncInfo {
   return {
-    state: toSyncState(sync.state),
+    state: syncStates[sync.state] ?? "comparing",
     behindRecords: sync.behindRecords,
     behindBytes: sync.behindBytes,
     behindChunks: sync.behindChunks,
@@ -153,18 +153,10 @@ function toSyncInfo(sync: SyncStatus): SyncInfo {
 }
 
 /** An unknown state counts as not yet in sync. */
-function toSyncState(state: SyncState): SyncInfo["state"] {
-  switch (state) {
-    case SyncState.SYNC_STATE_CATCHING_UP:
-      return "catching_up";
-    case SyncState.SYNC_STATE_IN_SYNC:
-      return "in_sync";
-    case SyncState.SYNC_STATE_COMPARING:
-    case SyncState.SYNC_STATE_UNSPECIFIED:
-    case SyncState.UNRECOGNIZED:
-      return "comparing";
-  }
-}
+const syncStates: Partial<Record<SyncState, SyncInfo["state"]>> = {
+  [SyncState.SYNC_STATE_CATCHING_UP]: "catching_up",
+  [SyncState.SYNC_STATE_IN_SYNC]: "in_sync",
+};
 
 export function toNodeState(state: NodeState): NodeInfo["state"] {
   switch (state) {

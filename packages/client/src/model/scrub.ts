@@ -40,7 +40,7 @@ export type NodeScrub =
 export function toScrubInfo(status: ScrubStatus): ScrubInfo {
   const { passStartedAtMs, passEndedAtMs } = status;
   return {
-    state: toState(status.state),
+    state: states[status.state] ?? "idle",
     passStartedAt: passStartedAtMs === 0 ? undefined : wallDate(passStartedAtMs),
     passEndedAt: passEndedAtMs === 0 ? undefined : wallDate(passEndedAtMs),
     bytesPerSecond: status.bytesPerSecond,
@@ -52,18 +52,10 @@ export function toScrubInfo(status: ScrubStatus): ScrubInfo {
   };
 }
 
-function toState(state: ScrubState): ScrubInfo["state"] {
-  switch (state) {
-    case ScrubState.SCRUB_STATE_RUNNING:
-      return "running";
-    case ScrubState.SCRUB_STATE_PAUSED:
-      return "paused";
-    case ScrubState.SCRUB_STATE_IDLE:
-    case ScrubState.SCRUB_STATE_UNSPECIFIED:
-    case ScrubState.UNRECOGNIZED:
-      return "idle";
-  }
-}
+const states: Partial<Record<ScrubState, ScrubInfo["state"]>> = {
+  [ScrubState.SCRUB_STATE_RUNNING]: "running",
+  [ScrubState.SCRUB_STATE_PAUSED]: "paused",
+};
 
 /** A node that has never found damage sends no counts. */
 export function toDamageInfo(damage: DamageCounts | undefined): DamageInfo {

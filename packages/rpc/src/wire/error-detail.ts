@@ -1,4 +1,4 @@
-import { type ErrorCode, type ErrorDetails, QuorumError, type StoreFault } from "@quorumfs/core";
+import { type ErrorCode, type ErrorDetails, keyOf, QuorumError, type StoreFault } from "@quorumfs/core";
 import { type ErrorDetail, ErrorCode as WireCode, StoreFault as WireFault } from "@quorumfs/proto";
 
 const toWire: Readonly<Record<ErrorCode, WireCode>> = {
@@ -16,9 +16,6 @@ const toWire: Readonly<Record<ErrorCode, WireCode>> = {
   unimplemented: WireCode.ERROR_CODE_UNIMPLEMENTED,
 };
 
-const fromWire = new Map<WireCode, ErrorCode>();
-for (const code of Object.keys(toWire).filter(isErrorCode)) fromWire.set(toWire[code], code);
-
 const faultToWire: Readonly<Record<StoreFault, WireFault>> = {
   rolled_back: WireFault.STORE_FAULT_ROLLED_BACK,
   retired: WireFault.STORE_FAULT_RETIRED,
@@ -26,28 +23,6 @@ const faultToWire: Readonly<Record<StoreFault, WireFault>> = {
   foreign: WireFault.STORE_FAULT_FOREIGN,
   in_use: WireFault.STORE_FAULT_IN_USE,
 };
-
-function faultFromWire(fault: WireFault): StoreFault | undefined {
-  switch (fault) {
-    case WireFault.STORE_FAULT_ROLLED_BACK:
-      return "rolled_back";
-    case WireFault.STORE_FAULT_RETIRED:
-      return "retired";
-    case WireFault.STORE_FAULT_NUMBER_TAKEN:
-      return "number_taken";
-    case WireFault.STORE_FAULT_FOREIGN:
-      return "foreign";
-    case WireFault.STORE_FAULT_IN_USE:
-      return "in_use";
-    case WireFault.STORE_FAULT_UNSPECIFIED:
-    case WireFault.UNRECOGNIZED:
-      return undefined;
-  }
-}
-
-function isErrorCode(text: string): text is ErrorCode {
-  return text in toWire;
-}
 
 /** Converts an error to its wire form. `cause` and `mayHaveRun` are local to the sender and are omitted. */
 export function errorToDetail(error: QuorumError): ErrorDetail {
@@ -75,8 +50,8 @@ export function errorToDetail(error: QuorumError): ErrorDetail {
 
 /** Converts the wire form back to an error. A code from a later protocol version becomes `internal`. */
 export function errorFromDetail(detail: ErrorDetail): QuorumError {
-  const code = fromWire.get(detail.code) ?? "internal";
-  const storeFault = faultFromWire(detail.storeFault);
+  const code = keyOf(toWire, detail.code) ?? "internal";
+  const storeFault = keyOf(faultToWire, detail.storeFault);
   const quorum = detail.needed > 0 ? { needed: detail.needed, got: detail.got } : {};
   const details: ErrorDetails = {
     ...quorum,
