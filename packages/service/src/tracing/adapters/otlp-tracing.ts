@@ -23,16 +23,7 @@ import {
 import { systemClock } from "@quorumfs/platform";
 import type { Collector } from "../collector.js";
 import { parseTraceparent, traceparentOf } from "../traceparent.js";
-import {
-  noop,
-  type RootSpanOptions,
-  type Span,
-  type SpanAttributes,
-  type SpanOptions,
-  type SpanRole,
-  type Tracer,
-  within,
-} from "@quorumfs/core";
+import { noop, type RootSpanOptions, type Span, type SpanAttributes, type SpanOptions, within } from "@quorumfs/core";
 import type { Tracing } from "./open-tracing.js";
 
 // The export queue holds about 3 MiB of spans; any more are dropped.
@@ -43,6 +34,7 @@ const sendEveryMs = 1000;
 const exportTimeoutMs = 5000;
 // A process that was told to stop must not hang on account of a collector that does not answer.
 const closeTimeoutMs = 2000;
+const kinds = { internal: SpanKind.INTERNAL, client: SpanKind.CLIENT, server: SpanKind.SERVER };
 
 export function otlpTracing(collector: Collector, version: string): Tracing {
   const { url, headers, serviceName, resource } = collector;
@@ -58,10 +50,10 @@ export function otlpTracing(collector: Collector, version: string): Tracing {
     resource: resourceFromAttributes({ ...resource, "service.name": serviceName, "service.version": version }),
     spanProcessors: [processor],
   });
-  const tracer = new OtlpTracer(provider.getTracer("quorumfs", version));
+  const tracer = provider.getTracer("quorumfs", version);
   let closing: Promise<void> | undefined;
   return {
-    tracer,
+    tracer: { enabled: true, start: (name, options) => beginRoot(tracer, name, options) },
     close: () => (closing ??= within(systemClock(), closeTimeoutMs, provider.shutdown().catch(noop), undefined)),
   };
 }
@@ -71,24 +63,15 @@ function samplerOf({ ratio, ignoresParent }: Collector): Sampler {
   return ignoresParent ? root : new ParentBasedSampler({ root });
 }
 
-class OtlpTracer implements Tracer {
-  readonly enabled = true;
-  readonly #tracer: OtelTracer;
-
-  constructor(tracer: OtelTracer) {
-    this.#tracer = tracer;
-  }
-
-  start(name: string, options: RootSpanOptions = {}): Span {
-    const parent = parseTraceparent(options.parent ?? "");
-    const context = parent ? trace.setSpanContext(ROOT_CONTEXT, { ...parent, isRemote: true }) : ROOT_CONTEXT;
-    return begin(this.#tracer, context, { name, ...options });
-  }
+function beginRoot(tracer: OtelTracer, name: string, options: RootSpanOptions = {}): Span {
+  const parent = parseTraceparent(options.parent ?? "");
+  const context = parent ? trace.setSpanContext(ROOT_CONTEXT, { ...parent, isRemote: true }) : ROOT_CONTEXT;
+  return begin(tracer, context, { name, ...options });
 }
 
 function begin(tracer: OtelTracer, context: Context, options: SpanOptions & { readonly name: string }): Span {
   const { name, role = "internal", attributes } = options;
-  const span = tracer.startSpan(name, { kind: kindOf(role), ...(attributes && { attributes }) }, context);
+  const span = tracer.startSpan(name, { kind: kinds[role], ...(attributes && { attributes }) }, context);
   return new OtlpSpan(tracer, span, trace.setSpan(context, span));
 }
 
@@ -124,16 +107,5 @@ class OtlpSpan implements Span {
       this.#span.setAttribute("error.type", error.code);
     }
     this.#span.end();
-  }
-}
-
-function kindOf(role: SpanRole): SpanKind {
-  switch (role) {
-    case "internal":
-      return SpanKind.INTERNAL;
-    case "client":
-      return SpanKind.CLIENT;
-    case "server":
-      return SpanKind.SERVER;
   }
 }
