@@ -25,7 +25,7 @@ export {
   unconfirmedViewWaitMs,
   votesGuardKeys,
 } from "./mixing.js";
-export { bucketId, type BucketId, nodeId, type NodeId, partitionId, type PartitionId } from "./ids.js";
+export { bucketId, type BucketId, nodeId, type NodeId, type PartitionId } from "./ids.js";
 export { damagedCount, repairedCount, unrepairedCount } from "./observe/damage-counts.js";
 export { type EventKind, eventKinds, type EventSeverity } from "./observe/event-kinds.js";
 export {
@@ -42,7 +42,6 @@ export {
   type Span,
   type SpanAttributes,
   type SpanOptions,
-  type SpanRole,
   type Tracer,
 } from "./observe/tracer.js";
 export type { CancelTimer, Clock } from "./ports/clock.js";
@@ -109,7 +108,6 @@ export {
   formatAccessRule,
   isAllowed,
   isAllowedInCluster,
-  isBucketVisible,
   parseAccessRule,
   type Right,
   rights,
@@ -405,7 +403,7 @@ export {
 } from "./content/s3-facts.js";
 export type { OperationTrace, TraceStep, TraceStepKind } from "./explain/trace.js";
 export { judge, type Judgement, type Testimony } from "./explain/verdict.js";
-export { type Explained, readNeeds, reasonsOf, writeNeeds } from "./explain/words.js";
+export { readNeeds, reasonsOf, writeNeeds } from "./explain/words.js";
 export {
   attributesBytesMax,
   attributesMax,
@@ -473,20 +471,14 @@ export {
   machineOf,
 } from "./layout/machine.js";
 export { partitionCount, partitionOf, partitionOfUtf8 } from "./layout/partition.js";
-export { type PlacementNode, placePartition } from "./layout/placement.js";
+export type { PlacementNode } from "./layout/placement.js";
 export { planLayout, type PlanOptions, type Targets } from "./layout/plan.js";
 export { type GroupLoss, isRecovering, partitionsAtRisk, type Recovery } from "./layout/recovery.js";
 export { planShardTable } from "./layout/shard-plan.js";
 export { shardSpread } from "./layout/shard-spread.js";
-export { idealShares, unevenness, zoneSpread } from "./layout/shares.js";
+export { idealShares, unevenness } from "./layout/shares.js";
 export { gapError, gapOfFile, gapsOverlap, gapText, gapWithin, type ListingGap, ListingGaps } from "./listing/gaps.js";
-export {
-  behindPrefix,
-  commonPrefixOf,
-  ListAssembly,
-  type ListedFile,
-  type ListQuery,
-} from "./listing/list-assembly.js";
+export { commonPrefixOf, ListAssembly, type ListedFile, type ListQuery } from "./listing/list-assembly.js";
 export {
   type MergedEntry,
   type MergedRange,
@@ -518,7 +510,6 @@ export {
   type Electorate,
   hasQuorum,
   isJoint,
-  type QuorumKind,
   quorumShortfall,
   quorumSize,
   repairVoters,
@@ -534,7 +525,6 @@ export {
   quorumsFor,
   replicasMax,
 } from "./quorum/quorum.js";
-export { Tally } from "./quorum/tally.js";
 export {
   type Ballot,
   compareBallots,
@@ -549,13 +539,12 @@ export { ceilingFor, ceilingStride, highestUnder } from "./register/ceiling.js";
 export { Collection, type CollectionOutcome } from "./register/collection.js";
 export { type Condition, conditionHolds, sameBytes } from "./register/condition.js";
 export type { Effects, Kept, RegisterOperation } from "./register/effects.js";
-export { highestAccepted, isKnown, isNewest } from "./register/known.js";
 export { type KnownMarks, MarkHistory, withEarlier } from "./register/mark-history.js";
 export { reasonOf, type ReplicaReply, type ReplicaRequest, type ReplicaState } from "./register/messages.js";
-export { type Intent, Mutation, type MutationOutcome, type MutationRequest } from "./register/mutation.js";
+export { type Intent, Mutation, type MutationOutcome } from "./register/mutation.js";
 export { Reading, type ReadingOutcome, type ReadingRequest } from "./register/reading.js";
 export { answer, type Forgotten, type Register, type ReplicaStep, type ReplicaView } from "./register/replica.js";
-export { findMark, isRefusal, mayBeForgotten, refusalOf, withMark } from "./register/request-ring.js";
+export { findMark, isRefusal, mayBeForgotten } from "./register/request-ring.js";
 export { rollbackEvidence, witnessAdvice } from "./register/store-history.js";
 export { type HeldState, type Takeover, takeoverOf } from "./register/takeover.js";
 export type { Update } from "./register/update.js";

@@ -1,12 +1,12 @@
 import { describe, expect, test } from "@jest/globals";
 import fc from "fast-check";
+import { isBucketVisible } from "../../src/access/access-rule.js";
 import {
   type AccessRequest,
   type AccessRule,
   checkAnonymousRules,
   formatAccessRule,
   isAllowed,
-  isBucketVisible,
   parseAccessRule,
   QuorumError,
   type Right,

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "@jest/globals";
 import { ballot, live, state } from "@quorumfs/test-support/register-values";
+import type { Explained } from "../../src/explain/words.js";
 import {
   type Ballot,
   type Electorate,
   electorate,
-  type Explained,
   judge,
   nodeId,
   readNeeds,

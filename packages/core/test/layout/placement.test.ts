@@ -1,5 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
 import fc from "fast-check";
+import { partitionId } from "../../src/ids.js";
 import {
   type NodeId,
   type PlacementNode,
@@ -7,12 +8,11 @@ import {
   firstLayout,
   nodeId,
   partitionCount,
-  partitionId,
   partitionOf,
-  placePartition,
   replicasOf,
   votersOf,
 } from "../../src/index.js";
+import { placePartition } from "../../src/layout/placement.js";
 
 function nodes(count: number, parts: (id: number) => Partial<PlacementNode> = () => ({})): PlacementNode[] {
   return Array.from({ length: count }, (_, index) => ({

@@ -13,8 +13,8 @@ import {
   planLayout,
   type Targets,
   unevenness,
-  zoneSpread,
 } from "../../src/index.js";
+import { zoneSpread } from "../../src/layout/shares.js";
 
 function nodes(count: number, parts: (id: number) => Partial<PlacementNode> = () => ({})): PlacementNode[] {
   return Array.from({ length: count }, (_, index) => ({

@@ -1,13 +1,7 @@
 import { describe, expect, it } from "@jest/globals";
 import fc from "fast-check";
-import {
-  behindPrefix,
-  checkPath,
-  commonPrefixOf,
-  comparePaths,
-  ListAssembly,
-  type ListQuery,
-} from "../../src/index.js";
+import { checkPath, commonPrefixOf, comparePaths, ListAssembly, type ListQuery } from "../../src/index.js";
+import { behindPrefix } from "../../src/listing/list-assembly.js";
 import { value } from "./support.js";
 
 const everything: ListQuery = { prefix: "", delimiter: "", after: "", limit: 100 };

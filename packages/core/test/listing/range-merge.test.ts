@@ -5,9 +5,6 @@ import {
   type Electorate,
   electorate,
   hasQuorum,
-  highestAccepted,
-  isKnown,
-  isNewest,
   mergeRange,
   type NodeId,
   nodeId,
@@ -15,6 +12,7 @@ import {
   type RangePage,
   type ReplicaState,
 } from "../../src/index.js";
+import { highestAccepted, isKnown, isNewest } from "../../src/register/known.js";
 import { page, pages, record } from "./support.js";
 
 function voters(count: number, read: number, write: number): Electorate {

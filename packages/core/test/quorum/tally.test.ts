@@ -3,14 +3,14 @@ import fc from "fast-check";
 import {
   type Electorate,
   type NodeId,
-  type QuorumKind,
-  Tally,
   completeQuorum,
   electorate,
   hasQuorum,
   nodeId,
   quorumShortfall,
 } from "../../src/index.js";
+import type { QuorumKind } from "../../src/quorum/electorate.js";
+import { Tally } from "../../src/quorum/tally.js";
 
 const ids = Array.from({ length: 8 }, (_, index) => nodeId(index + 1));
 

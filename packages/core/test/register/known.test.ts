@@ -1,6 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
 import { ballot, live, state, tombstone } from "@quorumfs/test-support/register-values";
-import { type ReplicaState, electorate, highestAccepted, isKnown, nodeId } from "../../src/index.js";
+import { type ReplicaState, electorate, nodeId } from "../../src/index.js";
+import { highestAccepted, isKnown } from "../../src/register/known.js";
 
 const [n1, n2, n3, n4] = [nodeId(1), nodeId(2), nodeId(3), nodeId(4)];
 const voters = electorate([{ members: [n1, n2, n3], read: 2, write: 2 }]);

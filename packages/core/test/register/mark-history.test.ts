@@ -1,12 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
-import {
-  type KnownMarks,
-  MarkHistory,
-  refusalOf,
-  type RequestMark,
-  ringSizeMax,
-  withEarlier,
-} from "../../src/index.js";
+import { type KnownMarks, MarkHistory, type RequestMark, ringSizeMax, withEarlier } from "../../src/index.js";
+import { refusalOf } from "../../src/register/request-ring.js";
 
 const id = (number: number) =>
   Uint8Array.from({ length: 16 }, (_, index) => (index < 2 ? (number >> (8 * index)) & 255 : 0));

@@ -5,11 +5,11 @@ import {
   electorate,
   Mutation,
   type MutationOutcome,
-  type MutationRequest,
   nodeId,
   type ReplicaState,
   transferVoters,
 } from "../../src/index.js";
+import type { MutationRequest } from "../../src/register/mutation.js";
 
 const self = { node: nodeId(1), incarnation: 1 };
 const members = [nodeId(1), nodeId(2), nodeId(3)];

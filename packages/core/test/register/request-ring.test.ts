@@ -1,16 +1,8 @@
 import { describe, expect, test } from "@jest/globals";
 import fc from "fast-check";
 import { ballot, live } from "@quorumfs/test-support/register-values";
-import {
-  type RequestMark,
-  type Value,
-  findMark,
-  isRefusal,
-  mayBeForgotten,
-  refusalOf,
-  ringSizeMax,
-  withMark,
-} from "../../src/index.js";
+import { type RequestMark, type Value, findMark, isRefusal, mayBeForgotten, ringSizeMax } from "../../src/index.js";
+import { refusalOf, withMark } from "../../src/register/request-ring.js";
 
 function id(number: number): Uint8Array {
   return Uint8Array.from({ length: 16 }, (_, index) => (index === 0 ? number : 0));
