@@ -588,6 +588,7 @@ export { formatBytes, parseBytes } from "./units/bytes.js";
 export { countText } from "./units/count.js";
 export { durationText, parseDuration } from "./units/duration.js";
 export { parsePercentage } from "./units/percentage.js";
+export { tryParseJson } from "./units/json.js";
 export { keyOf } from "./units/key-of.js";
 export { requireWholeNumber } from "./units/whole-number.js";
 export { decideInSnapshot } from "./snapshots/access.js";

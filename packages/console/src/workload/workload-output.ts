@@ -1,4 +1,5 @@
 /** Parses and validates the generator's output: its progress lines and its results. */
+import { tryParseJson } from "@quorumfs/core";
 import type { WorkloadGroup, WorkloadProgress, WorkloadRequest, WorkloadResult } from "../api/index.js";
 
 export interface Progress {
@@ -11,7 +12,7 @@ export interface Progress {
 
 /** @returns undefined if the line is not a progress line */
 export function readProgress(line: string): Progress | undefined {
-  const value = parseObject(line);
+  const value = asObject(tryParseJson(line));
   if (!value || (value["phase"] !== "preparing" && value["phase"] !== "running")) return undefined;
   return {
     phase: value["phase"],
@@ -24,7 +25,7 @@ export function readProgress(line: string): Progress | undefined {
 
 /** The id in the paths of the run's files. */
 export function readRunId(line: string): string | undefined {
-  const runId = parseObject(line)?.["runId"];
+  const runId = asObject(tryParseJson(line))?.["runId"];
   return typeof runId === "string" && /^[0-9a-f]+$/.test(runId) ? runId : undefined;
 }
 
@@ -47,7 +48,7 @@ export function progressView(request: WorkloadRequest, progress: Progress): Work
 
 /** @returns undefined if the output is not a result */
 export function readResult(output: string): WorkloadResult | undefined {
-  const report = parseObject(output);
+  const report = asObject(tryParseJson(output));
   if (!report || !Array.isArray(report["groups"])) return undefined;
   const verification = asObject(report["verification"]);
   const errors = Object.entries(asObject(report["errors"]) ?? {});
@@ -77,14 +78,6 @@ function parseGroup(value: unknown): WorkloadGroup {
 }
 
 type JsonObject = Readonly<Record<string, unknown>>;
-
-function parseObject(text: string): JsonObject | undefined {
-  try {
-    return asObject(JSON.parse(text));
-  } catch {
-    return undefined;
-  }
-}
 
 function asObject(value: unknown): JsonObject | undefined {
   return typeof value === "object" && value !== null ? Object.fromEntries(Object.entries(value)) : undefined;

@@ -4,6 +4,7 @@
  */
 import { Buffer } from "node:buffer";
 import { createCipheriv, createDecipheriv } from "node:crypto";
+import { tryParseJson } from "@quorumfs/core";
 import { algorithm, type DataKey, derivedKey, nonceBytes, tagBytes } from "./data-keys.js";
 
 const format = 1;
@@ -76,12 +77,8 @@ function unwrap(wrapped: string, number: number, key: Uint8Array): Buffer {
 }
 
 function parse(text: string): KeyFile | undefined {
-  try {
-    const file: unknown = JSON.parse(text);
-    return isKeyFile(file) ? file : undefined;
-  } catch {
-    return undefined;
-  }
+  const file = tryParseJson(text);
+  return isKeyFile(file) ? file : undefined;
 }
 
 function isKeyFile(file: unknown): file is KeyFile {

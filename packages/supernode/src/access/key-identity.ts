@@ -1,6 +1,13 @@
 /** Checks and applies changes to what a key has besides its rules. */
 import { isDeepStrictEqual } from "node:util";
-import { anonymousName, attachedNamesMax, compilePolicy, invalidArgument, QuorumError } from "@quorumfs/core";
+import {
+  anonymousName,
+  attachedNamesMax,
+  compilePolicy,
+  invalidArgument,
+  QuorumError,
+  tryParseJson,
+} from "@quorumfs/core";
 import { type AccessKey, KeyIdentity, type KeyIdentityChange, type NameChange, type RoleTrust } from "@quorumfs/proto";
 import { checkIssuerUrl, checkJwks } from "@quorumfs/security";
 import type { AccessState } from "./access-state.js";
@@ -89,19 +96,11 @@ function checkTrust(trust: RoleTrust, before: RoleTrust | undefined, state: Acce
     throw invalidArgument(`a role needs an issuer, an audience and a subject, each of 1 to ${trustTextMax} characters`);
   }
   if (jwks === "" || login) checkIssuerUrl(issuer);
-  if (jwks !== "") checkJwks(parseJson(jwks));
+  if (jwks !== "") checkJwks(tryParseJson(jwks));
   if (!login && (scopes.length > 0 || trust.clientSecret !== "")) {
     throw invalidArgument("only a role for logins can have scopes and a client secret");
   }
   for (const group of groupByClaim.values()) requireDocument(state, "group", group);
   const isSameClient = login && before?.issuer === issuer && before.audience === audience;
   return { ...trust, groupsClaim, clientSecret: trust.clientSecret || (isSameClient ? before.clientSecret : "") };
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

@@ -1,4 +1,4 @@
-import { type Clock, dayMs, type Disk, QuorumError, type TimeMemory } from "@quorumfs/core";
+import { type Clock, dayMs, type Disk, type TimeMemory } from "@quorumfs/core";
 import { SealedTable } from "@quorumfs/storage";
 
 const key = Buffer.from("time");
@@ -23,13 +23,9 @@ export class StoredTime {
   }
 
   load(): TimeMemory | undefined {
-    try {
-      const row = this.#table.get(key);
-      this.#stored = row && (JSON.parse(Buffer.from(row).toString()) as TimeMemory);
-    } catch (thrown) {
-      // A damaged row must not keep the node from starting. The next agreement replaces it.
-      if (QuorumError.from(thrown).code !== "corrupt") throw thrown;
-    }
+    // A damaged row must not keep the node from starting. The next agreement replaces it.
+    const row = this.#table.find(key);
+    this.#stored = row && (JSON.parse(Buffer.from(row).toString()) as TimeMemory);
     return this.#stored && { ...this.#stored, timeMs: this.#stored.timeMs - this.#clock.nowMs() };
   }
 

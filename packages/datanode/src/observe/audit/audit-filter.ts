@@ -1,3 +1,4 @@
+import { tryParseJson } from "@quorumfs/core";
 import type { AuditFilter } from "@quorumfs/proto";
 
 /** The fields of an entry that filters use. */
@@ -41,9 +42,5 @@ export function auditMatcher(filter: AuditFilter | undefined): (line: string) =>
 
 /** Malformed lines, such as manual edits, are left for `verify` to report. */
 function parse(line: string): Entry | undefined {
-  try {
-    return JSON.parse(line) as Entry;
-  } catch {
-    return undefined;
-  }
+  return tryParseJson(line) as Entry | undefined;
 }
