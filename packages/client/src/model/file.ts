@@ -183,13 +183,13 @@ export function addPlaintextSize<File extends FileInfo>(file: File): File {
   return hasEnvelope(file) ? { ...file, plaintextSize: plaintextSizeOf(file) } : file;
 }
 
-/** 31 December 9999. Release 0.2.0 has stored later ends, with which the AWS SDKs cannot read an object. */
-const lastDayMs = 253_402_214_400_000;
+/** The end of 9999. Release 0.2.0 has stored later ends, with which the AWS SDKs cannot read an object. */
+const untilMsMax = 253_402_300_799_999;
 
 function toFileLock(lock: VersionLock): FileLock {
   const { retention, legalHold = false } = lockFromWire(lock);
   return retention
-    ? { retention: { mode: retention.mode, until: wallDate(Math.min(retention.untilMs, lastDayMs)) }, legalHold }
+    ? { retention: { mode: retention.mode, until: wallDate(Math.min(retention.untilMs, untilMsMax)) }, legalHold }
     : { legalHold };
 }
 
