@@ -1,6 +1,5 @@
 /** Starts real third-party S3 stores, each on loopback with an empty bucket, and without update checks or telemetry. */
 import { execFile, spawn } from "node:child_process";
-import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -18,8 +17,10 @@ import { waitUntil } from "../wait-until.js";
 
 const host = "127.0.0.1";
 const bucket = "copy";
+const startMsMax = 90_000;
 // Garage accepts only keys of this shape.
 const credentials = { accessKeyId: `GK${"01".repeat(12)}`, secretAccessKey: "23".repeat(32) };
+const cephId = "67676767-6767-4767-8767-676767676767";
 
 export type StoreName = keyof typeof recipes;
 
@@ -91,10 +92,10 @@ const recipes = {
     files: {
       "ceph.conf": [
         "[global]",
-        `fsid = ${randomUUID()}`,
+        `fsid = ${cephId}`,
         `mon_host = [v2:${host}:${port + 1}]`,
-        ...[`public_addr = ${host}`, `cluster_addr = ${host}`, "ms_bind_msgr1 = false"],
-        ...[`ms_bind_port_min = ${port + 2}`, `ms_bind_port_max = ${port + 7}`],
+        "ms_mon_client_mode = crc",
+        ...["ms_bind_msgr1 = false", `ms_bind_port_min = ${port + 2}`, `ms_bind_port_max = ${port + 7}`],
         ...["cluster", "service", "client"].map((part) => `auth_${part}_required = none`),
         ...["run_dir = .", "crash_dir = .", "admin_socket =", "log_to_file = false", "mon_cluster_log_to_file = false"],
         ...["mon_data = mon", "mon_data_avail_crit = 0", "osd_data = osd", "rgw_data = ."],
@@ -107,11 +108,12 @@ const recipes = {
     },
     async prepare({ directory, run, start }) {
       await mkdir(join(directory, "osd"));
-      await run("ceph-mon -i a --mkfs");
+      await run(`monmaptool --create --fsid ${cephId} --addv a [v2:${host}:${port + 1}] monmap`);
+      await run("ceph-mon -i a --mkfs --monmap monmap");
       start("ceph-mon -i a -f");
       await run("ceph osd create");
       await run("ceph-osd -i 0 --mkfs");
-      start("ceph-osd -i 0 -f");
+      start(`ceph-osd -i 0 -f --public-addr ${host} --cluster-addr ${host}`);
     },
     async setUp({ run }) {
       const key = `--access-key ${credentials.accessKeyId} --secret ${credentials.secretAccessKey}`;
@@ -158,7 +160,7 @@ export async function startOtherStore(name: StoreName, variables = {}): Promise<
     start: (line) => start(line.split(" ")),
     async run(line) {
       const [program = "", ...rest] = line.split(" ");
-      return (await promisify(execFile)(program, rest, options)).stdout;
+      return (await promisify(execFile)(program, rest, { ...options, timeout: startMsMax })).stdout;
     },
   };
   const s3 = new S3Client({
@@ -175,7 +177,7 @@ export async function startOtherStore(name: StoreName, variables = {}): Promise<
     await directory.remove();
   };
   const until = (what: string, step: () => Promise<unknown>) =>
-    waitUntil(`${name} ${what}`, () => step().then(() => true), 90_000);
+    waitUntil(`${name} ${what}`, () => step().then(() => true), startMsMax);
   try {
     await prepare?.(programs);
     start([name, ...args]);
