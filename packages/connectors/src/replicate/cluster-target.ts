@@ -8,6 +8,7 @@ import {
   type Random,
   s3FactsAttribute,
 } from "@quorumfs/core";
+import { digestOf, downloading } from "@quorumfs/platform";
 import { sseRefusal } from "../sse-refusal.js";
 import type { ClusterBucket } from "./cluster-bucket.js";
 import type { Target, TargetFile } from "./target.js";
@@ -24,11 +25,13 @@ export async function clusterTarget(bucket: ClusterBucket, random: Random): Prom
     stat: (path) => bucket.stat(path),
     isListed: async (path) => (await bucket.stat(path)) !== undefined,
     isCopyOf,
-    read: async (path, source) =>
-      (await client.read(bucket.nameOf(path), { ...call, ciphertext: hasEnvelope(source) })).body,
+    async digest(path, source) {
+      const read = await client.read(bucket.nameOf(path), { ...call, ciphertext: hasEnvelope(source) });
+      return downloading(read, (content) => digestOf(content, { size: read.length }), { checksHash: false });
+    },
     // Nothing to report, because isCopyOf already compares all attributes.
     alteredAttributes: async () => [],
-    async put(task, { file, body, needsEncryption }, replacing) {
+    async put(task, { file, content, needsEncryption }, replacing) {
       const refusal = needsEncryption && sseRefusal(client, bucket.place.bucket);
       if (refusal) throw refusal;
       // For a file of several chunks, the task keeps the put's request id, so that a later attempt can resume it.
@@ -38,7 +41,7 @@ export async function clusterTarget(bucket: ClusterBucket, random: Random): Prom
       // An empty file hides nothing.
       const encrypts =
         file.size > 0 && !hasEnvelope(file) && client.buckets.encryptionOf(bucket.place.bucket) !== undefined;
-      await client.put(bucket.nameOf(task.path), body, {
+      await client.put(bucket.nameOf(task.path), content, {
         ...call,
         ...(replacing ? { ifVersion: replacing.version } : { ifAbsent: true }),
         // `resume` would imply `mayHaveRun`, but the id is kept only until the commit begins (see below).

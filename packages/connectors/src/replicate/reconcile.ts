@@ -1,5 +1,5 @@
-import { isContentHash, type ListingGaps, QuorumError } from "@quorumfs/core";
-import { consuming, digestOf, downloading, iteratedSource } from "@quorumfs/platform";
+import { type ByteSource, isContentHash, type ListingGaps, QuorumError } from "@quorumfs/core";
+import { digestOf, downloading } from "@quorumfs/platform";
 import { requireAllAttributes } from "../hidden-attributes.js";
 import { sideBySide } from "../side-by-side.js";
 import { unlessMissing } from "../unless-missing.js";
@@ -99,8 +99,8 @@ async function findCopy({ source, target }: Sides, path: string): Promise<Target
   try {
     return await target.stat(path);
   } catch (thrown) {
-    // S3 reports an expired token and a bad name with the same error. The listing in `hasFiles` tells them apart: it
-    // throws only for the token. Any other error is ignored only if neither side has the file.
+    // An answer to HEAD has no body, so an expired token looks like a bad name. The listing in `hasFiles` throws only
+    // for the token. Any other error is ignored only if neither side has the file.
     if (QuorumError.from(thrown).code === "invalid_argument") await hasFiles(target);
     else if ((await source.stat(path)) || (await target.isListed(path))) throw thrown;
     return undefined;
@@ -112,8 +112,8 @@ async function transfer(sides: CheckedSides, task: Task, replacing: TargetFile |
   const sourceRead = await unlessMissing(source.read(task.path));
   // The source file was deleted a moment ago, which the feed will report.
   if (!sourceRead) return { action: "unchanged", bytes: 0 };
-  const { file, body } = sourceRead;
-  await consuming(body, async () => {
+  const { file } = sourceRead;
+  const put = async (content: ByteSource): Promise<void> => {
     requireAllAttributes(task.path, file);
     // Even a new file waits: after a restore that went unnoticed, an older change could destroy its copy.
     await sides.history.confirm();
@@ -121,8 +121,9 @@ async function transfer(sides: CheckedSides, task: Task, replacing: TargetFile |
     task.proof ??= "written";
     if (task.upload?.version !== file.version) await abandonUpload(target, task);
     const needsEncryption = !sides.allowsPlaintext && source.reliesOnDisks(file);
-    await target.put(task, { ...sourceRead, needsEncryption }, replacing);
-  });
+    await target.put(task, { file, content, needsEncryption }, replacing);
+  };
+  await downloading(sourceRead, put, { checksHash: !target.bucket });
   const copy = await target.stat(task.path);
   if (copy) sides.downtimes.noteOwn(copy);
   const defect = await defectOf(sides, task.path, { copy, file });
@@ -149,7 +150,7 @@ async function defectOf(
 async function hasSameContent({ source, target }: Sides, path: string, file: TargetFile): Promise<boolean> {
   const expected = isContentHash(file.etag) ? file.etag : await downloading(await source.read(path), digestOf);
   try {
-    return (await digestOf(iteratedSource(await target.read(path, file)))) === expected;
+    return (await target.digest(path, file)) === expected;
   } catch (thrown) {
     if (QuorumError.from(thrown).code === "corrupt") return false;
     throw thrown;

@@ -1,4 +1,5 @@
 import { hasEnvelope, invalidArgument, QuorumError, type Random, Semaphore } from "@quorumfs/core";
+import { digestOf, lendOnce } from "@quorumfs/platform";
 import { dateOf } from "../backup/adapters/host.js";
 import type { Reporter } from "../reporter.js";
 import type { S3Client } from "../s3/s3-client.js";
@@ -55,7 +56,14 @@ export function s3Target(
     },
     isListed: async (path) => (await s3.find(prefix + path)) !== undefined,
     isCopyOf: (copy, source) => copy.size === source.size && copy.etag === fingerprintOf(source),
-    read: (path) => s3.get(prefix + path),
+    async digest(path) {
+      const pieces = await s3.get(prefix + path);
+      return digestOf({
+        async writeTo(sink) {
+          for await (const piece of pieces) await lendOnce([piece], sink);
+        },
+      });
+    },
     async alteredAttributes(path, source) {
       const head = await s3.head(prefix + path);
       return head ? alteredHeaders((await headersOf(path, source, keepsHeader)).headers, head) : [];

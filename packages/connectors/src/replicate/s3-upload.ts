@@ -1,10 +1,9 @@
 import { createHash } from "node:crypto";
-import type { ReadResult } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import type { S3Client, S3Headers } from "../s3/s3-client.js";
 import { unlessMissing } from "../unless-missing.js";
 import { optionalHeaders } from "./s3-headers.js";
-import type { Task } from "./target.js";
+import type { SourceFile, Task } from "./target.js";
 
 const partBytesMin = 8 * 1024 * 1024;
 const partsMax = 10_000;
@@ -12,7 +11,7 @@ const partsMax = 10_000;
 export interface ObjectUpload {
   readonly key: string;
   readonly headers: S3Headers;
-  readonly source: ReadResult;
+  readonly source: SourceFile;
   readonly task: Task;
   /**
    * Called when the store has accepted the headers, with the attributes that had to be left out to get them accepted.
@@ -29,7 +28,7 @@ export function partBytesOf(size: number): number {
 export async function uploadObject(s3: S3Client, upload: ObjectUpload): Promise<void> {
   const { key, source } = upload;
   if (source.file.size > partBytesMin) return uploadInParts(s3, upload);
-  for await (const body of partsOf(source)) await withHeaders(upload, (headers) => s3.put(key, body, headers));
+  await forEachPart(source, (body) => withHeaders(upload, (headers) => s3.put(key, body, headers)));
 }
 
 async function uploadInParts(s3: S3Client, object: ObjectUpload): Promise<void> {
@@ -41,13 +40,13 @@ async function uploadInParts(s3: S3Client, object: ObjectUpload): Promise<void> 
   }
   const upload = { key, uploadId: task.upload.id };
   const etags: string[] = [];
-  for await (const body of partsOf(source)) {
+  await forEachPart(source, async (body) => {
     const partNumber = etags.length + 1;
     const etag = storedParts?.get(partNumber);
     // A part from an earlier attempt is reused only if its ETag holds the MD5 of these bytes.
     const isStored = etag !== undefined && etag.includes(createHash("md5").update(body).digest("hex"));
     etags.push(isStored ? etag : await s3.uploadPart(upload, partNumber, body));
-  }
+  });
   await s3.completeUpload(upload, etags);
   task.upload = undefined;
 }
@@ -74,14 +73,14 @@ async function withHeaders<T>(
   }
 }
 
-/** Yields at least one part, all in the same buffer. The last one comes after the stream has ended. */
-async function* partsOf({ file, body }: ReadResult): AsyncGenerator<Buffer> {
+/** At least one part, all in the same buffer. The last one comes after the content has ended. */
+async function forEachPart({ file, content }: SourceFile, send: (part: Buffer) => Promise<void>): Promise<void> {
   const part = Buffer.allocUnsafe(partBytesOf(file.size));
   let filled = 0;
-  for await (const bytes of body) {
+  await content.writeTo(async (bytes) => {
     for (let at = 0; at < bytes.length;) {
       if (filled === part.length) {
-        yield part;
+        await send(part);
         filled = 0;
       }
       const piece = bytes.subarray(at, at + part.length - filled);
@@ -89,6 +88,6 @@ async function* partsOf({ file, body }: ReadResult): AsyncGenerator<Buffer> {
       filled += piece.length;
       at += piece.length;
     }
-  }
-  yield part.subarray(0, filled);
+  });
+  await send(part.subarray(0, filled));
 }

@@ -1,4 +1,5 @@
-import type { FileInfo, ReadResult } from "@quorumfs/client";
+import type { FileInfo } from "@quorumfs/client";
+import type { ByteSource } from "@quorumfs/core";
 import type { ClusterBucket } from "./cluster-bucket.js";
 
 /** An unfinished upload, which a later attempt or process can continue. */
@@ -33,7 +34,10 @@ export interface Task {
   readonly isListed?: boolean;
 }
 
-export interface SourceFile extends ReadResult {
+export interface SourceFile {
+  readonly file: FileInfo;
+  /** A cluster must compare its SHA-256 with the file's. For an S3 store, it fails at its end if they differ. */
+  readonly content: ByteSource;
   /** It has SSE-S3 at the source, and arrives as plain text. The target must encrypt it, or refuse. */
   readonly needsEncryption?: boolean;
 }
@@ -59,8 +63,8 @@ export interface Target {
    */
   isListed(path: string): Promise<boolean>;
   isCopyOf(copy: TargetFile, source: TargetFile): boolean;
-  /** The content in the form that `source` has it in. */
-  read(path: string, source: TargetFile): Promise<AsyncIterable<Uint8Array>>;
+  /** Reads the content in the form that `source` has it in. @returns its SHA-256 */
+  digest(path: string, source: TargetFile): Promise<string>;
   /**
    * The attributes whose values in the copy differ from what {@link put} would send. {@link isCopyOf} may miss these.
    */

@@ -30,12 +30,18 @@ interface Download {
 /**
  * Passes a download's content to `consume`, as a source that fails after its last byte unless it matches the file's
  * SHA-256. If `consume` never asks for the bytes, the download is cancelled, so that it stops fetching.
+ *
+ * @param options.checksHash false if `consume` computes the SHA-256 anyway, and compares it
  */
-export async function downloading<T>(download: Download, consume: (content: ByteSource) => Promise<T>): Promise<T> {
+export async function downloading<T>(
+  download: Download,
+  consume: (content: ByteSource) => Promise<T>,
+  { checksHash = true } = {},
+): Promise<T> {
   let isTaken = download.content !== undefined;
   const writeTo = (sink: ByteSink): Promise<void> => {
     isTaken = true;
-    return download.writeTo(sink, { checksHash: true });
+    return download.writeTo(sink, { checksHash });
   };
   try {
     return await consume({ writeTo });
