@@ -86,6 +86,30 @@ test("MinIO's listing shows an object with more metadata entries than fit", () =
   expect([faultWith(126), faultWith(130)]).toEqual([undefined, expect.stringContaining("4 more metadata entries")]);
 });
 
+test("a bucket whose new versions get an event hold is refused", async () => {
+  const rule = xml("Rule/DefaultRetention", xml("Mode", "COMPLIANCE"), xml("DefaultEventHold/Days", "30"));
+  const lock = xml("ObjectLockConfiguration", xml("ObjectLockEnabled", "Enabled"), rule);
+  await expect(read({ "object-lock": lock })).rejects.toThrow("the cluster has no default event hold");
+});
+
+test("a public access block is read under Ceph's name for it", async () => {
+  const { settings } = await read({
+    publicAccessBlock: xml("BlockPublicAccessBlockConfiguration/BlockPublicAcls", "true"),
+  });
+  expect(Object.values(settings.publicAccessBlock).filter(Boolean)).toHaveLength(1);
+});
+
+test.each([
+  ["encodes it", "h%3D03%253A00", "given"],
+  ["does not encode it, as Ceph", "h=03%3A00", "given"],
+  ["names a key that it has not listed", "h=03%3A01", "listed"],
+])("a listing continues after its last key if the store's marker %s", (_, marker, id) => {
+  const last = xml("Version", xml("Key", "h%3D03%253A00"), xml("VersionId", "listed"));
+  const next = xml("IsTruncated", "true") + xml("NextKeyMarker", marker) + xml("NextVersionIdMarker", "given");
+  const { root } = parseXml(xml("ListVersionsResult", xml("EncodingType", "url"), next, last));
+  expect(pageOf(root, { isMinio: false }).next).toEqual({ "key-marker": "h=03%3A00", "version-id-marker": id });
+});
+
 test("notifications keep the targets and the events that we have", async () => {
   const queue = (arn: string, ...events: string[]) =>
     xml("QueueConfiguration", xml("Queue", arn), ...events.map((event) => xml("Event", event)));

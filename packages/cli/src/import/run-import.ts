@@ -145,7 +145,8 @@ async function compare(run: Run, scope: { readonly readsContent: boolean; readon
   const notCompared = [...(scope.readsContent ? [] : ["content"]), ...(scope.accounts ? [] : ["accounts"])];
   await context.printer.line(
     { event: "verified", ...counts, problems, remarks, notCompared },
-    `compared ${countText(counts.compared, "version")} (${formatBytes(counts.bytes)}) and the settings: ` +
+    `compared ${countText(counts.compared, "version")} (${formatBytes(counts.bytes)}), ` +
+      `${countText(counts.current, "current object")} and the settings: ` +
       (problems > 0 ? countText(problems, "problem") : "no differences") +
       (remarks > 0 ? `, apart from ${countText(remarks, "remark")} above` : "") +
       (notCompared.length > 0 ? `; not compared: ${notCompared.join(", ")}` : ""),

@@ -7,6 +7,9 @@ import type { SourceBucket } from "./source-bucket.js";
 import type { TargetBucket } from "./target-bucket.js";
 import type { Histories, SourceVersion } from "../history/version.js";
 
+/** Beyond these, a key is counted twice. */
+const doneEarlyMax = 100_000;
+
 export interface BucketPass {
   readonly source: SourceBucket;
   readonly target: TargetBucket;
@@ -18,6 +21,8 @@ export interface BucketPass {
   readonly stopping: AbortSignal;
   /** Reports a version, or a whole key, that is not in the cluster as it is in the source. */
   readonly fail: (what: { readonly key: string; readonly id?: string }, message: string) => Promise<void>;
+  /** Whether this pass has reported the key. */
+  readonly hasFailed: (key: string) => boolean;
   /** Counts a version for a remark about its bucket. `text` follows "3 versions". */
   readonly remark: (text: string) => void;
 }
@@ -38,6 +43,12 @@ export async function forEachKey(pass: BucketPass, task: (histories: Histories) 
     }
   }
   let highestKey = "";
+  /** Keys that the source has, though its listing has not come to them yet. */
+  const doneEarly = new Set<string>();
+  const doEarly = (histories: Histories): Promise<void> => {
+    if (histories.source.newest && doneEarly.size < doneEarlyMax) doneEarly.add(histories.source.key);
+    return task(histories);
+  };
   await inParallel(pairedHistories(storable(), target.versions()), { parallel }, async ([key, listed]) => {
     await using versions = listed[0];
     await using copies = listed[1];
@@ -46,7 +57,8 @@ export async function forEachKey(pass: BucketPass, task: (histories: Histories) 
     if (isInOrder) highestKey = key;
     // A listing in another order may have the key elsewhere, so that it gets two turns.
     const run = async (): Promise<void> => {
-      if (!versions) return await withHistories(pass, key, task);
+      if (!versions) return await withHistories(pass, key, doEarly);
+      if (doneEarly.delete(key)) return;
       await using found = isInOrder ? undefined : await target.history(key);
       await task({ source: versions, copies: found ?? copies ?? new History(key) });
     };

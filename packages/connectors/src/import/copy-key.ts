@@ -1,6 +1,7 @@
 /** Makes the cluster's history of one key equal to the source's. */
 import { isDeepStrictEqual } from "node:util";
 import {
+  type ByteSink,
   hasEnvelope,
   inlineBytesMax,
   invalidArgument,
@@ -10,6 +11,7 @@ import {
   s3EncryptionAttribute,
   s3TagsAttribute,
 } from "@quorumfs/core";
+import { bytesOf, iteratedSource } from "@quorumfs/platform";
 import { type Expected, expectedOf } from "../history/cluster-versions.js";
 import { alignKey } from "../history/walk.js";
 import { isOutage } from "../replicate/retries.js";
@@ -219,16 +221,27 @@ function transfer(pass: CopyPass, addition: Addition): Promise<Expected> {
   return withObject(pass.source, version, "GET", async (description, content) => {
     const { attributes, lock, losses, encryption } = description;
     if (encryption && pass.needsNamedKey && !pass.hasNamedKeys) throw invalidArgument(plaintextMessage);
-    const check = new ContentCheck(version, description);
+    using check = await ContentCheck.begin(version, description);
+    let verdict: Awaited<ReturnType<ContentCheck["end"]>> | undefined;
     // The SDK reports what its callbacks throw only as a cause, so the original is kept here.
     let failure: { readonly thrown: unknown } | undefined;
-    async function* counted(): AsyncGenerator<Uint8Array> {
+    // The upload's own chunks can be hashed on another thread without a copy.
+    let isInspected = false;
+    const inspectChunks = (): ByteSink => {
+      isInspected = true;
+      return check.update;
+    };
+    async function* checked(): AsyncGenerator<Uint8Array> {
       try {
-        for await (const bytes of check.through(content)) {
-          pass.counts.bytes += bytes.length;
-          yield bytes;
+        let missingBytes = version.size;
+        for await (const piece of content) {
+          if ((missingBytes -= piece.length) < 0) throw damageError();
+          pass.counts.bytes += piece.length;
+          if (!isInspected) await check.update(piece);
+          yield piece;
         }
-        if (check.verdict() === "damaged" && !pass.acceptsDamage) throw damageError();
+        verdict = await check.end();
+        if (verdict === "damaged" && !pass.acceptsDamage) throw damageError();
         // As late as possible, since the content may have taken hours.
         if (addition.needsTurn) await pass.checkTurn();
       } catch (thrown) {
@@ -236,11 +249,11 @@ function transfer(pass: CopyPass, addition: Addition): Promise<Expected> {
         throw thrown;
       }
     }
-    const bytes = version.size <= inlineBytesMax ? await whole(counted()) : counted();
+    const source = { ...iteratedSource(checked()), inspectChunks };
+    const bytes = version.size <= inlineBytesMax ? await bytesOf(source) : source;
     const expected = await pass.target
       .addVersion(addition, { bytes, attributes, lock, encryption, facts: () => check.facts() })
       .catch((thrown: unknown) => Promise.reject(QuorumError.from(failure ? failure.thrown : thrown)));
-    const verdict = check.verdict();
     if (verdict === "damaged") pass.remark("whose content does not match the source's ETag or checksum");
     if (verdict === "unchecked") pass.remark("with no MD5 or checksum to check the content against; --verify does");
     if (encryption && !pass.isEncrypted && !version.extras) pass.remark(unencryptedRemark);
@@ -248,17 +261,6 @@ function transfer(pass: CopyPass, addition: Addition): Promise<Expected> {
     for (const loss of losses) pass.remark(loss);
     return expected;
   });
-}
-
-async function whole(content: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const pieces: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const piece of content) {
-    bytes += piece.length;
-    if (bytes > inlineBytesMax) throw damageError();
-    pieces.push(piece);
-  }
-  return Buffer.concat(pieces);
 }
 
 function damageError(): QuorumError {

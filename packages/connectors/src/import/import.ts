@@ -21,9 +21,10 @@ import { unlessMissing } from "../unless-missing.js";
 import { type BucketPass, forEachKey } from "./bucket-pass.js";
 import type { Consent } from "./continuity.js";
 import { type CopyCounts, copyKey } from "./copy-key.js";
+import { compareCurrent } from "./current-objects.js";
 import { requireKeyOfGateways } from "./encryption.js";
 import { Losses } from "./losses.js";
-import { autoEncryptionMessage, hiddenKeysMessage, plaintextMessage } from "./messages.js";
+import { autoEncryptionMessage, hiddenKeysMessage, plaintextMessage, skippedKeysMessage } from "./messages.js";
 import { type Remark, SettingsImport, type SettingsPlan } from "./settings.js";
 import { type BucketFacts, SourceBucket } from "./source-bucket.js";
 import { listBuckets, type ListedBucket } from "./source-listing.js";
@@ -32,6 +33,10 @@ import { TargetBucket } from "./target-bucket.js";
 import { Turns } from "./turns.js";
 import { type VerifyCounts, verifyKey } from "./verify-key.js";
 import { isCopyOf } from "../history/version.js";
+import { withHistories } from "../history/walk.js";
+
+/** Beyond these, a key of a bucket may be reported twice. */
+const failedKeysMax = 100_000;
 
 type PlannedBucket = SettingsPlan["buckets"][number];
 
@@ -81,7 +86,7 @@ interface Surveyed {
 export class Import {
   /** Updated as the work goes on. */
   readonly copyCounts: CopyCounts = { copied: 0, bytes: 0, updated: 0, purged: 0 };
-  readonly verifyCounts: VerifyCounts = { compared: 0, bytes: 0 };
+  readonly verifyCounts: VerifyCounts = { compared: 0, bytes: 0, current: 0 };
   readonly #options: ImportOptions;
   readonly #turns: Turns;
   readonly #keys: AcceptedKeys | undefined;
@@ -143,7 +148,7 @@ export class Import {
    * Copies what the cluster lacks, and follows what has changed.
    *
    * @param pass `first` and `last` include the accounts. `last` also looks for changes that the listing does not show,
-   *   and then turns on the settings that would have disturbed the import, such as lifecycle rules.
+   *   compares the current objects, and then turns on the settings that would have disturbed the import, such as lifecycle rules.
    * @throws QuorumError `precondition_failed`, before it changes anything, if the source may have had an accident, or
    *   a bucket would lose its encryption
    */
@@ -185,7 +190,11 @@ export class Import {
         checkTurn,
       };
       await forEachKey(copyPass, (histories) => copyKey(copyPass, histories));
-      if (pass === "last") await this.#reportUploads(bucketPass);
+      if (pass !== "last") return;
+      const mend = (key: string) => withHistories(copyPass, key, (histories) => copyKey(copyPass, histories));
+      // What any other store has left out is unexplained, and may be more than the current objects show.
+      await compareCurrent(bucketPass, { allowsChanges: true, mend: bucketPass.source.isSeaweedFs ? mend : undefined });
+      await this.#reportUploads(bucketPass);
     });
     if (pass !== "last") return;
     for (const name of names) await this.#turns.check(name);
@@ -202,6 +211,7 @@ export class Import {
     await this.#forEachBucket(selection, async (bucketPass) => {
       const verifyPass = { ...bucketPass, counts: this.verifyCounts, readsContent };
       await forEachKey(verifyPass, (histories) => verifyKey(verifyPass, histories));
+      this.verifyCounts.current += await compareCurrent(bucketPass, { allowsChanges: false });
       isMinio ||= bucketPass.source.isMinio;
     });
     if (isMinio) await this.#report("remark", [{ subject: "MinIO", message: hiddenKeysMessage }]);
@@ -315,10 +325,21 @@ export class Import {
       const source = new SourceBucket(store, facts);
       const remarks = new Map<string, number>();
       const remark = (text: string): void => void remarks.set(text, (remarks.get(text) ?? 0) + 1);
-      const fail: BucketPass["fail"] = ({ key, id = "null" }, message) =>
-        onEvent({ event: "problem", subject: `${name}/${key}`, ...(id !== "null" && { versionId: id }), message });
+      const failedKeys = new Set<string>();
+      const hasFailed = (key: string): boolean => failedKeys.has(key);
+      const fail: BucketPass["fail"] = ({ key, id = "null" }, message) => {
+        if (failedKeys.size < failedKeysMax) failedKeys.add(key);
+        return onEvent({
+          event: "problem",
+          subject: `${name}/${key}`,
+          ...(id !== "null" && { versionId: id }),
+          message,
+        });
+      };
       try {
-        await walk({ source, target, needsNamedKey, parallel, stopping, fail, remark }, bucket);
+        await walk({ source, target, needsNamedKey, parallel, stopping, fail, hasFailed, remark }, bucket);
+        if (source.mayHaveSkippedKeys)
+          await onEvent({ event: "remark", subject: `bucket ${name}`, message: skippedKeysMessage });
       } finally {
         source.close();
         for (const [text, count] of remarks)

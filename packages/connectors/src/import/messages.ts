@@ -7,6 +7,9 @@ export const conflictMessage =
   "to import it, remove it with quorumfs rm --all-versions";
 export const hiddenKeysMessage =
   "it does not list a key such as a/b while the object a exists, so such keys can be neither copied nor compared";
+export const skippedKeysMessage =
+  "SeaweedFS leaves keys out of a long listing of versions; the current objects were found by a second listing, " +
+  "but the old versions of some deleted ones may be missing";
 export const passedMessage =
   "it cannot be added, because the cluster has newer versions; " +
   "to import the key again, remove it with quorumfs rm --all-versions";
@@ -24,6 +27,8 @@ export const plaintextCopyMessage =
 export const newIdRemark = "with a new id, because the cluster cannot keep the source's";
 export const longRetentionRemark =
   "retained for 100 years from the import, which is the most here, and longer in the source";
+export const eventHoldRemark =
+  "under a legal hold in place of an event hold; before you release it, set the retention that is to follow";
 export const unencryptedRemark = "encrypted in the source, but not in this cluster";
 
 export const diskKeysRemark =

@@ -1,4 +1,5 @@
 /** One bucket of the store that is imported. Its connection can only read. */
+import { isDeepStrictEqual } from "node:util";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
 import {
   childrenOf,
@@ -12,6 +13,7 @@ import {
 import { S3Refusal } from "../s3/s3-refusal.js";
 import { type History, historyOf } from "../history/history.js";
 import { type ListedBucket, type Page, pageOf } from "./source-listing.js";
+import { newestFirst } from "./version-order.js";
 import type { SourceVersion } from "../history/version.js";
 
 export interface BucketFacts extends ListedBucket {
@@ -34,24 +36,28 @@ export class SourceBucket {
   readonly facts: BucketFacts;
   /** Known once the first page has been listed. */
   isMinio = false;
-  readonly #connection: S3Connection;
+  /**
+   * SeaweedFS fills a page of versions in the order of its directories, where `a` has its versions in `a.versions`, and
+   * continues after the page's highest key. So it leaves out keys, and it lists no folder objects there at all.
+   */
+  isSeaweedFs = false;
+  /** Whether that may have happened. Only the current objects among those keys can be found in another way. */
+  mayHaveSkippedKeys = false;
+  readonly connection: S3Connection;
   #hasVersionListing = true;
+  #isGoogle = false;
   #hasCheckedRights = false;
 
   constructor(store: Omit<S3ConnectionOptions, "bucket">, facts: BucketFacts) {
     this.facts = facts;
-    this.#connection = new S3Connection({ ...store, bucket: facts.name, isReadOnly: true });
+    this.connection = new S3Connection({ ...store, bucket: facts.name, isReadOnly: true });
   }
 
   /** By key, and newest first. Not all stores list their keys in byte order. */
   async *versions(prefix = ""): AsyncGenerator<SourceVersion> {
-    const query = { prefix, "encoding-type": "url", "max-keys": String(prefix === "" ? pageSize : lookUpPageSize) };
-    for (let position: Page["next"] = {}; position;) {
-      const page: Page = await this.#page({ ...query, ...position });
-      await this.#checkRights(page);
-      yield* page.versions;
-      position = page.next;
-    }
+    const first = await this.#page(prefix, {});
+    const listing = this.#listing(prefix, first);
+    yield* this.isMinio ? listing : newestFirst(listing);
   }
 
   history(key: string): Promise<History<SourceVersion>> {
@@ -59,14 +65,14 @@ export class SourceBucket {
   }
 
   open(version: VersionName, request: Omit<S3Request, "key">): Promise<S3Stream> {
-    return this.#connection.open(this.#about(version, request));
+    return this.connection.open(this.#about(version, request));
   }
 
   /** Reads a subresource of a version, such as `tagging`. @returns undefined if it has none */
   async ask(version: VersionName, subresource: string, headers = {}): Promise<S3Response["document"]> {
     const request = this.#about(version, { method: "GET", query: { [subresource]: "" }, headers });
     try {
-      return (await this.#connection.call(request)).document;
+      return (await this.connection.call(request)).document;
     } catch (thrown) {
       const refusal = S3Refusal.of(thrown);
       if (refusal && (refusal.status === 501 || absentCodes.test(refusal.code))) return undefined;
@@ -92,7 +98,7 @@ export class SourceBucket {
   async unfinishedUpload(): Promise<string | undefined> {
     const keysWith = async (query: Readonly<Record<string, string>>) => {
       const request = { method: "GET", query: { uploads: "", "max-uploads": "1", ...query } } as const;
-      const { document } = await this.#connection.call(request);
+      const { document } = await this.connection.call(request);
       return [...new Set(childrenOf(document, "Upload").map((upload) => textOf(upload, "Key")))];
     };
     const keys = await keysWith({});
@@ -104,7 +110,7 @@ export class SourceBucket {
   }
 
   close(): void {
-    this.#connection.close();
+    this.connection.close();
   }
 
   #about({ key, id }: VersionName, request: Omit<S3Request, "key">): S3Request {
@@ -112,14 +118,36 @@ export class SourceBucket {
     return { ...request, key, query: { ...request.query, ...(hasId && { versionId: id }) } };
   }
 
-  async #page(query: Readonly<Record<string, string>>): Promise<Page> {
-    if (this.#hasVersionListing) {
-      // MinIO adds tags and locks to its listing, which saves a request for each version. Its XML is invalid if a name
-      // in the metadata is no XML name, and other stores may refuse the parameter.
-      const page =
-        (await this.#tryPage({ ...query, versions: "", metadata: "true" }, "ListVersionsResult")) ??
-        (await this.#tryPage({ ...query, versions: "" }, "ListVersionsResult"));
-      if (page) return page;
+  async *#listing(prefix: string, first: Page): AsyncGenerator<SourceVersion> {
+    for (let page = first, position: Page["next"]; ; page = await this.#page(prefix, position)) {
+      await this.#checkRights(page);
+      const maySkip = this.isSeaweedFs && prefix === "" && page.next?.["key-marker"] !== undefined;
+      this.mayHaveSkippedKeys ||= maySkip;
+      yield* maySkip ? this.#completed(page.versions, position?.["key-marker"]) : page.versions;
+      if (!page.next) return;
+      if (isDeepStrictEqual(page.next, position)) throw invalidArgument("the source's listing makes no progress");
+      position = page.next;
+    }
+  }
+
+  /** Looks up each key of which a page of SeaweedFS may have reached only the `null` version. */
+  async *#completed(versions: readonly SourceVersion[], keyBefore = ""): AsyncGenerator<SourceVersion> {
+    for (const [index, version] of versions.entries()) {
+      const { key } = version;
+      const [before = keyBefore, after = key] = [versions[index - 1]?.key, versions[index + 1]?.key];
+      const isAlone = version.id === "null" && before !== key;
+      if (!isAlone || !after.startsWith(key) || after > `${key}.versions`) yield version;
+      else yield* (await this.#page(key, {})).versions.filter((other) => other.key === key);
+    }
+  }
+
+  async #page(prefix: string, position: Page["next"]): Promise<Page> {
+    const keysMax = prefix === "" || this.isSeaweedFs ? pageSize : lookUpPageSize;
+    const query = { prefix, "encoding-type": "url", "max-keys": String(keysMax), ...position };
+    const isPlainBetter = () => this.isSeaweedFs && (!this.facts.isVersioned || prefix.endsWith("/"));
+    if (this.#hasVersionListing && !isPlainBetter()) {
+      const page = await this.#pageOfVersions({ ...query, versions: "" });
+      if (page) return isPlainBetter() ? this.#page(prefix, position) : page;
       if (this.facts.isVersioned || "key-marker" in query)
         throw invalidArgument(`the source does not list the versions of ${this.facts.name}`);
       this.#hasVersionListing = false;
@@ -129,10 +157,25 @@ export class SourceBucket {
     return page;
   }
 
+  async #pageOfVersions(query: Readonly<Record<string, string>>): Promise<Page | undefined> {
+    const root = "ListVersionsResult";
+    if (!this.#isGoogle) {
+      // MinIO adds tags and locks to its listing, which saves a request for each version. Its XML is invalid if a name
+      // in the metadata is no XML name, and other stores may refuse the parameter.
+      const page = (await this.#tryPage({ ...query, metadata: "true" }, root)) ?? (await this.#tryPage(query, root));
+      if (page) return page;
+    }
+    // Google answers in S3's format only with this header, which other stores may refuse.
+    const page = await this.#tryPage(query, root, { "x-amz-interop-list-objects-format": "enabled" });
+    this.#isGoogle = page !== undefined;
+    return page;
+  }
+
   /** @returns undefined if the store does not understand the request */
-  async #tryPage(query: Readonly<Record<string, string>>, root: string): Promise<Page | undefined> {
+  async #tryPage(query: Readonly<Record<string, string>>, root: string, headers = {}): Promise<Page | undefined> {
     try {
-      const { document, header } = await this.#connection.call({ method: "GET", query });
+      const { document, header } = await this.connection.call({ method: "GET", query, headers });
+      this.isSeaweedFs ||= header("server").startsWith("SeaweedFS");
       this.isMinio ||= header("server").startsWith("MinIO");
       return document?.name === root ? pageOf(document, this) : undefined;
     } catch (thrown) {

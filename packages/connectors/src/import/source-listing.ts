@@ -1,10 +1,12 @@
 /** Reads the listings of an S3 store. */
 import { attributesMax, checkPath, comparePaths, invalidArgument, QuorumError, type VersionLock } from "@quorumfs/core";
-import { parseObjectHeaders } from "@quorumfs/platform";
+import { metaPrefix, parseObjectHeaders } from "@quorumfs/platform";
 import { XmlElement } from "@rgrove/parse-xml";
 import { dateOf } from "../backup/adapters/host.js";
 import { childrenOf, type S3Connection, textOf } from "../s3/adapters/s3-connection.js";
 import { sortedTags, type SourceVersion } from "../history/version.js";
+
+const emptyMd5 = "d41d8cd98f00b204e9800998ecf8427e";
 
 export interface ListedBucket {
   readonly name: string;
@@ -42,17 +44,25 @@ function bucketsOf(document: XmlElement | undefined): readonly ListedBucket[] {
 export function pageOf(document: XmlElement, { isMinio }: { readonly isMinio: boolean }): Page {
   const isEncoded = textOf(document, "EncodingType") === "url";
   const decoded = (text: string): string => (isEncoded ? decodeURIComponent(text.replaceAll("+", " ")) : text);
-  const listed = document.children
+  const elements = document.children
     .filter((child) => child instanceof XmlElement)
-    .filter(({ name }) => name === "Version" || name === "DeleteMarker" || name === "Contents")
-    .map((element) => versionOf(element, decoded));
+    .filter(({ name }) => name === "Version" || name === "DeleteMarker" || name === "Contents");
+  const listed = elements.map((element) => versionOf(element, decoded));
   const versions = isMinio ? listed : interleaved(listed);
   if (textOf(document, "IsTruncated") !== "true") return { versions, next: undefined };
   const token = textOf(document, "NextContinuationToken");
   if (token !== "") return { versions, next: { "continuation-token": token } };
   const [key, id] = [textOf(document, "NextKeyMarker"), textOf(document, "NextVersionIdMarker")];
   if (key === "") throw invalidArgument("the source has cut a listing short, and does not say where it continues");
-  return { versions, next: { "key-marker": decoded(key), ...(id && { "version-id-marker": id }) } };
+  const after = (marker: { key: string; id: string }): Page => ({
+    versions,
+    next: { "key-marker": marker.key, ...(marker.id && { "version-id-marker": marker.id }) },
+  });
+  const last = versions.at(-1);
+  if (!isEncoded || isMinio || !last || last.keyFault !== undefined) return after({ key: decoded(key), id });
+  // Ceph encodes the keys but not the marker, so the marker counts only as a name for the last key.
+  const isOfLast = key === last.key || key === textOf(elements[listed.indexOf(last)], "Key");
+  return after(isOfLast ? { key: last.key, id } : last);
 }
 
 /** @throws QuorumError `invalid_argument` rather than drop a retention that it cannot read */
@@ -65,12 +75,26 @@ export function lockOf({ mode, until, hold }: Readonly<Record<"mode" | "until" |
   return { retention: { mode: known, untilMs }, legalHold };
 }
 
-export function unquoted(etag: string): string {
-  return etag.replaceAll('"', "");
+/** Without quotes. SeaweedFS leaves out the ETag of an empty object in some answers. */
+export function etagOf(text: string, size: number): string {
+  return text.replaceAll('"', "") || (size === 0 ? emptyMd5 : "");
+}
+
+/** MinIO's second kind of metadata keeps its whole name, behind the prefix of the first. */
+export function attributesOf(headers: Readonly<Record<string, string | undefined>>): Record<string, string> {
+  const renamed = Object.entries(headers).map(
+    ([name, value]) => [isMinioMetadata(name) ? metaPrefix + name : name, value] as const,
+  );
+  return parseObjectHeaders(Object.fromEntries(renamed)).attributes;
+}
+
+export function isMinioMetadata(header: string): boolean {
+  return header.startsWith("x-minio-meta-");
 }
 
 function versionOf(element: XmlElement, decoded: (text: string) => string): SourceVersion {
   const isMarker = element.name === "DeleteMarker";
+  const size = isMarker ? 0 : Number(textOf(element, "Size"));
   let key = textOf(element, "Key");
   let keyFault: string | undefined;
   try {
@@ -86,8 +110,8 @@ function versionOf(element: XmlElement, decoded: (text: string) => string): Sour
     isLatest: element.name === "Contents" || textOf(element, "IsLatest") === "true",
     isMarker,
     modifiedMs: dateOf(textOf(element, "LastModified")).getTime(),
-    size: isMarker ? 0 : Number(textOf(element, "Size")),
-    etag: isMarker ? "" : unquoted(textOf(element, "ETag")),
+    size,
+    etag: isMarker ? "" : etagOf(textOf(element, "ETag"), size),
     storageClass: textOf(element, "StorageClass") || "STANDARD",
     extras: extrasOf(element),
   };
@@ -116,9 +140,7 @@ function metadataFaultOf(
   entries: readonly XmlElement[],
   { tags, isEncrypted }: { readonly tags: string; readonly isEncrypted: boolean },
 ): string | undefined {
-  const { attributes } = parseObjectHeaders(
-    Object.fromEntries(entries.map(({ name, text }) => [name.toLowerCase(), text])),
-  );
+  const attributes = attributesOf(Object.fromEntries(entries.map(({ name, text }) => [name.toLowerCase(), text])));
   // The copy also gets the import's mark and its ETag; if it is encrypted, up to three attributes for that.
   const count = Object.keys(attributes).length + Number(tags !== "") + (isEncrypted ? 5 : 2);
   if (count <= attributesMax) return undefined;

@@ -9,14 +9,14 @@ import {
   s3TagsAttribute,
   type VersionLock,
 } from "@quorumfs/core";
-import { type Checksum, checksumAlgorithms, parseObjectHeaders, partRunsOf } from "@quorumfs/platform";
+import { type Checksum, checksumAlgorithms, free, partRunsOf } from "@quorumfs/platform";
 import { dateOf } from "../backup/adapters/host.js";
 import { childrenOf, type S3Stream, textOf } from "../s3/adapters/s3-connection.js";
 import { S3Refusal } from "../s3/s3-refusal.js";
 import type { WantedEncryption } from "./encryption.js";
-import { longRetentionRemark } from "./messages.js";
+import { eventHoldRemark, longRetentionRemark } from "./messages.js";
 import type { SourceBucket } from "./source-bucket.js";
-import { lockOf, unquoted } from "./source-listing.js";
+import { attributesOf, etagOf, isMinioMetadata, lockOf } from "./source-listing.js";
 import { isRetainedTooLong, sortedTags, type SourceVersion } from "../history/version.js";
 
 export interface Description {
@@ -24,7 +24,10 @@ export interface Description {
   /** All but the one with the ETag, which depends on the content. */
   readonly attributes: Readonly<Record<string, string>>;
   readonly lock: VersionLock;
-  readonly checksum: Checksum | undefined;
+  /** Such a hold becomes a legal hold. The end of its retention is not fixed until it is released. */
+  readonly hasEventHold: boolean;
+  /** None, one, or two readings of the same checksum if the source does not tell its type. */
+  readonly checksums: readonly Checksum[];
   /** Undefined unless it was uploaded in parts, and the store tells their sizes. */
   readonly partSizes: readonly number[] | undefined;
   /** What the cluster cannot keep, each as a remark that follows a number of versions. */
@@ -34,7 +37,7 @@ export interface Description {
 type Headers = S3Stream["headers"];
 
 /**
- * Opens a version, and passes it to `use`. With `HEAD`, the content is empty.
+ * Opens a version, and passes it to `use`. With `HEAD`, the content is empty. Its pieces are only lent.
  *
  * @throws QuorumError `unavailable` if the version has been replaced or purged since it was listed
  */
@@ -62,10 +65,10 @@ export function needsClientKey(thrown: unknown): boolean {
   return refusal?.status === 400 && refusal.code === "InvalidRequest";
 }
 
-function requireListed({ etag, modifiedMs }: SourceVersion, headers: Headers): void {
+function requireListed({ etag, size, modifiedMs }: SourceVersion, headers: Headers): void {
   // The header has whole seconds, and stores round in either direction.
   const isOfOtherTime = Math.abs(dateOf(headers["last-modified"] ?? "").getTime() - modifiedMs) > 1000;
-  if (unquoted(headers["etag"] ?? "") !== etag || isOfOtherTime) throw changedError();
+  if (etagOf(headers["etag"] ?? "", size) !== etag || isOfOtherTime) throw changedError();
 }
 
 function changedError(cause?: unknown): QuorumError {
@@ -80,6 +83,7 @@ async function* contentOf(source: SourceBucket, version: SourceVersion, first: S
       for await (const bytes of stream.body) {
         offset += bytes.length;
         yield bytes;
+        free(bytes);
       }
       return;
     } catch (thrown) {
@@ -94,8 +98,10 @@ async function* contentOf(source: SourceBucket, version: SourceVersion, first: S
 }
 
 async function describe(source: SourceBucket, version: SourceVersion, headers: Headers): Promise<Description> {
-  const { attributes } = parseObjectHeaders(headers);
+  const attributes = attributesOf(headers);
   const losses: string[] = [];
+  if (Object.keys(headers).some(isMinioMetadata))
+    losses.push("with the header x-minio-meta-NAME as x-amz-meta-x-minio-meta-NAME");
   const tags = await tagsOf(source, version, headers);
   if (tags !== "") attributes[s3TagsAttribute] = tags;
   if (version.storageClass !== "STANDARD") attributes[s3ClassAttribute] = version.storageClass;
@@ -113,9 +119,11 @@ async function describe(source: SourceBucket, version: SourceVersion, headers: H
   const partSizes = partsCount > 0 ? await partSizesOf(source, version, partsCount) : undefined;
   if (partsCount > 1 && !partSizes) losses.push("without the sizes of the parts, which the source does not tell");
   if (partSizes && !partRunsOf(partSizes)) losses.push("without the sizes of the parts, which change too often");
-  const lock = await retentionAndHoldOf(source, version, headers);
+  const { lock, hasEventHold } = await locksOf(source, version, headers);
+  if (hasEventHold) losses.push(eventHoldRemark);
   if (isRetainedTooLong(lock)) losses.push(longRetentionRemark);
-  return { attributes, lock, checksum: checksumOf(headers), partSizes, losses, encryption: encryptionOf(headers) };
+  const checksums = checksumsOf(headers, partsCount);
+  return { attributes, lock, hasEventHold, checksums, partSizes, losses, encryption: encryptionOf(headers) };
 }
 
 function encryptionOf(headers: Headers): WantedEncryption | undefined {
@@ -137,20 +145,18 @@ async function tagsOf(source: SourceBucket, version: SourceVersion, headers: Hea
 }
 
 /** A missing header proves nothing: it is also missing if the key may not read the lock. */
-async function retentionAndHoldOf(
-  source: SourceBucket,
-  version: SourceVersion,
-  headers: Headers,
-): Promise<VersionLock> {
+async function locksOf(source: SourceBucket, version: SourceVersion, headers: Headers) {
   const { hasObjectLock } = source.facts;
   let { "x-amz-object-lock-mode": mode = "", "x-amz-object-lock-retain-until-date": until = "" } = headers;
-  let { "x-amz-object-lock-legal-hold": hold = "" } = headers;
+  let { "x-amz-object-lock-legal-hold": hold = "", "x-amz-object-lock-event-hold": eventHold = "" } = headers;
   if (hasObjectLock && mode === "") {
     const retention = await source.ask(version, "retention");
     [mode, until] = [textOf(retention, "Mode"), textOf(retention, "RetainUntilDate")];
+    eventHold ||= textOf(retention, "EventHold");
   }
   if (hasObjectLock && hold === "") hold = textOf(await source.ask(version, "legal-hold"), "Status");
-  return lockOf({ mode, until, hold });
+  const hasEventHold = eventHold.toUpperCase() === "ON";
+  return { lock: lockOf({ mode, until, hold: hasEventHold ? "ON" : hold }), hasEventHold };
 }
 
 async function aclOf(source: SourceBucket, version: SourceVersion) {
@@ -168,12 +174,17 @@ async function aclOf(source: SourceBucket, version: SourceVersion) {
   return { canned: publicRights.has("READ") ? ifReadable : undefined, hasOtherGrants };
 }
 
-function checksumOf(headers: Headers): Checksum | undefined {
+function checksumsOf(headers: Headers, partsCount: number): readonly Checksum[] {
   for (const algorithm of checksumAlgorithms) {
     const value = headers[`x-amz-checksum-${algorithm.toLowerCase()}`];
-    if (value) return { algorithm, value, type: /-\d+$/.test(value) ? "COMPOSITE" : "FULL_OBJECT" };
+    if (!value) continue;
+    if (/-\d+$/.test(value)) return [{ algorithm, value, type: "COMPOSITE" }];
+    const ofWhole = { algorithm, value, type: "FULL_OBJECT" } as const;
+    if (partsCount === 0 || headers["x-amz-checksum-type"] === "FULL_OBJECT") return [ofWhole];
+    // Garage tells neither the type nor the number of parts.
+    return [ofWhole, { algorithm, value: `${value}-${partsCount}`, type: "COMPOSITE" }];
   }
-  return undefined;
+  return [];
 }
 
 async function partSizesOf(source: SourceBucket, version: SourceVersion, count: number) {

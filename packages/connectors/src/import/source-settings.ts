@@ -58,7 +58,13 @@ const translations: {
   versioning: { resource: "versioning", translate: versioningOf },
   objectLock: {
     resource: "object-lock",
-    translate: ({ bytes, document }) => (textOf(document, "ObjectLockEnabled") ? objectLockOfXml(bytes) : undefined),
+    translate({ bytes, document }) {
+      if (bytes.includes("<DefaultEventHold>"))
+        throw invalidArgument(
+          "the cluster has no default event hold; remove it in the source, where versions keep theirs",
+        );
+      return textOf(document, "ObjectLockEnabled") ? objectLockOfXml(bytes) : undefined;
+    },
   },
   policy: {
     resource: "policy",
@@ -75,7 +81,9 @@ const translations: {
   acl: { resource: "acl", translate: aclOf },
   publicAccessBlock: {
     resource: "publicAccessBlock",
-    translate: ({ bytes }) => publicAccessBlockOfXml(bytes),
+    // Ceph has a name of its own for the root element.
+    translate: ({ bytes }) =>
+      publicAccessBlockOfXml(Buffer.from(String(bytes).replaceAll(/Block(?=PublicAccessBlockConfiguration)/g, ""))),
     fallback: () => [publicAccessBlock(true), "all public access is blocked"],
   },
   cors: { resource: "cors", translate: ({ bytes }) => unlessEmpty(corsRulesOfXml(bytes)) },

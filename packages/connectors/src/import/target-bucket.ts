@@ -10,6 +10,7 @@ import type { VersionInfo } from "@quorumfs/client";
 import { type AcceptedKeys, encryptContent, encryptionFor, type NamedEncryption } from "@quorumfs/client/keys";
 import {
   type BucketEncryption,
+  type ByteSource,
   hasEnvelope,
   invalidArgument,
   s3EnvelopeAttribute,
@@ -22,7 +23,7 @@ import {
   type ContentFacts,
   factsOf,
   openChecksums,
-  iteratedSource,
+  downloading,
   openSealedAttribute,
   unwrapWithNamedKey,
 } from "@quorumfs/platform";
@@ -49,7 +50,7 @@ export interface Addition {
 }
 
 export interface Content {
-  readonly bytes: Uint8Array | AsyncIterable<Uint8Array>;
+  readonly bytes: Uint8Array | ByteSource;
   readonly attributes: Readonly<Record<string, string>>;
   readonly lock: VersionLock;
   /** How the source has encrypted it. */
@@ -59,10 +60,15 @@ export interface Content {
 }
 
 export class TargetBucket extends ClusterVersions<TargetOptions> {
-  async read(copy: Copy): Promise<AsyncIterable<Uint8Array>> {
+  async *current(): AsyncGenerator<Copy> {
+    for await (const copy of this.versions()) if (copy.isLatest && !copy.isMarker) yield copy;
+  }
+
+  /** Fails after the last byte unless the content is what was stored. */
+  async read<Result>(copy: Copy, consume: (content: ByteSource) => Promise<Result>): Promise<Result> {
     const { cluster, call } = this.options;
     const dataKey = () => this.#dataKeyOf(copy);
-    return (await cluster.read(this.nameOf(copy), { ...call, ...this.idOf(copy), dataKey })).body;
+    return downloading(await cluster.read(this.nameOf(copy), { ...call, ...this.idOf(copy), dataKey }), consume);
   }
 
   async factsOf(copy: Copy): Promise<ContentFacts> {
@@ -101,15 +107,15 @@ export class TargetBucket extends ClusterVersions<TargetOptions> {
     const wanted = keys && this.#encryptionOf(content);
     const encrypted =
       wanted &&
-      (await encryptContent({ bytes: bytes instanceof Uint8Array ? bytes : iteratedSource(bytes), size }, wanted, {
+      (await encryptContent({ bytes, size }, wanted, {
         keys,
         random,
       }));
     const attributesOfContent = (hash: string) => {
       if (!encrypted) return attributeOfFacts(hash, facts());
-      const { etag, parts, checksum, partSums } = facts();
+      const { checksum, partSums, ...open } = facts();
       const checksums = checksum && JSON.stringify({ checksum, partSums });
-      return { ...attributeOfFacts(hash, { etag, parts }), ...encrypted.attributes(checksums) };
+      return { ...attributeOfFacts(hash, open), ...encrypted.attributes(checksums) };
     };
     const file = await this.put({ ...version, lock }, encrypted?.bytes ?? bytes, {
       ...expected,

@@ -1,7 +1,6 @@
 /** Compares the two histories of a key. Whatever cannot be compared is reported as a difference. */
-import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import { hasEnvelope, QuorumError } from "@quorumfs/core";
+import { type ByteSink, type ByteSource, hasEnvelope, QuorumError } from "@quorumfs/core";
 import type { BucketPass } from "./bucket-pass.js";
 import { ContentCheck } from "./content-check.js";
 import { newIdRemark, plaintextCopyMessage } from "./messages.js";
@@ -14,6 +13,8 @@ export interface VerifyCounts {
   compared: number;
   /** The content that was read from each side. */
   bytes: number;
+  /** The objects that are current on both sides, by a listing of their own. */
+  current: number;
 }
 
 export interface VerifyPass extends BucketPass {
@@ -54,27 +55,56 @@ function differencesOf(pass: VerifyPass, version: SourceVersion, copy: Copy): Pr
     const differences = Object.keys({ ...attributes, ...stored })
       .filter((name) => attributes[name] !== stored[name])
       .map((name) => (name.startsWith("s3:") ? name.slice("s3:".length) : `metadata ${name}`));
-    if (!isSameRetention(lock, copy.lock)) differences.push("retention");
+    const hasSameMode = lock.retention?.mode === copy.lock.retention?.mode;
+    if (!(description.hasEventHold ? hasSameMode : isSameRetention(lock, copy.lock))) differences.push("retention");
     if (lock.legalHold !== copy.lock.legalHold) differences.push("legal hold");
-    const check = new ContentCheck(version, description);
+    const facts = await pass.target.factsOf(copy);
+    // Content that equals the copy has the MD5 that the import has computed.
+    const needsMd5 = pass.readsContent && !(copy.isImported && facts.isEtagChecked);
+    using check = await ContentCheck.begin(version, description, { needsMd5 });
     if (pass.readsContent) {
-      const ofSource = await sha256Of(check.through(content), pass.counts);
-      if (ofSource !== (await sha256Of(await pass.target.read(copy)))) differences.push("content");
-      if (check.verdict() === "damaged") pass.remark("whose content in the source does not match its ETag or checksum");
+      const inspect = (piece: Uint8Array) => {
+        pass.counts.bytes += piece.length;
+        return check.update(piece);
+      };
+      if (!(await pass.target.read(copy, (ours) => hasSameBytes(ours, content, inspect)))) differences.push("content");
+      if ((await check.end()) === "damaged")
+        pass.remark("whose content in the source does not match its ETag or checksum");
     }
-    const [wanted, facts] = [check.facts(), await pass.target.factsOf(copy)];
-    if (!isDeepStrictEqual(wanted.checksum, facts.checksum)) differences.push("checksum");
+    const wanted = check.facts();
+    // Only the content tells which of two readings is right.
+    const checksums = [wanted.checksum, ...(pass.readsContent ? [] : description.checksums)];
+    if (!checksums.some((checksum) => isDeepStrictEqual(checksum, facts.checksum))) differences.push("checksum");
     if (!isDeepStrictEqual(wanted.parts, facts.parts)) differences.push("part sizes");
     if (pass.readsContent && wanted.partSums && wanted.partSums !== facts.partSums) differences.push("part checksums");
     return differences;
   });
 }
 
-async function sha256Of(content: AsyncIterable<Uint8Array>, counts = { bytes: 0 }): Promise<string> {
-  const hash = createHash("sha256");
-  for await (const bytes of content) {
-    hash.update(bytes);
-    counts.bytes += bytes.length;
+/** Reads both to their ends, side by side. @param inspect gets all of `theirs` */
+async function hasSameBytes(ours: ByteSource, theirs: AsyncIterable<Uint8Array>, inspect: ByteSink): Promise<boolean> {
+  const pieces = theirs[Symbol.asyncIterator]();
+  const next = async (): Promise<Uint8Array | undefined> => {
+    const step = await pieces.next();
+    if (step.done) return undefined;
+    await inspect(step.value);
+    return step.value;
+  };
+  let isSame = true;
+  let rest: Uint8Array | undefined;
+  try {
+    rest = await next();
+    await ours.writeTo(async (piece) => {
+      for (let at = 0; at < piece.length && isSame;) {
+        const length = Math.min(rest?.length ?? 0, piece.length - at);
+        isSame = rest !== undefined && Buffer.compare(rest.subarray(0, length), piece.subarray(at, at + length)) === 0;
+        rest = length === rest?.length ? await next() : rest?.subarray(length);
+        at += length;
+      }
+    });
+    for (; rest; rest = await next()) isSame = false;
+    return isSame;
+  } finally {
+    await pieces.return?.();
   }
-  return hash.digest("hex");
 }

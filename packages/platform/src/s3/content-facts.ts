@@ -28,6 +28,8 @@ export interface ContentFacts {
    * stored facts, it is a part of the cluster's content hash, followed by `-1`.
    */
   readonly etag: string;
+  /** Whether an import has computed this ETag from the content, and not only taken it over. */
+  readonly isEtagChecked?: boolean | undefined;
   readonly checksum?: Checksum | undefined;
   /** Set for a multipart object, unless it has too many different part sizes. */
   readonly parts?: readonly PartRun[] | undefined;
@@ -44,6 +46,7 @@ export function attributeOfFacts(etag: string, facts: ContentFacts): Record<stri
   const stored = {
     of: etag.slice(-s3FactsBoundDigits),
     etag: facts.etag,
+    ...(facts.isEtagChecked && { checked: true }),
     ...(checksum && { sum: [checksum.algorithm, checksum.value, checksum.type] }),
     ...(parts && { parts: parts.map(({ size, count }) => [size, count]) }),
     ...(partSums !== undefined && { partSums }),
@@ -53,9 +56,10 @@ export function attributeOfFacts(etag: string, facts: ContentFacts): Record<stri
 }
 
 export function factsOf(file: Parameters<typeof s3FactsOf>[0]): ContentFacts {
-  const { etag, sum, parts, partSums, upload } = s3FactsOf(file);
+  const { etag, checked, sum, parts, partSums, upload } = s3FactsOf(file);
   return {
     etag,
+    ...(checked === true && { isEtagChecked: true }),
     checksum: Array.isArray(sum) ? checksumOf(sum) : undefined,
     parts: Array.isArray(parts) ? parts.flatMap(partRunOf) : undefined,
     partSums: typeof partSums === "string" ? partSums : undefined,

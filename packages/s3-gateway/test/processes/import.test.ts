@@ -1,10 +1,12 @@
 /** `quorumfs import` from a real MinIO and a real gateway, in the cases that the steps of the manual do not meet. */
 import { randomBytes } from "node:crypto";
+import { gunzipSync, gzipSync } from "node:zlib";
 import { S3 } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { describeWith } from "@quorumfs/test-support/needs";
 import { type OtherStore, startOtherStore } from "@quorumfs/test-support/s3";
 import { type AlteringProxy, startAlteringProxy } from "../support/altering-proxy.js";
+import { changing } from "../support/changed-requests.js";
 import { objectsOf, putInParts } from "../support/bucket-contents.js";
 import { runCommand } from "../support/command.js";
 import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
@@ -283,7 +285,7 @@ describeWith("minio")("quorumfs import", () => {
     for (const key of ["fine", "not-utf8", "secret"]) await put(key);
     const sseC = "X-Amz-Server-Side-Encryption-Customer-Algorithm";
     proxy.alter = ({ url = "" }, answer) => {
-      if (!url.includes("versions")) return;
+      if (!url.includes("encoding-type")) return;
       answer.body = replaced(answer.body, /not-utf8/, "not-utf8%FF");
       answer.body = replaced(answer.body, /<Key>secret<.*?<UserMetadata>/, `$&<${sseC}>AES256</${sseC}>`);
     };
@@ -351,6 +353,127 @@ describeWith("minio")("quorumfs import", () => {
     const emptied = await run("--verify");
     expect(emptied.code).toBe(9);
     expect(emptied.events).toContainEqual(expect.objectContaining({ event: "problem", subject }));
+  });
+
+  test("the import and --verify name the objects of a page that the listing of versions skips", async () => {
+    await newBucket("versioned");
+    for (const key of ["a", "b", "c", "d"]) await put(key);
+    // The first page ends after `a`, and says that the second begins after `c`.
+    proxy.alter = ({ url = "" }, answer) => {
+      if (!url.includes("versions") || !/prefix=(&|$)/.test(url) || url.includes("key-marker")) return;
+      answer.body = replaced(answer.body, /<Version><Key>b<.*<\/Version>/, "");
+      answer.body = replaced(answer.body, /<IsTruncated>false/, "<NextKeyMarker>c</NextKeyMarker><IsTruncated>true");
+    };
+    const problems = ["b", "c"].map((key) => `${key}: the source has it, and the cluster lacks it`);
+    expect(await run()).toMatchObject({ code: 9, problems, last: { copied: 2 } });
+    for (const flags of [[], ["--no-content"]])
+      expect(await run("--verify", ...flags)).toMatchObject({ code: 9, problems, last: { compared: 2, current: 2 } });
+
+    proxy.alter = undefined;
+    expect(await run()).toMatchObject({ ...succeeds, last: { copied: 2 } });
+    expect(await run("--verify")).toMatchObject({ ...succeeds, last: { current: 4 } });
+  });
+
+  test("the import and --verify notice if the listing of versions hides which one is current", async () => {
+    await newBucket("versioned");
+    for (const key of ["changed", "deleted"]) await put(key, "old");
+    await put("changed", "new");
+    await source.deleteObject({ Bucket, Key: "deleted" });
+    proxy.alter = ({ url = "" }, answer) => {
+      const latest = /<(Version|DeleteMarker)>((?!<\/\1>).)*<IsLatest>true.*?<\/\1>/g;
+      if (url.includes("versions")) answer.body = replaced(answer.body, latest, "");
+    };
+    const problems = [
+      expect.stringMatching(/^changed: .*another current/),
+      expect.stringMatching(/^deleted: .*no such/),
+    ];
+    for (const flags of [[], ["--verify"]]) expect(await run(...flags)).toMatchObject({ code: 9, problems });
+  });
+
+  test("--verify compares every byte of large content, and recomputes an MD5 unless the import has checked it", async () => {
+    await newBucket("plain");
+    for (const key of ["checked", "damaged"]) await put(key, Buffer.alloc(1_500_000, key));
+    const damaging =
+      (key: string): typeof proxy.alter =>
+      ({ url, method }, { body }) =>
+        void (method === "GET" && url === `/${Bucket}/${key}` && body.fill("x", body.length - 1));
+    proxy.alter = damaging("damaged");
+    expect(await run("--accept-damaged")).toMatchObject(succeeds);
+    const factsOf = async (key: string) => (await cluster.admin.stat(`${Bucket}/${key}`)).file.attributes["s3:content"];
+    expect([await factsOf("checked"), await factsOf("damaged")].map((text) => JSON.parse(text).checked)).toEqual([
+      true,
+      undefined,
+    ]);
+    const { events, ...verified } = await run("--verify");
+    expect(verified).toMatchObject(succeeds);
+    expect(JSON.stringify(events)).toContain("1 version whose content in the source does not match");
+    proxy.alter = damaging("checked");
+    expect((await run("--verify")).problems).toEqual(
+      ["checked", "damaged"].map((key) => `${key}: it differs in: content`),
+    );
+  });
+
+  test("MinIO's own kind of metadata arrives under a name that the import reports", async () => {
+    await newBucket("plain");
+    const adding = changing(clientOf(minio.url, minio.environment), ({ headers }) => (headers["x-minio-meta-a"] = "b"));
+    await put("a", "a", adding as S3).finally(() => adding.destroy());
+    const { events, ...outcome } = await run();
+    expect(outcome).toMatchObject(succeeds);
+    expect(JSON.stringify(events)).toContain("as x-amz-meta-x-minio-meta-NAME");
+    expect((await target.headObject({ Bucket, Key: "a" })).Metadata).toEqual({ "x-minio-meta-a": "b" });
+  });
+
+  test("as AWS: SlowDown is waited out, an event hold keeps its version, and an expired token is named", async () => {
+    await newBucket("locked");
+    const lock = { ObjectLockMode: "COMPLIANCE", ObjectLockRetainUntilDate: new Date(Date.now() + 60_000) } as const;
+    await source.putObject({ Bucket, Key: "held", Body: "terms", ...lock });
+    const refusal = (status: number, code: string) => ({
+      status,
+      body: Buffer.from(`<Error><Code>${code}</Code></Error>`),
+    });
+    const slowed = new Set<string>();
+    proxy.alter = ({ url = "" }, answer) => {
+      if (!slowed.has(url) && /^\/$|\?versioning/.test(url)) Object.assign(answer, refusal(503, "SlowDown"));
+      slowed.add(url);
+      answer.body = replaced(answer.body, /<UserMetadata>.*?<\/UserMetadata>/g, "");
+      if (!answer.headers["x-amz-object-lock-mode"]) return;
+      answer.headers["x-amz-object-lock-event-hold"] = "ON";
+      answer.headers["x-amz-object-lock-retain-until-date"] = new Date(Date.now() - 60_000).toISOString();
+    };
+    const { events, ...outcome } = await run();
+    expect(outcome).toMatchObject(succeeds);
+    expect(JSON.stringify(events)).toContain("in place of an event hold");
+    const { VersionId } = await target.headObject({ Bucket, Key: "held" });
+    await expect(target.deleteObject({ Bucket, Key: "held", VersionId })).rejects.toMatchObject({
+      name: "AccessDenied",
+    });
+    expect(await run("--verify")).toMatchObject(succeeds);
+
+    proxy.alter = ({ url = "" }, answer) =>
+      void (url.includes("versions") && Object.assign(answer, refusal(400, "ExpiredToken")));
+    expect((await run()).stderr).toMatch(/permission_denied.*ExpiredToken.*AWS_SESSION_TOKEN/);
+  });
+
+  test("as Google: versions are listed on request and oldest first, and gzip content stays packed", async () => {
+    await newBucket("versioned");
+    for (const text of ["first", "second"])
+      await source.putObject({ Bucket, Key: "page", Body: gzipSync(text), ContentEncoding: "gzip" });
+    proxy.alter = ({ url = "", headers }, answer) => {
+      Object.assign(answer.headers, { server: "UploadServer", "x-amz-id-2": "" });
+      if (url.includes("versions")) {
+        answer.body = replaced(answer.body, /(<Version>.*?<\/Version>)(<Version>.*<\/Version>)/, "$2$1");
+        if (headers["x-amz-interop-list-objects-format"] !== "enabled")
+          answer.body = replaced(answer.body, /ListVersionsResult/g, "ListBucketResult");
+      }
+      if (answer.headers["content-encoding"] !== "gzip") return;
+      answer.headers["x-goog-stored-content-encoding"] = "gzip";
+      if (headers["accept-encoding"] === "gzip") return;
+      delete answer.headers["content-encoding"];
+      if (answer.body.length > 0) answer.body = gunzipSync(answer.body);
+    };
+    expect(await run()).toMatchObject({ ...succeeds, last: { copied: 2 } });
+    expect(await run("--verify")).toMatchObject(succeeds);
+    await expectEqual();
   });
 
   test("the cluster's own gateway is refused as the source", async () => {

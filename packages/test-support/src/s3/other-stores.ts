@@ -56,7 +56,7 @@ const recipes = {
   weed: (port: number): Recipe => ({
     args: [
       ...["server", "-dir=.", `-ip=${host}`, `-ip.bind=${host}`, "-master.telemetry=false", "-master.raftHashicorp"],
-      ...["-master.volumeSizeLimitMB=64", "-volume.max=32", "-volume.minFreeSpace=0", "-s3", "-s3.port.iceberg=0"],
+      ...["-master.volumeSizeLimitMB=64", "-volume.max=99", "-volume.minFreeSpace=0", "-s3", "-s3.port.iceberg=0"],
       ...["-filer.localSocket=filer.sock", "-s3.localSocket=s3.sock"],
       ...["s3", "master", "volume", "filer"].flatMap((part, index) => [
         `-${part}.port=${port + index}`,
