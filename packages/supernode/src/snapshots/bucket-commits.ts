@@ -27,6 +27,7 @@ export class BucketCommits {
   readonly #changes: Semaphore;
   readonly #requests: RequestLog;
   readonly #waiting = new Set<Waiting>();
+  #isCommitting = false;
 
   constructor({ changes, requests }: { readonly changes: Semaphore; readonly requests: RequestLog }) {
     this.#changes = changes;
@@ -40,12 +41,23 @@ export class BucketCommits {
         const bucket = change.prepare();
         return { bucket, done: () => resolve(bucket) };
       };
-      const waiting: Waiting = { ...change, prepare, fail };
-      this.#waiting.add(waiting);
-      this.#changes
-        .run(() => this.#commit())
-        .catch((thrown: unknown) => this.#waiting.delete(waiting) && waiting.fail(thrown));
+      this.#waiting.add({ ...change, prepare, fail });
+      if (!this.#isCommitting) void this.#commitAll();
     });
+  }
+
+  /** Takes one place at a time in the queue of the cluster's changes, so that others get their turn. */
+  async #commitAll(): Promise<void> {
+    this.#isCommitting = true;
+    while (this.#waiting.size > 0) {
+      await this.#changes
+        .run(() => this.#commit())
+        .catch((thrown: unknown) => {
+          for (const { fail } of this.#waiting) fail(thrown);
+          this.#waiting.clear();
+        });
+    }
+    this.#isCommitting = false;
   }
 
   async #commit(): Promise<void> {

@@ -97,13 +97,12 @@ export class SnapshotUpkeep {
   async #release(list: SnapshotList): Promise<void> {
     const { clock, stopping: signal } = this.#options;
     await pause(clock, releaseAfterMs, signal);
-    await this.#releases.run(async () => {
+    const released = await this.#releases.run(async () => {
       const { releasingSince } = list.current;
       await reviewPreserved(this.#options, list, { releases: true, signal });
-      await list.change((before) =>
-        before.releasingSince === releasingSince ? { ...before, releasingSince: 0 } : before,
-      );
+      return releasingSince;
     });
+    await list.change((before) => (before.releasingSince === released ? { ...before, releasingSince: 0 } : before));
   }
 }
 
