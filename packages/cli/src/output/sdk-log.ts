@@ -3,20 +3,27 @@ import type { Clock, Log, LogFields } from "@quorumfs/core";
 // After this long, a user starts to wonder what is happening.
 const retryNoticeAfterMs = 2000;
 const retryNoticeEveryMs = 5000;
+// Several times the operations that a command has in flight.
+const refusedMax = 1000;
 
 /** A log that prints nothing, except the reason for retries once a command has been waiting for a while. */
 export function retryNotices(clock: Clock, print: (line: string) => void): Log {
   const startedAtMs = clock.nowMs();
   let lastNoticeAtMs = -Infinity;
+  // A busy DataNode paces a job by refusing an operation now and then. That is news only if the same one keeps waiting.
+  const refusedAtMs = new Map<unknown, number>();
+  const firstRefusalMs = (operation: unknown, nowMs: number): number => {
+    if (refusedAtMs.size >= refusedMax) refusedAtMs.clear();
+    const atMs = refusedAtMs.get(operation) ?? nowMs;
+    refusedAtMs.set(operation, atMs);
+    return atMs;
+  };
   const log: Log = {
     debug(event: string, fields?: LogFields) {
+      if (event !== "operation.retried") return;
       const nowMs = clock.nowMs();
-      if (
-        event !== "operation.retried" ||
-        nowMs - startedAtMs < retryNoticeAfterMs ||
-        nowMs - lastNoticeAtMs < retryNoticeEveryMs
-      )
-        return;
+      const sinceMs = fields?.code === "resource_exhausted" ? firstRefusalMs(fields.operation, nowMs) : startedAtMs;
+      if (nowMs - sinceMs < retryNoticeAfterMs || nowMs - lastNoticeAtMs < retryNoticeEveryMs) return;
       lastNoticeAtMs = nowMs;
       print(`quorumfs: still trying to ${String(fields?.operation)}: ${String(fields?.error)}`);
     },
