@@ -5,7 +5,26 @@
  * without another request. If one of them fails or is slow, it asks all the others too. The first nodes omit the values
  * that this node reads from its own store.
  */
-import { assert, assignmentsOf, type CancelSignal, type Channel, type Clock, type Electorate, gapsOverlap, hasQuorum, LatencyEstimate, type ListingGap, type NodeFailure, type NodeId, noop, type PartitionId, QuorumError, quorumShortfall, type RangePage } from "@quorumfs/core";
+import {
+  assert,
+  assignmentsOf,
+  type BucketId,
+  type CancelSignal,
+  type Channel,
+  type Clock,
+  type Electorate,
+  gapsOverlap,
+  hasQuorum,
+  LatencyEstimate,
+  type ListingGap,
+  type NodeFailure,
+  type NodeId,
+  noop,
+  type PartitionId,
+  QuorumError,
+  quorumShortfall,
+  type RangePage,
+} from "@quorumfs/core";
 import { type RangeReadRequest, type RangeReadResponse, ReplicaServiceService } from "@quorumfs/proto";
 import { errorFromDetail } from "@quorumfs/rpc";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
@@ -306,13 +325,13 @@ interface BucketVoters {
   readonly byNode: ReadonlyMap<NodeId, { readonly electorates: readonly Electorate[]; readonly partitions: number }>;
 }
 
-const votersCache = new WeakMap<ClusterView, Map<BucketView, BucketVoters>>();
+const votersCache = new WeakMap<ClusterView, Map<BucketId, BucketVoters>>();
 
-/** Cached per view, since there may be a thousand sets of voters. */
+/** Cached per view, since there may be a thousand sets of voters, and by id, since each call has a twin of its own. */
 function bucketVotersOf(view: ClusterView, bucket: BucketView): BucketVoters {
-  const byBucket = votersCache.get(view) ?? new Map<BucketView, BucketVoters>();
+  const byBucket = votersCache.get(view) ?? new Map<BucketId, BucketVoters>();
   votersCache.set(view, byBucket);
-  const cached = byBucket.get(bucket);
+  const cached = byBucket.get(bucket.id);
   if (cached) return cached;
   const assignments = assignmentsOf(view.layout);
   const distinct = new Map<string, Electorate>();
@@ -332,6 +351,6 @@ function bucketVotersOf(view: ClusterView, bucket: BucketView): BucketVoters {
     distinct.set(key, voters);
   }
   const bucketVoters = { partitions: assignments.length, electorates: [...distinct.values()], byNode };
-  byBucket.set(bucket, bucketVoters);
+  byBucket.set(bucket.id, bucketVoters);
   return bucketVoters;
 }

@@ -10,6 +10,12 @@ const noRing: readonly RequestMark[] = Object.freeze([]);
  * a listing can pass on the attributes in their stored form.
  */
 export class ListedValue extends RecordFields implements Value {
+  #attributes: ReadonlyMap<string, string> | undefined;
+
+  override get attributes(): ReadonlyMap<string, string> {
+    return (this.#attributes ??= this.record.attributes);
+  }
+
   get content(): Content {
     return this.record.isTombstone ? none : omitted;
   }

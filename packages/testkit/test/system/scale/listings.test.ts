@@ -1,5 +1,6 @@
-import { describe, expect, test } from "@jest/globals";
+import { describe, expect, jest, test } from "@jest/globals";
 import { commonPrefixOf } from "@quorumfs/core";
+import { ClusterView } from "@quorumfs/datanode";
 import type { RangeReadRequest } from "@quorumfs/proto";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { GeneratedBucket, type GeneratedState } from "../../../src/scale/generated-bucket.js";
@@ -20,6 +21,14 @@ const run = (prefix: string, count: number, state: GeneratedState) =>
 describe("the cost of a listing", () => {
   test.each(checkedCosts)("$name: at most $goal", async ({ goal, measure }) => {
     expect(await measure()).toBeLessThanOrEqual(goal ?? 0);
+  });
+
+  test("the voters of older versions are worked out once, and not kept anew for each listing", async () => {
+    const bucket = new GeneratedBucket({ weights: threeNodes, files: run("f", 1, "marked") });
+    await bucket.list({ pageSize: 10, versions: true });
+    using placeOf = jest.spyOn(ClusterView.prototype, "placeOf");
+    await bucket.list({ pageSize: 10, versions: true });
+    expect(placeOf.mock.calls.length).toBeLessThan(10);
   });
 
   test.each([
