@@ -1,7 +1,16 @@
-import { test } from "@jest/globals";
+import { expect, test } from "@jest/globals";
 import { applyStory } from "./apply-story.js";
+import { story } from "./site.js";
 import { stories } from "./stories.js";
 
 test.each(Object.entries(stories))("%s", (_name, story) => story());
 
 test("apply leaves the source's keys confined", () => applyStory());
+
+test("changes of a replicated bucket wait for no periodic heartbeat", () =>
+  story({}, async (a, _b, world) => {
+    const sinceMs = world.nowMs;
+    for (let quotaBytes = 1000; quotaBytes < 1010; quotaBytes += 1)
+      await a.fs.buckets.setSettings("box", { quotaBytes });
+    expect(world.nowMs - sinceMs).toBeLessThan(2000);
+  })());
