@@ -1,6 +1,5 @@
 /** Makes the copy's history of a key equal to the source's (PROTOCOL.md, "A second site"). */
 import { canKeepVersionId, type Clock, type ListingGaps, noop, numberOfVersionId, QuorumError } from "@quorumfs/core";
-import { consuming } from "@quorumfs/platform";
 import { requireAllAttributes } from "../hidden-attributes.js";
 import { type Expected, expectedOf } from "../history/cluster-versions.js";
 import {
@@ -16,7 +15,7 @@ import { alignKey, pairedHistories } from "../history/walk.js";
 import type { ComparedPath, Copier, Evidence, Outcome } from "../replicate/reconcile.js";
 import type { Task } from "../replicate/target.js";
 import { findHeld } from "./restored-content.js";
-import { type Addition, hasSameAttributes, type SiteBucket } from "./site-bucket.js";
+import { type Addition, copying, hasSameAttributes, type SiteBucket } from "./site-bucket.js";
 
 interface Sides {
   readonly source: Pick<SiteBucket, "versions" | "history" | "versionOf" | "has" | "read" | "inSnapshot">;
@@ -150,9 +149,9 @@ export class SiteHistories implements Copier {
       const expected = await target.addHeld(listed, held, options);
       if (expected) return expected;
     }
-    const content = await source.read(listed);
-    return consuming(content.body, async () => {
-      const found = source.versionOf(content.file);
+    const download = await source.read(listed);
+    return copying(download, async (content) => {
+      const found = source.versionOf(download.file);
       if (isCopyOf({ ...found, id: listed.id }, listed)) return target.add(listed, content, options);
       if (target.isVersioned)
         throw new QuorumError({ code: "not_found", message: `version ${listed.id} was replaced` });

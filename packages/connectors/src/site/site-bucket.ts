@@ -4,11 +4,13 @@ import { isDeepStrictEqual } from "node:util";
 import type { FileInfo, ListOptions, ReadResult, VersionInfo } from "@quorumfs/client";
 import type { KeyRecord } from "@quorumfs/client/keys";
 import {
+  type ByteSource,
   canKeepVersionId,
   envelopeOf,
   ignore,
   isContentHash,
   ListingGaps,
+  noop,
   numberOfVersionId,
   QuorumError,
   s3EnvelopeAttribute,
@@ -18,7 +20,7 @@ import {
   siteVersionId,
   snapshotBucketName,
 } from "@quorumfs/core";
-import { consuming } from "@quorumfs/platform";
+import { downloading } from "@quorumfs/platform";
 import { dateOf } from "../backup/adapters/host.js";
 import { requireAllAttributes } from "../hidden-attributes.js";
 import { History, historyOf } from "../history/history.js";
@@ -142,11 +144,11 @@ export class SiteBucket extends ClusterVersions<SiteBucketOptions> {
   }
 
   /** @param content undefined for a marker. @returns what the next write has to expect */
-  async add(version: Copy, content: ReadResult | undefined, addition: Addition): Promise<Expected> {
+  async add(version: Copy, content: ByteSource | undefined, addition: Addition): Promise<Expected> {
     const [{ expected }, origin] = [addition, this.#originOf(version, addition)];
     if (!content) return this.putMarker(version, { ...expected, origin });
     const file = await this.#notingKey(version, () =>
-      this.put(version, content.body, { ...expected, ...storedAs(version), origin }),
+      this.put(version, content, { ...expected, ...storedAs(version), origin }),
     );
     return { ifVersion: file.version };
   }
@@ -170,7 +172,7 @@ export class SiteBucket extends ClusterVersions<SiteBucketOptions> {
   /** Content that is damaged here must not stand in for the source's. */
   async #isReadable(file: Copy, snapshot: string | undefined): Promise<boolean> {
     try {
-      await (await this.read(file, snapshot)).body.pipeTo(new WritableStream());
+      await downloading(await this.read(file, snapshot), (content) => content.writeTo(noop));
       return true;
     } catch {
       return false;
@@ -184,7 +186,7 @@ export class SiteBucket extends ClusterVersions<SiteBucketOptions> {
   }
 
   /** Sets what an arriving snapshot shows at a path: nothing, or a file, `from` another snapshot or from its bytes. */
-  graft(snapshot: string, path: string, shown?: { file: Copy; from: string | ReadResult["body"] }): Promise<unknown> {
+  graft(snapshot: string, path: string, shown?: { file: Copy; from: string | ByteSource }): Promise<unknown> {
     const { cluster, name, call } = this.options;
     const { id = "null", modifiedMs = 0 } = shown?.file ?? {};
     const versionId = canKeepVersionId(id) ? id : id + renumbered;
@@ -249,9 +251,17 @@ export class SiteBucket extends ClusterVersions<SiteBucketOptions> {
     await ensureBucket(this.options, keptBucket);
     if (await unlessMissing(cluster.stat(kept, options))) return;
     if (isMarker) return void (await cluster.put(kept, "", { ...options, ciphertext: true }));
-    const { body } = await this.read(copy, snapshot);
-    await consuming(body, () => cluster.put(kept, body, { ...options, ...storedAs(copy) }));
+    const download = await this.read(copy, snapshot);
+    await copying(download, (content) => cluster.put(kept, content, { ...options, ...storedAs(copy) }));
   }
+}
+
+/** For content that a {@link SiteBucket} stores. Its put compares the SHA-256 before the commit, so the read does not. */
+export function copying<Result>(
+  download: ReadResult,
+  store: (content: ByteSource) => Promise<Result>,
+): Promise<Result> {
+  return downloading(download, store, { checksHash: false });
 }
 
 export function hasSameAttributes(a: Copy, b: Copy): boolean {

@@ -11,12 +11,11 @@ import {
   type SourceSnapshot,
   type SourceSnapshots,
 } from "@quorumfs/core";
-import { consuming } from "@quorumfs/platform";
 import { rethrowUnlessCorrupt } from "../backup/repository.js";
 import { inParallel } from "../in-parallel.js";
 import { type Copy, isCopyOf } from "../history/version.js";
 import { sideBySide } from "../side-by-side.js";
-import { hasSameAttributes, type SiteBucket } from "./site-bucket.js";
+import { copying, hasSameAttributes, type SiteBucket } from "./site-bucket.js";
 
 interface SnapshotCopyOptions {
   readonly source: SiteBucket;
@@ -105,8 +104,8 @@ export class SnapshotCopy {
       if (!file) await target.graft(hidden, path);
       else if (from && isSame(file, nearest)) await target.graft(hidden, path, { file, from });
       else {
-        const { body } = await source.read(file, original.name);
-        await consuming(body, () => target.graft(hidden, path, { file, from: body }));
+        const download = await source.read(file, original.name);
+        await copying(download, (content) => target.graft(hidden, path, { file, from: content }));
       }
     }).catch((thrown: unknown) => {
       // A file can be grafted only once. If that went wrong, the check has the snapshot start over.

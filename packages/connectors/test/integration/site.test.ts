@@ -2,10 +2,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
-import { systemClock } from "@quorumfs/platform";
+import { iteratedSource, systemClock, systemRandom } from "@quorumfs/platform";
 import { startCluster } from "@quorumfs/test-support";
 import { send, startInProcessGateway } from "@quorumfs/test-support/s3";
 import { CliBench } from "@quorumfs/test-support/cli";
+import { SiteBucket } from "../../src/site/site-bucket.js";
 
 const Bucket = "photos";
 const rule = { ID: "all", Status: "Enabled", Destination: { Bucket: `arn:quorumfs:replication::other:${Bucket}` } };
@@ -62,6 +63,14 @@ test.each([
   [{ Destination: { Bucket: "arn:aws:s3:::elsewhere" } }, "InvalidArgument"],
   [{ Destination: { Bucket: `arn:quorumfs:replication::unknown:${Bucket}` } }, "InvalidArgument"],
 ])("a rule with %j is refused", (changed, name) => expect(put(changed)).rejects.toMatchObject({ name }));
+
+test("content that differs from its original's SHA-256 is not stored", async () => {
+  const { file } = await a.fs.put("files/original", Buffer.alloc(200_000, "a"));
+  const copy = new SiteBucket({ cluster: b.fs, name: "files", state: "unversioned", random: systemRandom(), call: {} });
+  const adding = copy.add(copy.versionOf(file), iteratedSource([Buffer.alloc(200_000, "b")]), { expected: {} });
+  await expect(adding).rejects.toMatchObject({ code: "corrupt" });
+  await expect(b.fs.stat("files/original")).rejects.toMatchObject({ code: "not_found" });
+});
 
 describe("with snapshots", () => {
   const Key = "parts";
