@@ -328,8 +328,10 @@ export class FileSystem {
     return Object.keys(attributes).filter(isExtended);
   }
 
+  /** @throws SystemError `ENOTSUP` outside of `user.`, so that `ls -l` stops asking each file for its ACL and label */
   async getExtended(inode: Inode, name: string, call: Call): Promise<Buffer | undefined> {
-    const text = isExtended(name) ? (await this.revalidate(inode, call)).attributes[name] : undefined;
+    if (!isExtended(name)) throw new SystemError("ENOTSUP");
+    const text = (await this.revalidate(inode, call)).attributes[name];
     return text === undefined ? undefined : decodeValue(text);
   }
 

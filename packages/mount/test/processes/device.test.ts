@@ -132,6 +132,16 @@ describeIf(canMountIn(namespaces), "/dev/fuse and the right to mount")("real mou
       tar cf tree.tar tree; tar xf tree.tar -C a; tar df tree.tar -C b`);
   });
 
+  testWith("strace")(
+    "ls -l learns from one file that there are no ACLs and labels, and cp -a keeps going",
+    async () => {
+      const output = await shell(`
+      mkdir a/many; touch a/many/{1..10}; cp -a a/many a/many-again; ls a/many-again | wc -l
+      strace -e trace=getxattr,lgetxattr ls -l a/many 2>&1 | grep -c ENODATA || true`);
+      expect(output).toBe("10\n0");
+    },
+  );
+
   describeInSoak("further programs", () => {
     testWith("rsync")("rsync finds nothing to do after a copy", async () => {
       // Without the times of directories, which another mount advances as the feed reports their entries.
