@@ -2,14 +2,15 @@
  * The unsaved changes to a file's content: the written ranges, in a sparse scratch file, on top of the stored version.
  * So opening a large file for writing downloads nothing, and scratch space is used only for what was written.
  */
-import { bisect } from "@quorumfs/core";
+import { bisect, type ByteSource } from "@quorumfs/core";
+import { fileSource } from "@quorumfs/platform";
 
 /** Local space for unsaved changes. */
 export interface Scratch {
   /** Creates an anonymous file, which disappears when it is closed. */
   create(): ScratchFile;
   /** Durably saves content that could not be stored. @returns the path of the local file */
-  keep(name: string, content: AsyncIterable<Uint8Array>): Promise<string>;
+  keep(name: string, content: ByteSource): Promise<string>;
 }
 
 export interface ScratchFile {
@@ -27,7 +28,6 @@ interface Range {
   readonly end: number;
 }
 
-export const pieceBytes = 1024 * 1024;
 // The disk space that a written range may take beyond its length.
 const rangeOverheadBytes = 4096;
 
@@ -100,12 +100,13 @@ export class Draft {
     return into;
   }
 
-  /** The content from `offset` on. All pieces share one buffer. */
-  async *pieces(offset: number, readBase: ReadBase): AsyncIterable<Uint8Array> {
-    const buffer = Buffer.allocUnsafe(Math.min(pieceBytes, this.size));
-    for (let at = offset; at < this.size; at += pieceBytes) {
-      yield await this.read(at, buffer.subarray(0, this.size - at), readBase);
-    }
+  /** The content from `offset` to `end`. */
+  source(readBase: ReadBase, offset = 0, end = this.size): ByteSource {
+    const read = async (buffer: Uint8Array, _start: number, length: number, position: number) => {
+      await this.read(position, buffer.subarray(0, length), readBase);
+      return { bytesRead: length };
+    };
+    return fileSource({ read }, { offset, length: end - offset });
   }
 
   close(): void {

@@ -410,7 +410,7 @@ export class Inode {
   #startStreaming(draft: Draft): void {
     const streaming = [...this.#context.dirty].filter((inode) => inode.#streaming);
     if (this.isRemoved || streaming.length >= streamingPutsMax) return;
-    this.#streaming = new StreamingPut(draft, (content, call) => this.#replace(content, call));
+    this.#streaming = new StreamingPut(draft, (content, call) => this.#replace({ content }, call));
   }
 
   #stopStreaming(): void {
@@ -688,7 +688,8 @@ export class Inode {
     const path = conflictPathOf(this.path, random);
     if (!path || draft.size === 0) return undefined;
     const version = {
-      content: () => draft.pieces(0, this.#readBase(call)),
+      content: () => draft.source(this.#readBase(call)),
+      size: draft.size,
       attributes: merged(this.#attributesOfWhole(), tagsFrom(current)),
       encryption: keys.forContent(undefined, keyOf(this.file) ?? keyOf(current) ?? this.#creation?.encryption),
       tagsOf: current,
@@ -704,7 +705,7 @@ export class Inode {
     edited(this.attributes, {});
     const streamed = await this.#streaming?.finish(call).finally(() => (this.#streaming = undefined));
     if (streamed) return streamed;
-    const contentFrom = (offset: number) => () => small ?? draft.pieces(offset, this.#readBase(call));
+    const contentFrom = (offset: number) => () => small ?? draft.source(this.#readBase(call), offset);
     const keptBytes = this.#keptBytes(draft);
     if (base && keptBytes > 0) {
       const grown = await remote.extend(path, { base, content: contentFrom(keptBytes) }, call);
@@ -713,11 +714,11 @@ export class Inode {
       // Another machine may have replaced or deleted the file since the append. Then keep the version that we wrote.
       return file?.etag === grown.etag ? file : grown;
     }
-    return this.#replace(contentFrom(0), call);
+    return this.#replace({ content: contentFrom(0), size: draft.size }, call);
   }
 
-  #replace(content: Content, call: Call): Promise<FileInfo> {
-    const version = { ...this.planned, base: this.file, content, attributes: () => this.#attributesOfWhole() };
+  #replace(body: { content: Content; size?: number }, call: Call): Promise<FileInfo> {
+    const version = { ...this.planned, ...body, base: this.file, attributes: () => this.#attributesOfWhole() };
     return this.#context.remote.put(this.path, version, call);
   }
 
@@ -758,7 +759,7 @@ export class Inode {
         return new Uint8Array(range.length);
       });
     try {
-      const keptAt = await scratch.keep(this.path, draft.pieces(0, readBase));
+      const keptAt = await scratch.keep(this.path, draft.source(readBase));
       log.error("mount.changes-kept", { ...fields, keptAt, ...(zeroedBytes > 0 && { zeroedBytes }) });
     } catch (thrown) {
       log.error("mount.changes-lost", { ...fields, errno: errnoOf(thrown), error: String(thrown) });

@@ -6,6 +6,7 @@ import type { FileHandle, FileInfo, QuorumFs, TransferProgress } from "@quorumfs
 import {
   attributesAfter,
   backOffMs,
+  type ByteSource,
   type Clock,
   hasEnvelope,
   ignore,
@@ -48,11 +49,13 @@ export interface Listed {
 }
 
 /** Produces the content to store. It is called again for each attempt. */
-export type Content = () => Uint8Array | AsyncIterable<Uint8Array>;
+export type Content = () => Uint8Array | ByteSource;
 
 interface NewVersion extends Heritage {
   readonly base?: FileInfo | undefined;
   readonly content: Content;
+  /** If it is known, another thread can hash the content. */
+  readonly size?: number;
   readonly attributes: Attributes | (() => Attributes);
 }
 
@@ -190,11 +193,11 @@ export class Remote {
   /** Replaces `base`, or creates the file if there is none. @throws QuorumError `precondition_failed` */
   async put(
     path: string,
-    { base, content, attributes, encryption, tagsOf }: NewVersion,
+    { base, content, size, attributes, encryption, tagsOf }: NewVersion,
     call: Call,
   ): Promise<FileInfo> {
     const condition = base ? { ifVersion: base.version } : { ifAbsent: true };
-    const options = { ...condition, attributes, encryption, keepOnFailure: false };
+    const options = { ...condition, ...(size !== undefined && { size }), attributes, encryption, keepOnFailure: false };
     const put = (keepTagsOf: string | undefined) =>
       this.#mutate(call, (attemptOptions) => {
         const bytes = content();

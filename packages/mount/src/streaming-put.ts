@@ -4,15 +4,15 @@
  * can be repeated from it.
  */
 import type { FileInfo } from "@quorumfs/client";
-import { chunkBytesMax, QuorumError } from "@quorumfs/core";
-import { type Draft, pieceBytes, type ReadBase } from "./draft.js";
+import { bulkPieceBytesMax, type ByteSink, chunkBytesMax, QuorumError } from "@quorumfs/core";
+import type { Draft, ReadBase } from "./draft.js";
 import { type Errno, refusalOf } from "./errno.js";
 import type { Call, Content } from "./remote.js";
 
 const noBase: ReadBase = () => Promise.reject(new Error("a sequential draft has no stored version to read"));
 
 // The last chunk waits until it is complete, and with encryption, so does the one before it.
-const heldBackBytesMax = 2 * chunkBytesMax + pieceBytes;
+const heldBackBytesMax = 2 * chunkBytesMax + bulkPieceBytesMax;
 
 export class StreamingPut {
   readonly #draft: Draft;
@@ -36,7 +36,10 @@ export class StreamingPut {
       if (progress) this.sentBytes = progress.bytes;
       this.#closing?.onProgress();
     };
-    this.#result = put(() => this.#content(), { signal: this.#cancelled.signal, onProgress });
+    this.#result = put(() => ({ writeTo: (sink) => this.#writeTo(sink) }), {
+      signal: this.#cancelled.signal,
+      onProgress,
+    });
     this.#result.catch((thrown: unknown) => {
       this.refusal = refusalOf(thrown);
       this.sentBytes = 0;
@@ -82,8 +85,7 @@ export class StreamingPut {
     this.wake();
   }
 
-  async *#content(): AsyncIterable<Uint8Array> {
-    const buffer = Buffer.allocUnsafe(pieceBytes);
+  async #writeTo(sink: ByteSink): Promise<void> {
     for (let at = 0; ;) {
       this.#cancelled.signal.throwIfAborted();
       const { size } = this.#draft;
@@ -91,9 +93,8 @@ export class StreamingPut {
       // pauses.
       const end = this.#closing ? size : size - (size % chunkBytesMax);
       if (at < end) {
-        const piece = buffer.subarray(0, end - at);
-        yield await this.#draft.read(at, piece, noBase);
-        at += piece.length;
+        await this.#draft.source(noBase, at, end).writeTo(sink);
+        at = end;
       } else if (this.#closing) {
         return;
       } else {

@@ -1,9 +1,9 @@
 import { randomBytes } from "node:crypto";
 import { closeSync, ftruncateSync, mkdirSync, openSync, readSync, unlinkSync, writeFileSync, writeSync } from "node:fs";
-import { mkdir, open, writeFile } from "node:fs/promises";
+import { mkdir, open } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { inlineBytesMax } from "@quorumfs/core";
-import { localError } from "@quorumfs/platform";
+import { type ByteSource, inlineBytesMax } from "@quorumfs/core";
+import { FileSink, localError } from "@quorumfs/platform";
 import type { Scratch, ScratchFile } from "../draft.js";
 
 // The memory that all small scratch files may use together.
@@ -81,11 +81,14 @@ function createFile(directory: string, content?: Uint8Array): ScratchFile {
 }
 
 /** Durably saves changes that could not be stored in the cluster, for the user to recover. @returns the local path */
-async function keep(directory: string, name: string, content: AsyncIterable<Uint8Array>): Promise<string> {
+async function keep(directory: string, name: string, content: ByteSource): Promise<string> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const time = new Date().toISOString().replace(/[-:]|\..*/g, "");
   const path = join(directory, `${time}-${randomBytes(3).toString("hex")}-${basename(name).slice(-64)}`);
-  await writeFile(path, content, { flag: "wx", mode: 0o600, flush: true });
+  await using file = await open(path, "wx", 0o600);
+  const sink = new FileSink(file);
+  await content.writeTo(sink.write);
+  await sink.sync();
   await using parent = await open(directory, "r");
   await parent.sync();
   return path;
