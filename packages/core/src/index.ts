@@ -174,6 +174,8 @@ export {
 export {
   isForEverybody,
   listOf,
+  type PublicFolder,
+  publicFolders,
   publicFoldersChange,
   publicRules,
   supportingActions,

@@ -1,5 +1,6 @@
 /** Opens and closes single folders of a bucket to everybody, and leaves the rest of its policy as it is. */
 import { invalidArgument } from "../errors/invalid-argument.js";
+import { fileOfPrefix, writtenPrefix } from "../file/path-scope.js";
 import { bucketAccessOf } from "../policy/bucket-access.js";
 import { reachIn } from "../policy/decide.js";
 import type { PolicyAction } from "../policy/grants.js";
@@ -38,16 +39,16 @@ export function publicFoldersChange(
     })),
   );
   const kept = parts.reduce((statements, { prefix, actions }) => {
-    // Opening a folder changes only how it may be read.
-    const untouched = actions.length > 0 ? statements.filter((one) => !onlyAllows(one, readingActions)) : [];
+    // Opening a folder changes only how it may be read without a condition.
+    const isReplaced = (one: Statement) => onlyAllows(one, readingActions) && !hasCondition(one);
+    const untouched = actions.length > 0 ? statements.filter((one) => !isReplaced(one)) : [];
     const others = statements.filter((one) => !untouched.includes(one));
     return [...untouched, ...withoutPublicFolder(others, { bucket, prefix })];
   }, statementsIn(settings.policy));
   // The bucket's own ACL opens all of it.
   const dropsAcl = settings.acl !== undefined && parts.some(({ prefix }) => prefix === "");
-  const { policy: _before, acl, ...others } = settings;
-  const policy = policyOf(kept);
-  const left = publicRules({ ...others, ...(policy && { policy }), ...(acl && !dropsAcl && { acl }) }, bucket);
+  const { acl: _, ...withoutAcl } = settings;
+  const left = rulesWith(kept, dropsAcl ? withoutAcl : settings, bucket);
   for (const { prefix } of parts.filter(({ actions }) => actions.length === 0)) {
     const wider = left.find((rule) => prefix.startsWith(rule.prefix));
     if (wider)
@@ -58,7 +59,69 @@ export function publicFoldersChange(
   const added = folders.flatMap(({ prefix, actions }) =>
     statementsIn(withPublicAccess(undefined, { bucket, actions, prefixes: [prefix] })),
   );
-  return { policy: policyOf([...kept, ...added]) ?? null, ...(dropsAcl && { acl: null }) };
+  return { policy: policyOf([...kept, ...added], settings.policy) ?? null, ...(dropsAcl && { acl: null }) };
+}
+
+export interface PublicFolder {
+  /** As people write it. */
+  readonly path: string;
+  /** The most that the public may do there. */
+  readonly rights: AccessRule["rights"];
+  /** Everybody may read all of it, and perhaps list it. There is no other right, condition, pattern or ACL. */
+  readonly isPlain: boolean;
+}
+
+/** The folders, and single files, that a bucket's policy and ACL open to the public. */
+export function publicFolders(settings: BucketSettings, bucket: string): readonly PublicFolder[] {
+  const statements = readableStatementsIn(settings.policy);
+  const rules = statements ? rulesWith(statements, settings, bucket) : publicRules(settings, bucket);
+  const unusual = statements?.filter((one) => !isPlainReading(one));
+  const unusualRules = unusual ? rulesWith(unusual, settings, bucket) : rules;
+  // The name `team` is stored as a rule for the folder, and one for the file.
+  const folderOf = ({ prefix }: AccessRule) => fileOfPrefix(prefix)?.concat("/") ?? prefix;
+  const isPartOfName = (rule: AccessRule) =>
+    rule.prefix !== folderOf(rule) &&
+    rules.some(({ prefix, rights }) => prefix === folderOf(rule) && rule.rights.every((one) => rights.includes(one)));
+  const names = new Set(rules.filter(isPartOfName).map(folderOf));
+  return rules
+    .filter((rule) => !isPartOfName(rule))
+    .map(({ prefix, rights }) => {
+      const file = fileOfPrefix(prefix);
+      const path = file ?? (names.has(prefix) ? prefix.slice(0, -1) : writtenPrefix(prefix));
+      const isUnusual = file !== undefined || unusualRules.some((rule) => folderOf(rule) === prefix);
+      return { path, rights, isPlain: rights.includes("read") && !isUnusual };
+    });
+}
+
+/** @returns undefined for a policy that only its own release could parse */
+function readableStatementsIn(policy: string | undefined): Statement[] | undefined {
+  try {
+    return statementsIn(policy);
+  } catch {
+    return undefined;
+  }
+}
+
+/** What the public may do under these statements. Those that only support an access to objects open no folder. */
+function rulesWith(statements: readonly Statement[], { policy: _, ...settings }: BucketSettings, bucket: string) {
+  const policy = policyOf(statements.filter((one) => !onlyAllows(one, supportingActions)));
+  return publicRules({ ...settings, ...(policy && { policy }) }, bucket);
+}
+
+function isPlainReading(statement: Statement): boolean {
+  const resources = listOf(statement["Resource"] ?? "*").map(String);
+  // `${?}` is a literal question mark.
+  const hasPattern = resources.some((one) => /[?*]|\$\{/.test(one.replaceAll(/\$\{[?$]\}|(?<=\/.*)\*$/g, "")));
+  const hasLoneFile = resources.some((one) => /\/.*[^*]$/.test(one) && !resources.includes(`${one}/*`));
+  const onlyReads = onlyAllows(statement, [...readingActions, ...supportingActions]);
+  return onlyReads && !hasCondition(statement) && !hasPattern && !hasLoneFile;
+}
+
+/** A condition on the prefix of a listing only says which folder is meant. */
+function hasCondition({ Condition = {} }: Statement): boolean {
+  const namesFolder = ([operator, tests]: [string, unknown]) =>
+    ["StringEquals", "StringLike"].includes(operator) && isRecord(tests) && Object.keys(tests).join() === "s3:prefix";
+  return !isRecord(Condition) || !Object.entries(Condition).every(namesFolder);
 }
 
 /** The most that a bucket's policy and ACL allow to the public. */
@@ -86,7 +149,8 @@ function narrowed(statement: Statement, { bucket, prefix }: Folder): Statement[]
   const isFolder = (resource: unknown) => patterns.some((pattern) => resource === `${bucketArn}/${pattern}`);
   const Resource = listOf(statement["Resource"]).filter((resource) => !isFolder(resource));
   if (Resource.length === 0) return statement["Resource"] === undefined ? [statement] : [];
-  if (!Resource.includes(bucketArn)) return [{ ...statement, Resource }];
+  const left = Resource.length === listOf(statement["Resource"]).length ? statement : { ...statement, Resource };
+  if (!Resource.includes(bucketArn)) return [left];
   const { Condition } = statement;
   if (Condition === undefined && prefix === "" && statement["Action"] !== undefined) {
     const isGone = (action: unknown) =>
@@ -103,7 +167,7 @@ function narrowed(statement: Statement, { bucket, prefix }: Folder): Statement[]
     const rest = { ...Condition, [operator]: { ...tests, "s3:prefix": others } };
     return others.length > 0 ? [{ ...statement, Resource, Condition: rest }] : [];
   }
-  return [{ ...statement, Resource }];
+  return [left];
 }
 
 function onlyAllows(statement: Statement, actions: readonly string[]): boolean {
@@ -118,8 +182,11 @@ function statementsIn(policy: string | undefined): Statement[] {
   return policy === undefined ? [] : statementsOf(policy).filter(isRecord);
 }
 
-function policyOf(statements: readonly Statement[]): string | undefined {
-  return statements.length === 0 ? undefined : JSON.stringify({ Version: "2012-10-17", Statement: statements });
+/** @param before gives its `Id` */
+function policyOf(statements: readonly Statement[], before = "{}"): string | undefined {
+  const document: unknown = JSON.parse(before);
+  const Id = isRecord(document) ? document["Id"] : undefined;
+  return statements.length === 0 ? undefined : JSON.stringify({ Version: "2012-10-17", Id, Statement: statements });
 }
 
 /** A policy may give one value where it could give a list. */

@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { formatAccessRule, publicFoldersChange, publicRules } from "../../src/index.js";
+import { formatAccessRule, publicFolders, publicFoldersChange, publicRules } from "../../src/index.js";
 
 const arn = "arn:aws:s3:::box";
 const allow = (Action, Resource, more = {}) => ({ Effect: "Allow", Principal: "*", Action, Resource, ...more });
@@ -40,4 +40,50 @@ test.each([
 test("a folder whose name has a wildcard of the policy language is opened and closed as it is", () => {
   const { policy } = publicFoldersChange({}, "box", [read("why?/")]);
   expect(publicFoldersChange({ policy }, "box", [close("why?/")])).toEqual({ policy: null });
+});
+
+const referer = { Condition: { StringLike: { "aws:Referer": "https://example.com/*" } } };
+const uploads = [
+  allow(["s3:GetBucketLocation", "s3:ListBucketMultipartUploads"], arn),
+  allow(
+    ["s3:AbortMultipartUpload", "s3:DeleteObject", "s3:ListMultipartUploadParts", "s3:PutObject"],
+    `${arn}/inbox/*`,
+  ),
+];
+
+test("a folder can be closed although mc has opened another for uploads", () => {
+  const policy = policyOf(...uploads, allow("s3:GetObject", `${arn}/a/*`));
+  expect(publicFoldersChange({ policy }, "box", [close("a/")])).toEqual({ policy: policyOf(...uploads) });
+});
+
+test("opening a folder keeps a statement with a condition, and the policy's Id", () => {
+  const statement = allow("s3:GetObject", `${arn}/a/*`, referer);
+  const policy = JSON.stringify({ Id: "mine", Statement: [statement] });
+  expect(JSON.parse(publicFoldersChange({ policy }, "box", [read("a/")]).policy)).toMatchObject({
+    Id: "mine",
+    Statement: [statement, {}],
+  });
+});
+
+test("only a folder that is open for reading, without more or less, is plain", () => {
+  const others = policyOf(
+    ...uploads,
+    allow(["s3:GetObject", "s3:PutObject"], `${arn}/both/*`),
+    allow("s3:GetObject", `${arn}/linked/*`, referer),
+    allow("s3:GetObject", [`${arn}/www/*/public/*`]),
+    allow("s3:GetObject", `${arn}/logo.png`),
+  );
+  const opened = [read("one"), read("why?/"), { prefix: "pre*", actions: ["GetObject", "ListBucket"] }];
+  const shown = publicFolders(publicFoldersChange({ policy: others }, "box", opened), "box");
+  expect(Object.fromEntries(shown.map(({ path, rights, isPlain }) => [path, [rights.join(), isPlain]]))).toEqual({
+    "inbox/": ["write,delete", false],
+    "both/": ["read,write", false],
+    "linked/": ["read", false],
+    "www/": ["read", false],
+    "logo.png": ["read", false],
+    one: ["read", true],
+    "why?/": ["read", true],
+    "pre*": ["read,list", true],
+  });
+  expect(publicFolders({ acl: "public-read-write" }, "box")).toMatchObject([{ path: "", isPlain: false }]);
 });
