@@ -9,7 +9,7 @@ export { Replication, type ReplicationOptions } from "./replicate/replication.js
 export type { ReplicationStatus } from "./replicate/replicator.js";
 export type { Reporter } from "./reporter.js";
 export { runLifecycle } from "./run-lifecycle.js";
-export { S3Connection } from "./s3/adapters/s3-connection.js";
+export { childrenOf, S3Connection, textOf } from "./s3/adapters/s3-connection.js";
 export { S3Refusal } from "./s3/s3-refusal.js";
 export { s3CredentialsOf, type S3Store, s3StoreOf } from "./s3/s3-settings.js";
 export { runSite } from "./site/run-site.js";

@@ -53,7 +53,7 @@ export function moveFiles(client: QuorumFs, request: MoveRequest, signal: AbortS
   });
 }
 
-async function changeEach<File extends { readonly path: string }>(
+export async function changeEach<File extends { readonly path: string }>(
   files: readonly File[],
   concurrency: number,
   change: (file: File) => Promise<unknown>,

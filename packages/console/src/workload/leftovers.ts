@@ -1,12 +1,12 @@
-import type { FileInfo } from "@quorumfs/client";
-import { QuorumError } from "@quorumfs/core";
+import { ignore, QuorumError } from "@quorumfs/core";
 import type { Connection } from "../connection.js";
-import { deleteFiles } from "../files/bulk.js";
+import { changeEach } from "../files/bulk.js";
 
-const filesPerBatch = 256;
+const filesPerBatch = 64;
 
 /**
- * Deletes the files of a run that was stopped. The generator leaves them, because it has to exit soon after a signal.
+ * Deletes the files of a run that was stopped, with their versions. The generator leaves them, because it has to exit
+ * soon after a signal.
  *
  * @returns a message for the user if some could not be deleted
  */
@@ -19,13 +19,16 @@ export async function deleteLeftovers(
   const release = connection.acquire();
   try {
     const client = await connection.client();
-    const batch: FileInfo[] = [];
+    const isVersioned = client.buckets.known().some(({ name, versioning }) => name === bucket && versioning);
+    const batch: { readonly path: string; readonly versionId?: string }[] = [];
     const flush = async (): Promise<void> => {
-      const [failure] = (await deleteFiles(client, { bucket, files: batch.splice(0) }, signal)).failures;
-      if (failure) throw new QuorumError(failure);
+      const { failures } = await changeEach(batch.splice(0), filesPerBatch, ({ path, ...version }) =>
+        client.delete(`${bucket}/${path}`, { ...version, signal }).catch(ignore("not_found")),
+      );
+      if (failures[0]) throw new QuorumError(failures[0]);
     };
-    for await (const entry of client.list(bucket, { prefix, signal })) {
-      if (entry.kind === "file") batch.push(entry);
+    for await (const entry of client[isVersioned ? "versions" : "list"](bucket, { prefix, signal })) {
+      batch.push({ path: entry.path, ...(entry.kind === "version" && { versionId: entry.versionId }) });
       if (batch.length === filesPerBatch) await flush();
     }
     await flush();

@@ -75,6 +75,25 @@ describe("workload", () => {
     expect((await ask(page.url, "/api/workload")).json).toEqual({ current: null, finished });
   });
 
+  test("leaves no versions, whether it ends or is stopped, and refuses a bucket that would lock its files", async () => {
+    const client = await cluster.client();
+    await client.buckets.create("history", { versioning: "enabled" });
+    await client.buckets.create("vault", { objectLock: { defaultRetention: { mode: "compliance", days: 1 } } });
+    const outcome = async (bucket: string) => {
+      await waitUntil("it has ended", async () => (await view()).current === null);
+      for await (const { path } of client.versions(bucket)) throw new Error(`${path} is left`);
+      return (await view()).finished[0];
+    };
+    await start({ mode: "balanced", operations: 100, files: 10, bucket: "history" });
+    expect(await outcome("history")).toMatchObject({ state: "done", error: null });
+    await start({ mode: "balanced", durationSeconds: 600, ratePerSecond: 20, files: 10, bucket: "history" });
+    await waitUntil("it runs", async () => (await view()).current?.state === "running");
+    await ask(url, "/api/workload", { method: "DELETE" });
+    expect(await outcome("history")).toMatchObject({ state: "stopped", error: null });
+    await start({ mode: "balanced", operations: 10, files: 1, bucket: "vault" });
+    expect(await outcome("vault")).toMatchObject({ state: "failed", error: expect.stringContaining("locks each") });
+  });
+
   test("ends a run when the console closes", async () => {
     const page = await consoleFor(cluster);
     await askJson(page.url, "/api/workload", "POST", { mode: "balanced", durationSeconds: 600 });

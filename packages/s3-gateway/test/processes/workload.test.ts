@@ -28,6 +28,10 @@ test("conditional writes through our gateway are linearizable, and the run remov
   }
   for await (const { path } of cluster.admin.list("files")) throw new Error(`${path} is left`);
 
+  await cluster.admin.buckets.create("history", { versioning: "enabled" });
+  expect((await verify(url, "history", environment, "--ops 20")).code).toBe(0);
+  for await (const { path } of cluster.admin.versions("history")) throw new Error(`a version of ${path} is left`);
+
   expect(await verify(url, "missing", environment)).toEqual({
     code: 2,
     said: expect.stringContaining("NoSuchBucket"),

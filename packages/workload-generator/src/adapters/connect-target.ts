@@ -1,9 +1,9 @@
-import { connect } from "@quorumfs/client";
+import { connect, type QuorumFs } from "@quorumfs/client";
 import type { WorkloadConfig } from "../config.js";
-import type { Target } from "../run/target.js";
+import type { FileStore } from "../run/target.js";
 
 /** @throws QuorumError */
-export async function connectTarget(config: WorkloadConfig): Promise<Target & AsyncDisposable> {
+export async function connectTarget(config: WorkloadConfig): Promise<QuorumFs | (FileStore & AsyncDisposable)> {
   const { endpoints, pinWrites, s3 } = config;
   if (!s3) return connect({ endpoints, pinWrites });
   const { S3Target } = await import("./s3-target.js");

@@ -15,6 +15,7 @@ import type { Share } from "../run/share.js";
 import { Workload, type WorkloadResult } from "../run/workload.js";
 import { connectTarget } from "./connect-target.js";
 import { ForkedSession } from "./forked-session.js";
+import { keptVersionsOf, purgeAll, requireDeletable } from "./kept-versions.js";
 import { localSession } from "./local-session.js";
 import { machineClock } from "./machine-clock.js";
 import { showProgress } from "./progress-display.js";
@@ -56,6 +57,7 @@ export function startRun(config: WorkloadConfig, work: (stop: AbortSignal) => Pr
 
 export async function runWorkload(config: WorkloadConfig, context: RunContext): Promise<void> {
   const runId = newRunId();
+  if (!config.keep) await requireCleanable(config, runId);
   const result = await measure(config, runId, context);
   if (result) {
     await print(formatReport(result.report, config.output));
@@ -63,6 +65,13 @@ export async function runWorkload(config: WorkloadConfig, context: RunContext): 
     requireLinearizable(result.report);
   }
   await cleanUpUnlessStopped(config, runId, context.stop.aborted);
+}
+
+async function requireCleanable(config: WorkloadConfig, runId: string): Promise<void> {
+  const files = new FileSpace({ ...config, runId });
+  await using target = await connectTarget(config);
+  const versions = await keptVersionsOf(target, files, config.timeoutMs);
+  if (versions) await requireDeletable(versions, files);
 }
 
 export function newRunId(): string {
@@ -153,6 +162,8 @@ export async function cleanUpUnlessStopped(config: WorkloadConfig, runId: string
   }
   try {
     await using target = await connectTarget(config);
+    const versions = await keptVersionsOf(target, files, config.timeoutMs);
+    if (versions) return await purgeAll(versions);
     const undeletedCount = await cleanUp({ target, files, timeoutMs: config.timeoutMs, clock: machineClock() });
     if (undeletedCount > 0) process.stderr.write(`${undeletedCount} of the files could not be deleted; ${advice}`);
   } catch (thrown) {

@@ -4,9 +4,10 @@
  */
 import { setMaxListeners } from "node:events";
 import { buffer } from "node:stream/consumers";
-import { S3Connection, s3CredentialsOf, S3Refusal, s3StoreOf } from "@quorumfs/connectors";
-import { assert, QuorumError } from "@quorumfs/core";
-import type { FileStore } from "../run/target.js";
+import { childrenOf, S3Connection, s3CredentialsOf, S3Refusal, s3StoreOf, textOf } from "@quorumfs/connectors";
+import { assert, ignore, QuorumError, refused } from "@quorumfs/core";
+import type { FileSpace } from "../run/file-space.js";
+import type { FileStore, KeptVersions } from "../run/target.js";
 
 export interface S3TargetOptions {
   /** Requests go to each in turn. */
@@ -61,6 +62,33 @@ export class S3Target implements FileStore, AsyncDisposable {
         if (S3Refusal.of(thrown)?.code !== "NoSuchKey") throw writeErrorOf(thrown, { needsFile: false });
       });
     return {};
+  }
+
+  /** A store that does not tell how the bucket is set up counts as keeping no versions. */
+  async keptVersions({ bucket, prefix }: FileSpace): Promise<KeptVersions | undefined> {
+    const read = async (query: Record<string, string>) => (await this.#next().call({ method: "GET", query })).document;
+    const setting = (name: string) => read({ [name]: "" }).catch(() => undefined);
+    if (textOf(await setting("versioning"), "Status") === "") return undefined;
+    return {
+      areRetained: childrenOf(await setting("object-lock"), "Rule").length > 0,
+      // The caller purges what it gets, and stores differ in where they continue after a purged version.
+      async *list() {
+        for (let previous = ""; ;) {
+          const page = await read({ versions: "", prefix: `${prefix}/` });
+          const versions = ["Version", "DeleteMarker"]
+            .flatMap((kind) => childrenOf(page, kind))
+            .map((one) => ({ name: `${bucket}/${textOf(one, "Key")}`, versionId: textOf(one, "VersionId") }));
+          if (JSON.stringify(versions) === previous) throw refused("the store still lists versions that were deleted");
+          previous = JSON.stringify(versions);
+          yield* versions;
+          if (textOf(page, "IsTruncated") !== "true") return;
+        }
+      },
+      purge: ({ name, versionId }) =>
+        this.#next()
+          .call({ method: "DELETE", key: keyOf(name), query: { versionId } })
+          .catch(ignore("not_found")),
+    };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
