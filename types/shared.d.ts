@@ -2230,6 +2230,13 @@ interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepOnFailur
   /** The version of the source. Default: the current one. */
   readonly fromVersionId?: string;
 }
+interface RevisionOptions extends OperationOptions {
+  /**
+   * For the console: fails with `precondition_failed` unless what is to be changed still has this revision, and with
+   * `unimplemented` while a SuperNode of 0.7.0 leads.
+   */
+  readonly ifRevision?: string | undefined;
+}
 interface SetAttributesOptions extends OperationOptions, ConditionOptions {
   /**
    * In a versioned bucket, changes this version in place instead of making a new one. Conditions apply to the current
@@ -2626,7 +2633,7 @@ type NamesChange =
       readonly remove?: readonly string[];
     };
 /** Omitted options are left unchanged. */
-interface SetAccessKeyOptions extends OperationOptions {
+interface SetAccessKeyOptions extends RevisionOptions {
   /** Replaces all rules, for calls in progress too. It can be empty only together with one of the next four. */
   readonly allow?: readonly string[] | undefined;
   readonly groups?: NamesChange | undefined;
@@ -2649,7 +2656,7 @@ interface ChangedAccessKey extends AccessKeyInfo {
   /** The options whose values changed. `grants` stands for groups, policies, limit and trust. */
   readonly changed: readonly ("allow" | "expiresAt" | "pair" | "grants")[];
 }
-interface RotateAccessKeyOptions extends OperationOptions {
+interface RotateAccessKeyOptions extends RevisionOptions {
   /**
    * How long the existing pairs keep working, in milliseconds; at most a year. Default: 24 hours. 0 means that they
    * stop at once.
@@ -2680,10 +2687,10 @@ interface AccessKeys {
    * @throws QuorumError `precondition_failed` if the pair is taken, or the key was ever revoked
    */
   set(name: string, options: SetAccessKeyOptions): Promise<ChangedAccessKey>;
-  enable(name: string, options?: OperationOptions): Promise<AccessKeyInfo>;
+  enable(name: string, options?: RevisionOptions): Promise<AccessKeyInfo>;
   /** Requests with the key are refused until it is enabled. */
-  disable(name: string, options?: OperationOptions): Promise<AccessKeyInfo>;
-  delete(name: string, options?: OperationOptions): Promise<void>;
+  disable(name: string, options?: RevisionOptions): Promise<AccessKeyInfo>;
+  delete(name: string, options?: RevisionOptions): Promise<void>;
   /**
    * Gives a key a new pair. Its service accounts keep theirs.
    * @throws QuorumError `precondition_failed` if the key already has five valid pairs
@@ -2977,7 +2984,7 @@ interface GroupInfo {
   /** Its members are refused everything. If {@link Access.setGroup} omits this, it stays as it is. */
   readonly disabled?: boolean | undefined;
 }
-interface SetDocumentOptions extends OperationOptions {
+interface SetDocumentOptions extends RevisionOptions {
   /** Only reports whether it would change. */
   readonly dryRun?: boolean | undefined;
 }
@@ -3226,6 +3233,12 @@ interface Audit {
    * that only it has are missing
    */
   entries(query?: AuditQuery): AsyncIterable<AuditEntry>;
+  /**
+   * Says which entries {@link entries} lacks, because DataNodes have left the cluster with their logs.
+   *
+   * @returns a sentence; undefined if none are missing from the time after `since`
+   */
+  gap(query?: Pick<AuditQuery, "since" | "signal" | "timeoutMs">): Promise<string | undefined>;
   /**
    * Reads the whole logs, and checks them against the hashes reported to the SuperNode while they were written. Returns
    * one result per node, including nodes that have left the cluster and taken their logs with them.
@@ -3797,7 +3810,7 @@ interface Jobs {
    * @param rate bytes per second, from 1 MiB to 1 TiB
    * @throws QuorumError `invalid_argument`; `permission_denied` without the `operate` right
    */
-  setRate(rate: number | "auto", options?: OperationOptions): Promise<void>;
+  setRate(rate: number | "auto", options?: RevisionOptions): Promise<void>;
 }
 /**
  * The targets to which buckets may send notifications. The cluster stores only their names; `quorumfs notify serve`
@@ -5111,7 +5124,7 @@ interface Buckets {
    * @throws QuorumError `not_found`, `permission_denied` without the `operate` right: the administrator of a bucket
    * cannot stop its audit
    */
-  setAudit(name: string, setting: AuditSetting, options?: OperationOptions): Promise<BucketInfo>;
+  setAudit(name: string, setting: AuditSetting, options?: RevisionOptions): Promise<BucketInfo>;
   /**
    * Turns a bucket's change feed on and sets how long it keeps changes, or turns it off.
    *
@@ -5128,7 +5141,7 @@ interface Buckets {
    * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the `admin` right;
    *   `precondition_failed` if a scheme does not fit the cluster
    */
-  setStore(name: string, change: BucketStoreChange, options?: OperationOptions): Promise<BucketInfo>;
+  setStore(name: string, change: BucketStoreChange, options?: RevisionOptions): Promise<BucketInfo>;
   /**
    * What {@link setStore} would cost, and which failures the bucket would then survive. An empty change describes the
    * bucket as it is. The bucket need not exist; it is then assumed to get the quorums in `options`.
@@ -5647,6 +5660,7 @@ export {
   type ReplicationReport,
   type RestoreOptions,
   type RestoreSnapshotOptions,
+  type RevisionOptions,
   type RevocationResult,
   type RevocationsOptions,
   type RevokeOptions,

@@ -214,6 +214,7 @@ export type {
   RemoveNodeOptions,
   RenewUploadOptions,
   RestoreOptions,
+  RevisionOptions,
   SetAttributesOptions,
   StartScrubOptions,
   StoredContent,

@@ -293,6 +293,14 @@ export interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepO
   readonly fromVersionId?: string;
 }
 
+export interface RevisionOptions extends OperationOptions {
+  /**
+   * For the console: fails with `precondition_failed` unless what is to be changed still has this revision, and with
+   * `unimplemented` while a SuperNode of 0.7.0 leads.
+   */
+  readonly ifRevision?: string | undefined;
+}
+
 export interface SetAttributesOptions extends OperationOptions, ConditionOptions {
   /**
    * In a versioned bucket, changes this version in place instead of making a new one. Conditions apply to the current

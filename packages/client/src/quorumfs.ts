@@ -73,6 +73,7 @@ import type {
   RemoveNodeOptions,
   RenewUploadOptions,
   RestoreOptions,
+  RevisionOptions,
   SetAttributesOptions,
   StartScrubOptions,
   StateOptions,
@@ -536,7 +537,7 @@ export interface Buckets {
    * @throws QuorumError `not_found`, `permission_denied` without the `operate` right: the administrator of a bucket
    * cannot stop its audit
    */
-  setAudit(name: string, setting: AuditSetting, options?: OperationOptions): Promise<BucketInfo>;
+  setAudit(name: string, setting: AuditSetting, options?: RevisionOptions): Promise<BucketInfo>;
   /**
    * Turns a bucket's change feed on and sets how long it keeps changes, or turns it off.
    *
@@ -553,7 +554,7 @@ export interface Buckets {
    * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the `admin` right;
    *   `precondition_failed` if a scheme does not fit the cluster
    */
-  setStore(name: string, change: BucketStoreChange, options?: OperationOptions): Promise<BucketInfo>;
+  setStore(name: string, change: BucketStoreChange, options?: RevisionOptions): Promise<BucketInfo>;
   /**
    * What {@link setStore} would cost, and which failures the bucket would then survive. An empty change describes the
    * bucket as it is. The bucket need not exist; it is then assumed to get the quorums in `options`.

@@ -2,7 +2,8 @@
  * All that it takes to run beside servers of 0.7.0, and to keep older ones out (PROTOCOL.md, "Releases"). The next
  * release replaces this file's content with what it takes to run beside this one.
  *
- * One rule has no code here: a DataNode of 0.7.0 ignores `only` in `setAttributes`, so callers pass all attributes.
+ * Two rules have no code here. A DataNode of 0.7.0 ignores `only` in `setAttributes`, so callers pass all attributes.
+ * A leader of 0.7.0 ignores `if_revision` on keys and the like, so such calls travel inside `ChangeIfUnchanged`.
  */
 import type { Principal } from "./access/principal.js";
 import { s3FactsAttribute } from "./content/s3-facts.js";

@@ -105,7 +105,7 @@ export {
   reservedPrefix,
 } from "./s3/content-facts.js";
 export { contentTypeOfName } from "./s3/content-type.js";
-export { metaPrefix, parseObjectHeaders, standardHeaderSet, unfitForHeader } from "./s3/object-headers.js";
+export { headerName, metaPrefix, parseObjectHeaders, standardHeaderSet, unfitForHeader } from "./s3/object-headers.js";
 export { type RunningChecksum, runningChecksum } from "./s3/running-checksum.js";
 export { storedTagsOf } from "./s3/stored-tags.js";
 export { loadChecksum } from "./s3/wasm-checksums.js";
@@ -125,5 +125,6 @@ export {
   writeAll,
 } from "./adapters/bulk-content.js";
 export { type StreamingHash, streamingHash } from "./adapters/hash-threads.js";
+export { revisionOf } from "./adapters/revisions.js";
 export { copyInto, sharedBuffers } from "./adapters/shared-buffers.js";
 export { threadPool } from "./adapters/thread-pool.js";

@@ -59,8 +59,8 @@ export function adminRoutes(options: AdminServiceOptions): readonly Route[] {
       await deletion.delete(request, describeCaller(principal, request.actsFor));
       return {};
     }),
-    unaryRoute(AdminServiceService.setBucketAudit, async ({ name, audit }, { principal }) => ({
-      bucket: await buckets.setAudit(name, audit, describePrincipal(principal)),
+    unaryRoute(AdminServiceService.setBucketAudit, async (request, { principal }) => ({
+      bucket: await buckets.setAudit(request, describePrincipal(principal)),
     })),
     unaryRoute(AdminServiceService.setBucketStore, async (request, { principal }) => ({
       bucket: await buckets.setStore(request, describePrincipal(principal)),

@@ -85,6 +85,7 @@ import {
 } from "./metrics.js";
 import { relayedNodes } from "./cluster/relay.js";
 import { Reseeder } from "./reseed/reseeder.js";
+import { withConditionalChanges } from "./revisions.js";
 import { BucketCommits } from "./snapshots/bucket-commits.js";
 import { SnapshotScheduler } from "./snapshots/scheduler.js";
 import { snapshotRoutes } from "./snapshots/snapshot-routes.js";
@@ -399,9 +400,11 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     keys,
     roster,
     relaysTo,
-    routes: guardSuperNode(
-      routes.map((route) => afterEvents(route, term, events)),
-      { state, keys: knownKeys, policies, refusals, admitsExpiredAfterMs: options.admitsExpiredAfterMs, clock },
+    routes: withConditionalChanges(
+      guardSuperNode(
+        routes.map((route) => afterEvents(route, term, events)),
+        { state, keys: knownKeys, policies, refusals, admitsExpiredAfterMs: options.admitsExpiredAfterMs, clock },
+      ),
     ),
     start: (earlier) => {
       const isTakeover = (term.group?.members.length ?? 1) > 1;

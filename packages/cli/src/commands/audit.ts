@@ -1,5 +1,5 @@
 import type { AcceptedAuditFinding, AuditCheck, AuditEntry, AuditFinding, AuditQuery } from "@quorumfs/client";
-import { errorCodes, formatBytes, invalidArgument, QuorumError, requireWholeNumber } from "@quorumfs/core";
+import { errorCodes, formatBytes, ignore, invalidArgument, QuorumError, requireWholeNumber } from "@quorumfs/core";
 import { command, group } from "../command.js";
 import type { Context } from "../context.js";
 import { parseMoment } from "../options/moment.js";
@@ -82,6 +82,9 @@ const show = command({
     }
     await rows.end();
     if (count === 0) printer.note("quorumfs: no matching entries; only buckets with `quorumfs bucket audit` have any");
+    // The entries need no SuperNode, and only that knows of departed nodes.
+    const gap = await cluster.audit.gap(query).catch(ignore("unavailable", "unknown_outcome"));
+    if (gap !== undefined) printer.warning(gap);
     if (!failure) return;
     printer.problem(failure);
     throw new Reported(failure, partialAnswerExitCode);

@@ -25,7 +25,8 @@ import {
   toNewAccessKey,
 } from "../model/access-key.js";
 import { required } from "../model/required.js";
-import type { OperationOptions } from "../options.js";
+import type { OperationOptions, RevisionOptions } from "../options.js";
+import { changeAtLeader } from "./revisions.js";
 import {
   confirmKeys,
   listRevocations,
@@ -67,7 +68,7 @@ export interface CreateAccessKeyOptions extends OperationOptions {
 export type NamesChange = readonly string[] | { readonly add?: readonly string[]; readonly remove?: readonly string[] };
 
 /** Omitted options are left unchanged. */
-export interface SetAccessKeyOptions extends OperationOptions {
+export interface SetAccessKeyOptions extends RevisionOptions {
   /** Replaces all rules, for calls in progress too. It can be empty only together with one of the next four. */
   readonly allow?: readonly string[] | undefined;
   readonly groups?: NamesChange | undefined;
@@ -92,7 +93,7 @@ export interface ChangedAccessKey extends AccessKeyInfo {
   readonly changed: readonly ("allow" | "expiresAt" | "pair" | "grants")[];
 }
 
-export interface RotateAccessKeyOptions extends OperationOptions {
+export interface RotateAccessKeyOptions extends RevisionOptions {
   /**
    * How long the existing pairs keep working, in milliseconds; at most a year. Default: 24 hours. 0 means that they
    * stop at once.
@@ -124,10 +125,10 @@ export interface AccessKeys {
    * @throws QuorumError `precondition_failed` if the pair is taken, or the key was ever revoked
    */
   set(name: string, options: SetAccessKeyOptions): Promise<ChangedAccessKey>;
-  enable(name: string, options?: OperationOptions): Promise<AccessKeyInfo>;
+  enable(name: string, options?: RevisionOptions): Promise<AccessKeyInfo>;
   /** Requests with the key are refused until it is enabled. */
-  disable(name: string, options?: OperationOptions): Promise<AccessKeyInfo>;
-  delete(name: string, options?: OperationOptions): Promise<void>;
+  disable(name: string, options?: RevisionOptions): Promise<AccessKeyInfo>;
+  delete(name: string, options?: RevisionOptions): Promise<void>;
   /**
    * Gives a key a new pair. Its service accounts keep theirs.
    * @throws QuorumError `precondition_failed` if the key already has five valid pairs
@@ -207,14 +208,14 @@ export function accessKeysOf(watch: AccessKeyWatch & ListRevocationsDeps): Acces
     disable: (name, options) => setEnabled(control, { name, enabled: false }, options),
     async delete(name, options = {}) {
       const title = `key delete ${name}`;
-      await control.command(AccessServiceService.deleteAccessKey, { name }, { ...options, title });
+      await changeAtLeader(control, AccessServiceService.deleteAccessKey, { name }, { ...options, title });
     },
     async rotate(name, options = {}) {
       const { graceMs = graceMsDefault } = options;
       requireWholeNumber("graceMs", graceMs, { min: 0 });
       const title = `key rotate ${name}`;
       return toNewAccessKey(
-        await control.command(AccessServiceService.rotateAccessKey, { name, graceMs }, { ...options, title }),
+        await changeAtLeader(control, AccessServiceService.rotateAccessKey, { name, graceMs }, { ...options, title }),
       );
     },
     async export(options = {}) {
@@ -272,7 +273,8 @@ async function set(control: ControlPlane, name: string, options: SetAccessKeyOpt
     dryRun,
     ...identity,
   };
-  const response = await control.ask(AccessServiceService.setAccessKey, request, options);
+  const call = { ...options, title: `key set ${name}`, isIdempotent: true };
+  const response = await changeAtLeader(control, AccessServiceService.setAccessKey, request, call);
   const differs = {
     allow: response.rulesChanged,
     expiresAt: response.expiryChanged,
@@ -306,13 +308,17 @@ function expiryMs(expiresAt: WallDate | "never" | undefined): number | undefined
   throw invalidArgument('expiresAt must be a Date in the future, or "never"');
 }
 
-/** Retried until it is answered, which is safe because it is idempotent. */
 async function setEnabled(
   control: ControlPlane,
   request: { readonly name: string; readonly enabled: boolean },
-  options: OperationOptions = {},
+  options: RevisionOptions = {},
 ): Promise<AccessKeyInfo> {
-  const { key } = await control.ask(AccessServiceService.setAccessKeyEnabled, request, options);
+  const call = {
+    ...options,
+    title: `key ${request.enabled ? "enable" : "disable"} ${request.name}`,
+    isIdempotent: true,
+  };
+  const { key } = await changeAtLeader(control, AccessServiceService.setAccessKeyEnabled, request, call);
   return toAccessKeyInfo(required(key, "key"));
 }
 

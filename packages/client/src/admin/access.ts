@@ -7,7 +7,8 @@ import {
   sessionRevocationName,
 } from "@quorumfs/core";
 import { IdentityServiceService } from "@quorumfs/proto";
-import type { OperationOptions } from "../options.js";
+import type { OperationOptions, RevisionOptions } from "../options.js";
+import { changeAtLeader } from "./revisions.js";
 import { revoke, type RevocationDeps, type RevocationResult } from "./revocation.js";
 
 export interface NamedPolicy {
@@ -25,7 +26,7 @@ export interface GroupInfo {
   readonly disabled?: boolean | undefined;
 }
 
-export interface SetDocumentOptions extends OperationOptions {
+export interface SetDocumentOptions extends RevisionOptions {
   /** Only reports whether it would change. */
   readonly dryRun?: boolean | undefined;
 }
@@ -114,7 +115,8 @@ export function accessOf(deps: RevocationDeps): Access {
   };
   const set = async (document: { kind: string; name: string; text: string }, options: SetDocumentOptions = {}) => {
     const request = { document, dryRun: options.dryRun ?? false };
-    return (await control.ask(service.setAccessDocument, request, options)).changed;
+    const call = { ...options, title: `the change of ${document.kind} ${document.name}`, isIdempotent: true };
+    return (await changeAtLeader(control, service.setAccessDocument, request, call)).changed;
   };
   return {
     policies: async (options) => (await list("policy", options)).map(({ name, text }) => ({ name, policy: text })),

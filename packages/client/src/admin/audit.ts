@@ -27,6 +27,12 @@ export interface Audit {
    */
   entries(query?: AuditQuery): AsyncIterable<AuditEntry>;
   /**
+   * Says which entries {@link entries} lacks, because DataNodes have left the cluster with their logs.
+   *
+   * @returns a sentence; undefined if none are missing from the time after `since`
+   */
+  gap(query?: Pick<AuditQuery, "since" | "signal" | "timeoutMs">): Promise<string | undefined>;
+  /**
    * Reads the whole logs, and checks them against the hashes reported to the SuperNode while they were written. Returns
    * one result per node, including nodes that have left the cluster and taken their logs with them.
    */
@@ -58,6 +64,7 @@ export function auditOf(sources: AuditSources): Audit {
   const { control, nodes } = sources;
   return {
     entries: (query = {}) => auditEntries(nodes, query),
+    gap: (query = {}) => gapOf(sources, query),
     verify: async (options = {}) => (await checkLogs(sources, options)).map(({ check }) => check),
     async accept(node, { reason, ...options }) {
       const [result] = await checkLogs(sources, { ...options, nodes: [node] });
@@ -82,6 +89,24 @@ export function auditOf(sources: AuditSources): Audit {
       throw failure;
     },
   };
+}
+
+async function gapOf({ control, nodes }: AuditSources, query: AuditQuery): Promise<string | undefined> {
+  const { heads, formerNodes, leftAtMs } = await listHeads(control, query);
+  // A node that was reset with a new store continues its log under a new id.
+  const keptLogs = new Set(heads.filter(({ node }) => nodes().has(node)).map(({ log }) => toHex(log)));
+  const hasLostEntries = (node: number): boolean => {
+    const own = heads.filter((head) => head.node === node);
+    if (own.length === 0) return true;
+    return own.some(({ log, entries }) => !keptLogs.has(toHex(log)) && (entries > 0 || formerNodes.includes(node)));
+  };
+  const departed = [...new Set([...formerNodes, ...heads.map(({ node }) => node)])]
+    .filter((node) => !nodes().has(node) && (leftAtMs.get(node) ?? Infinity) >= (query.since ?? 0))
+    .filter(hasLostEntries)
+    .sort((a, b) => a - b);
+  if (departed.length === 0) return undefined;
+  const [subject, logs] = departed.length === 1 ? ["DataNode", "its log"] : ["DataNodes", "their logs"];
+  return `entries are missing, because ${subject} ${departed.join(", ")} left the cluster with ${logs}`;
 }
 
 async function checkLogs(
@@ -144,6 +169,7 @@ async function listHeads(control: ControlPlane, options: OperationOptions): Prom
     all.expired.push(...page.expired);
     all.accepted.push(...page.accepted);
     all.formerNodes.push(...page.formerNodes);
+    for (const [node, atMs] of page.leftAtMs) all.leftAtMs.set(node, atMs);
   }
   return all;
 }

@@ -32,6 +32,7 @@ import type { Buckets, QuorumFs } from "../quorumfs.js";
 import { fromDurability } from "../model/durability.js";
 import { required } from "../model/required.js";
 import type { DataKeys } from "../keys/data-keys.js";
+import { changeAtLeader } from "./revisions.js";
 
 interface BucketsDeps {
   readonly dataKeys: DataKeys;
@@ -89,8 +90,8 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
     async setAudit(name, setting, options = {}) {
       checkBucketName(name);
       const request = { name, audit: fromAuditSetting(setting) };
-      // Idempotent, so it is safe to retry.
-      await control.ask(AdminServiceService.setBucketAudit, request, options);
+      const call = { ...options, title: `bucket audit ${name}`, isIdempotent: true };
+      await changeAtLeader(control, AdminServiceService.setBucketAudit, request, call);
       return info(name, options);
     },
     async setFeed(name, keepMs, options = {}) {
@@ -100,8 +101,8 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
     },
     async setStore(name, change, options = {}) {
       const request = { name: checkBucketName(name), change: fromBucketStoreChange(change) };
-      // Idempotent, so it is safe to retry.
-      await control.ask(AdminServiceService.setBucketStore, request, options);
+      const call = { ...options, title: `bucket set ${name}`, isIdempotent: true };
+      await changeAtLeader(control, AdminServiceService.setBucketStore, request, call);
       return info(name, options);
     },
     async planStore(name, change, options = {}) {

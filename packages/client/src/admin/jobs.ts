@@ -4,7 +4,8 @@ import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { type JobReport, type NodeJobs, sumJobs, toJobInfo } from "../model/job.js";
 import { required } from "../model/required.js";
-import type { MaintenanceOptions, OperationOptions } from "../options.js";
+import type { MaintenanceOptions, RevisionOptions } from "../options.js";
+import { changeAtLeader } from "./revisions.js";
 
 /** The DataNodes' background work: repair, rebalancing, scrubbing and cleaning up. */
 export interface Jobs {
@@ -21,7 +22,7 @@ export interface Jobs {
    * @param rate bytes per second, from 1 MiB to 1 TiB
    * @throws QuorumError `invalid_argument`; `permission_denied` without the `operate` right
    */
-  setRate(rate: number | "auto", options?: OperationOptions): Promise<void>;
+  setRate(rate: number | "auto", options?: RevisionOptions): Promise<void>;
 }
 
 export function jobsOf({ control, nodes }: { readonly control: ControlPlane; readonly nodes: NodeChannels }): Jobs {
@@ -48,7 +49,8 @@ export function jobsOf({ control, nodes }: { readonly control: ControlPlane; rea
         throw invalidArgument(`the rate must be "auto" or a whole number of bytes above 0, got ${rate}`);
       }
       const bytesPerSecond = rate === "auto" ? 0 : rate;
-      await control.ask(AdminServiceService.setJobRate, { bytesPerSecond }, options);
+      const call = { ...options, title: "jobs rate", isIdempotent: true };
+      await changeAtLeader(control, AdminServiceService.setJobRate, { bytesPerSecond }, call);
     },
   };
 }

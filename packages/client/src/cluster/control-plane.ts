@@ -99,7 +99,7 @@ export class ControlPlane {
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       // `mayHaveRun` is undefined if the SuperNode itself answered, and false if the request was never sent.
-      if (error.details.mayHaveRun === undefined) throw error;
+      if (error.details.mayHaveRun === undefined || error.code === "unimplemented") throw error;
       if (!error.details.mayHaveRun) throw error.code === "unavailable" ? this.#unreachableError(error) : error;
       throw new QuorumError({
         code: "unknown_outcome",

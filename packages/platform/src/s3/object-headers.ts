@@ -18,6 +18,8 @@ const standardHeaders = [
   "expires",
 ] as const;
 export const standardHeaderSet: ReadonlySet<string> = new Set(standardHeaders);
+/** The names, in lower case, that a header can have. */
+export const headerName = /^[a-z0-9!#$%&'*+.^_`|~-]+$/;
 export const unfitForHeader = /[\u0000-\u0008\u000a-\u001f\u007f]/;
 
 /** @param headers as Node.js provides them @returns also the size of the user's metadata, which S3 limits */

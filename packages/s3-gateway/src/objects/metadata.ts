@@ -2,6 +2,7 @@
 import type { FileInfo } from "@quorumfs/client";
 import {
   encodeWord,
+  headerName,
   metaPrefix,
   parseObjectHeaders,
   reservedPrefix,
@@ -14,7 +15,6 @@ import { S3Error } from "../s3-error.js";
 
 /** S3's limit on the total size of names and values. */
 const metadataBytesMax = 2048;
-const headerName = /^[a-z0-9!#$%&'*+.^_`|~-]+$/;
 export const contentTypeDefault = "binary/octet-stream";
 
 /** @throws S3Error `MetadataTooLarge` */

@@ -24,6 +24,7 @@ import {
   refused,
   type Semaphore,
 } from "@quorumfs/core";
+import { revisionOf } from "@quorumfs/platform";
 import {
   type AccessKey,
   type AccessKeyPair,
@@ -38,7 +39,9 @@ import {
   type SetAccessKeyRequest,
   type SetAccessKeyResponse,
 } from "@quorumfs/proto";
+import { roleTrustOf } from "@quorumfs/security";
 import type { Notice } from "../events/event-log.js";
+import { requireRevision } from "../revisions.js";
 import { AccessState, type AccessStateOptions, type StoredKey, withoutClientSecret } from "./access-state.js";
 import { changedIdentity, changeTo } from "./key-identity.js";
 import { storedRules } from "./key-store.js";
@@ -256,7 +259,7 @@ export class AccessKeys {
     const { name } = request;
     const pair = givenPair(name, request);
     return this.#options.changes.run(async () => {
-      const stored = this.get(name);
+      const stored = this.#getUnchanged(name, request.ifRevision);
       if (pair && stored.key.identity?.trust) throw invalidArgument(roleHasNoSecret);
       const { expiresAtMs: oldExpiryMs = 0, rules: oldRules } = stored.key;
       const { expiresAtMs = oldExpiryMs } = request;
@@ -304,9 +307,9 @@ export class AccessKeys {
   }
 
   /** @throws QuorumError `not_found` */
-  setEnabled({ name, enabled }: SetAccessKeyEnabledRequest, by: string): Promise<AccessKey> {
+  setEnabled({ name, enabled, ifRevision }: SetAccessKeyEnabledRequest, by: string): Promise<AccessKey> {
     return this.#options.changes.run(async () => {
-      const { key, secrets } = this.get(name);
+      const { key, secrets } = this.#getUnchanged(name, ifRevision);
       // Disabling a key again ends the report that a second site has disabled it.
       if (key.enabled === enabled && !this.state.histories.get(`key ${name}`)?.disabledFor)
         return withoutClientSecret(key);
@@ -320,9 +323,9 @@ export class AccessKeys {
   }
 
   /** Deletes a user's service accounts too. @throws QuorumError `not_found` */
-  delete(name: string, by: string): Promise<void> {
+  delete(name: string, by: string, ifRevision?: string): Promise<void> {
     return this.#options.changes.run(async () => {
-      this.get(name);
+      this.#getUnchanged(name, ifRevision);
       this.#checkOperatorsRemain(name, undefined);
       const names = [name, ...this.state.accountsOf((parent) => parent === name)];
       const deleted = names.map((one) => this.get(one).key);
@@ -341,7 +344,7 @@ export class AccessKeys {
 
   /** @throws QuorumError `not_found`; `invalid_argument`; `precondition_failed` if too many pairs are still in use */
   async rotate(
-    { name, graceMs }: RotateAccessKeyRequest,
+    { name, graceMs, ifRevision }: RotateAccessKeyRequest,
     by: string,
     maker?: string,
   ): Promise<RotateAccessKeyResponse> {
@@ -349,7 +352,7 @@ export class AccessKeys {
     if (graceMs > graceMsMax) throw invalidArgument("the old secret can keep working for at most a year");
     return this.#options.changes.run(async () => {
       const { random } = this.#options;
-      const { key, secrets } = this.get(name);
+      const { key, secrets } = this.#getUnchanged(name, ifRevision);
       const wallMs = this.#timeForPair(key);
       if (wallMs >= (key.expiresAtMs ?? Infinity)) {
         throw refused(`access key ${name} has expired; extend it first with \`quorumfs key set ${name} --expires\``);
@@ -469,6 +472,12 @@ export class AccessKeys {
     });
   }
 
+  #getUnchanged(name: string, ifRevision: string | undefined): StoredKey {
+    const stored = this.get(name);
+    requireRevision(ifRevision, () => revisionOfKey(stored.key), `access key ${name}`);
+    return stored;
+  }
+
   /** @param changed undefined if the key is to be deleted */
   #checkOperatorsRemain(name: string, changed: StoredKey | undefined): void {
     const { hasLogins, machinesPair } = this.#options;
@@ -518,6 +527,18 @@ export class AccessKeys {
     this.#options.log.info(kind, { key: name, by });
     this.#options.notice(kind, `access key ${name} ${what} by ${by}`, { fields: { key: name, by } });
   }
+}
+
+function revisionOfKey({ rules, enabled, createdAtMs, expiresAtMs, pairs, identity }: AccessKey): string {
+  return revisionOf.key({
+    ...identity,
+    allow: rules,
+    enabled,
+    createdAt: createdAtMs,
+    expiresAt: expiresAtMs,
+    pairs: pairs.map((pair) => ({ accessKey: pair.accessKey, createdAt: pair.createdAtMs })),
+    trust: identity?.trust && roleTrustOf(identity.trust),
+  });
 }
 
 function labelsOf({ label, description }: Labels): Labels {

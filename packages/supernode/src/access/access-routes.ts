@@ -60,8 +60,8 @@ export function accessRoutes(options: AccessRoutesOptions): readonly Route[] {
     unaryRoute(AccessServiceService.setAccessKeyEnabled, async (request, { principal }) => ({
       key: await keys.setEnabled(request, describePrincipal(principal)),
     })),
-    unaryRoute(AccessServiceService.deleteAccessKey, async ({ name }, { principal }) => {
-      await keys.delete(name, describePrincipal(principal));
+    unaryRoute(AccessServiceService.deleteAccessKey, async ({ name, ifRevision }, { principal }) => {
+      await keys.delete(name, describePrincipal(principal), ifRevision);
       return {};
     }),
     unaryRoute(AccessServiceService.rotateAccessKey, async (request, { principal }) =>

@@ -10,10 +10,13 @@ import {
   parseAccessRule,
   parseGroup,
   QuorumError,
+  refused,
   type Semaphore,
 } from "@quorumfs/core";
+import { revisionOf } from "@quorumfs/platform";
 import type { SetAccessDocumentRequest } from "@quorumfs/proto";
 import type { Notice } from "../events/event-log.js";
+import { requireRevision } from "../revisions.js";
 import type { AccessState } from "./access-state.js";
 import { requireDocument } from "./key-identity.js";
 import { documentKeyOf } from "./key-store.js";
@@ -42,13 +45,15 @@ export class Documents {
    * @returns whether it has changed
    * @throws QuorumError `invalid_argument`; `not_found`; `precondition_failed` if what is to be deleted is in use
    */
-  async set({ document, dryRun }: SetAccessDocumentRequest, by: string): Promise<boolean> {
+  async set({ document, dryRun, ifRevision }: SetAccessDocumentRequest, by: string): Promise<boolean> {
     const { access, changes, notice, log } = this.#options;
     const { kind, name = "", text: given = "" } = document ?? {};
     if (kind !== "policy" && kind !== "group") throw invalidArgument("the document must be a policy or a group");
     checkKeyName(name, kind);
     return changes.run(async () => {
       const before = access.documents.get(documentKeyOf({ kind, name }))?.text ?? "";
+      if (ifRevision === revisionOf.nothing && before !== "") throw refused(`${kind} ${name} exists already`);
+      requireRevision(ifRevision, () => revisionOfDocument(kind, before), `${kind} ${name}`);
       const text = given === "" ? "" : kind === "group" ? this.#checkGroup(given, before) : checkPolicy(given);
       if (text === "") this.#requireUnused(kind, name);
       if (text === before) return false;
@@ -100,6 +105,13 @@ export class Documents {
     const message = `${kind} ${name} is in use; first remove it from ${users.slice(0, 5).join(", ")}${others}`;
     throw new QuorumError({ code: "precondition_failed", message });
   }
+}
+
+function revisionOfDocument(kind: "policy" | "group", text: string): string {
+  if (text === "") return revisionOf.nothing;
+  if (kind === "policy") return revisionOf.policy(text);
+  const group = parseGroup(text);
+  return revisionOf.group({ ...group, allow: group.rules });
 }
 
 function checkPolicy(text: string): string {

@@ -11,7 +11,7 @@ import {
   serverStreamRoute,
   unaryRoute,
 } from "@quorumfs/core";
-import { AuditServiceService } from "@quorumfs/proto";
+import { AuditServiceService, ListAuditHeadsResponse } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import type { AcceptedGaps } from "./accepted-gaps.js";
 import { type AuditHeads, headOf } from "./audit-heads.js";
@@ -36,9 +36,10 @@ export function auditRoutes(options: {
     serverStreamRoute(AuditServiceService.listAuditHeads, async function* () {
       const { heads: all, expired } = heads.list();
       const formerNodes = state.formers.filter(({ wasAudited }) => wasAudited).map(({ id }) => id);
-      yield { heads: [], expired, accepted: gaps.list(), formerNodes };
+      const leftAtMs = new Map(state.formers.map((former) => [former.id, former.leftAtMs]));
+      yield { heads: [], expired, accepted: gaps.list(), formerNodes, leftAtMs };
       for (let at = 0; at < all.length; at += headsPerMessage) {
-        yield { heads: all.slice(at, at + headsPerMessage), expired: [], accepted: [], formerNodes: [] };
+        yield { ...ListAuditHeadsResponse.create(), heads: all.slice(at, at + headsPerMessage) };
       }
     }),
     unaryRoute(AuditServiceService.acceptAuditGaps, async (request, call) => {

@@ -27,8 +27,8 @@ import {
   rightsToChange,
   type Semaphore,
 } from "@quorumfs/core";
+import { revisionOf } from "@quorumfs/platform";
 import {
-  type AuditMode,
   type Bucket,
   BucketStore,
   BucketStoreChange,
@@ -36,6 +36,7 @@ import {
   Durability,
   type PlanBucketStoreRequest,
   type PlanBucketStoreResponse,
+  type SetBucketAuditRequest,
   type SetBucketStoreRequest,
 } from "@quorumfs/proto";
 import type { FormerAuditModes } from "../audit/former-modes.js";
@@ -44,10 +45,11 @@ import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireLayout } from "../cluster/forming.js";
 import type { RequestLog } from "../cluster/request-log.js";
 import type { Notice } from "../events/event-log.js";
+import { requireRevision } from "../revisions.js";
 import { auditModeText, checkAuditMode } from "./audit-mode.js";
 import { requireRoomForBucket } from "./limits.js";
 import { withSettings } from "./published-settings.js";
-import { defaultStore, planStore, previewStore, storeText } from "./store.js";
+import { defaultStore, planStore, previewStore, schemeText, storeText } from "./store.js";
 
 const noStoreChange = BucketStoreChange.fromPartial({});
 
@@ -84,10 +86,12 @@ export class Buckets {
    * @param by the caller, for the event
    * @throws QuorumError `invalid_argument`, `not_found`, `precondition_failed`
    */
-  async setStore({ name, change = noStoreChange }: SetBucketStoreRequest, by: string): Promise<Bucket> {
+  async setStore({ name, change = noStoreChange, ifRevision }: SetBucketStoreRequest, by: string): Promise<Bucket> {
     return this.#options.changes.run(async () => {
       const { state, initialNodes, notice, log } = this.#options;
       const bucket = requireChangeable(state, name);
+      const shown = bucket.store && { scheme: schemeText(bucket.store.scheme), afterMs: bucket.store.afterMs };
+      requireRevision(ifRevision, () => revisionOf.store(shown), `the redundancy of bucket ${name}`);
       const { store, shardTables } = planStore(state, requireLayout(state, initialNodes), { name, change });
       const before = bucket.store ?? defaultStore;
       if (isDeepStrictEqual(BucketStore.fromPartial(before), BucketStore.fromPartial(store))) return bucket;
@@ -114,15 +118,16 @@ export class Buckets {
    * @param by the caller, for the event
    * @throws QuorumError `invalid_argument`, `not_found`, `precondition_failed` while it is being deleted
    */
-  setAudit(name: string, mode: AuditMode, by: string): Promise<Bucket> {
+  setAudit({ name, audit: mode, ifRevision }: SetBucketAuditRequest, by: string): Promise<Bucket> {
     const audit = checkAuditMode(mode);
     return this.#options.changes.run(async () => {
       const { state, notice, log } = this.#options;
       const bucket = requireChangeable(state, name);
+      const [was, is] = [auditModeText(bucket.audit), auditModeText(audit)];
+      requireRevision(ifRevision, () => revisionOf.audit(was), `the audit mode of bucket ${name}`);
       if (checkAuditMode(bucket.audit) === audit) return bucket;
       const changed = { ...bucket, audit };
       await state.apply({ buckets: [changed] });
-      const [was, is] = [auditModeText(bucket.audit), auditModeText(audit)];
       log.info("bucket.audit-changed", { bucket: name, was, is, by });
       notice("bucket.audit-changed", `the audit mode of bucket ${name} was changed from ${was} to ${is} by ${by}`, {
         fields: { bucket: name, was, is, by },

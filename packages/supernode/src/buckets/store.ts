@@ -120,7 +120,7 @@ export function storeText({ scheme, classes }: BucketStore): string {
   return [schemeText(scheme), ...classes.map((one) => `${one.name}=${schemeText(one.scheme)}`)].join(", ");
 }
 
-function schemeText(scheme: Scheme | undefined): string {
+export function schemeText(scheme: Scheme | undefined): string {
   return scheme ? schemeName(scheme) : "default";
 }
 

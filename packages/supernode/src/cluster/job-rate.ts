@@ -7,8 +7,10 @@ import {
   type Semaphore,
   unaryRoute,
 } from "@quorumfs/core";
+import { revisionOf } from "@quorumfs/platform";
 import { AdminServiceService } from "@quorumfs/proto";
 import type { Notice } from "../events/event-log.js";
+import { requireRevision } from "../revisions.js";
 import type { ClusterState } from "./cluster-state.js";
 
 /** Below this, a chunk would wait for so long that its transfer times out. */
@@ -23,12 +25,13 @@ export interface JobRateOptions {
 }
 
 export function jobRateRoute({ state, changes, notice }: JobRateOptions): Route {
-  return unaryRoute(AdminServiceService.setJobRate, async ({ bytesPerSecond }, call) => {
+  return unaryRoute(AdminServiceService.setJobRate, async ({ bytesPerSecond, ifRevision }, call) => {
     if (bytesPerSecond !== 0 && (bytesPerSecond < bytesPerSecondMin || bytesPerSecond > bytesPerSecondMax)) {
       throw invalidArgument(`the rate must be between 1 MiB and 1 TiB per second, got ${formatBytes(bytesPerSecond)}`);
     }
     await changes.run(async () => {
       const before = state.cluster.jobBytesPerSecond ?? 0;
+      requireRevision(ifRevision, () => revisionOf.jobRate(before || "auto"), "the rate of background jobs");
       if (before === bytesPerSecond) return;
       await state.apply({ jobBytesPerSecond: bytesPerSecond });
       const [was, is, by] = [rateText(before), rateText(bytesPerSecond), describePrincipal(call.principal)];

@@ -24,13 +24,13 @@ export function serveRelay(stream: RelayStream, carrier: CallContext, routes: re
     const context = contextOf(call, carrier);
     if (route.kind === "duplex") {
       const onMessage = (listener: (request: unknown) => void): void => {
-        receive = (request) => listener(decode(route, request));
+        receive = (request) => listener(decodeRequest(route, request.message));
       };
       return route.handle({ ...unwrapped(stream, route), onMessage }, context);
     }
     receive = (request) => {
       receive = noop;
-      answer(route, decode(route, request), { stream, context }).then(
+      answer(route, decodeRequest(route, request.message), { stream, context }).then(
         () => stream.end(),
         (thrown: unknown) => stream.fail(thrown),
       );
@@ -45,7 +45,7 @@ export function serveRelay(stream: RelayStream, carrier: CallContext, routes: re
   });
 }
 
-function decode({ method }: Route, { message }: RelayRequest): unknown {
+export function decodeRequest({ method }: Route, message: Uint8Array): unknown {
   try {
     return method.requestDeserialize(message);
   } catch {

@@ -146,7 +146,11 @@ export interface SetAccessKeyRequest {
     | KeyIdentityChange
     | undefined;
   /** For the given pair; see AccessKeyPair. If absent, a pair that the key already has keeps its value. */
-  loopbackOnly?: boolean | undefined;
+  loopbackOnly?:
+    | boolean
+    | undefined;
+  /** See ChangeIfUnchanged. */
+  ifRevision?: string | undefined;
 }
 
 export interface SetAccessKeyResponse {
@@ -161,6 +165,8 @@ export interface SetAccessKeyResponse {
 export interface SetAccessKeyEnabledRequest {
   name: string;
   enabled: boolean;
+  /** See ChangeIfUnchanged. */
+  ifRevision?: string | undefined;
 }
 
 export interface SetAccessKeyEnabledResponse {
@@ -169,6 +175,8 @@ export interface SetAccessKeyEnabledResponse {
 
 export interface DeleteAccessKeyRequest {
   name: string;
+  /** See ChangeIfUnchanged. */
+  ifRevision?: string | undefined;
 }
 
 export interface DeleteAccessKeyResponse {
@@ -178,6 +186,8 @@ export interface RotateAccessKeyRequest {
   name: string;
   /** How long the existing pairs keep working, at most a year; 0 means that they stop at once. */
   graceMs: number;
+  /** See ChangeIfUnchanged. */
+  ifRevision?: string | undefined;
 }
 
 export interface RotateAccessKeyResponse {
@@ -1485,6 +1495,7 @@ function createBaseSetAccessKeyRequest(): SetAccessKeyRequest {
     dryRun: false,
     identity: undefined,
     loopbackOnly: undefined,
+    ifRevision: undefined,
   };
 }
 
@@ -1513,6 +1524,9 @@ export const SetAccessKeyRequest: MessageFns<SetAccessKeyRequest> = {
     }
     if (message.loopbackOnly !== undefined) {
       writer.uint32(64).bool(message.loopbackOnly);
+    }
+    if (message.ifRevision !== undefined) {
+      writer.uint32(74).string(message.ifRevision);
     }
     return writer;
   },
@@ -1594,6 +1608,14 @@ export const SetAccessKeyRequest: MessageFns<SetAccessKeyRequest> = {
             message.loopbackOnly = reader.bool();
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.ifRevision = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1621,6 +1643,7 @@ export const SetAccessKeyRequest: MessageFns<SetAccessKeyRequest> = {
       ? KeyIdentityChange.fromPartial(object.identity)
       : undefined;
     message.loopbackOnly = object.loopbackOnly ?? undefined;
+    message.ifRevision = object.ifRevision ?? undefined;
     return message;
   },
 };
@@ -1729,7 +1752,7 @@ export const SetAccessKeyResponse: MessageFns<SetAccessKeyResponse> = {
 };
 
 function createBaseSetAccessKeyEnabledRequest(): SetAccessKeyEnabledRequest {
-  return { name: "", enabled: false };
+  return { name: "", enabled: false, ifRevision: undefined };
 }
 
 export const SetAccessKeyEnabledRequest: MessageFns<SetAccessKeyEnabledRequest> = {
@@ -1739,6 +1762,9 @@ export const SetAccessKeyEnabledRequest: MessageFns<SetAccessKeyEnabledRequest> 
     }
     if (message.enabled !== false) {
       writer.uint32(16).bool(message.enabled);
+    }
+    if (message.ifRevision !== undefined) {
+      writer.uint32(26).string(message.ifRevision);
     }
     return writer;
   },
@@ -1772,6 +1798,14 @@ export const SetAccessKeyEnabledRequest: MessageFns<SetAccessKeyEnabledRequest> 
             message.enabled = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.ifRevision = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1791,6 +1825,7 @@ export const SetAccessKeyEnabledRequest: MessageFns<SetAccessKeyEnabledRequest> 
     const message = createBaseSetAccessKeyEnabledRequest();
     message.name = object.name ?? "";
     message.enabled = object.enabled ?? false;
+    message.ifRevision = object.ifRevision ?? undefined;
     return message;
   },
 };
@@ -1851,13 +1886,16 @@ export const SetAccessKeyEnabledResponse: MessageFns<SetAccessKeyEnabledResponse
 };
 
 function createBaseDeleteAccessKeyRequest(): DeleteAccessKeyRequest {
-  return { name: "" };
+  return { name: "", ifRevision: undefined };
 }
 
 export const DeleteAccessKeyRequest: MessageFns<DeleteAccessKeyRequest> = {
   encode(message: DeleteAccessKeyRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
+    }
+    if (message.ifRevision !== undefined) {
+      writer.uint32(18).string(message.ifRevision);
     }
     return writer;
   },
@@ -1883,6 +1921,14 @@ export const DeleteAccessKeyRequest: MessageFns<DeleteAccessKeyRequest> = {
             message.name = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.ifRevision = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1901,6 +1947,7 @@ export const DeleteAccessKeyRequest: MessageFns<DeleteAccessKeyRequest> = {
   fromPartial(object: DeepPartial<DeleteAccessKeyRequest>): DeleteAccessKeyRequest {
     const message = createBaseDeleteAccessKeyRequest();
     message.name = object.name ?? "";
+    message.ifRevision = object.ifRevision ?? undefined;
     return message;
   },
 };
@@ -1949,7 +1996,7 @@ export const DeleteAccessKeyResponse: MessageFns<DeleteAccessKeyResponse> = {
 };
 
 function createBaseRotateAccessKeyRequest(): RotateAccessKeyRequest {
-  return { name: "", graceMs: 0 };
+  return { name: "", graceMs: 0, ifRevision: undefined };
 }
 
 export const RotateAccessKeyRequest: MessageFns<RotateAccessKeyRequest> = {
@@ -1959,6 +2006,9 @@ export const RotateAccessKeyRequest: MessageFns<RotateAccessKeyRequest> = {
     }
     if (message.graceMs !== 0) {
       writer.uint32(16).uint64(message.graceMs);
+    }
+    if (message.ifRevision !== undefined) {
+      writer.uint32(26).string(message.ifRevision);
     }
     return writer;
   },
@@ -1992,6 +2042,14 @@ export const RotateAccessKeyRequest: MessageFns<RotateAccessKeyRequest> = {
             message.graceMs = reader.safeUint64();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.ifRevision = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2011,6 +2069,7 @@ export const RotateAccessKeyRequest: MessageFns<RotateAccessKeyRequest> = {
     const message = createBaseRotateAccessKeyRequest();
     message.name = object.name ?? "";
     message.graceMs = object.graceMs ?? 0;
+    message.ifRevision = object.ifRevision ?? undefined;
     return message;
   },
 };

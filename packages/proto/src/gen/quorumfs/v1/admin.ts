@@ -169,6 +169,8 @@ export interface DeleteBucketResponse {
 export interface SetBucketAuditRequest {
   name: string;
   audit: AuditMode;
+  /** See ChangeIfUnchanged. */
+  ifRevision?: string | undefined;
 }
 
 export interface SetBucketAuditResponse {
@@ -192,7 +194,11 @@ export interface BucketStoreChange_ClassesEntry {
 
 export interface SetBucketStoreRequest {
   name: string;
-  change: BucketStoreChange | undefined;
+  change:
+    | BucketStoreChange
+    | undefined;
+  /** See ChangeIfUnchanged. */
+  ifRevision?: string | undefined;
 }
 
 export interface SetBucketStoreResponse {
@@ -401,9 +407,21 @@ export interface SetNotificationTargetResponse {
 export interface SetJobRateRequest {
   /** From 1 MiB to 1 TiB; 0 lets the jobs take what clients leave. */
   bytesPerSecond: number;
+  /** See ChangeIfUnchanged. */
+  ifRevision?: string | undefined;
 }
 
 export interface SetJobRateResponse {
+}
+
+export interface ChangeIfUnchangedRequest {
+  /** Such as `/quorumfs.v1.AccessService/SetAccessKey`. */
+  path: string;
+  request: Uint8Array;
+}
+
+export interface ChangeIfUnchangedResponse {
+  response: Uint8Array;
 }
 
 export interface ListNodesRequest {
@@ -1853,7 +1871,7 @@ export const DeleteBucketResponse: MessageFns<DeleteBucketResponse> = {
 };
 
 function createBaseSetBucketAuditRequest(): SetBucketAuditRequest {
-  return { name: "", audit: 0 };
+  return { name: "", audit: 0, ifRevision: undefined };
 }
 
 export const SetBucketAuditRequest: MessageFns<SetBucketAuditRequest> = {
@@ -1863,6 +1881,9 @@ export const SetBucketAuditRequest: MessageFns<SetBucketAuditRequest> = {
     }
     if (message.audit !== 0) {
       writer.uint32(16).int32(message.audit);
+    }
+    if (message.ifRevision !== undefined) {
+      writer.uint32(26).string(message.ifRevision);
     }
     return writer;
   },
@@ -1896,6 +1917,14 @@ export const SetBucketAuditRequest: MessageFns<SetBucketAuditRequest> = {
             message.audit = reader.int32() as any;
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.ifRevision = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1915,6 +1944,7 @@ export const SetBucketAuditRequest: MessageFns<SetBucketAuditRequest> = {
     const message = createBaseSetBucketAuditRequest();
     message.name = object.name ?? "";
     message.audit = object.audit ?? 0;
+    message.ifRevision = object.ifRevision ?? undefined;
     return message;
   },
 };
@@ -2134,7 +2164,7 @@ export const BucketStoreChange_ClassesEntry: MessageFns<BucketStoreChange_Classe
 };
 
 function createBaseSetBucketStoreRequest(): SetBucketStoreRequest {
-  return { name: "", change: undefined };
+  return { name: "", change: undefined, ifRevision: undefined };
 }
 
 export const SetBucketStoreRequest: MessageFns<SetBucketStoreRequest> = {
@@ -2144,6 +2174,9 @@ export const SetBucketStoreRequest: MessageFns<SetBucketStoreRequest> = {
     }
     if (message.change !== undefined) {
       BucketStoreChange.encode(message.change, writer.uint32(18).fork()).join();
+    }
+    if (message.ifRevision !== undefined) {
+      writer.uint32(26).string(message.ifRevision);
     }
     return writer;
   },
@@ -2177,6 +2210,14 @@ export const SetBucketStoreRequest: MessageFns<SetBucketStoreRequest> = {
             message.change = BucketStoreChange.decode(reader, reader.uint32());
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.ifRevision = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2198,6 +2239,7 @@ export const SetBucketStoreRequest: MessageFns<SetBucketStoreRequest> = {
     message.change = (object.change !== undefined && object.change !== null)
       ? BucketStoreChange.fromPartial(object.change)
       : undefined;
+    message.ifRevision = object.ifRevision ?? undefined;
     return message;
   },
 };
@@ -4187,13 +4229,16 @@ export const SetNotificationTargetResponse: MessageFns<SetNotificationTargetResp
 };
 
 function createBaseSetJobRateRequest(): SetJobRateRequest {
-  return { bytesPerSecond: 0 };
+  return { bytesPerSecond: 0, ifRevision: undefined };
 }
 
 export const SetJobRateRequest: MessageFns<SetJobRateRequest> = {
   encode(message: SetJobRateRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
     if (message.bytesPerSecond !== 0) {
       writer.uint32(8).uint64(message.bytesPerSecond);
+    }
+    if (message.ifRevision !== undefined) {
+      writer.uint32(18).string(message.ifRevision);
     }
     return writer;
   },
@@ -4219,6 +4264,14 @@ export const SetJobRateRequest: MessageFns<SetJobRateRequest> = {
             message.bytesPerSecond = reader.safeUint64();
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.ifRevision = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4237,6 +4290,7 @@ export const SetJobRateRequest: MessageFns<SetJobRateRequest> = {
   fromPartial(object: DeepPartial<SetJobRateRequest>): SetJobRateRequest {
     const message = createBaseSetJobRateRequest();
     message.bytesPerSecond = object.bytesPerSecond ?? 0;
+    message.ifRevision = object.ifRevision ?? undefined;
     return message;
   },
 };
@@ -4280,6 +4334,128 @@ export const SetJobRateResponse: MessageFns<SetJobRateResponse> = {
   },
   fromPartial(_: DeepPartial<SetJobRateResponse>): SetJobRateResponse {
     const message = createBaseSetJobRateResponse();
+    return message;
+  },
+};
+
+function createBaseChangeIfUnchangedRequest(): ChangeIfUnchangedRequest {
+  return { path: "", request: noBytes };
+}
+
+export const ChangeIfUnchangedRequest: MessageFns<ChangeIfUnchangedRequest> = {
+  encode(message: ChangeIfUnchangedRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.path !== "") {
+      writer.uint32(10).string(message.path);
+    }
+    if (message.request.length !== 0) {
+      writer.uint32(18).bytes(message.request);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChangeIfUnchangedRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChangeIfUnchangedRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.request = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ChangeIfUnchangedRequest>): ChangeIfUnchangedRequest {
+    return ChangeIfUnchangedRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ChangeIfUnchangedRequest>): ChangeIfUnchangedRequest {
+    const message = createBaseChangeIfUnchangedRequest();
+    message.path = object.path ?? "";
+    message.request = object.request ?? noBytes;
+    return message;
+  },
+};
+
+function createBaseChangeIfUnchangedResponse(): ChangeIfUnchangedResponse {
+  return { response: noBytes };
+}
+
+export const ChangeIfUnchangedResponse: MessageFns<ChangeIfUnchangedResponse> = {
+  encode(message: ChangeIfUnchangedResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.response.length !== 0) {
+      writer.uint32(10).bytes(message.response);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChangeIfUnchangedResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChangeIfUnchangedResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.response = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ChangeIfUnchangedResponse>): ChangeIfUnchangedResponse {
+    return ChangeIfUnchangedResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ChangeIfUnchangedResponse>): ChangeIfUnchangedResponse {
+    const message = createBaseChangeIfUnchangedResponse();
+    message.response = object.response ?? noBytes;
     return message;
   },
 };
@@ -7403,6 +7579,21 @@ export const AdminServiceService = {
     responseSerialize: (value: SetJobRateResponse): Buffer => asBuffer(SetJobRateResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SetJobRateResponse => SetJobRateResponse.decode(value),
   },
+  /**
+   * Carries a call whose request has the text `if_revision`. That call fails with `precondition_failed` unless what it
+   * changes still has this revision. A leader of 0.7.0 would ignore the field, but does not know this method.
+   */
+  changeIfUnchanged: {
+    path: "/quorumfs.v1.AdminService/ChangeIfUnchanged" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ChangeIfUnchangedRequest): Buffer =>
+      asBuffer(ChangeIfUnchangedRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ChangeIfUnchangedRequest => ChangeIfUnchangedRequest.decode(value),
+    responseSerialize: (value: ChangeIfUnchangedResponse): Buffer =>
+      asBuffer(ChangeIfUnchangedResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ChangeIfUnchangedResponse => ChangeIfUnchangedResponse.decode(value),
+  },
   listNodes: {
     path: "/quorumfs.v1.AdminService/ListNodes" as const,
     requestStream: false as const,
@@ -7575,6 +7766,11 @@ export interface AdminServiceServer extends UntypedServiceImplementation {
   setNotificationTarget: handleUnaryCall<SetNotificationTargetRequest, SetNotificationTargetResponse>;
   /** Sets Cluster.job_bytes_per_second. Idempotent. A rate is refused while a DataNode would ignore it. */
   setJobRate: handleUnaryCall<SetJobRateRequest, SetJobRateResponse>;
+  /**
+   * Carries a call whose request has the text `if_revision`. That call fails with `precondition_failed` unless what it
+   * changes still has this revision. A leader of 0.7.0 would ignore the field, but does not know this method.
+   */
+  changeIfUnchanged: handleUnaryCall<ChangeIfUnchangedRequest, ChangeIfUnchangedResponse>;
   listNodes: handleUnaryCall<ListNodesRequest, ListNodesResponse>;
   getStatus: handleUnaryCall<GetStatusRequest, GetStatusResponse>;
   /** The share of each node, and the change that is under way. */
@@ -7871,6 +8067,25 @@ export interface AdminServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SetJobRateResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Carries a call whose request has the text `if_revision`. That call fails with `precondition_failed` unless what it
+   * changes still has this revision. A leader of 0.7.0 would ignore the field, but does not know this method.
+   */
+  changeIfUnchanged(
+    request: ChangeIfUnchangedRequest,
+    callback: (error: ServiceError | null, response: ChangeIfUnchangedResponse) => void,
+  ): ClientUnaryCall;
+  changeIfUnchanged(
+    request: ChangeIfUnchangedRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ChangeIfUnchangedResponse) => void,
+  ): ClientUnaryCall;
+  changeIfUnchanged(
+    request: ChangeIfUnchangedRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ChangeIfUnchangedResponse) => void,
   ): ClientUnaryCall;
   listNodes(
     request: ListNodesRequest,

@@ -92,6 +92,13 @@ export interface ListAuditHeadsResponse {
   accepted: AuditGap[];
   /** DataNodes that left while a bucket was audited. Each had a log, even if it never reported a head. */
   formerNodes: number[];
+  /** When each former DataNode left. Empty from 0.7.0. */
+  leftAtMs: Map<number, number>;
+}
+
+export interface ListAuditHeadsResponse_LeftAtMsEntry {
+  key: number;
+  value: number;
 }
 
 /** A part of a log that is missing or was changed. */
@@ -773,7 +780,7 @@ export const ListAuditHeadsRequest: MessageFns<ListAuditHeadsRequest> = {
 };
 
 function createBaseListAuditHeadsResponse(): ListAuditHeadsResponse {
-  return { heads: [], expired: [], accepted: [], formerNodes: [] };
+  return { heads: [], expired: [], accepted: [], formerNodes: [], leftAtMs: new Map() };
 }
 
 export const ListAuditHeadsResponse: MessageFns<ListAuditHeadsResponse> = {
@@ -794,6 +801,9 @@ export const ListAuditHeadsResponse: MessageFns<ListAuditHeadsResponse> = {
       }
       writer.join();
     }
+    message.leftAtMs.forEach((value, key) => {
+      ListAuditHeadsResponse_LeftAtMsEntry.encode({ key: key as any, value }, writer.uint32(42).fork()).join();
+    });
     return writer;
   },
 
@@ -852,6 +862,17 @@ export const ListAuditHeadsResponse: MessageFns<ListAuditHeadsResponse> = {
 
             break;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            const entry5 = ListAuditHeadsResponse_LeftAtMsEntry.decode(reader, reader.uint32());
+            if (entry5.value !== undefined) {
+              message.leftAtMs.set(entry5.key, entry5.value);
+            }
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -873,6 +894,82 @@ export const ListAuditHeadsResponse: MessageFns<ListAuditHeadsResponse> = {
     message.expired = object.expired?.map((e) => ExpiredAudit.fromPartial(e)) || [];
     message.accepted = object.accepted?.map((e) => AuditGap.fromPartial(e)) || [];
     message.formerNodes = object.formerNodes?.map((e) => e) || [];
+    message.leftAtMs = (() => {
+      const m = new Map();
+      (object.leftAtMs as Map<number, number> ?? new Map()).forEach((value, key) => {
+        if (value !== undefined) {
+          m.set(key, globalThis.Number(value));
+        }
+      });
+      return m;
+    })();
+    return message;
+  },
+};
+
+function createBaseListAuditHeadsResponse_LeftAtMsEntry(): ListAuditHeadsResponse_LeftAtMsEntry {
+  return { key: 0, value: 0 };
+}
+
+export const ListAuditHeadsResponse_LeftAtMsEntry: MessageFns<ListAuditHeadsResponse_LeftAtMsEntry> = {
+  encode(message: ListAuditHeadsResponse_LeftAtMsEntry, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.key !== 0) {
+      writer.uint32(8).uint32(message.key);
+    }
+    if (message.value !== 0) {
+      writer.uint32(16).uint64(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListAuditHeadsResponse_LeftAtMsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListAuditHeadsResponse_LeftAtMsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.key = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.value = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ListAuditHeadsResponse_LeftAtMsEntry>): ListAuditHeadsResponse_LeftAtMsEntry {
+    return ListAuditHeadsResponse_LeftAtMsEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ListAuditHeadsResponse_LeftAtMsEntry>): ListAuditHeadsResponse_LeftAtMsEntry {
+    const message = createBaseListAuditHeadsResponse_LeftAtMsEntry();
+    message.key = object.key ?? 0;
+    message.value = object.value ?? 0;
     return message;
   },
 };

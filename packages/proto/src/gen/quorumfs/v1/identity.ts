@@ -102,6 +102,8 @@ export interface SetAccessDocumentRequest {
     | undefined;
   /** Only reports whether it would change. */
   dryRun: boolean;
+  /** See ChangeIfUnchanged. */
+  ifRevision?: string | undefined;
 }
 
 export interface SetAccessDocumentResponse {
@@ -863,7 +865,7 @@ export const AccessDocument: MessageFns<AccessDocument> = {
 };
 
 function createBaseSetAccessDocumentRequest(): SetAccessDocumentRequest {
-  return { document: undefined, dryRun: false };
+  return { document: undefined, dryRun: false, ifRevision: undefined };
 }
 
 export const SetAccessDocumentRequest: MessageFns<SetAccessDocumentRequest> = {
@@ -873,6 +875,9 @@ export const SetAccessDocumentRequest: MessageFns<SetAccessDocumentRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(16).bool(message.dryRun);
+    }
+    if (message.ifRevision !== undefined) {
+      writer.uint32(26).string(message.ifRevision);
     }
     return writer;
   },
@@ -906,6 +911,14 @@ export const SetAccessDocumentRequest: MessageFns<SetAccessDocumentRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.ifRevision = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -927,6 +940,7 @@ export const SetAccessDocumentRequest: MessageFns<SetAccessDocumentRequest> = {
       ? AccessDocument.fromPartial(object.document)
       : undefined;
     message.dryRun = object.dryRun ?? false;
+    message.ifRevision = object.ifRevision ?? undefined;
     return message;
   },
 };
