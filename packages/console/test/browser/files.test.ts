@@ -224,7 +224,8 @@ describe(`on a screen of ${screen.width} px`, () => {
       await session.send("Input.dispatchDragEvent", {
         type,
         x: 300,
-        y: 600,
+        // The drop hits another element than the last move did, as when the page shifts under the pointer.
+        y: type === "drop" ? 20 : 600,
         data: { items: [], files, dragOperationsMask: 1 },
       });
       if (type === "dragOver") await see("Drop to upload into");

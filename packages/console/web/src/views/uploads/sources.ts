@@ -47,7 +47,12 @@ export function dropTarget(folder: Folder): HTMLElement {
   // A count, because dragenter and dragleave fire for each element that the pointer crosses.
   const dragDepth = signal(0);
   const hasFiles = ({ dataTransfer }: DragEvent): boolean => dataTransfer?.types.includes("Files") === true;
-  listen("dragenter", (event) => dragDepth(untracked(dragDepth) + Number(hasFiles(event))));
+  listen("dragenter", (event) => {
+    if (!hasFiles(event)) return;
+    dragDepth(untracked(dragDepth) + 1);
+    // Until the next dragover, this decides whether the element accepts a drop.
+    event.preventDefault();
+  });
   listen("dragleave", () => dragDepth(Math.max(0, untracked(dragDepth) - 1)));
   listen("dragover", (event) => {
     if (hasFiles(event)) event.preventDefault();
