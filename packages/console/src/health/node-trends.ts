@@ -20,8 +20,10 @@ const lagLimit = { medianMs: 50, factor: 5, seconds: 5 };
 
 const diskSampleEveryMs = 10_000;
 const diskWindowMs = 60 * 60_000;
-/** Less would take one upload for a trend. A console that has just been opened knows the last 15 minutes. */
+/** A console that has just been opened knows the last 15 minutes. */
 const observedMsMin = 10 * 60_000;
+/** The rate is the median of this many parts of the time, so that one large upload is no trend. */
+const trendParts = 5;
 /** Slower growth is noise. */
 const forecastMsMax = 5 * 365 * 86_400_000;
 
@@ -55,23 +57,41 @@ export class NodeTrends {
   }
 
   forecast(node: number, nowMs: number): DiskForecast | undefined {
-    const points = this.#diskSamples.flatMap((sample) => {
-      const load = sampleOfNode(sample, node)?.load;
-      return load && sample.atMs > nowMs - diskWindowMs ? [{ atMs: sample.atMs, load }] : [];
-    });
-    const [first, last] = [points[0], points.at(-1)];
-    if (!first || !last || last.atMs - first.atMs < observedMsMin) return undefined;
-    const observedMs = last.atMs - first.atMs;
-    const grownBytes = ownGrowthBytes(first.load, last.load);
-    const fullInMs = grownBytes > 0 ? Math.round((last.load.diskFreeBytes / grownBytes) * observedMs) : Infinity;
-    return { fullInMs: fullInMs > forecastMsMax ? null : fullInMs, observedMs };
+    const samples = this.#diskSamples.filter(
+      (sample) => sample.atMs > nowMs - diskWindowMs && sampleOfNode(sample, node)?.load,
+    );
+    const [first, last] = [samples[0], samples.at(-1)];
+    const load = last && sampleOfNode(last, node)?.load;
+    if (!first || !load || last.atMs - first.atMs < observedMsMin) return undefined;
+    const boundary = (part: number) => samples[Math.round((part * (samples.length - 1)) / trendParts)] ?? last;
+    const rates = Array.from({ length: trendParts }, (_, part) => bytesPerMs(node, boundary(part), boundary(part + 1)));
+    const median = rates.sort((a, b) => a - b)[Math.floor(trendParts / 2)] ?? 0;
+    // Files that are written and soon deleted again leave the disk as it was.
+    const rate = Math.min(median, bytesPerMs(node, first, last));
+    const fullInMs = rate > 0 ? Math.round(load.diskFreeBytes / rate) : Infinity;
+    return { fullInMs: fullInMs > forecastMsMax ? null : fullInMs, observedMs: last.atMs - first.atMs };
   }
 }
 
-/** Other programs write to the disk too, so its growth counts only as far as new chunks and records can explain it. */
-function ownGrowthBytes(before: SampledLoad, after: SampledLoad): number {
-  const recordBytesMax = Math.max(0, after.records - before.records) * inlineBytesMax;
-  return Math.min(after.diskUsedBytes - before.diskUsedBytes, after.chunkBytes - before.chunkBytes + recordBytesMax);
+/**
+ * How fast a node's disk has filled. Other programs write to it too, so its growth counts only as far as new chunks and
+ * records can explain it. Nodes whose disks have the very same size may share one, as after `npm start`.
+ */
+function bytesPerMs(node: number, from: LiveSample, to: LiveSample): number {
+  const sizeOf = (load: SampledLoad): number => load.diskUsedBytes + load.diskFreeBytes;
+  const changes = to.nodes.flatMap(({ node: id, load: after }) => {
+    const before = sampleOfNode(from, id)?.load;
+    return before && after ? [{ id, before, after }] : [];
+  });
+  const own = changes.find(({ id }) => id === node);
+  if (!own || to.atMs === from.atMs) return 0;
+  const explainedBytes = changes
+    .filter(({ after }) => sizeOf(after) === sizeOf(own.after))
+    .reduce((sum, { before, after }) => {
+      const recordBytesMax = Math.max(0, after.records - before.records) * inlineBytesMax;
+      return sum + after.chunkBytes - before.chunkBytes + recordBytesMax;
+    }, 0);
+  return Math.min(own.after.diskUsedBytes - own.before.diskUsedBytes, explainedBytes) / (to.atMs - from.atMs);
 }
 
 function sampleOfNode({ nodes }: LiveSample, id: number): NodeSample | undefined {

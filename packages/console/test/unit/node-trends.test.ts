@@ -69,6 +69,17 @@ describe("disk forecast", () => {
     expect(observe(filling, 600).forecast(1, 600_000)?.fullInMs).toBeNull();
   });
 
+  test("takes one large upload for no trend", () => {
+    const stored = (second: number) => (second < 300 ? 0 : 500);
+    const trends = observe((second) => ({ ...filling(stored(second)), chunkBytes: stored(second) }), 600);
+    expect(trends.forecast(1, 600_000)?.fullInMs).toBeNull();
+  });
+
+  test("counts the growth of all nodes that share a disk", () => {
+    const trends = observe((second) => ({ ...filling(second), chunkBytes: second / 3 }), 600);
+    expect(trends.forecast(1, 600_000)?.fullInMs).toBe(400_000);
+  });
+
   test("never predicts a full disk if usage is not growing", () => {
     const trends = observe((second) => ({ diskUsedBytes: 600 - second, records: second }), 600);
     expect(trends.forecast(1, 600_000)?.fullInMs).toBeNull();
