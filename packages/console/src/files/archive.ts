@@ -53,14 +53,16 @@ export async function openArchive(
   { namedKeys, signal }: Reading,
 ): Promise<Readable> {
   const { makeZip } = await import("client-zip");
+  const takenNames = new Set<string>();
   const open = async ({ name, path }: FileInfo) => {
-    const { file, content, body } = await client.read(name, { dataKey: namedKeys.dataKeyOf, signal });
     const relative = path.slice(request.prefix.length);
+    const fileName = unusedName(safeName(relative), takenNames);
+    const { file, content, body } = await client.read(name, { dataKey: namedKeys.dataKeyOf, signal });
     const lastModified = file.modifiedAt;
     const isFolderMarker = relative.endsWith("/") && plaintextSizeOf(file) === 0;
     return isFolderMarker
-      ? { name: entryName(relative.slice(0, -1)), lastModified }
-      : { name: entryName(relative), lastModified, input: content ?? body };
+      ? { name: safeName(relative.slice(0, -1)), lastModified }
+      : { name: fileName, lastModified, input: content ?? body };
   };
   async function* entries() {
     const smallFiles: FileInfo[] = [];
@@ -96,17 +98,22 @@ async function* selectedFiles(
   }
 }
 
-// The last alternative is a percent sign that could be mistaken for one of our own escapes.
-const unsafePattern = /^\.\.?$|[\u0000-\u001f\\]|(?<=^[A-Za-z]):|%(?=[01][0-9A-F]|2[5EF]|3A|5C)/g;
+// Some programs drop control characters, which would turn `.\n.` into `..`. For others, a backslash is a slash.
+const unsafePattern = /^\.\.?$|[\u0000-\u001f\\]/g;
 
-/**
- * Percent-encodes anything that could escape the folder in which the archive is unpacked. Different paths stay
- * different.
- */
-export function entryName(path: string): string {
+/** Percent-encodes anything that could escape the folder in which the archive is unpacked. */
+function safeName(path: string): string {
   const encode = (text: string): string => Buffer.from(text).toString("hex").toUpperCase().replace(/../g, "%$&");
   return path
     .split("/")
     .map((segment) => (segment === "" ? "%2F" : segment.replace(unsafePattern, encode)))
-    .join("/");
+    .join("/")
+    .replace(/(?<=^[A-Za-z]):/, encode);
+}
+
+/** An encoded name can equal another file's own. The later of the two has its percent signs encoded. */
+function unusedName(name: string, taken: Set<string>): string {
+  if (taken.has(name)) return unusedName(name.replaceAll("%", "%25"), taken);
+  if (name.includes("%")) taken.add(name);
+  return name;
 }
