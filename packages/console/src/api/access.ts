@@ -1,11 +1,12 @@
 /**
- * Groups, named policies, sessions, and questions about access. All of these need the `operate` right.
+ * Groups, named policies, sessions, and questions about access. All of these need the `operate` right. With
+ * `?revision`, a change fails with 412 unless the group or policy still has that revision; `none` only creates one.
  *
  * | request | body | answer |
  * |---|---|---|
  * | `GET /api/access` | | {@link AccessDocuments} |
- * | `PUT /api/access/policy` | {@link PolicyView} | 204; 400 with the place of the mistake |
- * | `PUT /api/access/group` | {@link GroupView} | 204 |
+ * | `PUT /api/access/policy` | `{ name, policy }` | 204; 400 with the place of the mistake |
+ * | `PUT /api/access/group` | {@link GroupRequest} | 204 |
  * | `POST /api/access/group/enabled` | `{ name, enabled }` | 204 |
  * | `DELETE /api/access/policy?name`, `DELETE /api/access/group?name` | | 204; 412 while it is in use |
  * | `POST /api/access/check` | {@link CheckRequest} | {@link CheckAnswer} |
@@ -30,12 +31,17 @@ export interface GroupView {
   readonly disabled?: boolean | undefined;
   readonly rules: readonly AccessRule[];
   readonly policies: readonly string[];
+  readonly revision: string;
 }
+
+/** With a revision, omitted fields keep their values. */
+export type GroupRequest = Pick<GroupView, "name"> & Partial<Pick<GroupView, "rules" | "policies">>;
 
 export interface PolicyView {
   readonly name: string;
   /** JSON text. */
   readonly policy: string;
+  readonly revision: string;
 }
 
 export interface CheckRequest {

@@ -4,6 +4,8 @@
  * | request | body | answer |
  * |---|---|---|
  * | `GET /api/audit?bucket&prefix&key&person&outcome&since&until&limit` | | {@link AuditPage} |
+ *
+ * The parameters `who` and `path` take what the page shows: a key or a person, and a prefix with or without its bucket.
  */
 
 export interface AuditPage {
@@ -11,7 +13,7 @@ export interface AuditPage {
   readonly entries: readonly AuditEntryView[];
   /** Older entries match too. */
   readonly more: boolean;
-  /** Why entries may be missing, if a DataNode did not answer. */
+  /** Why entries may be missing, if a DataNode did not answer or has left. */
   readonly warning: string | null;
 }
 

@@ -7,21 +7,34 @@
  * | `GET /api/bucket/usage?bucket` | | a list of {@link UsageView}, oldest first |
  * | `GET /api/bucket/folders?bucket&prefix` | | {@link FolderSizes} |
  * | `POST /api/bucket/settings?bucket` | {@link SettingsRequest} | 204; 412 if they are no longer at `revision` |
- * | `POST /api/bucket/audit?bucket` | `{ audit }` | 204 |
+ * | `POST /api/bucket/audit?bucket&revision` | `{ audit }` | 204; 412 |
  * | `POST /api/bucket/lifecycle-preview?bucket` | `{ rules }` | {@link LifecyclePreview} |
  * | `POST /api/bucket/store-plan?bucket` | {@link StoreRequest} | {@link StorePlanView} |
- * | `POST /api/bucket/store?bucket` | {@link StoreRequest} | 204 |
+ * | `POST /api/bucket/store?bucket&revision` | {@link StoreRequest} | 204; 412 |
  */
-import type { BucketSettings, BucketSettingsChange, CorsRule, LifecycleRule, NotificationRule } from "@quorumfs/core";
+import type {
+  BucketSettings,
+  BucketSettingsChange,
+  CorsRule,
+  LifecycleRule,
+  NotificationRule,
+  PublicFolder,
+} from "@quorumfs/core";
 import type { BucketView } from "./buckets.js";
 import type { KeyView } from "./keys.js";
 
-export type { BucketSettingsChange, CorsRule, LifecycleRule, NotificationRule };
+export type { BucketSettingsChange, CorsRule, LifecycleRule, NotificationRule, PublicFolder };
 
 export interface BucketDetails {
   readonly bucket: BucketView;
+  /** That of the settings. */
   readonly revision: number;
+  readonly auditRevision: string;
+  readonly storeRevision: string;
+  /** What the key may not see, and is therefore empty here. Reports are the size, lifecycle passes and replications. */
+  readonly hidden: readonly ("settings" | "reports")[];
   readonly settings: BucketSettings;
+  readonly publicFolders: readonly PublicFolder[];
   /** Completes "The site is ...": where it is served, or why not. */
   readonly websiteAddress: string | null;
   /** What the policy, the ACL and the key `anonymous` allow. Of a policy that does more than allow plain prefixes, only the public part. */
@@ -82,7 +95,7 @@ export interface SettingsRequest {
   /** Replaces all public grants of the policy and the ACL with this access to the files below `prefix`. */
   readonly publicAccess?: PublicAccess;
   readonly prefix?: string;
-  /** The new access to these folders, by prefix. All else that is public stays so. */
+  /** The new access to these folders, by prefix. All else that is public stays so. One that is not plain can only be closed. */
   readonly publicFolders?: Readonly<Record<string, PublicAccess>>;
 }
 
@@ -103,8 +116,8 @@ export interface LifecyclePreview extends LifecycleCounts {
 }
 
 export interface StoreRequest {
-  /** `4+2`, `2x` or `default`. */
-  readonly scheme: string;
+  /** `4+2`, `2x` or `default`. Default: unchanged. */
+  readonly scheme?: string;
   /** The age from which large files are stored in this scheme. Default: unchanged. */
   readonly afterMs?: number;
 }

@@ -93,6 +93,8 @@ export interface FileStat extends LockView {
   /** The attributes that people set, and the S3 tags. */
   readonly metadata: readonly Pair[];
   readonly tags: readonly Pair[];
+  /** That of the version and its tags, which can change in place. */
+  readonly revision: string;
   /** Null in a bucket without versions. */
   readonly versionId: string | null;
   /** Set for a PDF file, a video or a sound, such as `video/mp4`. */
@@ -168,11 +170,12 @@ export interface MoveRequest {
 }
 
 /** Replaces the metadata and the tags. The S3 gateway's own attributes are kept. */
+/** Omitted fields keep their values. With `?revision`, the file must still have that revision. */
 export interface MetadataRequest {
   /** The change is made only if the file still has this version. */
   readonly version: number;
-  readonly metadata: readonly Pair[];
-  readonly tags: readonly Pair[];
+  readonly metadata?: readonly Pair[];
+  readonly tags?: readonly Pair[];
 }
 
 export interface Pair {

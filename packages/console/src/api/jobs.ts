@@ -2,13 +2,15 @@
  * | Request | Body | Response |
  * |---|---|---|
  * | `GET /api/jobs` | | {@link JobsView} |
- * | `PUT /api/jobs/rate` | `{ "bytesPerSecond": 104857600 }`; `{}` lets the jobs take what clients leave | 204 |
+ * | `PUT /api/jobs/rate?revision` | `{ "bytesPerSecond": 104857600 }`; `{}` lets the jobs take what clients leave | 204 |
  */
 
 /** What `quorumfs jobs` prints. */
 export interface JobsView {
   /** The rate that the operator has fixed for each DataNode; null if the jobs take what clients leave. */
   readonly bytesPerSecond: number | null;
+  /** That of the rate. */
+  readonly revision: string;
   /** Summed over the DataNodes. */
   readonly jobs: readonly JobView[];
   readonly nodes: readonly NodeJobsView[];

@@ -1,5 +1,6 @@
 /**
- * Access keys: users, service accounts and roles. All of these need the `operate` right.
+ * Access keys: users, service accounts and roles. All of these need the `operate` right. With `?revision`, a change
+ * fails with 412 unless the key still has that revision.
  *
  * | request | body | answer |
  * |---|---|---|
@@ -36,7 +37,10 @@ export interface KeyView {
   readonly trust: RoleTrust | null;
   /** Set if the server takes the key's secret from its settings, so that it cannot be changed here. */
   readonly setBy?: "the cluster secret" | "MINIO_ROOT_PASSWORD" | "--secret-key" | undefined;
-  readonly state: "active" | "disabled" | "expired" | "revoked";
+  readonly state: "active" | "disabled" | "expired" | "revoked" | "refused";
+  /** Set for `refused`, where the key itself is in order: `its group staff is disabled`. */
+  readonly refusal?: string;
+  readonly revision: string;
   readonly createdAtMs: number;
   readonly expiresAtMs: number | null;
   readonly lastUsedAtMs: number | null;
@@ -47,7 +51,6 @@ export interface KeyView {
 /** Omitted fields keep their values. */
 export interface KeyRequest {
   readonly name: string;
-  /** An empty list removes the rules only together with `groups`, `policies`, `limit` or `trust`. */
   readonly rules?: readonly AccessRule[];
   readonly groups?: readonly string[];
   readonly policies?: readonly string[];

@@ -1,6 +1,6 @@
 /** A file's attributes as people see them: metadata, S3 tags, and the S3 gateway's own, which stay hidden. */
 import { invalidArgument, s3TagsAttribute } from "@quorumfs/core";
-import { storedTagsOf } from "@quorumfs/platform";
+import { headerName, metaPrefix, standardHeaderSet, storedTagsOf, unfitForHeader } from "@quorumfs/platform";
 import type { Pair } from "../api/index.js";
 
 type Attributes = Readonly<Record<string, string>>;
@@ -23,6 +23,7 @@ export function withMetadata(attributes: Attributes, { metadata, tags }: ReturnT
   if (metadata.some(({ name }) => name.startsWith(gatewayPrefix))) {
     throw invalidArgument(`names that begin with ${gatewayPrefix} belong to the S3 gateway`);
   }
+  requireShownByS3(metadata, attributes);
   const { count, nameLength, valueLength } = tagLimits;
   if (tags.length > count || tags.some(({ name, value }) => name.length > nameLength || value.length > valueLength)) {
     throw invalidArgument(
@@ -37,6 +38,24 @@ export function withMetadata(attributes: Attributes, { metadata, tags }: ReturnT
     ...Object.fromEntries([...gatewayAttributes, ...entriesOf(metadata)]),
     ...(tagging && { [s3TagsAttribute]: tagging }),
   };
+}
+
+/** Only for new entries, since a file that the SDK has written may have any. @throws QuorumError `invalid_argument` */
+function requireShownByS3(metadata: readonly Pair[], stored: Attributes): void {
+  const headerOf = (name: string): string => {
+    const lower = name.toLowerCase();
+    return standardHeaderSet.has(lower) || lower.startsWith(metaPrefix) ? lower : metaPrefix + lower;
+  };
+  for (const { name, value } of metadata) {
+    const header = headerOf(name);
+    if (stored[name] !== value && standardHeaderSet.has(header) && unfitForHeader.test(value))
+      throw invalidArgument(`the value of ${name} cannot have control characters`);
+    if (Object.hasOwn(stored, name)) continue;
+    if (!headerName.test(header))
+      throw invalidArgument(`S3 cannot show the name ${JSON.stringify(name)}; use a to z, digits, and - _ .`);
+    const twin = metadata.find((other) => other.name !== name && headerOf(other.name) === header);
+    if (twin) throw invalidArgument(`for S3, ${name} and ${twin.name} are the same name`);
+  }
 }
 
 function pairsOf(entries: readonly (readonly [string, string])[]): readonly Pair[] {

@@ -9,6 +9,17 @@ const previewTypes: ReadonlySet<string | undefined> = new Set([
   ...["mp4", "ogg", "quicktime", "webm", "x-matroska"].map((format) => `video/${format}`),
 ]);
 
+/** Other names that clients store for these types. */
+const otherNames = new Map([
+  ["application/x-pdf", "application/pdf"],
+  ["application/ogg", "audio/ogg"],
+  ["audio/mp3", "audio/mpeg"],
+  ["audio/x-flac", "audio/flac"],
+  ["audio/x-m4a", "audio/mp4"],
+  ["audio/x-wav", "audio/wav"],
+  ["video/x-m4v", "video/mp4"],
+]);
+
 /**
  * The console's page may frame a PDF file. There is no `sandbox`, in which browsers refuse to start their viewer; that
  * has an origin of its own, and `nosniff` keeps anything else from opening the file.
@@ -18,8 +29,16 @@ export const pdfHeaders = {
   "X-Frame-Options": "SAMEORIGIN",
 };
 
-/** @returns undefined if neither the stored type nor the name is that of a PDF file, a video or a sound */
+/** What many S3 clients store if they are not told the type. */
+const vagueType = /^$|\/(octet-stream|x-www-form-urlencoded)$/;
+
+/**
+ * The stored type decides. The name counts only where that says nothing.
+ *
+ * @returns undefined unless it is a PDF file, a video or a sound
+ */
 export function previewTypeOf({ path, attributes }: Pick<FileInfo, "path" | "attributes">): string | undefined {
-  const stored = attributes["content-type"]?.split(";")[0]?.trim().toLowerCase();
-  return [stored, contentTypeOfName(path)].find((type) => previewTypes.has(type));
+  const stored = attributes["content-type"]?.split(";")[0]?.trim().toLowerCase() ?? "";
+  const type = vagueType.test(stored) ? contentTypeOfName(path) : (otherNames.get(stored) ?? stored);
+  return previewTypes.has(type) ? type : undefined;
 }

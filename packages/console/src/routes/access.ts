@@ -1,48 +1,56 @@
+import type { GroupInfo } from "@quorumfs/client";
 import { actions, parseAccessRule, QuorumError, writtenAccessRules } from "@quorumfs/core";
+import { revisionOf } from "@quorumfs/platform";
 import type { AccessDocuments, CheckAnswer, ReachView, RevokeReport, UnconfirmedView } from "../api/index.js";
 import { readyMadePolicies, storeReadyMade } from "../ready-made-policies.js";
-import { readFields, required, textList, textMap } from "./fields.js";
+import { ifUnchanged, readFields, required, textList, textMap } from "./fields.js";
 import { ruleTexts } from "./keys.js";
-import type { Routes } from "./route.js";
+import type { RequestContext, Routes } from "./route.js";
 
 export const accessRoutes: Routes = {
   "GET /api/access": async ({ client, signal }): Promise<AccessDocuments> => {
     const { access } = await client();
     const [groups, policies] = await Promise.all([access.groups({ signal }), access.policies({ signal })]);
-    return { groups: groups.map(withParsedRules), policies, readyMade: readyMadePolicies(policies), actions };
+    return {
+      groups: groups.map((group) => ({ ...withParsedRules(group), revision: revisionOf.group(group) })),
+      policies: policies.map((one) => ({ ...one, revision: revisionOf.policy(one.policy) })),
+      readyMade: readyMadePolicies(policies).map((one) => ({ ...one, revision: revisionOf.nothing })),
+      actions,
+    };
   },
   "PUT /api/access/policy": async (context) => {
     const fields = await readFields(context, ["name", "policy"]);
     const { access } = await context.client();
     const name = required(fields.text("name"), "name");
-    await access.setPolicy(name, required(fields.text("policy"), "policy"), { signal: context.signal });
+    await access.setPolicy(name, required(fields.text("policy"), "policy"), ifUnchanged(context));
     context.response.statusCode = 204;
   },
-  "DELETE /api/access/policy": async ({ client, query, response, signal }) => {
-    await (await client()).access.deletePolicy(query.required("name"), { signal });
-    response.statusCode = 204;
+  "DELETE /api/access/policy": async (context) => {
+    await (await context.client()).access.deletePolicy(context.query.required("name"), ifUnchanged(context));
+    context.response.statusCode = 204;
   },
   "PUT /api/access/group": async (context) => {
     const fields = await readFields(context, ["name", "rules", "policies"]);
     const cluster = await context.client();
-    const group = { allow: ruleTexts(fields), policies: textList(fields, "policies") ?? [] };
-    await storeReadyMade(cluster, group.policies, context.signal);
-    await cluster.access.setGroup(required(fields.text("name"), "name"), group, { signal: context.signal });
+    const [name, options] = [required(fields.text("name"), "name"), ifUnchanged(context)];
+    const before = options.ifRevision === undefined ? undefined : await findGroup(name, context);
+    const policies = textList(fields, "policies") ?? before?.policies ?? [];
+    await storeReadyMade(cluster, policies, context.signal);
+    await cluster.access.setGroup(name, { allow: ruleTexts(fields) ?? before?.allow ?? [], policies }, options);
     context.response.statusCode = 204;
   },
   "POST /api/access/group/enabled": async (context) => {
-    const { signal } = context;
     const fields = await readFields(context, ["name", "enabled"]);
     const [name, enabled] = [required(fields.text("name"), "name"), required(fields.flag("enabled"), "enabled")];
     const { access } = await context.client();
-    const group = (await access.groups({ signal })).find((one) => one.name === name);
+    const group = await findGroup(name, context);
     if (!group) throw new QuorumError({ code: "not_found", message: "there is no such group" });
-    await access.setGroup(name, { ...group, disabled: !enabled }, { signal });
+    await access.setGroup(name, { ...group, disabled: !enabled }, ifUnchanged(context));
     context.response.statusCode = 204;
   },
-  "DELETE /api/access/group": async ({ client, query, response, signal }) => {
-    await (await client()).access.deleteGroup(query.required("name"), { signal });
-    response.statusCode = 204;
+  "DELETE /api/access/group": async (context) => {
+    await (await context.client()).access.deleteGroup(context.query.required("name"), ifUnchanged(context));
+    context.response.statusCode = 204;
   },
   "POST /api/access/check": async (context): Promise<CheckAnswer> => {
     const fields = await readFields(context, ["who", "action", "resource", "context"]);
@@ -68,6 +76,10 @@ export const accessRoutes: Routes = {
     return (await context.client()).access.revokeSessions(target, { signal: context.signal });
   },
 };
+
+async function findGroup(name: string, { client, signal }: RequestContext): Promise<GroupInfo | undefined> {
+  return (await (await client()).access.groups({ signal })).find((group) => group.name === name);
+}
 
 function withParsedRules<Holder extends { readonly allow: readonly string[] }>({ allow, ...rest }: Holder) {
   return { ...rest, rules: writtenAccessRules(allow.map(parseAccessRule)) };

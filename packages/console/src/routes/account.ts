@@ -2,7 +2,7 @@
 import type { AdminRequest, AdminResult } from "@quorumfs/client";
 import { invalidArgument, isAllowedInCluster, newKeyPair, QuorumError, type Random } from "@quorumfs/core";
 import type { AccountView, KeySecret } from "../api/index.js";
-import { keyView } from "../views/key-view.js";
+import { keyViews } from "../views/key-view.js";
 import { readFields, required } from "./fields.js";
 import { passwordOf, validMsOf } from "./keys.js";
 import type { RequestContext, Routes } from "./route.js";
@@ -11,7 +11,7 @@ export function accountRoutes(random: Random): Routes {
   return {
     "GET /api/account": async (context): Promise<AccountView> => {
       const { keys } = await administer(context, { task: "list-accounts" });
-      const views = keys.map((key) => keyView(key, context.clock.wallMs()));
+      const views = keyViews(keys, [], context.clock.wallMs());
       const user = views.find(({ parent }) => parent === null);
       const accessKey = context.viewer().connection.login?.key?.accessKey;
       return {

@@ -1,5 +1,5 @@
-import type { AuditEntry } from "@quorumfs/client";
-import { QuorumError } from "@quorumfs/core";
+import type { AuditEntry, AuditQuery, QuorumFs } from "@quorumfs/client";
+import { checkBucketName, QuorumError } from "@quorumfs/core";
 import type { AuditEntryView, AuditPage } from "../api/index.js";
 import type { Routes } from "./route.js";
 
@@ -13,7 +13,7 @@ export const auditRoutes: Routes = {
       query.text(name),
     );
     const [since, until] = [query.whole("since"), query.whole("until")];
-    const matches = (await client()).audit.entries({
+    const common = {
       ...(bucket && { bucket }),
       ...(prefix && { prefix }),
       ...(key && { key }),
@@ -24,20 +24,60 @@ export const auditRoutes: Routes = {
       // Fetch one extra entry to learn whether there are older ones.
       newest: limit + 1,
       signal,
-    });
-    const entries: AuditEntryView[] = [];
-    let warning: string | null = null;
-    try {
-      for await (const entry of matches) entries.push(entryView(entry));
-    } catch (thrown) {
-      const error = QuorumError.from(thrown);
-      // If a DataNode does not answer, the loop throws `unavailable` only after the entries of all the others.
-      if (error.code !== "unavailable") throw error;
-      warning = error.message;
-    }
+    };
+    const who = query.text("who");
+    const filters = (who ? [{ key: who }, { person: who }] : [{}]).flatMap((caller) =>
+      meaningsOfPath(query.text("path"), bucket).map((place) => ({ ...common, ...caller, ...place })),
+    );
+    const cluster = await client();
+    const [gap, answers] = await Promise.all([
+      cluster.audit.gap(common).catch((thrown: unknown) => {
+        return `it is unknown whether DataNodes have left with their logs: ${QuorumError.from(thrown).message}`;
+      }),
+      Promise.all(filters.map((filter) => readEntries(cluster, filter))),
+    ]);
+    const entries = unionOf(answers.map((answer) => answer.entries)).sort((a, b) => a.atMs - b.atMs);
+    const warning = [answers.find(({ failure }) => failure)?.failure, gap].filter(Boolean).join("; ") || null;
     return { entries: entries.reverse().slice(0, limit), more: entries.length > limit, warning };
   },
 };
+
+/** The page shows `BUCKET/PATH`, but the first part of a text can also be a folder. */
+function meaningsOfPath(text: string | undefined, chosenBucket: string | undefined): readonly AuditQuery[] {
+  if (!text) return [{}];
+  const [, bucket, prefix = ""] = /^([^/]+)\/(.*)$/s.exec(text) ?? [];
+  const isBucket = bucket !== undefined && (chosenBucket ? bucket === chosenBucket : isBucketName(bucket));
+  return [{ prefix: text }, ...(isBucket ? [{ bucket, prefix }] : [])];
+}
+
+function isBucketName(text: string): boolean {
+  try {
+    return checkBucketName(text) === text;
+  } catch {
+    return false;
+  }
+}
+
+async function readEntries({ audit }: QuorumFs, filter: AuditQuery) {
+  const entries: AuditEntryView[] = [];
+  try {
+    for await (const entry of audit.entries(filter)) entries.push(entryView(entry));
+    return { entries, failure: undefined };
+  } catch (thrown) {
+    const error = QuorumError.from(thrown);
+    // If a DataNode does not answer, the loop throws `unavailable` only after the entries of all the others.
+    if (error.code !== "unavailable") throw error;
+    return { entries, failure: error.message };
+  }
+}
+
+/** Equal entries within one list are different operations, and all stay. */
+function unionOf(lists: readonly (readonly AuditEntryView[])[]): AuditEntryView[] {
+  return lists.reduce<AuditEntryView[]>((all, list) => {
+    const known = new Set(all.map((entry) => JSON.stringify(entry)));
+    return [...all, ...list.filter((entry) => !known.has(JSON.stringify(entry)))];
+  }, []);
+}
 
 function entryView(entry: AuditEntry): AuditEntryView {
   const { at, node, operation, key = null, by = null, address = null, bucket = null, path = null } = entry;

@@ -7,6 +7,7 @@ import {
   checkSettingsChange,
   invalidArgument,
   type PolicyAction,
+  publicFolders,
   publicFoldersChange,
   storedBucketRules,
   storedSettings,
@@ -14,6 +15,7 @@ import {
   writtenSettings,
 } from "@quorumfs/core";
 import { gatewaysOf, websiteAddressText } from "@quorumfs/diagnostics";
+import { revisionOf } from "@quorumfs/platform";
 import type {
   BucketDetails,
   FolderSizes,
@@ -27,7 +29,7 @@ import type {
 import { folderSizes } from "../files/folder-sizes.js";
 import { unlessDenied } from "../unless-denied.js";
 import { bucketView, grantViews, keysOfBucket, usageView } from "../views/bucket-view.js";
-import { readFields, required, textMap } from "./fields.js";
+import { ifUnchanged, readFields, required, textMap } from "./fields.js";
 import { listKeys } from "./keys.js";
 import type { RequestContext, Routes } from "./route.js";
 
@@ -47,9 +49,9 @@ export const bucketPageRoutes: Routes = {
     folderSizes(await client(), { bucket: query.required("bucket"), prefix: query.text("prefix") ?? "", signal }),
   "POST /api/bucket/settings": changeSettings,
   "POST /api/bucket/audit": async (context) => {
-    const { client, query, response, signal } = context;
+    const { client, query, response } = context;
     const audit = (await readFields(context, ["audit"])).oneOf("audit", ["off", "writes", "all"]);
-    await (await client()).buckets.setAudit(query.required("bucket"), required(audit, "audit"), { signal });
+    await (await client()).buckets.setAudit(query.required("bucket"), required(audit, "audit"), ifUnchanged(context));
     response.statusCode = 204;
   },
   "POST /api/bucket/lifecycle-preview": previewLifecycle,
@@ -60,9 +62,9 @@ export const bucketPageRoutes: Routes = {
     return { before: protectionView(plan.before), after: protectionView(plan.after), warnings: plan.warnings };
   },
   "POST /api/bucket/store": async (context) => {
-    const { client, query, response, signal } = context;
+    const { client, query, response } = context;
     const change = await readStoreRequest(context);
-    await (await client()).buckets.setStore(query.required("bucket"), change, { signal });
+    await (await client()).buckets.setStore(query.required("bucket"), change, ifUnchanged(context));
     response.statusCode = 204;
   },
 };
@@ -71,18 +73,24 @@ async function bucketDetails(context: RequestContext): Promise<BucketDetails> {
   const { query, clock, signal } = context;
   const name = query.required("bucket");
   const cluster = await context.client();
-  const [info, { revision, settings }, keys, { lastPass }, targets, replications] = await Promise.all([
+  const [info, stored, keys, lifecycle, targets, replications] = await Promise.all([
     cluster.buckets.info(name, { signal }),
-    cluster.buckets.settings(name, { signal }),
+    unlessDenied(cluster.buckets.settings(name, { signal })),
     unlessDenied(listKeys(cluster, context)),
-    cluster.lifecycle.status(name, { signal }),
+    unlessDenied(cluster.lifecycle.status(name, { signal })),
     cluster.notificationTargets.list({ signal }),
-    cluster.buckets.replications(name, { signal }),
+    unlessDenied(cluster.buckets.replications(name, { signal })),
   ]);
+  const { revision = 0, settings = {} } = stored ?? {};
+  const lastPass = lifecycle?.lastPass;
   return {
     bucket: bucketView(info),
     revision,
+    auditRevision: revisionOf.audit(info.audit),
+    storeRevision: revisionOf.store(info.store),
+    hidden: [...(stored ? [] : ["settings" as const]), ...(replications ? [] : ["reports" as const])],
     settings: writtenSettings(settings),
+    publicFolders: publicFolders(settings, name),
     websiteAddress: (settings.website && websiteAddressText(name, await gatewaysOf(cluster, { signal }))) ?? null,
     grants: grantViews(name, settings, keys ?? []),
     keys: keys && keysOfBucket(keys, name).filter((key) => key.name !== anonymousName),
@@ -90,7 +98,7 @@ async function bucketDetails(context: RequestContext): Promise<BucketDetails> {
       ? { ...countsOf(lastPass), atMs: lastPass.endedAt.getTime(), error: lastPass.error ?? null }
       : null,
     targets,
-    replications: replications.map(({ reportedAt, ...report }) => ({
+    replications: (replications ?? []).map(({ reportedAt, ...report }) => ({
       ...report,
       silentMs: Math.max(0, clock.wallMs() - reportedAt.getTime()),
     })),
@@ -113,6 +121,11 @@ async function changeSettings(context: RequestContext): Promise<void> {
       return { prefix, actions: publicActions[level] };
     });
     const { settings } = await buckets.settings(bucket, { signal });
+    const unusual = publicFolders(settings, bucket).find(
+      ({ path, isPlain }) => !isPlain && folders.some(({ prefix, actions }) => prefix === path && actions.length > 0),
+    );
+    if (unusual)
+      throw invalidArgument(`${bucket}/${unusual.path} has conditions or other rights; change them in the policy`);
     if (folders.length > 0) change = { ...change, ...publicFoldersChange(settings, bucket, folders) };
   } else if (access !== undefined) {
     const { settings } = await buckets.settings(bucket, { signal });
@@ -160,8 +173,8 @@ function countsOf({ files, versions, markers, uploads, bytes, locked }: Lifecycl
 
 async function readStoreRequest(context: RequestContext): Promise<BucketStoreChange> {
   const fields = await readFields(context, ["scheme", "afterMs"]);
-  const afterMs = fields.number("afterMs");
-  return { scheme: required(fields.text("scheme"), "scheme"), ...(afterMs !== undefined && { afterMs }) };
+  const [scheme, afterMs] = [fields.text("scheme"), fields.number("afterMs")];
+  return { ...(scheme !== undefined && { scheme }), ...(afterMs !== undefined && { afterMs }) };
 }
 
 function protectionView({ cost, usableBytes, survives }: Protection): ProtectionView {

@@ -18,6 +18,11 @@ export function required<T>(value: T | undefined, name: string): T {
   return value;
 }
 
+/** The options for a change that is made only if its subject still has the `revision` that the page has shown. */
+export function ifUnchanged({ query, signal }: RequestContext) {
+  return { ifRevision: query.text("revision"), signal };
+}
+
 /** @returns undefined if the field is missing. @throws QuorumError `invalid_argument` */
 export function textList(fields: Fields, name: string): readonly string[] | undefined {
   if (fields.unchecked(name) === undefined) return undefined;

@@ -1,4 +1,6 @@
+import type { FileInfo } from "@quorumfs/client";
 import { attributesMax, QuorumError, s3TagsAttribute } from "@quorumfs/core";
+import { revisionOf } from "@quorumfs/platform";
 import { Fields } from "@quorumfs/service/http";
 import type { Explanation, FileEntry, FilePage, FileStat, Pair, VersionPage, VersionView } from "../api/index.js";
 import { folderEntries } from "../files/listing.js";
@@ -25,6 +27,7 @@ export const fileRoutes: Routes = {
       file: fileView(stat.file),
       attributes,
       ...metadataOf(attributes),
+      revision: revisionOfFile(stat.file),
       ...lockView(stat.file),
       versionId,
       previewType: previewTypeOf(stat.file) ?? null,
@@ -93,16 +96,20 @@ async function listVersions({ client, query, signal }: RequestContext): Promise<
 }
 
 async function changeMetadata(context: RequestContext): Promise<void> {
-  const { response, signal } = context;
+  const { query, response, signal } = context;
   const fields = await readFields(context, ["version", "metadata", "tags"]);
   const ifVersion = required(fields.whole("version", Number.MAX_SAFE_INTEGER), "version");
-  const pairs = (name: string): readonly Pair[] => fields.list(name, attributesMax).map(pairOf);
   const client = await context.client();
   const { file } = await client.stat(fileNameOf(context), { signal });
-  if (file.version !== ifVersion) {
+  const revision = query.text("revision");
+  if (file.version !== ifVersion || (revision !== undefined && revision !== revisionOfFile(file))) {
     const message = `${file.name} has changed since this page was loaded; reload it`;
     throw new QuorumError({ code: "precondition_failed", message, details: { currentVersion: file.version } });
   }
+  const pairs = (name: "metadata" | "tags"): readonly Pair[] =>
+    fields.unchecked(name) === undefined
+      ? metadataOf(file.attributes)[name]
+      : fields.list(name, attributesMax).map(pairOf);
   const attributes = withMetadata(file.attributes, { metadata: pairs("metadata"), tags: pairs("tags") });
   // As in S3, new metadata makes a new object, and new tags do not.
   const inPlace = Object.keys({ ...file.attributes, ...attributes }).every(
@@ -110,6 +117,10 @@ async function changeMetadata(context: RequestContext): Promise<void> {
   );
   await client.setAttributes(file.name, attributes, { ifVersion, inPlace, signal });
   response.statusCode = 204;
+}
+
+function revisionOfFile({ version, attributes }: FileInfo): string {
+  return revisionOf.file(version, attributes);
 }
 
 function pairOf(item: unknown): Pair {

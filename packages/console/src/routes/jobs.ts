@@ -1,6 +1,7 @@
 import type { JobInfo } from "@quorumfs/client";
-import { Fields, readJson } from "@quorumfs/service/http";
+import { revisionOf } from "@quorumfs/platform";
 import type { JobsView, JobView } from "../api/index.js";
+import { ifUnchanged, readFields } from "./fields.js";
 import type { Routes } from "./route.js";
 
 /** A node that takes longer is shown as not answering. */
@@ -12,6 +13,7 @@ export const jobRoutes: Routes = {
     const { rate, jobs, nodes } = await (await client()).jobs.list({ timeoutMs, signal });
     return {
       bytesPerSecond: rate === "auto" ? null : rate,
+      revision: revisionOf.jobRate(rate),
       jobs: jobs.map(jobView),
       nodes: nodes.map(({ node, state, limitBytesPerSecond = null, jobs: own }) => ({
         node,
@@ -21,11 +23,11 @@ export const jobRoutes: Routes = {
       })),
     };
   },
-  "PUT /api/jobs/rate": async ({ client, request, response, clock, signal }) => {
-    const fields = new Fields(await readJson(request, clock), ["bytesPerSecond"]);
+  "PUT /api/jobs/rate": async (context) => {
+    const fields = await readFields(context, ["bytesPerSecond"]);
     const bytesPerSecond = fields.whole("bytesPerSecond", Number.MAX_SAFE_INTEGER);
-    await (await client()).jobs.setRate(bytesPerSecond ?? "auto", { signal });
-    response.statusCode = 204;
+    await (await context.client()).jobs.setRate(bytesPerSecond ?? "auto", ifUnchanged(context));
+    context.response.statusCode = 204;
   },
 };
 

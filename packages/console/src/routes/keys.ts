@@ -1,12 +1,12 @@
 import type { NewAccessKey, QuorumFs, RoleTrustOptions } from "@quorumfs/client";
-import { clusterRights, formatAccessRule, invalidArgument, rights, storedAllow } from "@quorumfs/core";
+import { clusterRights, everyBucket, formatAccessRule, invalidArgument, rights, storedAllow } from "@quorumfs/core";
 import { Fields } from "@quorumfs/service/http";
 import { wallDate } from "../adapters/wall-date.js";
 import type { KeyList, KeySecret, KeyView } from "../api/index.js";
 import type { ConsoleConfig } from "../config.js";
 import { storeReadyMade } from "../ready-made-policies.js";
-import { keyView } from "../views/key-view.js";
-import { readFields, required, textList, textMap } from "./fields.js";
+import { keyViews } from "../views/key-view.js";
+import { ifUnchanged, readFields, required, textList, textMap } from "./fields.js";
 import type { RequestContext, Routes } from "./route.js";
 
 const rulesMax = 1000;
@@ -48,26 +48,26 @@ export const keyRoutes = ({ login, machinesAccessKey }: ServerKeys): Routes => (
     if (password !== undefined) refuseIfInSettings(name, login);
     const cluster = await context.client();
     await storeReadyMade(cluster, grants.policies, context.signal);
-    // A request without rules leaves the key's rules as they are.
-    const hasGrants = Object.values(grants).some((grant) => grant !== undefined);
     const change = {
-      allow: hasGrants || allow?.length ? allow : undefined,
+      allow,
       ...grants,
+      // The SDK removes all rules only together with a change of the grants, even an empty one.
+      ...(allow?.length === 0 && { groups: grants.groups ?? {} }),
       ...(expiresAt && { expiresAt }),
       ...(password !== undefined && { pair: { accessKey: await accessKeyOf(name, context), secretKey: password } }),
     };
-    await cluster.keys.set(name, { ...change, signal: context.signal });
+    await cluster.keys.set(name, { ...change, ...ifUnchanged(context) });
     context.response.statusCode = 204;
   },
   "POST /api/keys/enabled": async (context) => {
     const fields = await readFields(context, ["name", "enabled"]);
     const action = required(fields.flag("enabled"), "enabled") ? "enable" : "disable";
-    await (await context.client()).keys[action](required(fields.text("name"), "name"), { signal: context.signal });
+    await (await context.client()).keys[action](required(fields.text("name"), "name"), ifUnchanged(context));
     context.response.statusCode = 204;
   },
   "POST /api/keys/rotate": async (context): Promise<KeySecret> => {
     const fields = await readFields(context, ["name", "graceMs"]);
-    const options = { graceMs: required(fields.number("graceMs"), "graceMs"), signal: context.signal };
+    const options = { graceMs: required(fields.number("graceMs"), "graceMs"), ...ifUnchanged(context) };
     const name = required(fields.text("name"), "name");
     refuseIfInSettings(name, login);
     if (options.graceMs < ownGraceMsMin && (await isOwnKey(name, context))) {
@@ -77,9 +77,9 @@ export const keyRoutes = ({ login, machinesAccessKey }: ServerKeys): Routes => (
     }
     return secretOf(await (await context.client()).keys.rotate(name, options));
   },
-  "DELETE /api/keys": async ({ client, query, response, signal }) => {
-    await (await client()).keys.delete(query.required("name"), { signal });
-    response.statusCode = 204;
+  "DELETE /api/keys": async (context) => {
+    await (await context.client()).keys.delete(context.query.required("name"), ifUnchanged(context));
+    context.response.statusCode = 204;
   },
 });
 
@@ -96,8 +96,12 @@ function refuseIfInSettings(name: string, login: ServerKeys["login"]): void {
 }
 
 export async function listKeys(client: QuorumFs, { clock, signal }: RequestContext): Promise<readonly KeyView[]> {
-  const keys = await client.keys.list({ signal });
-  return keys.filter(({ isGateway }) => !isGateway).map((key) => keyView(key, clock.wallMs()));
+  const [keys, groups] = await Promise.all([client.keys.list({ signal }), client.access.groups({ signal })]);
+  return keyViews(
+    keys.filter(({ isGateway }) => !isGateway),
+    groups,
+    clock.wallMs(),
+  );
 }
 
 async function isOwnKey(name: string, { client, viewer, signal }: RequestContext): Promise<boolean> {
@@ -146,7 +150,7 @@ async function readKeyRequest(context: RequestContext) {
   return {
     name: required(fields.text("name"), "name"),
     password: passwordOf(fields),
-    allow: fields.unchecked("rules") === undefined ? undefined : ruleTexts(fields),
+    allow: ruleTexts(fields),
     grants: {
       groups: textList(fields, "groups"),
       policies: textList(fields, "policies"),
@@ -175,7 +179,9 @@ function trustOf(value: unknown): RoleTrustOptions {
   };
 }
 
-export function ruleTexts(fields: Fields): readonly string[] {
+/** @returns undefined if the field is missing */
+export function ruleTexts(fields: Fields): readonly string[] | undefined {
+  if (fields.unchecked("rules") === undefined) return undefined;
   return storedAllow(fields.list("rules", rulesMax).map(ruleText));
 }
 
@@ -187,5 +193,8 @@ function ruleText(item: unknown): string {
     throw invalidArgument(`each rule needs one or more of the rights ${allRights.join(", ")}`);
   }
   const bucket = required(rule.text("bucket"), "bucket");
-  return formatAccessRule({ rights: validRights, bucket, prefix: rule.text("prefix") ?? "" });
+  const prefix = rule.text("prefix") ?? "";
+  if (bucket === everyBucket && prefix !== "")
+    throw invalidArgument("a rule for every bucket cannot name a folder or file; choose a bucket, or empty that field");
+  return formatAccessRule({ rights: validRights, bucket, prefix });
 }

@@ -1,8 +1,26 @@
-import type { AccessKeyInfo, ClusterStatus } from "@quorumfs/client";
+import type { AccessKeyInfo, ClusterStatus, GroupInfo } from "@quorumfs/client";
 import { anonymousName, fileOfPrefix, parseAccessRule, writtenAccessRules } from "@quorumfs/core";
+import { revisionOf } from "@quorumfs/platform";
 import type { KeyView, OwnKey } from "../api/index.js";
 
-export function keyView(key: AccessKeyInfo, nowMs: number): KeyView {
+/** @param keys with the user of each service account among them */
+export function keyViews(keys: readonly AccessKeyInfo[], groups: readonly GroupInfo[], nowMs: number): KeyView[] {
+  const byName = new Map(keys.map((key) => [key.name, key]));
+  const disabledGroups = new Set(groups.filter(({ disabled }) => disabled).map(({ name }) => name));
+  const refusalOf = (key: AccessKeyInfo): string | undefined => {
+    const user = key.parent === undefined ? undefined : byName.get(key.parent);
+    if (user && stateOf(user, nowMs) !== "active") return `its user is ${stateOf(user, nowMs)}`;
+    const group = (user ?? key).groups?.find((name) => disabledGroups.has(name));
+    return group && `the group ${group} is disabled`;
+  };
+  return keys.map((key) => {
+    const view = keyView(key, nowMs);
+    const refusal = view.state === "active" && refusalOf(key);
+    return refusal ? { ...view, state: "refused", refusal } : view;
+  });
+}
+
+function keyView(key: AccessKeyInfo, nowMs: number): KeyView {
   return {
     name: key.name,
     userName: userNameOf(key.name, key.pairs[0]?.accessKey),
@@ -14,6 +32,7 @@ export function keyView(key: AccessKeyInfo, nowMs: number): KeyView {
     limit: key.limit ?? null,
     trust: key.trust ?? null,
     state: stateOf(key, nowMs),
+    revision: revisionOf.key(key),
     createdAtMs: key.createdAt.getTime(),
     expiresAtMs: key.expiresAt?.getTime() ?? null,
     lastUsedAtMs: key.lastUsedAt?.getTime() ?? null,

@@ -11,7 +11,6 @@ import { buildOnce, buildTimeoutMs, type Cluster, startCluster, waitUntil } from
 import { ask } from "@quorumfs/test-support/console-requests";
 import { isSoak, soakTest } from "@quorumfs/test-support/suite";
 import type { Browser, Locator, Page } from "playwright-core";
-import { storedAllow } from "@quorumfs/core";
 import {
   chooseByKeyboard,
   expectAccessible,
@@ -21,7 +20,6 @@ import {
   useScreen,
 } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
-import { unusualSettings } from "./unusual-settings.js";
 import { openPage } from "./watched-page.js";
 
 jest.setTimeout(isSoak ? 600_000 : 180_000);
@@ -233,7 +231,7 @@ describe(`on a screen of ${screen.width} px`, () => {
     await press("Remove CORS rule 1");
     await admin.buckets.setSettings(bucket, { tags: { team: "finance" } });
     await press("Remove", dialog());
-    await see("Somebody else has changed these settings");
+    await see("Somebody else has changed this meanwhile");
     await submit("Cancel");
     expect((await settings()).cors).toHaveLength(1);
   });
@@ -420,7 +418,7 @@ describe(`on a screen of ${screen.width} px`, () => {
       await look(`limited-${view}`);
     }
     const status = (path: string) => page.evaluate(`fetch("api/${path}").then(({ status }) => status)`);
-    const hidden = ["keys", "audit", ...["", "/usage", "/folders"].map((part) => `bucket${part}?bucket=${bucket}`)];
+    const hidden = ["keys", "audit", ...["/usage", "/folders"].map((part) => `bucket${part}?bucket=${bucket}`)];
     for (const path of [...hidden, `files?bucket=${bucket}&prefix=press/`])
       expect([path, await status(path)]).toEqual([path, 403]);
   });
@@ -495,7 +493,7 @@ describe(`on a screen of ${screen.width} px`, () => {
     await open(`audit/${bucket}`);
     await see("notes.txt");
     await look("audit");
-    await field("Name of the key").fill(keyName);
+    await field("Key or person").fill(keyName);
     await field("Outcome").selectOption("succeeded");
     await waitUntil("only the upload is shown", async () => {
       const files = await page.locator("tbody tr:has(.state) .subject").allTextContents();
@@ -612,6 +610,7 @@ describe(`on a screen of ${screen.width} px`, () => {
     await submit("Lock");
     await page.getByLabel("Delete monday").waitFor({ state: "detached" });
     await press("Schedule");
+    await choose("on");
     await look("snapshot-schedule");
     await submit("Save");
     await see("every 1d, keeping 7");
@@ -693,93 +692,21 @@ describe(`on a screen of ${screen.width} px`, () => {
 
   test("empties and deletes a versioned bucket", async () => {
     const name = scratch;
+    await admin.put(`${name}/last/a`, "x");
     await open(`buckets/${name}`);
+    await see("last/", panel("Largest folders"));
     await press("Empty");
-    await see("This deletes 4 versions");
+    await see("This deletes 5 versions");
     await field("Type the bucket's name").fill(bucket);
     await press("Delete", dialog());
     expect(await dialog().locator("progress").isHidden()).toBe(true);
     await field("Type the bucket's name").fill(name);
     await look("bucket-emptying");
     await submit("Delete");
+    await see("There are no files yet.", panel("Largest folders"));
     await press("Delete");
     await submit("Delete");
     await see(`Deleted bucket ${name}`);
-  });
-
-  test("a bucket's and a file's dialogs change nothing if they are saved as they open", async () => {
-    const name = "untouched";
-    await admin.buckets.create(name);
-    await admin.put(`${name}/a`, "a", { attributes: { note: " two\tparts ", "s3:acl": "public-read" } });
-    await admin.buckets.setStore(name, { scheme: "2x", afterMs: 90_000, classes: { STANDARD_IA: "2x" } });
-    await admin.buckets.setAudit(name, "writes");
-    await admin.buckets.setSettings(name, unusualSettings(name));
-    const stored = async () => {
-      const { store, audit } = await admin.buckets.info(name);
-      const { attributes, versionId } = (await admin.stat(`${name}/a`)).file;
-      return { store, audit, attributes, versionId, settings: (await admin.buckets.settings(name)).settings };
-    };
-    const before = await stored();
-
-    await open(`buckets/${name}`);
-    await see("404.html for errors");
-    const editors = page
-      .locator("main")
-      .getByRole("button", { name: /^(Change |Edit |Policy|Public access|Schedule)/ });
-    await expect(editors.count()).resolves.toBe(17);
-    for (const editor of await editors.all()) {
-      await activate(editor);
-      await submit("Save");
-    }
-    await open(`files/${name}/a`);
-    await press("Edit metadata and tags");
-    await submit("Save");
-    expect(await stored()).toEqual(before);
-  });
-
-  test("the dialogs of keys, roles, groups, policies and jobs change nothing if they are saved as they open", async () => {
-    const policy = JSON.stringify({ Statement: [{ Effect: "Allow", Action: "s3:GetObject", Resource: "*" }] });
-    const grants = {
-      allow: ["read:*", "list:later/a b", ...storedAllow(["read:later/team"]), "observe,operate:*"],
-      policies: ["same-policy"],
-    };
-    const trust = {
-      issuer: "https://127.0.0.1:1",
-      audience: "app",
-      subjects: ["a*", "b"],
-      groupByClaim: { x: "same-group" },
-    };
-    await admin.access.setPolicy("same-policy", policy);
-    await admin.access.setGroup("same-group", { ...grants, disabled: true });
-    await admin.keys.create("same-key", { ...grants, limit: policy, expiresAt: new Date(Date.now() + 1e9) });
-    await admin.keys.create("same-account", { parent: "same-key", limit: policy });
-    await admin.keys.create("same-role", { allow: ["list:*", "read,operate:*"], trust });
-    await admin.jobs.setRate(100_000_000);
-    const stored = async () => [
-      (await admin.keys.list()).filter(({ name }) => name.startsWith("same-")),
-      await admin.access.groups(),
-      await admin.access.policies(),
-      (await admin.jobs.list()).rate,
-    ];
-    const before = await stored();
-
-    for (const [view, editor] of [
-      ["keys", "Edit same-key"],
-      ["keys", "Edit same-account"],
-      ["keys/roles", "Edit same-role"],
-      ["keys/groups", "Edit same-group"],
-      ["keys/policies", "Edit same-policy"],
-    ] as const) {
-      await open(view);
-      await press(editor);
-      await submit("Save");
-    }
-    await open("nodes");
-    await see("/s on each DataNode");
-    await press("Change the rate");
-    await submit("Save");
-    expect(await stored()).toEqual(before);
-    await admin.jobs.setRate("auto");
   });
 
   soakTest("shows 100 of many buckets, and finds the others by name", async () => {

@@ -20,7 +20,7 @@ export function unusualSettings(bucket: string): Required<BucketSettings> {
       blockPublicPolicy: false,
       restrictPublicBuckets: false,
     },
-    cors: [{ id: "app", origins: ["https://*.example.com"], methods: ["PUT", "GET"], maxAgeSeconds: 60 }],
+    cors: [{ id: "app", origins: ["https://*.example.com/"], methods: ["PUT", "GET"], maxAgeSeconds: 60 }],
     encryption: "aws:kms:app",
     tags: { team: "", "cost center": "a=b" },
     lifecycle: [

@@ -310,7 +310,12 @@ test("creates, changes and deletes policies, groups, users, service accounts and
     account: { parent: "user", limit: policyOf(allow) },
     role: { rules, policies: ["p"], trust },
   });
-  expect((await operator("GET /api/access")).json.groups).toContainEqual({ name: "g", rules, policies: ["p"] });
+  expect((await operator("GET /api/access")).json.groups).toContainEqual({
+    name: "g",
+    rules,
+    policies: ["p"],
+    revision: expect.any(String),
+  });
   const check = async (who: string, action: string) =>
     (
       await operator("POST /api/access/check", {
@@ -362,6 +367,57 @@ test("a bucket's page and the list of buckets understand a policy with patterns 
     rules: [{ rights: ["read"], prefix: "www/" }],
     restricted: true,
   });
+});
+
+test("a folder's name opens only that folder, and a rule for every bucket cannot have one", async () => {
+  await cluster.admin.buckets.create("shared");
+  await operator("POST /api/bucket/settings?bucket=shared", { revision: 0, publicFolders: { one: "read" } });
+  const create = (bucket) =>
+    operator("POST /api/keys", { name: "team", rules: [{ rights: ["read"], bucket, prefix: "team" }] });
+  expect((await create("*")).json.message).toContain("a rule for every bucket cannot name a folder");
+  await create("shared");
+  for (const [who, folder] of Object.entries({ anonymous: "one", team: "team" })) {
+    const mayRead = async (path) =>
+      (await cluster.admin.access.check({ who, action: "GetObject", resource: `shared/${path}` })).allowed;
+    expect([await mayRead(`${folder}/a`), await mayRead(`${folder}-secret/a`)]).toEqual([true, false]);
+  }
+});
+
+test("a public folder with a condition cannot be edited, which would lift that", async () => {
+  const Condition = { StringLike: { "aws:Referer": "https://example.com/*" } };
+  const policy = policyOf({
+    Effect: "Allow",
+    Principal: "*",
+    Action: "s3:GetObject",
+    Resource: "arn:aws:s3:::shared/a/*",
+    Condition,
+  });
+  const { revision } = await cluster.admin.buckets.setSettings("shared", { policy });
+  const save = (access) =>
+    operator("POST /api/bucket/settings?bucket=shared", { revision, publicFolders: { "a/": access } });
+  expect([(await save("list")).status, (await save("none")).status]).toEqual([400, 204]);
+});
+
+test("a key that its group or its user shuts out is shown as refused", async () => {
+  const { keys, access } = cluster.admin;
+  await access.setGroup("paused", { allow: ["read:shared"], disabled: true });
+  await keys.create("member", { groups: ["paused"] });
+  await keys.create("of-member", { parent: "member" });
+  await keys.create("of-team", { parent: "team" });
+  await keys.disable("team");
+  const listed = (await operator("GET /api/keys")).json.keys.filter(({ state }) => state === "refused");
+  expect(Object.fromEntries(listed.map(({ name, refusal }) => [name, refusal]))).toEqual({
+    member: "the group paused is disabled",
+    "of-member": "the group paused is disabled",
+    "of-team": "its user is disabled",
+  });
+});
+
+test("a revision gives no right to make a change", async () => {
+  const reader = await withKey(await cluster.keyFor("onlooker", "read:shared"));
+  const { revision } = (await operator("GET /api/keys")).json.keys.find(({ name }) => name === "onlooker");
+  const rules = [{ rights: ["write"], bucket: "shared" }];
+  expect((await reader(`POST /api/keys/change?revision=${revision}`, { name: "onlooker", rules })).status).toBe(403);
 });
 
 test("a Deny on aws:SecureTransport goes by the browser's connection", async () => {

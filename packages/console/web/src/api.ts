@@ -29,7 +29,7 @@ import type {
   FilePage,
   FileStat,
   FolderSizes,
-  GroupView,
+  GroupRequest,
   JobsView,
   SpaceView,
   JoinView,
@@ -111,6 +111,9 @@ export function isTransient(error: unknown): boolean {
 
 export type SnapshotName = Readonly<Record<"bucket" | "name", string>>;
 
+/** A key, a group or a policy, as the page has shown it. */
+type Shown = Readonly<Record<"name" | "revision", string>>;
+
 type Query = Readonly<Record<string, string | number | undefined>>;
 
 export function apiUrl(path: string, query: Query = {}): string {
@@ -140,13 +143,14 @@ export const api = {
     get<FolderSizes>("bucket/folders", { bucket, prefix }, signal),
   changeSettings: (bucket: string, request: SettingsRequest) =>
     send<undefined>("POST", "bucket/settings", { bucket }, request),
-  changeAudit: (bucket: string, audit: BucketView["audit"]) =>
-    send<undefined>("POST", "bucket/audit", { bucket }, { audit }),
+  changeAudit: (bucket: string, audit: BucketView["audit"], revision: string) =>
+    send<undefined>("POST", "bucket/audit", { bucket, revision }, { audit }),
   previewLifecycle: (bucket: string, rules: readonly LifecycleRule[], signal: AbortSignal) =>
     send<LifecyclePreview>("POST", "bucket/lifecycle-preview", { bucket }, { rules }, signal),
   planStore: (bucket: string, request: StoreRequest, signal: AbortSignal) =>
     send<StorePlanView>("POST", "bucket/store-plan", { bucket }, request, signal),
-  changeStore: (bucket: string, request: StoreRequest) => send<undefined>("POST", "bucket/store", { bucket }, request),
+  changeStore: (bucket: string, request: StoreRequest, revision: string) =>
+    send<undefined>("POST", "bucket/store", { bucket, revision }, request),
   snapshots: (bucket: string, signal: AbortSignal) => get<SnapshotList>("snapshots", { bucket }, signal),
   snapshotSpace: (bucket: string, signal: AbortSignal) =>
     get<readonly SnapshotSpace[]>("snapshots/space", { bucket }, signal),
@@ -161,20 +165,25 @@ export const api = {
   deleteSnapshot: (snapshot: SnapshotName) => send<undefined>("DELETE", "snapshots", snapshot),
   keys: (signal: AbortSignal) => get<KeyList>("keys", {}, signal),
   createKey: (request: KeyRequest) => send<KeySecret>("POST", "keys", {}, request),
-  changeKey: (request: KeyRequest) => send<undefined>("POST", "keys/change", {}, request),
-  enableKey: (name: string, enabled: boolean) => send<undefined>("POST", "keys/enabled", {}, { name, enabled }),
-  rotateKey: (name: string, graceMs: number) => send<KeySecret>("POST", "keys/rotate", {}, { name, graceMs }),
-  deleteKey: (name: string) => send<undefined>("DELETE", "keys", { name }),
+  changeKey: (request: KeyRequest, revision: string) => send<undefined>("POST", "keys/change", { revision }, request),
+  enableKey: ({ name, revision }: Shown, enabled: boolean) =>
+    send<undefined>("POST", "keys/enabled", { revision }, { name, enabled }),
+  rotateKey: ({ name, revision }: Shown, graceMs: number) =>
+    send<KeySecret>("POST", "keys/rotate", { revision }, { name, graceMs }),
+  deleteKey: ({ name, revision }: Pick<Shown, "name"> & Partial<Shown>) =>
+    send<undefined>("DELETE", "keys", { name, revision }),
   account: (signal: AbortSignal) => get<AccountView>("account", {}, signal),
   createOwnAccount: (request: OwnAccountRequest) => send<KeySecret>("POST", "account/keys", {}, request),
   deleteOwnAccount: (accessKey: string) => send<undefined>("DELETE", "account/keys", { accessKey }),
   changePassword: (request: PasswordRequest) => send<undefined>("POST", "account/password", {}, request),
   accessDocuments: (signal?: AbortSignal) => get<AccessDocuments>("access", {}, signal),
-  setPolicy: (policy: PolicyView) => send<undefined>("PUT", "access/policy", {}, policy),
-  setGroup: (group: GroupView) => send<undefined>("PUT", "access/group", {}, group),
-  enableGroup: (name: string, enabled: boolean) =>
-    send<undefined>("POST", "access/group/enabled", {}, { name, enabled }),
-  deleteDocument: (kind: "policy" | "group", name: string) => send<undefined>("DELETE", `access/${kind}`, { name }),
+  setPolicy: ({ name, policy, revision }: PolicyView) =>
+    send<undefined>("PUT", "access/policy", { revision }, { name, policy }),
+  setGroup: (group: GroupRequest, revision: string) => send<undefined>("PUT", "access/group", { revision }, group),
+  enableGroup: ({ name, revision }: Shown, enabled: boolean) =>
+    send<undefined>("POST", "access/group/enabled", { revision }, { name, enabled }),
+  deleteDocument: (kind: "policy" | "group", { name, revision }: Shown) =>
+    send<undefined>("DELETE", `access/${kind}`, { name, revision }),
   checkAccess: (request: CheckRequest) => send<CheckAnswer>("POST", "access/check", {}, request),
   reach: (bucket: string, signal: AbortSignal) => get<readonly ReachView[]>("access/reach", { bucket }, signal),
   unconfirmed: (signal: AbortSignal) => get<UnconfirmedView>("access/unconfirmed", {}, signal),
@@ -196,8 +205,8 @@ export const api = {
   explain: (file: FileName, signal?: AbortSignal) => get<Explanation>("files/explain", file, signal),
   versions: (file: FileName, after: string | undefined, signal: AbortSignal) =>
     get<VersionPage>("files/versions", { ...file, after }, signal),
-  changeMetadata: (file: FileName, request: MetadataRequest) =>
-    send<undefined>("POST", "files/metadata", file, request),
+  changeMetadata: (file: FileName, request: MetadataRequest, revision: string) =>
+    send<undefined>("POST", "files/metadata", { ...file, revision }, request),
   setLegalHold: (file: FileName, request: { versionId: string | undefined; legalHold: boolean }) =>
     send<undefined>("POST", "files/legal-hold", file, request),
   previewUrl: (file: FileName) => apiUrl("files/preview", file),
@@ -222,7 +231,8 @@ export const api = {
   join: () => send<JoinView>("POST", "join"),
   jobs: (signal: AbortSignal) => get<JobsView>("jobs", {}, signal),
   space: (bucket: string | undefined, signal: AbortSignal) => get<SpaceView>("space", { bucket }, signal),
-  setJobRate: (bytesPerSecond: number | undefined) => send<undefined>("PUT", "jobs/rate", {}, { bytesPerSecond }),
+  setJobRate: (bytesPerSecond: number | undefined, revision: string) =>
+    send<undefined>("PUT", "jobs/rate", { revision }, { bytesPerSecond }),
   doctor: (disks: boolean) => send<DoctorReport>("POST", "doctor", {}, { disks }),
   events: (query: { before?: number; kinds?: string; severity?: string; limit?: number }, signal?: AbortSignal) =>
     get<EventPage>("events", query, signal),

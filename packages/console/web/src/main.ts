@@ -5,6 +5,7 @@ import { homePage } from "./rights.js";
 import { startRouter } from "./router.js";
 import { about, ownKey } from "./store.js";
 import { startPolling, startStream, stopStream } from "./stream.js";
+import { ignoreSecondClicks } from "./ui/button.js";
 import { keyed } from "./ui/dynamic.js";
 import { h } from "./ui/h.js";
 import { startTheme } from "./ui/theme.js";
@@ -18,6 +19,7 @@ const logoutNote = (): HTMLElement => h("main", { class: "login" }, h("p", { rol
 
 async function start(): Promise<void> {
   startTheme();
+  ignoreSecondClicks();
   // If the server does not answer yet, the stream retries.
   const serverInfo = await api.about().catch(() => undefined);
   about(serverInfo);

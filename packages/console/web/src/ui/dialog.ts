@@ -1,14 +1,18 @@
 import { type Child, h } from "./h.js";
+import { listen } from "./listen.js";
 import { scope } from "./scope.js";
 
 /**
- * Shows a modal dialog. Effects that `build` creates are disposed when the dialog closes.
+ * Shows a modal dialog. Effects that `build` creates are disposed when the dialog closes, which it also does when the
+ * user leaves the page, as with Back.
  *
  * @returns the value of the submit button that closed it; empty after Escape or `close`
  */
 export function openDialog(options: {
   title: string;
   isWide?: boolean;
+  /** For what would be lost, such as a new secret. */
+  outlastsPage?: boolean;
   build: (close: () => void) => Child;
   /** Called instead of closing the dialog when its form is submitted. */
   onSubmit?: (close: () => void) => void;
@@ -20,11 +24,15 @@ export function openDialog(options: {
     event.preventDefault();
     options.onSubmit(close);
   };
-  const dispose = scope(() =>
+  const page = location.hash;
+  const dispose = scope(() => {
+    listen("hashchange", () => {
+      if (location.hash !== page && !options.outlastsPage) close();
+    });
     dialog.append(
       h("form", { method: "dialog", onsubmit }, h("h2", { class: "break" }, options.title), options.build(close)),
-    ),
-  );
+    );
+  });
   document.body.append(dialog);
   dialog.showModal();
   return new Promise((resolve) => {

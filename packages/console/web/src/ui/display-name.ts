@@ -8,3 +8,11 @@ export function displayName(name: string): string {
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
 }
+
+/** The inverse of {@link displayName}, for text that was copied from the page. */
+export function nameOfDisplayed(text: string): string {
+  return text.replace(/\\u([\da-f]{4})/g, (escape, code: string) => {
+    const character = String.fromCharCode(Number.parseInt(code, 16));
+    return displayName(character) === escape ? character : escape;
+  });
+}

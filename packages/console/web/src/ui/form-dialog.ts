@@ -6,19 +6,22 @@ import { errorNote } from "./failure.js";
 import { capitalized } from "./format.js";
 import { type Child, h } from "./h.js";
 
+export interface FormOptions {
+  readonly title: string;
+  readonly action: string;
+  readonly isWide?: boolean;
+  readonly isDanger?: boolean;
+  readonly build: (close: () => void) => Child;
+}
+
 /**
  * A dialog with fields. If `submit` fails, the dialog stays open and shows why.
  *
  * @returns what `submit` returned; undefined if the user cancelled
  */
-export async function formDialog<T>(options: {
-  title: string;
-  action: string;
-  isWide?: boolean;
-  isDanger?: boolean;
-  build: () => Child;
-  submit: () => Promise<T>;
-}): Promise<T | undefined> {
+export async function formDialog<T>(
+  options: FormOptions & { readonly afterError?: () => Child; readonly submit: () => Promise<T> },
+): Promise<T | undefined> {
   const errorText = signal("");
   const isBusy = signal(false);
   let result: T | undefined;
@@ -31,6 +34,8 @@ export async function formDialog<T>(options: {
       close();
     } catch (error) {
       errorText(capitalized(describeError(error)));
+      // Enter also submits a long form whose end is out of sight.
+      document.querySelector("dialog .note.tone-error")?.scrollIntoView({ block: "center" });
     } finally {
       isBusy(false);
     }
@@ -41,8 +46,9 @@ export async function formDialog<T>(options: {
       if (!isBusy()) submission = submit(close);
     },
     build: (close) => [
-      options.build(),
+      options.build(close),
       errorNote(() => errorText()),
+      options.afterError?.(),
       h(
         "div",
         { class: "row" },

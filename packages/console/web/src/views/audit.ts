@@ -13,7 +13,7 @@ import { onlyForOperators } from "../ui/hidden-note.js";
 import { loadable } from "../ui/loadable.js";
 import { panel } from "../ui/panel.js";
 import { onCleanup, untracked } from "../ui/scope.js";
-import { displayName } from "../ui/display-name.js";
+import { displayName, nameOfDisplayed } from "../ui/display-name.js";
 import { note, stateBadge } from "../ui/state.js";
 import { cardTable, type Column } from "../ui/table.js";
 import { dayMs, hourMs } from "../ui/time.js";
@@ -64,15 +64,13 @@ export function auditView(): HTMLElement {
 }
 
 function logPanel(buckets: readonly BucketView[]): HTMLElement {
-  const [bucket, prefix, key, outcome] = [signal(route().segments[0] ?? ""), signal(""), signal(""), signal("")];
-  const person = signal("");
+  const [bucket, path, who, outcome] = [signal(route().segments[0] ?? ""), signal(""), signal(""), signal("")];
   const periodMs = signal<number>(dayMs);
   const limit = signal(entriesPerPage);
   const filter = () => ({
     bucket: bucket(),
-    prefix: prefix(),
-    key: key().trim(),
-    person: person().trim(),
+    path: nameOfDisplayed(path().trimEnd()),
+    who: nameOfDisplayed(who().trim()),
     outcome: outcome(),
   });
   const page = loadable((abort) => {
@@ -99,9 +97,8 @@ function logPanel(buckets: readonly BucketView[]): HTMLElement {
       { class: "audit-filter", role: "search" },
       fieldRow(
         selectField({ label: "Bucket", value: bucket, choices: [["", "all"], ...names] }),
-        textField({ label: "Path begins with", value: prefix }),
-        textField({ label: "Name of the key", value: key }),
-        textField({ label: "Person", value: person }),
+        textField({ label: "Path begins with", value: path }),
+        textField({ label: "Key or person", value: who }),
         selectField({ label: "Outcome", value: outcome, choices: outcomes }),
         selectField({ label: "Period", value: periodMs, choices: periods }),
       ),

@@ -16,21 +16,14 @@ import { onlyForOperators } from "../ui/hidden-note.js";
 import { icon } from "../ui/icons.js";
 import { type Loadable, loadable } from "../ui/loadable.js";
 import { panel } from "../ui/panel.js";
-import { note, stateBadge, type Tone } from "../ui/state.js";
+import { note } from "../ui/state.js";
 import { cardTable, type Column } from "../ui/table.js";
 import { relativeTime } from "../ui/time.js";
 import { checkPanel } from "./keys/check.js";
 import { editKey, rotateKey } from "./keys/edit.js";
 import { editGroup, editPolicy, groupColumns, type Identities, policyColumns } from "./keys/policies.js";
 import { revokeSessions } from "./keys/revoke.js";
-import { ruleList } from "./keys/rules.js";
-
-const tones: Readonly<Record<KeyView["state"], Tone>> = {
-  active: "good",
-  disabled: "info",
-  expired: "warning",
-  revoked: "error",
-};
+import { rightsCell, stateCell } from "./keys/state.js";
 
 const lockOutWarning = "You are logged in with this key. Only another key with the operate right can let you in again.";
 
@@ -45,6 +38,7 @@ export function keysView(): HTMLElement {
 
 function tabbedPanels(): HTMLElement {
   const unconfirmed = loadable(api.unconfirmed);
+  const reload = (): Promise<Identities | undefined> => all.reload().then(all.value);
   const all: Loadable<Identities> = loadable(async (abort) => {
     const [{ keys }, documents, { buckets }] = await Promise.all([
       api.keys(abort),
@@ -52,7 +46,7 @@ function tabbedPanels(): HTMLElement {
       api.buckets(abort),
     ]);
     unconfirmed.load();
-    return { ...documents, keys, buckets: buckets.map(({ name }) => name), reload: all.load };
+    return { ...documents, keys, buckets: buckets.map(({ name }) => name), reload };
   });
   all.load();
   const tab = (): string => Object.keys(tabs).find((name) => name === route().segments[0]) ?? "";
@@ -179,16 +173,11 @@ function columns(all: Identities): readonly Column<KeyView>[] {
   return [
     { title: "Name", cell: nameCell },
     { title: "Rights", class: "whole", cell: rightsCell },
-    { title: "State", cell: ({ state }) => stateBadge({ tone: tones[state], word: state }) },
+    { title: "State", cell: stateCell },
     { title: "Last used", class: "nowrap", cell: ({ lastUsedAtMs }) => time(lastUsedAtMs) },
     { title: "Expires", class: "nowrap", cell: ({ expiresAtMs }) => time(expiresAtMs) },
     { title: "Actions", class: "number actions whole", cell: (key) => actions(key, all) },
   ];
-}
-
-function rightsCell(key: KeyView): Child {
-  const mapped = Object.entries(key.trust?.groupByClaim ?? {}).map(([claim, group]) => `${group} for ${claim}`);
-  return ruleList(key.rules, { ...key, groups: [...key.groups, ...mapped] });
 }
 
 function nameCell(key: KeyView): Child {
@@ -235,23 +224,25 @@ function actions(key: KeyView, all: Identities): Child {
   ];
 }
 
-async function toggle({ name, state }: KeyView, reload: () => void): Promise<void> {
+async function toggle(key: KeyView, reload: Identities["reload"]): Promise<void> {
+  const { name, state } = key;
   const shouldEnable = state === "disabled";
   const isOwn = name === ownKey()?.name;
   if (isOwn && !(await confirm({ title: `Disable ${name}?`, text: lockOutWarning, action: "Disable" }))) return;
   const messages = shouldEnable
     ? { what: `enable ${name}`, done: `Enabled ${name}` }
     : { what: `disable ${name}`, done: `Disabled ${name}` };
-  await reportOutcome(api.enableKey(name, shouldEnable), messages);
-  reload();
+  await reportOutcome(api.enableKey(key, shouldEnable), messages);
+  await reload();
 }
 
-async function remove({ name }: KeyView, reload: () => void): Promise<void> {
+async function remove(key: KeyView, reload: Identities["reload"]): Promise<void> {
+  const { name } = key;
   const text =
     name === ownKey()?.name
       ? lockOutWarning
       : "Everything that uses it stops working, including its share links, sessions and service accounts. This cannot be undone.";
   if (!(await confirm({ title: `Delete the key ${name}?`, text, action: "Delete" }))) return;
-  await reportOutcome(api.deleteKey(name), { what: `delete ${name}`, done: `Deleted ${name}` });
-  reload();
+  await reportOutcome(api.deleteKey(key), { what: `delete ${name}`, done: `Deleted ${name}` });
+  await reload();
 }

@@ -41,7 +41,7 @@ export function accessPanel(bucket: EditedBucket): HTMLElement {
           "Check",
         ),
         button("Policy", () => changePolicy(bucket), { hidden }),
-        button("Public access", () => changePublicAccess(bucket), { hidden }),
+        button("Public access", () => changePublicAccess(bucket, () => changePolicy(bucket)), { hidden }),
       ],
     },
     errorNote(reach.errorText),

@@ -1,10 +1,12 @@
 /** What the panels of a bucket's page share. */
 import type { BucketDetails, SettingsRequest } from "../../../../src/api/index.js";
-import { api, RequestError } from "../../api.js";
+import { api } from "../../api.js";
 import type { Right } from "../../rights.js";
-import { formDialog } from "../../ui/form-dialog.js";
-import type { Child } from "../../ui/h.js";
+import { changedFields } from "../../ui/changes.js";
+import { type Edit, editDialog } from "../../ui/edit-dialog.js";
+import { type Child, h } from "../../ui/h.js";
 import { toast } from "../../ui/toast.js";
+import { indented } from "../keys/policies.js";
 
 export interface EditedBucket {
   readonly name: string;
@@ -22,46 +24,39 @@ export interface SettingRow {
   readonly isPossible?: (details: BucketDetails) => boolean;
 }
 
-export interface SettingDialog {
-  readonly title: string;
-  readonly action?: string;
-  readonly isWide?: boolean;
-  readonly isDanger?: boolean;
-  readonly build: () => Child;
-}
+type BucketEdit<Values, Revision> = Omit<Edit<Values, Revision>, "revision" | "reload">;
 
-/** Asks for a change, makes it, and reloads the page's data. */
-export async function changeDialog(
+/** Edits the part of a bucket that has this revision. */
+export async function changeDialog<Values extends object, Name extends "revision" | "auditRevision" | "storeRevision">(
   bucket: EditedBucket,
-  { submit, ...dialog }: SettingDialog & { readonly submit: () => Promise<unknown> },
+  revision: Name,
+  edit: BucketEdit<Values, BucketDetails[Name]> & { readonly show: (details: BucketDetails) => Child },
 ): Promise<void> {
-  const save = async (): Promise<boolean> => {
-    await submit();
-    // The dialog stays open until the page has the new revision. With the old one, the next change would be refused.
+  const reload = async () => {
     await bucket.reload();
-    return true;
+    const now = bucket.details();
+    return { revision: now[revision], show: () => edit.show(now) };
   };
-  const isSaved = await formDialog({ action: "Save", ...dialog, submit: save });
+  const isSaved = await editDialog({ ...edit, revision: bucket.details()[revision], reload });
   if (isSaved) toast("good", `Saved the settings of ${bucket.name}`);
-  // The user may have cancelled because somebody else has changed the settings.
-  else await bucket.reload();
 }
 
-/** Like {@link changeDialog}. The change fails instead of overwriting one that somebody else has made meanwhile. */
+/** Edits some of a bucket's settings. */
 export function settingsDialog(
   bucket: EditedBucket,
-  { request, ...dialog }: SettingDialog & { readonly request: () => Omit<SettingsRequest, "revision"> },
+  {
+    request,
+    ...dialog
+  }: Omit<BucketEdit<never, never>, "values" | "save"> & { readonly request: () => Omit<SettingsRequest, "revision"> },
 ): Promise<void> {
-  const { revision } = bucket.details();
-  const submit = async (): Promise<void> => {
-    try {
-      await api.changeSettings(bucket.name, { ...request(), revision });
-    } catch (error) {
-      const isRefused = error instanceof RequestError && error.status === 412;
-      // A 412 can have other causes, so blame another user only if the revision has really changed.
-      if (!isRefused || (await api.bucket(bucket.name)).revision === revision) throw error;
-      throw new Error("Somebody else has changed these settings. Cancel to see them, and try again.", { cause: error });
-    }
-  };
-  return changeDialog(bucket, { ...dialog, submit });
+  const seen = bucket.details().settings;
+  return changeDialog(bucket, "revision", {
+    ...dialog,
+    values: request,
+    save: (_, revision) => api.changeSettings(bucket.name, { ...request(), revision }),
+    show: ({ settings }) =>
+      Object.entries(changedFields(seen, settings)).map(([name, value]) =>
+        h("pre", {}, `${name}: ${indented(typeof value === "string" ? value : JSON.stringify(value ?? null))}`),
+      ),
+  });
 }

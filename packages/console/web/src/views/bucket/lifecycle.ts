@@ -44,7 +44,7 @@ function actionsOf(rule: LifecycleRule): readonly string[] {
     expireDays &&
       `delete files ${rule.expireAllVersions ? "with all their versions " : ""}after ${plural(expireDays, "day")}`,
     rule.expireDeletedDays && `remove all versions of deleted files after ${plural(rule.expireDeletedDays, "day")}`,
-    expireAtMs && `delete files from ${formatTime(expireAtMs)}`,
+    expireAtMs !== undefined && `delete files from ${formatTime(expireAtMs)}`,
     (expireOlderDays ?? keepOlder) &&
       `remove older versions${expireOlderDays ? ` after ${plural(expireOlderDays, "day")}` : ""}${exception}`,
     expireMarkers && "remove lone delete markers",
@@ -86,6 +86,7 @@ function ruleForm(bucket: EditedBucket, original: LifecycleRule): RuleForm<Lifec
       prefix: prefix(),
       disabled: isPaused() || undefined,
       expireDays: Number(days()) || undefined,
+      expireAtMs: Number(days()) > 0 ? undefined : original.expireAtMs,
       expireAllVersions: Number(days()) > 0 ? original.expireAllVersions : undefined,
       expireOlderDays: Number(olderDays()) || undefined,
       keepOlder: Number(keep()) || undefined,
@@ -93,6 +94,12 @@ function ruleForm(bucket: EditedBucket, original: LifecycleRule): RuleForm<Lifec
     });
   const otherFilters = filtersOf({ ...original, prefix: "" });
   const input = { placeholder: "never" };
+  const date = original.expireAtMs !== undefined && {
+    input: { placeholder: `from ${formatTime(original.expireAtMs)}` },
+    hint: "A number of days replaces this date.",
+  };
+  const { id, expireMarkers, expireDeletedDays } = original;
+  const otherActions = actionsOf(withoutBlanks<LifecycleRule>({ id, expireMarkers, expireDeletedDays }));
   const build = (): Child => [
     textField({
       label: pathLabel,
@@ -101,14 +108,15 @@ function ruleForm(bucket: EditedBucket, original: LifecycleRule): RuleForm<Lifec
       input: { placeholder: "the whole bucket" },
     }),
     fieldRow(
-      countField({ label: "Delete files after (days)", value: days, input }),
+      countField({ label: "Delete files after (days)", value: days, input, ...date }),
       countField({ label: "Abort uploads after (days)", value: uploadDays, input }),
     ),
-    bucket.details().bucket.versioning &&
+    Boolean(bucket.details().bucket.versioning ?? original.expireOlderDays ?? original.keepOlder) &&
       fieldRow(
         countField({ label: "Remove older versions after (days)", value: olderDays, input }),
         countField({ label: "Older versions to keep per file", value: keep, input: { placeholder: "any number" } }),
       ),
+    otherActions.length > 0 && h("p", { class: "muted" }, `The rule will also ${formatList(otherActions)}.`),
     checkbox({ label: "Pause this rule", value: isPaused }),
     h(
       "div",

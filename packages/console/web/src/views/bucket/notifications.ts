@@ -48,8 +48,7 @@ function ruleForm(original: NotificationRule, targets: readonly string[]): RuleF
     signal(original.prefix ?? ""),
     signal(original.suffix ?? ""),
   ];
-  const shownEvents = eventChoicesOf(original).map(([event]) => event);
-  const events = signal<NotificationRule["events"]>(shownEvents);
+  const events = signal<NotificationRule["events"]>(eventChoicesOf(original).map(([event]) => event));
   return {
     build: () => [
       selectField({ label: "Target", value: target, choices: targets.map((name) => [name, name]) }),
@@ -63,8 +62,7 @@ function ruleForm(original: NotificationRule, targets: readonly string[]): RuleF
       withoutBlanks<NotificationRule>({
         ...original,
         target: target(),
-        // S3 clients compare the names that they have saved, which the two choices only stand for.
-        events: events().join() === shownEvents.join() ? original.events : events(),
+        events: events(),
         prefix: prefix(),
         suffix: suffix(),
       }),

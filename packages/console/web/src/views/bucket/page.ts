@@ -1,4 +1,5 @@
 /** The page of one bucket: how large it is, who can reach it, and all its settings. */
+import { signal } from "alien-signals";
 import { api } from "../../api.js";
 import { homeFolder, may, mayInCluster } from "../../rights.js";
 import { linkTo } from "../../router.js";
@@ -7,9 +8,11 @@ import { button } from "../../ui/button.js";
 import { confirm } from "../../ui/confirm.js";
 import { keyed } from "../../ui/dynamic.js";
 import { errorNote } from "../../ui/failure.js";
+import { formatList } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
 import { loadable } from "../../ui/loadable.js";
+import { note } from "../../ui/state.js";
 import { protectionTags } from "../buckets/list.js";
 import { outageNote } from "../buckets/outage.js";
 import { deleteEntries } from "../files/delete.js";
@@ -28,13 +31,18 @@ export function bucketPage(name: string): HTMLElement {
   const details = loadable((abort) => api.bucket(name, abort));
   details.load();
   const isLoaded = (): boolean => details.value() !== undefined;
+  /** The panels count the files when they are built. */
+  const emptiedCount = signal(0);
   const mayEmpty = (): boolean =>
     isLoaded() && may(["list", details.value()?.bucket.versioning ? "purge" : "delete"], { bucket: name });
   const empty = async (): Promise<void> => {
     const bucket = details.value()?.bucket;
     if (!bucket) return;
     const everything = [{ kind: "directory", path: "" }] as const;
-    await deleteEntries({ bucket: name, prefix: "" }, everything, { versioning: () => bucket });
+    const outcome = await deleteEntries({ bucket: name, prefix: "" }, everything, { versioning: () => bucket });
+    if (outcome === undefined) return;
+    await details.reload();
+    emptiedCount(emptiedCount() + 1);
   };
   return h(
     "div",
@@ -65,31 +73,42 @@ export function bucketPage(name: string): HTMLElement {
     ),
     errorNote(details.errorText),
     outageNote(name),
-    keyed(isLoaded, () => {
-      const initial = details.value();
-      return initial && panels({ name, details: () => details.value() ?? initial, reload: details.reload });
-    }),
+    keyed(
+      () => isLoaded() && emptiedCount(),
+      () => {
+        const initial = details.value();
+        return initial && panels({ name, details: () => details.value() ?? initial, reload: details.reload });
+      },
+    ),
   );
 }
 
 function panels(bucket: EditedBucket): HTMLElement {
+  const { hidden, bucket: view } = bucket.details();
+  const [hasSettings, hasReports] = [!hidden.includes("settings"), !hidden.includes("reports")];
+  const hiddenText = formatList([...(hasSettings ? [] : ["settings"]), ...(hasReports ? [] : ["size", "snapshots"])]);
   return h(
     "div",
     { class: "stack page" },
-    usagePanels(bucket),
+    hidden.length > 0 && note("info", `Your access key may not see this bucket's ${hiddenText}.`),
+    hasReports && usagePanels(bucket),
     mayInCluster("observe") && bucketSpacePanel(bucket.name),
-    bucket.details().bucket.durability === "fsync" && snapshotPanel(bucket),
+    hasReports && view.durability === "fsync" && snapshotPanel(bucket),
     h(
       "div",
       { class: "columns" },
-      h("div", { class: "stack page" }, settingsPanel(bucket), lifecyclePanel(bucket), corsPanel(bucket)),
+      h(
+        "div",
+        { class: "stack page" },
+        settingsPanel(bucket),
+        hasSettings && [lifecyclePanel(bucket), corsPanel(bucket)],
+      ),
       h(
         "div",
         { class: "stack page" },
         may("list", { bucket: bucket.name }) && folderPanel(bucket.name),
-        accessPanel(bucket),
-        notificationPanel(bucket),
-        replicationPanel(bucket),
+        hasSettings && [accessPanel(bucket), notificationPanel(bucket)],
+        hasReports && replicationPanel(bucket),
       ),
     ),
   );

@@ -1,10 +1,12 @@
 /** The dialog that opens folders of a bucket to everybody. It sends only the folders that the user has changed. */
 import { signal } from "alien-signals";
-import type { GrantView, PublicAccess, SettingsRequest } from "../../../../src/api/index.js";
+import type { PublicAccess, PublicFolder, SettingsRequest } from "../../../../src/api/index.js";
 import { button } from "../../ui/button.js";
+import { checkbox } from "../../ui/checkbox.js";
 import { displayName } from "../../ui/display-name.js";
 import { each, slot } from "../../ui/dynamic.js";
 import { textField } from "../../ui/fields.js";
+import { formatList } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { pathHint, pathLabel } from "../../ui/path-field.js";
 import type { Signal } from "../../ui/scope.js";
@@ -12,85 +14,100 @@ import { segmented } from "../../ui/segmented.js";
 import { note } from "../../ui/state.js";
 import { type EditedBucket, settingsDialog } from "./edited-bucket.js";
 
-const hints: Readonly<Record<PublicAccess, string>> = {
+const hints: Readonly<Record<PublicAccess | "kept", string>> = {
   none: "Nobody gets in without a key.",
   read: "Anybody who knows the name of a file can download it through an S3 gateway.",
   list: "Anybody can list and download the files through an S3 gateway.",
+  kept: "This form cannot edit other rights, conditions or patterns. It leaves them as they are.",
 };
 
 interface Row {
   readonly id: number;
   readonly prefix: Signal<string>;
-  readonly access: Signal<PublicAccess>;
+  /** `kept` leaves the folder as it is. */
+  readonly access: Signal<PublicAccess | "kept">;
+  /** Set if the form cannot express its access. It can then only keep or close the folder. */
+  readonly unusual: PublicFolder | undefined;
 }
 
-export function changePublicAccess(bucket: EditedBucket): Promise<void> {
-  const publicGrants = bucket.details().grants.filter(({ isPublic }) => isPublic);
-  const policyGrants = publicGrants.filter(({ source }) => source !== "key anonymous");
-  const before = foldersIn(policyGrants);
-  const newRow = ([prefix, access]: readonly [string, PublicAccess], id: number): Row => ({
+export function changePublicAccess(bucket: EditedBucket, editPolicy: () => unknown): Promise<void> {
+  const { publicFolders, grants } = bucket.details();
+  const rowOf = (folder: PublicFolder | undefined, id: number): Row => ({
     id,
-    prefix: signal(prefix),
-    access: signal(access),
+    prefix: signal(folder?.path ?? ""),
+    access: signal(folder ? accessOf(folder) : "none"),
+    unusual: folder?.isPlain === false ? folder : undefined,
   });
-  const rows = signal(before.size > 0 ? [...before].map(newRow) : [newRow(["", "none"], 0)]);
-  const open = () =>
-    new Map(rows().flatMap(({ prefix, access }) => (access() === "none" ? [] : [[prefix(), access()]])));
+  const rows = signal(publicFolders.length > 0 ? publicFolders.map(rowOf) : [rowOf(undefined, 0)]);
+  const closesAll = signal(false);
   const request = (): Omit<SettingsRequest, "revision"> => {
-    const after = open();
-    if (after.size === 0) return { publicAccess: "none" };
+    if (closesAll()) return { publicAccess: "none" };
+    const after = new Map(rows().flatMap(({ prefix, access }) => (access() === "none" ? [] : [[prefix(), access()]])));
+    const before = new Map(publicFolders.map((folder) => [folder.path, accessOf(folder)]));
     const closed = [...before.keys()].filter((prefix) => !after.has(prefix)).map((prefix) => [prefix, "none"] as const);
-    const changed = [...after].filter(([prefix, access]) => before.get(prefix) !== access);
+    const changed = [...after].flatMap(([prefix, access]) =>
+      access === "kept" || access === before.get(prefix) ? [] : [[prefix, access] as const],
+    );
     return { publicFolders: Object.fromEntries([...closed, ...changed]) };
   };
-  const allText = publicGrants.map(({ rights, paths }) => `${rights.join(", ")} in ${displayName(paths.join(", "))}`);
-  const closingText = `Saving closes all public access: ${[...allText, "any public ACL of a single file"].join("; ")}.`;
-  return settingsDialog(bucket, {
-    title: "Public access",
-    build: () => [
+  const folderFields = (close: () => void): HTMLElement =>
+    h(
+      "div",
+      { class: "stack", hidden: () => closesAll() },
       each({
         parent: h("div", { class: "stack" }),
         items: () => rows(),
         key: ({ id }) => id,
         build: (row) => rowFields(row()),
       }),
-      button("Add a folder", () => rows([...rows(), newRow(["", "none"], rows().length)])),
-      slot(() => (open().size === 0 ? h("p", { class: "muted" }, closingText) : undefined)),
-      publicGrants.length > policyGrants.length &&
-        note("warning", "The key anonymous opens this bucket too. “Do nothing” everywhere also removes its rules."),
+      h(
+        "div",
+        { class: "row" },
+        button("Add a folder", () => rows([...rows(), rowOf(undefined, rows().length)])),
+        button("Edit as JSON", () => {
+          close();
+          editPolicy();
+        }),
+      ),
+      grants.some(({ source }) => source === "key anonymous") &&
+        note("warning", "The key anonymous opens this bucket too."),
+    );
+  return settingsDialog(bucket, {
+    title: "Public access",
+    build: (close) => [
+      folderFields(close),
+      checkbox({ label: "Close all public access, also by ACLs and by the key anonymous", value: closesAll }),
     ],
     request,
   });
 }
 
-function rowFields({ prefix, access }: Row): HTMLElement {
+function accessOf({ rights, isPlain }: PublicFolder): PublicAccess | "kept" {
+  if (!isPlain) return "kept";
+  return rights.includes("list") ? "list" : "read";
+}
+
+function rowFields({ prefix, access, unusual }: Row): HTMLElement {
   const prefixField = (): HTMLElement =>
     textField({ label: pathLabel, value: prefix, hint: pathHint, input: { placeholder: "the whole bucket" } });
+  const opening = [
+    { value: "read", label: "read" },
+    { value: "list", label: "read and list" },
+  ] as const;
+  const place = unusual?.path ? `In ${displayName(unusual.path)}` : "In the whole bucket";
   return h(
     "div",
     { class: "stack" },
     segmented({
-      label: "Without a key, people may",
+      label: unusual ? `${place}, people without a key may` : "Without a key, people may",
       labelled: true,
       value: access,
       hint: () => hints[access()],
       choices: [
         { value: "none", label: "do nothing" },
-        { value: "read", label: "read" },
-        { value: "list", label: "read and list" },
+        ...(unusual ? [{ value: "kept", label: `at most ${formatList(unusual.rights)}` } as const] : opening),
       ],
     }),
-    slot(() => (access() === "none" ? undefined : prefixField())),
+    slot(() => (unusual || access() === "none" ? undefined : prefixField())),
   );
-}
-
-/** The folders that everybody may read, by their paths as people write them. */
-function foldersIn(grants: readonly GrantView[]): ReadonlyMap<string, PublicAccess> {
-  const pathsWith = (right: string) => grants.flatMap(({ rights, paths }) => (rights.includes(right) ? paths : []));
-  const folders = pathsWith("read").filter((path) => path.endsWith("*"));
-  const written = (path: string): string => {
-    const isName = path.endsWith("/*") && pathsWith("read").includes(path.slice(0, -2));
-    return isName ? path.slice(0, -2) : path.replace(/(^|\/)\*$/, "$1");
-  };
-  return new Map(folders.map((path) => [written(path), pathsWith("list").includes(path) ? "list" : "read"]));
 }

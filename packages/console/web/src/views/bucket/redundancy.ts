@@ -57,7 +57,7 @@ export function changeRedundancy(bucket: EditedBucket): Promise<void> {
         choices: [...new Set([...delays, untracked(afterMs)])].map((ms) => [ms, delayText(ms)]),
       }),
     );
-  return changeDialog(bucket, {
+  return changeDialog(bucket, "storeRevision", {
     title: "Redundancy of large files",
     isWide: true,
     build: () => {
@@ -84,7 +84,9 @@ export function changeRedundancy(bucket: EditedBucket): Promise<void> {
         ),
       ];
     },
-    submit: () => api.changeStore(bucket.name, request()),
+    values: request,
+    save: (changes, revision) => api.changeStore(bucket.name, changes, revision),
+    show: (now) => redundancySentence(now.bucket),
   });
 }
 

@@ -2,6 +2,7 @@
 import type { BucketDetails } from "../../../../src/api/index.js";
 import { may, type Right } from "../../rights.js";
 import { button, iconButton } from "../../ui/button.js";
+import { editedCopy } from "../../ui/changes.js";
 import { keyed } from "../../ui/dynamic.js";
 import { type Child, h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
@@ -39,10 +40,12 @@ export function rulePanel<RuleKind extends RuleSetting>(options: {
   /** An index past the last rule adds a new one. */
   const edit = (index: number): Promise<void> => {
     const list = rules();
-    const { build, rule } = options.form(list[index], unusedId(list));
-    const title = `${list[index] ? "Edit the" : "Add a"} ${noun}`;
+    const stored = list[index];
+    const form = options.form(stored, unusedId(list));
+    const rule = stored ? editedCopy(stored, form.rule) : form.rule;
+    const title = `${stored ? "Edit the" : "Add a"} ${noun}`;
     const request = () => requestFor(list.toSpliced(index, 1, rule()));
-    return settingsDialog(bucket, { title, isWide: true, build, request });
+    return settingsDialog(bucket, { title, isWide: true, isCommand: !stored, build: form.build, request });
   };
   const remove = (rule: RuleOf<RuleKind>, index: number): Promise<void> => {
     const remainingRules = rules().toSpliced(index, 1);
@@ -50,6 +53,7 @@ export function rulePanel<RuleKind extends RuleSetting>(options: {
       title: `Remove this ${noun}?`,
       action: "Remove",
       isDanger: true,
+      isCommand: true,
       build: () => h("ul", { class: "items" }, listItem(...describe(rule))),
       request: () => requestFor(remainingRules),
     });

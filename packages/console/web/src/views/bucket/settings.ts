@@ -73,13 +73,14 @@ export function settingsPanel(bucket: EditedBucket): HTMLElement {
       "dl",
       { class: "settings" },
       row("Redundancy", () => redundancySentence(details().bucket), changeRedundancy),
-      Object.values(settingRows).map(({ title, text, change, needs, isPossible = () => true }) =>
-        row(
-          title,
-          () => text(details()),
-          change,
-          () => may(needs ?? "admin", { bucket: name }) && isPossible(details()),
-        ),
+      (details().hidden.includes("settings") ? [] : Object.values(settingRows)).map(
+        ({ title, text, change, needs, isPossible = () => true }) =>
+          row(
+            title,
+            () => text(details()),
+            change,
+            () => may(needs ?? "admin", { bucket: name }) && isPossible(details()),
+          ),
       ),
       row("Audit log", [() => `${auditTexts[details().bucket.audit]} `, auditLink], changeAudit, isOperator),
       row("Quorums", [
@@ -119,6 +120,7 @@ function changeVersioning(bucket: EditedBucket): Promise<void> {
   return settingsDialog(bucket, {
     title: isOn ? "Suspend versioning?" : "Turn versioning on?",
     action: isOn ? "Suspend" : "Turn on",
+    isCommand: true,
     build: () => h("p", {}, text),
     request: () => ({ change: { versioning: isOn ? "suspended" : "enabled" } }),
   });
@@ -143,6 +145,7 @@ function changeLock(bucket: EditedBucket): Promise<void> {
   return settingsDialog(bucket, {
     title: "Object Lock",
     action: objectLock ? "Save" : "Turn on for good",
+    isCommand: !objectLock,
     build: () => [
       !objectLock && note("warning", "Object Lock also turns versioning on. Neither can be turned off again."),
       segmented({
@@ -193,7 +196,7 @@ function changeQuota(bucket: EditedBucket): Promise<void> {
 
 function changeAudit(bucket: EditedBucket): Promise<void> {
   const audit = signal(bucket.details().bucket.audit);
-  return changeDialog(bucket, {
+  return changeDialog(bucket, "auditRevision", {
     title: "Audit log",
     build: () =>
       segmented({
@@ -207,6 +210,8 @@ function changeAudit(bucket: EditedBucket): Promise<void> {
           { value: "all", label: "everything" },
         ],
       }),
-    submit: () => api.changeAudit(bucket.name, audit()),
+    values: () => ({ audit: audit() }),
+    save: (_, revision) => api.changeAudit(bucket.name, audit(), revision),
+    show: (now) => auditTexts[now.bucket.audit],
   });
 }

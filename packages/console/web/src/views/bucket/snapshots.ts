@@ -132,13 +132,15 @@ async function deleteSnapshot(bucket: string, { name }: SnapshotView): Promise<v
 }
 
 function scheduleText({ details }: EditedBucket): string {
+  if (details().hidden.includes("settings")) return "";
   const { every, keep, lock } = details().settings.snapshotSchedule ?? {};
   return every ? `every ${every}${lock ? `, locked for ${lock}` : ""}, keeping ${keep}` : "no schedule";
 }
 
 function changeSchedule(bucket: EditedBucket): Promise<void> {
-  const before = bucket.details().settings.snapshotSchedule ?? { every: "1d", keep: 7 };
-  const mode = signal<"on" | "off">("on");
+  const stored = bucket.details().settings.snapshotSchedule;
+  const before = stored ?? { every: "1d", keep: 7 };
+  const mode = signal<"on" | "off">(stored ? "on" : "off");
   const [every, keep, lock] = [signal(before.every), signal(String(before.keep)), signal(before.lock ?? "")];
   const schedule = () => ({ every: every(), keep: Number(keep()), ...(lock() && { lock: lock() }) });
   const fields = () =>

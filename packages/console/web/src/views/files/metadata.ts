@@ -1,47 +1,55 @@
 /** A file's metadata and S3 tags. */
 import { signal } from "alien-signals";
 import type { FileStat, Pair } from "../../../../src/api/index.js";
-import { api } from "../../api.js";
+import { api, RequestError } from "../../api.js";
 import { may } from "../../rights.js";
 import { button } from "../../ui/button.js";
+import { editDialog } from "../../ui/edit-dialog.js";
 import { textField } from "../../ui/fields.js";
-import { formDialog } from "../../ui/form-dialog.js";
 import { h } from "../../ui/h.js";
 import { panel } from "../../ui/panel.js";
 import { rowEditor } from "../../ui/row-editor.js";
 import { displayName } from "../../ui/display-name.js";
 
-export function metadataPanel(stat: FileStat, onSaved: () => void): HTMLElement {
-  const { bucket, file, metadata, tags } = stat;
-  const edit = button("Edit", () => editMetadata(stat, onSaved), {
+export function metadataPanel(stat: FileStat, onChanged: () => void): HTMLElement {
+  const edit = button("Edit", () => editMetadata(stat, onChanged), {
     "aria-label": "Edit metadata and tags",
-    hidden: () => !may("write", { bucket, path: file.path }),
+    hidden: () => !may("write", { bucket: stat.bucket, path: stat.file.path }),
   });
+  return panel({ title: "Metadata and tags", actions: edit }, pairList(stat));
+}
+
+function pairList({ metadata, tags }: FileStat): HTMLElement {
+  if (metadata.length + tags.length === 0) return h("p", { class: "muted" }, "This file has none.");
   const tag = ({ name, value }: Pair) =>
     h("span", { class: "tag" }, displayName(value === "" ? name : `${name}: ${value}`));
-  return panel(
-    { title: "Metadata and tags", actions: edit },
-    metadata.length + tags.length === 0
-      ? h("p", { class: "muted" }, "This file has none.")
-      : h(
-          "dl",
-          { class: "facts" },
-          metadata.map(({ name, value }) => [h("dt", {}, displayName(name)), h("dd", {}, displayName(value))]),
-          tags.length > 0 && [h("dt", {}, "Tags"), h("dd", { class: "tags" }, tags.map(tag))],
-        ),
+  return h(
+    "dl",
+    { class: "facts" },
+    metadata.map(({ name, value }) => [h("dt", {}, displayName(name)), h("dd", {}, displayName(value))]),
+    tags.length > 0 && [h("dt", {}, "Tags"), h("dd", { class: "tags" }, tags.map(tag))],
   );
 }
 
-async function editMetadata({ bucket, file, ...stat }: FileStat, onSaved: () => void): Promise<void> {
+async function editMetadata(stat: FileStat, onChanged: () => void): Promise<void> {
+  const name = { bucket: stat.bucket, path: stat.file.path };
   const metadata = pairEditor({ label: "Metadata", noun: "field", example: "content-type" }, stat.metadata);
   const tags = pairEditor({ label: "Tags", noun: "tag", example: "project" }, stat.tags);
-  const request = () => ({ version: file.version, metadata: metadata.pairs(), tags: tags.pairs() });
-  await formDialog({
+  await editDialog({
     title: "Metadata and tags",
-    action: "Save",
     isWide: true,
     build: () => [metadata.element(), tags.element()],
-    submit: () => api.changeMetadata({ bucket, path: file.path }, request()).then(onSaved),
+    values: () => ({ metadata: metadata.pairs(), tags: tags.pairs() }),
+    revision: stat.revision,
+    save: (changes, revision) => api.changeMetadata(name, { version: stat.file.version, ...changes }, revision),
+    reload: async () => {
+      // A failure here must not pass for that of the change.
+      const now = await api
+        .stat(name)
+        .catch((error: unknown) => (error instanceof RequestError && error.status === 404 ? undefined : stat));
+      onChanged();
+      return now && { revision: now.revision, show: () => pairList(now) };
+    },
   });
 }
 

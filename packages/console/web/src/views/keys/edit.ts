@@ -4,8 +4,9 @@ import type { KeyRequest, KeyView } from "../../../../src/api/index.js";
 import { api } from "../../api.js";
 import { ownKey } from "../../store.js";
 import { slot } from "../../ui/dynamic.js";
+import { editDialog } from "../../ui/edit-dialog.js";
 import { checkboxes, fieldRow, selectField, suggestingField, textField } from "../../ui/fields.js";
-import { formDialog } from "../../ui/form-dialog.js";
+import { type FormOptions, formDialog } from "../../ui/form-dialog.js";
 import { formatTime } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import { reportOutcome } from "../../ui/report-outcome.js";
@@ -13,9 +14,10 @@ import type { Signal } from "../../ui/scope.js";
 import { note } from "../../ui/state.js";
 import { dayMs, hourMs } from "../../ui/time.js";
 import { toast } from "../../ui/toast.js";
-import { type Identities, nameChooser, policyChooser, policyDraft, policyField } from "./policies.js";
+import { type Identities, indented, nameChooser, policyChooser, policyDraft, policyField } from "./policies.js";
 import { ruleEditor } from "./rules.js";
 import { showSecret } from "./secret.js";
+import { rightsCell, stateCell } from "./state.js";
 import { trustEditor } from "./trust.js";
 
 /** The choice that leaves a key's expiry as it is. The other choices are durations in ms, with 0 for never. */
@@ -50,9 +52,7 @@ export async function editKey(subject: KeyView | KeyKind, all: Identities): Prom
   const validMs = signal<number>(currentExpiryChoice.length > 0 ? keepExpiry : 0);
   const editor = kind === "service account" ? accountEditor(key, all) : rightsEditor(key, kind, all);
   const ending = accountsChoice(all.keys.filter(({ parent }) => parent === key?.name));
-  const secret = await formDialog({
-    title: key ? `Edit the ${kind} ${key.name}` : kind === "key" ? "Create an access key" : `Create a ${kind}`,
-    action: key ? "Save" : `Create ${kind}`,
+  const form = {
     isWide: true,
     build: () => [
       key &&
@@ -71,23 +71,60 @@ export async function editKey(subject: KeyView | KeyKind, all: Identities): Prom
       slot(() => (password() === "" ? undefined : ending.element())),
       editor.element(),
     ],
-    submit: async () => {
-      const request = {
-        name: name(),
-        ...editor.request(),
-        ...(password() !== "" && { password: password() }),
-        ...(validMs() !== keepExpiry && { validMs: validMs() }),
-      };
-      const created = key ? await api.changeKey(request) : await api.createKey(request);
-      if (request.password && ending.isChosen()) await deleteAccounts(request.name);
-      // There is no secret to show after a change, for a user, for a role, or for the key `anonymous`.
-      const isShown = kind !== "user" && Boolean(created?.secretKey);
-      if (!isShown) toast("good", `Saved ${request.name}`);
-      all.reload();
-      return isShown ? created : undefined;
+  };
+  const values = () => ({
+    ...editor.request(),
+    ...(password() !== "" && { password: password() }),
+    ...(validMs() !== keepExpiry && { validMs: validMs() }),
+  });
+  if (!key) return createKey(kind, all, { ...form, request: () => ({ name: name(), ...values() }) });
+  const isSaved = await editDialog({
+    ...form,
+    title: `Edit the ${kind} ${key.name}`,
+    values,
+    revision: key.revision,
+    save: (changes, revision) => api.changeKey({ name: key.name, ...changes }, revision),
+    reload: async () => {
+      const now = (await all.reload())?.keys.find((other) => other.name === key.name);
+      return now && { revision: now.revision, show: () => keySummary(now) };
     },
   });
-  if (secret) await showSecret(secret);
+  if (!isSaved) return;
+  toast("good", `Saved ${key.name}`);
+  if (password() !== "" && ending.isChosen()) await deleteAccounts(key.name).then(all.reload);
+}
+
+async function createKey(
+  kind: KeyKind,
+  all: Identities,
+  form: Pick<FormOptions, "build"> & { readonly request: () => KeyRequest },
+): Promise<void> {
+  const created = await formDialog({
+    ...form,
+    title: kind === "key" ? "Create an access key" : `Create a ${kind}`,
+    action: `Create ${kind}`,
+    submit: async () => {
+      const request = form.request();
+      const { rules = [], groups = [], policies = [] } = request;
+      if ((kind === "key" || kind === "user") && rules.length + groups.length + policies.length === 0)
+        throw new Error(`A ${kind} needs at least one rule, group or policy.`);
+      const secret = await api.createKey(request);
+      void all.reload();
+      return secret;
+    },
+  });
+  // There is no secret to show for a user, for a role, or for the key `anonymous`.
+  if (kind !== "user" && created?.secretKey) await showSecret(created);
+  else if (created) toast("good", `Saved ${created.name}`);
+}
+
+function keySummary(key: KeyView): Child {
+  const { expiresAtMs, limit, trust } = key;
+  return [
+    h("div", {}, stateCell(key), expiresAtMs !== null && ` until ${formatTime(expiresAtMs)}`),
+    rightsCell(key),
+    [limit, trust && JSON.stringify(trust)].map((text) => text && h("pre", {}, indented(text))),
+  ];
 }
 
 interface KeyEditor {
@@ -104,14 +141,13 @@ function rightsEditor(key: KeyView | undefined, kind: KeyKind, all: Identities):
   const suggestsRule = !key && kind === "key" && !hasDocuments;
   const editor = ruleEditor(key?.rules ?? (suggestsRule ? undefined : []), all.buckets);
   return {
-    request: () => {
-      const rules = editor.rules();
-      if (!trust && rules.length + groups().length + policies().length === 0) {
-        throw new Error(`A ${kind} needs at least one rule, group or policy.`);
-      }
-      const grants = { groups: groups(), policies: policies() };
-      return { rules, ...grants, ...(key?.limit && { limit: limit.text() }), ...(trust && { trust: trust.trust() }) };
-    },
+    request: () => ({
+      rules: editor.rules(),
+      groups: groups(),
+      policies: policies(),
+      ...(key?.limit && { limit: limit.text() }),
+      ...(trust && { trust: trust.trust() }),
+    }),
     element: () => [
       trust && [trust.element(), h("p", { class: "second" }, "Every session of the role also has these rights:")],
       nameChooser("Groups", groups, all.groups),
@@ -162,9 +198,13 @@ export function accountsChoice(accounts: readonly KeyView[]): {
 }
 
 /** Reads them anew, since the old secret may have made more while the dialog was open. */
-async function deleteAccounts(user: string): Promise<void> {
-  for (const { name, parent } of (await api.keys(new AbortController().signal)).keys)
-    if (parent === user) await api.deleteKey(name);
+function deleteAccounts(user: string): Promise<boolean> {
+  const deleteAll = async (): Promise<void> => {
+    // Without a revision, because whoever has the old secret could keep changing them.
+    for (const { name, parent } of (await api.keys(new AbortController().signal)).keys)
+      if (parent === user) await api.deleteKey({ name });
+  };
+  return reportOutcome(deleteAll(), { what: "delete the service accounts", done: "Deleted the service accounts" });
 }
 
 export function limitField(value: Signal<string>): HTMLElement {
@@ -176,7 +216,8 @@ export function limitField(value: Signal<string>): HTMLElement {
   });
 }
 
-export async function rotateKey({ name }: KeyView, all: Identities): Promise<void> {
+export async function rotateKey(key: KeyView, all: Identities): Promise<void> {
+  const { name } = key;
   const ending = accountsChoice(all.keys.filter(({ parent }) => parent === name));
   const graceMs = signal(dayMs);
   const secret = await formDialog({
@@ -191,17 +232,11 @@ export async function rotateKey({ name }: KeyView, all: Identities): Promise<voi
       }),
       ending.element(),
     ],
-    submit: () => api.rotateKey(name, graceMs()),
+    submit: () => api.rotateKey(key, graceMs()),
   });
-  if (!secret) return;
+  // The key may have been refused as changed meanwhile.
+  if (!secret) return void all.reload();
   // Neither waits for the other: the secret is shown only once.
-  await Promise.all([
-    secret.secretKey && showSecret(secret),
-    ending.isChosen() &&
-      reportOutcome(deleteAccounts(name), {
-        what: "delete the service accounts",
-        done: "Deleted the service accounts",
-      }),
-  ]);
-  all.reload();
+  await Promise.all([secret.secretKey && showSecret(secret), ending.isChosen() && deleteAccounts(name)]);
+  await all.reload();
 }

@@ -4,6 +4,7 @@ import type { AccessDocuments, GroupView, KeyView, PolicyView } from "../../../.
 import { api } from "../../api.js";
 import { button, iconButton } from "../../ui/button.js";
 import { confirm } from "../../ui/confirm.js";
+import { editDialog } from "../../ui/edit-dialog.js";
 import { checkboxes, textArea, textField } from "../../ui/fields.js";
 import { formDialog } from "../../ui/form-dialog.js";
 import { type Child, h } from "../../ui/h.js";
@@ -18,7 +19,8 @@ import { ruleEditor, ruleList } from "./rules.js";
 export interface Identities extends AccessDocuments {
   readonly keys: readonly KeyView[];
   readonly buckets: readonly string[];
-  readonly reload: () => void;
+  /** @returns what the tabs then show */
+  readonly reload: () => Promise<Identities | undefined>;
 }
 
 /** A group can have thousands of members. */
@@ -91,15 +93,16 @@ export function groupColumns(all: Identities): readonly Column<GroupView>[] {
   ];
 }
 
-async function toggleGroup({ name, disabled = false }: GroupView, all: Identities): Promise<void> {
+async function toggleGroup(group: GroupView, all: Identities): Promise<void> {
+  const { name, disabled = false } = group;
   const text =
     "Its members and their service accounts are refused everything, also what they may do without the group.";
   if (!disabled && !(await confirm({ title: `Disable the group ${name}?`, text, action: "Disable" }))) return;
   const messages = disabled
     ? { what: `enable ${name}`, done: `Enabled ${name}` }
     : { what: `disable ${name}`, done: `Disabled ${name}` };
-  await reportOutcome(api.enableGroup(name, disabled), messages);
-  all.reload();
+  await reportOutcome(api.enableGroup(group, disabled), messages);
+  await all.reload();
 }
 
 export function policyColumns(all: Identities): readonly Column<PolicyView>[] {
@@ -134,17 +137,18 @@ function nameList(named: readonly { readonly name: string }[]): Child {
   );
 }
 
-function actionColumn<Row extends { readonly name: string }>(
+function actionColumn<Row extends GroupView | PolicyView>(
   kind: "group" | "policy",
   all: Identities,
   edit: (row: Row, all: Identities) => unknown,
   otherButton?: (row: Row) => Child,
 ): Column<Row> {
-  const remove = async (name: string): Promise<void> => {
+  const remove = async (row: Row): Promise<void> => {
+    const { name } = row;
     if (!(await confirm({ title: `Delete the ${kind} ${name}?`, text: "This cannot be undone.", action: "Delete" })))
       return;
-    await reportOutcome(api.deleteDocument(kind, name), { what: `delete ${name}`, done: `Deleted ${name}` });
-    all.reload();
+    await reportOutcome(api.deleteDocument(kind, row), { what: `delete ${name}`, done: `Deleted ${name}` });
+    await all.reload();
   };
   return {
     title: "Actions",
@@ -152,7 +156,7 @@ function actionColumn<Row extends { readonly name: string }>(
     cell: (row) => [
       button("Edit", () => edit(row, all), { class: "button plain", "aria-label": `Edit ${row.name}` }),
       otherButton?.(row),
-      !isReadyMade(row, all) && iconButton("trash", `Delete ${row.name}`, () => remove(row.name)),
+      !isReadyMade(row, all) && iconButton("trash", `Delete ${row.name}`, () => remove(row)),
     ],
   };
 }
@@ -160,9 +164,12 @@ function actionColumn<Row extends { readonly name: string }>(
 /** @param policy undefined creates one */
 export function editPolicy(policy: PolicyView | undefined, all: Identities): Promise<void> {
   const { value, text } = policyDraft(policy?.policy ?? "");
-  return editDocument("policy", policy?.name, all, {
+  return editDocument("policy", policy, all, {
     build: () => policyField({ label: "Policy", value }),
-    save: (name) => api.setPolicy({ name, policy: text() }),
+    values: () => ({ policy: text() }),
+    save: (name, _, revision) => api.setPolicy({ name, policy: text(), revision }),
+    rows: ({ policies, readyMade }) => [...policies, ...readyMade],
+    show: (now) => h("pre", {}, indented(now.policy)),
   });
 }
 
@@ -170,31 +177,46 @@ export function editPolicy(policy: PolicyView | undefined, all: Identities): Pro
 export function editGroup(group: GroupView | undefined, all: Identities): Promise<void> {
   const policies = signal(group?.policies ?? []);
   const editor = ruleEditor(group?.rules ?? [], all.buckets);
-  return editDocument("group", group?.name, all, {
+  return editDocument("group", group, all, {
     build: () => [policyChooser(policies, all), editor.element()],
-    save: (name) => api.setGroup({ name, rules: editor.rules(), policies: policies() }),
+    values: () => ({ rules: editor.rules(), policies: policies() }),
+    save: (name, changes, revision) => api.setGroup({ name, ...changes }, revision),
+    rows: ({ groups }) => groups,
+    show: (now) => [now.disabled && h("p", {}, "Disabled."), ruleList(now.rules, now)],
   });
 }
 
-function editDocument(
+async function editDocument<Row extends GroupView | PolicyView, Values extends object>(
   kind: "group" | "policy",
-  existing: string | undefined,
+  existing: Row | undefined,
   all: Identities,
-  { build, save }: { readonly build: () => Child; readonly save: (name: string) => Promise<unknown> },
+  form: {
+    readonly build: () => Child;
+    readonly values: () => Values;
+    readonly save: (name: string, changes: Partial<Values>, revision: string) => Promise<unknown>;
+    readonly rows: (all: Identities) => readonly Row[];
+    readonly show: (row: Row) => Child;
+  },
 ): Promise<void> {
-  const name = signal(existing ?? "");
-  return formDialog({
-    title: existing ? `Edit the ${kind} ${existing}` : `Create a ${kind}`,
-    action: existing ? "Save" : `Create ${kind}`,
-    isWide: true,
-    build: () => [!existing && textField({ label: "Name", value: name, input: { required: true } }), build()],
-    submit: async () => {
-      // Saving would replace it.
-      const others = existing ? [] : (await api.accessDocuments())[kind === "group" ? "groups" : "policies"];
-      if (others.some((other) => other.name === name())) throw new Error(`The ${kind} ${name()} exists already.`);
-      await save(name());
-      toast("good", `Saved ${name()}`);
-      all.reload();
-    },
-  });
+  const name = signal(existing?.name ?? "");
+  const isSaved = existing
+    ? await editDialog({
+        ...form,
+        title: `Edit the ${kind} ${existing.name}`,
+        isWide: true,
+        revision: existing.revision,
+        save: (changes, revision) => form.save(existing.name, changes, revision),
+        reload: async () => {
+          const now = form.rows((await all.reload()) ?? all).find((row) => row.name === existing.name);
+          return now && { revision: now.revision, show: () => form.show(now) };
+        },
+      })
+    : await formDialog({
+        title: `Create a ${kind}`,
+        action: `Create ${kind}`,
+        isWide: true,
+        build: () => [textField({ label: "Name", value: name, input: { required: true } }), form.build()],
+        submit: () => form.save(name(), form.values(), "none").then(all.reload),
+      });
+  if (isSaved) toast("good", `Saved ${name()}`);
 }

@@ -98,7 +98,7 @@ export function ruleEditor(
           label: pathLabel,
           hint: pathHint,
           value: prefix,
-          input: { placeholder: "the whole bucket", disabled: () => bucket() === "*" },
+          input: { placeholder: "the whole bucket", disabled: () => bucket() === "*" && prefix() === "" },
         }),
       ),
       checkboxes({
@@ -113,9 +113,9 @@ export function ruleEditor(
     ],
   });
   const ruleOf = (row: ReturnType<typeof rowOf>): AccessRule => {
-    const bucket = row.bucket();
-    if (bucket !== "*") return { rights: row.rights(), bucket, prefix: row.prefix() };
-    return { rights: [...row.rights(), ...(access() === accessBefore ? row.clusterRights : [])], bucket, prefix: "" };
+    const [bucket, prefix] = [row.bucket(), row.prefix()];
+    const clusterRights = bucket === "*" && access() === accessBefore ? row.clusterRights : [];
+    return { rights: [...row.rights(), ...clusterRights], bucket, prefix };
   };
   const rules = (): readonly AccessRule[] => {
     const shown = editor.rows().map(ruleOf);

@@ -12,6 +12,7 @@ export async function showSecret({ name, accessKey, secretKey }: KeySecret): Pro
   await openDialog({
     title: `The secret of ${name}`,
     isWide: true,
+    outlastsPage: true,
     build: () => [
       note("warning", "Copy the secret now. It is not shown again."),
       copyField("Access key", accessKey),

@@ -1,6 +1,7 @@
 /** Edits whose tokens a role accepts. */
 import { signal } from "alien-signals";
 import type { GroupView, KeyRequest, RoleTrust } from "../../../../src/api/index.js";
+import { editedCopy } from "../../ui/changes.js";
 import { checkbox } from "../../ui/checkbox.js";
 import { keyed } from "../../ui/dynamic.js";
 import { fieldRow, selectField, textArea, textField } from "../../ui/fields.js";
@@ -46,21 +47,22 @@ export function trustEditor(
   ];
   const tokenFields = (): Child =>
     textArea({ label: "Public keys", value: jwks, hint: "A JWK set. If empty, they are fetched from the issuer." });
-  return {
-    trust: () => ({
-      login: login(),
-      issuer: issuer().trim(),
-      audience: audience().trim(),
-      ...(subjects().trim() !== "" && {
-        subjects: subjects()
-          .trim()
-          .split(/\s*\n\s*/),
-      }),
-      groupsClaim: groupsClaim().trim(),
-      groupByClaim: Object.fromEntries(mappings.rows().map(({ claim, group }) => [claim(), group()])),
-      jwks: jwks().trim(),
-      ...(login() && { clientSecret: clientSecret(), scopes: scopes().match(/\S+/g) ?? [] }),
+  const values = (): NonNullable<KeyRequest["trust"]> => ({
+    login: login(),
+    issuer: issuer().trim(),
+    audience: audience().trim(),
+    ...(subjects().trim() !== "" && {
+      subjects: subjects()
+        .trim()
+        .split(/\s*\n\s*/),
     }),
+    groupsClaim: groupsClaim().trim(),
+    groupByClaim: Object.fromEntries(mappings.rows().map(({ claim, group }) => [claim(), group()])),
+    jwks: jwks().trim(),
+    ...(login() && { clientSecret: clientSecret(), scopes: scopes().match(/\S+/g) ?? [] }),
+  });
+  return {
+    trust: trust ? editedCopy<ReturnType<typeof values>>(trust, values) : values,
     element: () => [
       checkbox({ label: "People log in with this role", value: login }),
       fieldRow(

@@ -5,13 +5,13 @@ import { api } from "../../api.js";
 import { mayInCluster } from "../../rights.js";
 import { button } from "../../ui/button.js";
 import { keyed } from "../../ui/dynamic.js";
+import { editDialog } from "../../ui/edit-dialog.js";
 import { every } from "../../ui/every.js";
 import { errorNote } from "../../ui/failure.js";
 import { textField } from "../../ui/fields.js";
-import { formDialog } from "../../ui/form-dialog.js";
 import { formatBytes, formatClock, formatCount, formatDuration, formatList, noValue } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
-import { loadable } from "../../ui/loadable.js";
+import { type Loadable, loadable } from "../../ui/loadable.js";
 import { itemList, listItem, panel } from "../../ui/panel.js";
 import { stateBadge, type Tone } from "../../ui/state.js";
 
@@ -31,16 +31,13 @@ export function jobsPanel(members?: () => readonly number[]): HTMLElement {
   const report = loadable((abort) => api.jobs(abort));
   report.load();
   every(reloadEveryMs, report.load);
-  const change = async (): Promise<void> => {
-    await changeRate(report.value()?.bytesPerSecond ?? null);
-    await report.reload();
-  };
   const remark = (): string => {
-    const rate = report.value()?.bytesPerSecond;
-    if (rate === undefined) return "";
-    return rate === null ? "take what clients leave" : `${formatBytes(rate)}/s on each DataNode`;
+    const view = report.value();
+    return view ? rateText(view) : "";
   };
-  const actions = button("Change the rate", change, { hidden: () => !mayInCluster("operate") });
+  const actions = button("Change the rate", () => changeRate(report), {
+    hidden: () => !mayInCluster("operate") || !report.value(),
+  });
   return panel(
     { title: "Background jobs", remark, actions },
     errorNote(report.errorText),
@@ -81,11 +78,16 @@ function amount(items: number, bytes: number, unit: string): string {
   return parts.flatMap((part) => (part ? part + unit : [])).join(", ") || noValue;
 }
 
-function changeRate(current: number | null): Promise<undefined> {
-  const mebibytes = signal(current === null ? "" : String(current / mebibyte));
-  return formDialog({
+function rateText({ bytesPerSecond }: JobsView): string {
+  return bytesPerSecond === null ? "take what clients leave" : `${formatBytes(bytesPerSecond)}/s on each DataNode`;
+}
+
+async function changeRate(report: Loadable<JobsView>): Promise<void> {
+  const seen = report.value();
+  if (!seen) return;
+  const mebibytes = signal(seen.bytesPerSecond === null ? "" : String(seen.bytesPerSecond / mebibyte));
+  await editDialog({
     title: "Rate of background jobs",
-    action: "Save",
     build: () =>
       textField({
         label: "MiB per second on each DataNode",
@@ -93,6 +95,12 @@ function changeRate(current: number | null): Promise<undefined> {
         input: { type: "number", min: 0, step: "any" },
         hint: "A fixed rate applies even if clients slow down. Leave it empty, and the jobs take what clients leave.",
       }),
-    submit: () => api.setJobRate(mebibytes() === "" ? undefined : Math.round(Number(mebibytes()) * mebibyte)),
+    values: () => ({ rate: mebibytes() === "" ? undefined : Math.round(Number(mebibytes()) * mebibyte) }),
+    revision: seen.revision,
+    save: ({ rate }, revision) => api.setJobRate(rate, revision),
+    reload: async () => {
+      const now = (await report.reload().then(report.value)) ?? seen;
+      return { revision: now.revision, show: () => rateText(now) };
+    },
   });
 }
