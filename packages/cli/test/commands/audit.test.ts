@@ -41,6 +41,7 @@ class AuditedCluster extends MemoryCluster {
     const unused = () => Promise.reject(new Error("not used here"));
     return {
       entries: told.bind(this),
+      gap: async () => undefined,
       verify: async () => this.checks,
       accept: async () => [missing],
       recordRefusals: unused,

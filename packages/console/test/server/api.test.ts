@@ -169,8 +169,8 @@ describe("api: files", () => {
   });
 
   test.each([
-    ["a.pdf", "text/html", "application/pdf"],
-    ["a.mp4", "image/svg+xml", "video/mp4"],
+    ["a.pdf", "binary/octet-stream", "application/pdf"],
+    ["a.mp4", "application/octet-stream", "video/mp4"],
     ["sound", "Audio/MPEG; rate=1", "audio/mpeg"],
     ["a.html", "text/html", null],
     ["a.svg", "image/svg+xml", null],
