@@ -13,6 +13,7 @@ import { ImportReport } from "./import-report.js";
 
 /** From this average size on, content costs more than requests. */
 const largeVersionBytes = 2 ** 20;
+const tuneEveryMs = 200;
 
 type Arguments = Readonly<
   Record<"url" | "interval", string> &
@@ -49,7 +50,7 @@ export async function runImport(context: Context, values: Arguments): Promise<vo
   const call = { timeoutMs: config.timeoutMs, signal };
   const store = s3StoreOf(environment, { endpoint: url, region: values["s3-region"] });
   const accounts = values.accounts ?? buckets.length === 0;
-  tuneHeap("small requests");
+  if (!verify) tuneHeap("small requests");
   const report = new ImportReport(printer);
   const work = new Import({
     source: { ...store, credentials: s3CredentialsOf(environment), ...call },
@@ -140,7 +141,13 @@ async function compare(run: Run, scope: { readonly readsContent: boolean; readon
   const { context, work, report } = run;
   const counts = work.verifyCounts;
   const progress = () => ({ versions: counts.compared, bytes: counts.bytes });
-  await withProgress(run, { progress, totalBytes: undefined }, () => work.verify(scope));
+  // Without a plan, only the work so far tells the size of the versions.
+  const tune = (): void => {
+    if (counts.bytes < counts.compared * largeVersionBytes) tuneHeap("small requests");
+    else cancelTuning = context.clock.after(tuneEveryMs, tune);
+  };
+  let cancelTuning = context.clock.after(tuneEveryMs, tune);
+  await withProgress(run, { progress, totalBytes: undefined }, () => work.verify(scope)).finally(() => cancelTuning());
   const { problems, remarks } = report;
   const notCompared = [...(scope.readsContent ? [] : ["content"]), ...(scope.accounts ? [] : ["accounts"])];
   await context.printer.line(
