@@ -111,7 +111,6 @@ export { storedTagsOf } from "./s3/stored-tags.js";
 export { loadChecksum } from "./s3/wasm-checksums.js";
 export {
   bytesOf,
-  consuming,
   readerGone,
   streamSink,
   digestOf,

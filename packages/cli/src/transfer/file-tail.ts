@@ -1,6 +1,6 @@
 import type { FileInfo } from "@quorumfs/client";
 import { plaintextSizeOf, QuorumError } from "@quorumfs/core";
-import { consuming } from "@quorumfs/platform";
+import { downloading } from "@quorumfs/platform";
 import { type Context, operationOptions } from "../context.js";
 
 export type TailLength = { readonly lines: number } | { readonly bytes: number };
@@ -8,6 +8,8 @@ export type TailLength = { readonly lines: number } | { readonly bytes: number }
 const searchBytes = 256 * 1024;
 // A new version counts as an append if it still has this many of the last printed bytes, at the same position.
 const overlapBytes = 4096;
+/** Ends a download that does not continue what has been printed. */
+const rewritten = new Error("the file was rewritten");
 const newline = 0x0a;
 
 /** Prints the end of a file, and later what was added. A call that fails can be repeated: nothing is printed twice. */
@@ -65,17 +67,22 @@ export class FileTail {
         throw thrown;
       });
     if (!result) return false;
-    return consuming(result.body, async (content) => {
-      if (result.file.size < this.#position) return false;
-      for await (const bytes of content) {
-        const overlapLength = Math.min(expected.length, bytes.length);
-        if (!expected.subarray(0, overlapLength).equals(bytes.subarray(0, overlapLength))) return false;
-        expected = expected.subarray(overlapLength);
-        await this.#write(bytes.subarray(overlapLength));
-      }
-      this.#etag = result.file.etag;
-      return true;
-    });
+    const print = async (bytes: Uint8Array): Promise<void> => {
+      const overlapLength = Math.min(expected.length, bytes.length);
+      if (!expected.subarray(0, overlapLength).equals(bytes.subarray(0, overlapLength))) throw rewritten;
+      expected = expected.subarray(overlapLength);
+      await this.#write(bytes.subarray(overlapLength));
+    };
+    try {
+      await downloading(result, (content) =>
+        result.file.size < this.#position ? Promise.reject(rewritten) : content.writeTo(print),
+      );
+    } catch (thrown) {
+      if (thrown === rewritten) return false;
+      throw thrown;
+    }
+    this.#etag = result.file.etag;
+    return true;
   }
 
   async #write(bytes: Uint8Array): Promise<void> {

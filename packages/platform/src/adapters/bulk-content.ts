@@ -190,16 +190,3 @@ export async function lendOnce(pieces: Iterable<Uint8Array>, sink: ByteSink): Pr
     free(piece);
   }
 }
-
-/** Passes a stream to `consume`, and cancels what is left of it afterwards, so that its source stops working. */
-export async function consuming<Body extends Pick<ReadableStream, "locked" | "cancel">, T>(
-  body: Body,
-  consume: (content: Body) => Promise<T>,
-): Promise<T> {
-  try {
-    return await consume(body);
-  } finally {
-    // Does nothing to a stream that has ended.
-    if (!body.locked) await body.cancel().catch(() => undefined);
-  }
-}
