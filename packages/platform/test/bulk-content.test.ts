@@ -1,6 +1,15 @@
 import { createHash, randomBytes } from "node:crypto";
 import { expect, test } from "@jest/globals";
-import { bytesOf, digestOf, downloading, FileSink, fileSource, iteratedSource, lendOnce } from "../src/index.js";
+import {
+  bytesOf,
+  digestOf,
+  downloading,
+  FileSink,
+  fileSource,
+  hashed,
+  iteratedSource,
+  lendOnce,
+} from "../src/index.js";
 
 const mebibyte = 2 ** 20;
 const content = randomBytes(3 * mebibyte + 17);
@@ -51,6 +60,13 @@ test("content that is larger than all before it has the right digest, although i
   const pieces = Array.from({ length: 12 }, () => content);
   const expected = createHash("sha256").update(Buffer.concat(pieces)).digest("hex");
   await expect(digestOf(iteratedSource(pieces), { size: 12 * content.length })).resolves.toBe(expected);
+});
+
+test("content that is in memory is hashed in slices, so that no thread gets a copy of it all", async () => {
+  const lengths = [];
+  const source = hashed(iteratedSource([content]), { update: ({ length }) => void lengths.push(length) });
+  expect((await bytesOf(source)).equals(content)).toBe(true);
+  expect(lengths).toEqual([mebibyte, mebibyte, mebibyte, 17]);
 });
 
 test("a buffer is freed only after its sink, and a part of a larger one never", async () => {

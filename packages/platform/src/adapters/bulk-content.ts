@@ -144,10 +144,16 @@ export function hashed(
 ): ByteSource {
   return {
     async writeTo(sink) {
-      await source.writeTo((piece) => {
+      const pass: ByteSink = (piece) => {
         const hashing = hash.update(piece);
         return hashing ? hashing.then(() => sink(piece)) : sink(piece);
-      });
+      };
+      // A thread gets a copy of each piece, and content that is in memory comes as a single one.
+      const passSlices = async (piece: Uint8Array): Promise<void> => {
+        for (let at = 0; at < piece.length; at += bulkPieceBytesMax)
+          await pass(piece.subarray(at, at + bulkPieceBytesMax));
+      };
+      await source.writeTo((piece) => (piece.length > bulkPieceBytesMax ? passSlices(piece) : pass(piece)));
     },
   };
 }

@@ -6,7 +6,7 @@ import { S3Error } from "../s3-error.js";
 /** A client that sends nothing for this long is treated as disconnected. */
 export const idleMsMax = 60_000;
 
-/** Takes the next bytes, and may keep them. Returns a promise if it is not ready for more. */
+/** Takes the next bytes, and may keep them unless they are freed. Returns a promise if it is not ready for more. */
 export type BodySink = (bytes: Buffer) => void | Promise<void>;
 
 /**
