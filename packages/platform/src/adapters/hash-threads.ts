@@ -4,12 +4,12 @@
  *
  * A thread reads shared memory where it is. Other bytes, such as those of an object before its encryption, are copied.
  */
-import { createHash } from "node:crypto";
+import { createHash, type Hash } from "node:crypto";
 import { Worker } from "node:worker_threads";
 import { assert, noop, QuorumError } from "@quorumfs/core";
 import { isMemoryScarce, isOneOfSeveral } from "./memory-limit.js";
 import { copyInto, sharedBuffers } from "./shared-buffers.js";
-import { usableCores } from "./system-limits.js";
+import { isAddressSpaceLimited, usableCores } from "./system-limits.js";
 
 const cores = usableCores();
 
@@ -32,6 +32,8 @@ const threadedBytesMin = (isOneOfSeveral ? 2048 : 256) * 1024;
 const startBytes = 32 * 2 ** 20;
 /** One thread cannot feed more than four, and one of several needs one for each algorithm. Each takes about 10 MiB. */
 const threadsMax = isMemoryScarce || cores === 1 ? 0 : Math.min(isOneOfSeveral ? 2 : 4, cores);
+/** A thread also takes hundreds of MiB of address space, and V8 ends the process if it cannot have them. */
+const hasAddressSpace = !isAddressSpaceLimited();
 /** Bounds the copies that wait for a thread. What it reads in place is bounded by its owners. */
 const copiedBytesMax = 4 * 2 ** 20;
 /** A smaller copy counts as this much, or a body in tiny pieces would queue millions of jobs. */
@@ -73,7 +75,7 @@ export function streamingHash(algorithm: HashAlgorithm, bytes = 0): StreamingHas
 /** One algorithm can take several times as long as the other, so each is spread over the threads by itself. */
 function leastBusyThread(algorithm: HashAlgorithm, bytes: number): HashThread | undefined {
   eligibleBytes += bytes;
-  if (eligibleBytes < startBytes) return undefined;
+  if (eligibleBytes < startBytes || !hasAddressSpace) return undefined;
   try {
     if (!hasFailed && threads.size < threadsMax && [...threads].every((one) => one.openCount > 0)) {
       threads.add(new HashThread());
@@ -83,6 +85,13 @@ function leastBusyThread(algorithm: HashAlgorithm, bytes: number): HashThread | 
   }
   const ready = [...threads].filter((one) => one.isReady || bytes >= startBytes);
   return ready.sort((a, b) => a.counts[algorithm] - b.counts[algorithm] || a.openCount - b.openCount)[0];
+}
+
+interface Job {
+  readonly id: number;
+  readonly algorithm: HashAlgorithm;
+  readonly bytes: Uint8Array;
+  readonly isLast: boolean;
 }
 
 class HashThread {
@@ -97,17 +106,19 @@ class HashThread {
     resourceLimits: { maxYoungGenerationSizeMb: 2, codeRangeSizeMb: 16 },
   });
   /** What waits for the answer to each job, oldest first. The first job is the thread's start. */
-  readonly #jobs: ((digest: string) => void)[] = [noop];
+  readonly #jobs: { readonly job?: Job; readonly answer: (digest: string) => void }[] = [{ answer: noop }];
   readonly #idleTimer = setTimeout(() => this.#stopIfIdle(), idleMs).unref();
   #copiedBytes = 0;
   #lastId = 0;
   #failure: QuorumError | undefined;
+  /** Set if the thread could not start, for example for lack of descriptors. Its jobs then run on this one. */
+  #ownHashes: Map<number, Hash> | undefined;
 
   constructor() {
     this.#worker.on("error", (error) => this.#fail(error));
     this.#worker.on("message", (digest: string) => {
       this.isReady = true;
-      this.#jobs.shift()?.(digest);
+      this.#jobs.shift()?.answer(digest);
       if (this.#jobs.length > 0) return;
       this.#worker.unref();
       this.#idleTimer.refresh();
@@ -157,17 +168,26 @@ class HashThread {
     };
   }
 
-  async #run(job: { id: number; algorithm: HashAlgorithm; bytes: Uint8Array; isLast: boolean }): Promise<string> {
-    if (this.#failure) return "";
+  async #run(job: Job): Promise<string> {
+    if (this.#failure || this.#ownHashes) return this.#runHere(job);
     if (this.#jobs.length === 0) this.#worker.ref();
     this.#worker.postMessage(job, []);
-    return await new Promise<string>((resolve) => this.#jobs.push(resolve));
+    return await new Promise<string>((answer) => this.#jobs.push({ job, answer }));
+  }
+
+  #runHere({ id, algorithm, bytes, isLast }: Job): string {
+    if (!this.#ownHashes) return "";
+    const hash = (this.#ownHashes.get(id) ?? createHash(algorithm)).update(bytes);
+    this.#ownHashes.set(id, hash);
+    return isLast ? hash.digest("hex") : "";
   }
 
   #fail(cause: unknown): void {
     hasFailed = true;
-    this.#failure = new QuorumError({ code: "unavailable", message: "a hashing thread has failed; try again", cause });
-    for (const answer of this.#jobs.splice(0)) answer("");
+    const message = "a hashing thread has failed; try again";
+    if (this.isReady) this.#failure = new QuorumError({ code: "unavailable", message, cause });
+    else this.#ownHashes ??= new Map();
+    for (const { job, answer } of this.#jobs.splice(0)) answer(job ? this.#runHere(job) : "");
     this.#stop();
   }
 

@@ -37,6 +37,11 @@ export function openFilesMax(): number | undefined {
   return limit === undefined ? undefined : Number(limit);
 }
 
+/** Whether there is a `ulimit -v`. Known only on Linux. */
+export function isAddressSpaceLimited(): boolean {
+  return /^Max address space +\d/m.test(readOrEmpty("/proc/self/limits"));
+}
+
 /** A number of descriptors, cut down to a share of those that the process may open. */
 export function withinFileLimit(wanted: number, { share }: { readonly share: number }): number {
   return Math.min(wanted, Math.ceil(share * (openFilesMax() ?? Infinity)));

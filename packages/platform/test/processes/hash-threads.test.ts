@@ -1,0 +1,32 @@
+import { execFileSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import { expect } from "@jest/globals";
+import { clone } from "@quorumfs/test-support";
+import { testOnLinux } from "@quorumfs/test-support/needs";
+
+const bytes = 32 * 2 ** 20;
+const expected = createHash("sha256").update(Buffer.alloc(bytes, 7)).digest("hex");
+
+/** Hashes enough for a thread, in a process of its own. */
+function hashWithin(limit: string, preparation = "") {
+  const program = `
+    import { openSync } from "node:fs";
+    import { digestOf, iteratedSource } from "${clone}/packages/platform/dist/index.js";
+    const { stdout, stderr } = process;
+    let threads = 0;
+    process.on("worker", () => (threads += 1));
+    ${preparation}
+    const digest = await digestOf(iteratedSource(Array(32).fill(Buffer.alloc(2 ** 20, 7))), { size: ${bytes} });
+    stdout.write(JSON.stringify({ digest, threads }));`;
+  const args = ["-c", `ulimit ${limit}; exec "$0" "$@"`, process.execPath, "--input-type=module", "-e", program];
+  return JSON.parse(execFileSync("/bin/sh", args, { encoding: "utf8" }));
+}
+
+testOnLinux("content is hashed although its thread cannot start", () => {
+  const useUpDescriptors = `try { for (;;) openSync("/dev/null"); } catch {}`;
+  expect(hashWithin("-n 1024", useUpDescriptors).digest).toBe(expected);
+});
+
+testOnLinux("no thread is started under ulimit -v, where it could end the process", () => {
+  expect(hashWithin("-v 16000000")).toEqual({ digest: expected, threads: 0 });
+});
