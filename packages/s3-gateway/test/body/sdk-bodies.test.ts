@@ -24,7 +24,7 @@ beforeAll(async () => {
       const body = openBody(request, head, authentication, { clock });
       const pieces: Uint8Array[] = [];
       if (head.path.endsWith("/whole")) pieces.push(await body.readAll(1 << 20));
-      else await body.writeTo((piece) => void pieces.push(piece));
+      else await body.writeTo((piece) => void pieces.push(Buffer.from(piece)));
       seen = { payload: authentication.payload.kind, content: Buffer.concat(pieces), digests: body.check() };
     };
     seen = undefined;

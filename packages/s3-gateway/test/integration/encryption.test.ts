@@ -421,7 +421,10 @@ test("backup and replication carry an object to other buckets without its key, b
   expect((await repository.readSnapshot((await repository.snapshots())[0])).requires).toEqual(["encrypted objects"]);
   const [source, copy] = ["saved", "files"].map((bucket) => new ClusterBucket(fs, { bucket, prefix: "" }, {}));
   const target = await clusterTarget(copy, run.random);
-  for (const path of ["a", "b"]) await target.put({ path }, await source.read(path));
+  for (const path of ["a", "b"]) {
+    const content = await source.read(path);
+    await target.put({ path }, { file: content.file, content });
+  }
   for (const to of ["restored", "files"]) {
     await expectContent({ Bucket: to, Key: "a", ...customer }, Buffer.concat([firstPart, Buffer.from("end")]));
     await expectContent({ Bucket: to, Key: "b" }, "abc", kms);
