@@ -51,6 +51,17 @@ describeIf(mayMount, "root, and a mount namespace")("a backup in a directory", (
     expect(said).toEqual([unmounted, "0"]);
   });
 
+  test("does not take a directory that a sandbox has mounted on itself for a disk", async () => {
+    const said = await shell(`
+      sandboxed() { mount --bind $1 $1;  backup create $1 files;  umount $1; }
+      sandboxed disk;  backup create disk files
+      mount -t tmpfs first disk;  mkdir disk/b;  sandboxed disk/b;  backup create disk/b files;  umount disk
+      sandboxed disk
+      mount -t tmpfs etc /etc;  mkdir own;  printf '/swapfile none swap sw\\n%s %s none bind\\n' $PWD/own $PWD/own > /etc/fstab
+      sandboxed own`);
+    expect(said).toEqual(["0", "0", "0", "0", unmounted, "0"]);
+  });
+
   test("can be verified, restored and pruned on a full disk", async () => {
     const said = await shell(`
       mount -t tmpfs -o size=1m full disk

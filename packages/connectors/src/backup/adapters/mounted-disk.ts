@@ -6,7 +6,7 @@
  * nothing: the disk may be new, or the old backup may have been moved away.
  */
 import { access, mkdir, readdir, readFile, realpath, rm, writeFile } from "node:fs/promises";
-import { basename, dirname, join, resolve } from "node:path";
+import { basename, dirname, join, relative, resolve } from "node:path";
 import { noop, QuorumError } from "@quorumfs/core";
 
 interface MountOptions {
@@ -21,11 +21,15 @@ export async function requireMounted(directory: string, { stateDirectory, allows
   await access(`${directory}/.`).catch(noop);
   const path = await realPathOf(resolve(directory));
   const isAbove = (point: string) => `${path}/`.startsWith(`${point}/`);
-  const mounted = await mountPointsIn("/proc/self/mounts");
-  if (mounted.length === 0) return;
-  const [present = ""] = mounted.filter(isAbove).sort((a, b) => b.length - a.length);
+  const mounts = await currentMounts();
+  if (mounts.length === 0) return;
+  const disks = mounts.filter(({ isOnItself }) => !isOnItself).map(({ point }) => point);
+  const [present = ""] = disks.filter(isAbove).sort((a, b) => b.length - a.length);
+  const expected = (await fstab())
+    .filter(({ point, mayBeOnItself }) => !mayBeOnItself || !mounts.some((mount) => mount.point === point))
+    .map(({ point }) => point);
   const remembered = stateDirectory === undefined ? [] : await readdir(stateDirectory).catch(() => []);
-  const missing = [...(await mountPointsIn("/etc/fstab")), ...remembered.map(decodeURIComponent)].filter(
+  const missing = [...expected, ...remembered.map(decodeURIComponent)].filter(
     (point) => isAbove(point) && point.length > present.length,
   );
   if (missing.length > 0 && !allowsUnmounted) {
@@ -47,10 +51,33 @@ function realPathOf(path: string): Promise<string> {
   return realpath(path).catch(async () => join(await realPathOf(dirname(path)), basename(path)));
 }
 
-/** Reads a table in the format of fstab(5). */
-async function mountPointsIn(table: string): Promise<string[]> {
+/** A sandbox, such as systemd's `ReadWritePaths`, mounts a directory on itself. That brings no disk there. */
+async function currentMounts() {
+  const rows = await rowsOf("/proc/self/mountinfo");
+  const mounts = rows.map(([id, parentId, device, root = "", point = ""]) => ({ id, parentId, device, root, point }));
+  const byId = new Map(mounts.map((mount) => [mount.id, mount]));
+  return mounts.map(({ parentId, device, root, point }) => {
+    const parent = byId.get(parentId);
+    const covered = parent && parent.device === device && join(parent.root, relative(parent.point, point));
+    return { point, isOnItself: root === covered };
+  });
+}
+
+async function fstab() {
+  return (await rowsOf("/etc/fstab")).flatMap(([, point = "", , options = ""]) =>
+    point.startsWith("/") ? { point: resolve(point), mayBeOnItself: /bind|subvol/.test(options) } : [],
+  );
+}
+
+/** Reads a table whose fields are written as in fstab(5). */
+async function rowsOf(table: string): Promise<string[][]> {
   const text = await readFile(table, "utf8").catch(() => "");
-  return [...text.matchAll(/^[ \t]*[^#\s]\S*[ \t]+(\/\S*)/gm)].map(([, point = ""]) =>
-    resolve(point.replaceAll(/\\([0-7]{3})/g, (_, octal: string) => String.fromCodePoint(Number.parseInt(octal, 8)))),
+  const unescaped = (field: string) =>
+    field.replaceAll(/\\([0-7]{3})/g, (_, octal: string) => String.fromCodePoint(Number.parseInt(octal, 8)));
+  return (text.match(/^[ \t]*[^#\s].*/gm) ?? []).map((line) =>
+    line
+      .trim()
+      .split(/[ \t]+/)
+      .map(unescaped),
   );
 }
