@@ -24,7 +24,7 @@ import { type CopyCounts, copyKey } from "./copy-key.js";
 import { compareCurrent } from "./current-objects.js";
 import { requireKeyOfGateways } from "./encryption.js";
 import { Losses } from "./losses.js";
-import { autoEncryptionMessage, hiddenKeysMessage, plaintextMessage, skippedKeysMessage } from "./messages.js";
+import { autoEncryptionMessage, hiddenKeysMessage, plaintextMessage } from "./messages.js";
 import { type Remark, SettingsImport, type SettingsPlan } from "./settings.js";
 import { type BucketFacts, SourceBucket } from "./source-bucket.js";
 import { listBuckets, type ListedBucket } from "./source-listing.js";
@@ -338,8 +338,6 @@ export class Import {
       };
       try {
         await walk({ source, target, needsNamedKey, parallel, stopping, fail, hasFailed, remark }, bucket);
-        if (source.mayHaveSkippedKeys)
-          await onEvent({ event: "remark", subject: `bucket ${name}`, message: skippedKeysMessage });
       } finally {
         source.close();
         for (const [text, count] of remarks)

@@ -7,9 +7,6 @@ export const conflictMessage =
   "to import it, remove it with quorumfs rm --all-versions";
 export const hiddenKeysMessage =
   "it does not list a key such as a/b while the object a exists, so such keys can be neither copied nor compared";
-export const skippedKeysMessage =
-  "SeaweedFS leaves keys out of a long listing of versions; the current objects were found by a second listing, " +
-  "but the old versions of some deleted ones may be missing";
 export const passedMessage =
   "it cannot be added, because the cluster has newer versions; " +
   "to import the key again, remove it with quorumfs rm --all-versions";

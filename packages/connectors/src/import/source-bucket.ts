@@ -12,6 +12,7 @@ import {
 } from "../s3/adapters/s3-connection.js";
 import { S3Refusal } from "../s3/s3-refusal.js";
 import { type History, historyOf } from "../history/history.js";
+import { seaweedVersions, seaweedVersionsOf } from "./seaweed-listing.js";
 import { type ListedBucket, type Page, pageOf } from "./source-listing.js";
 import { newestFirst } from "./version-order.js";
 import type { SourceVersion } from "../history/version.js";
@@ -36,13 +37,8 @@ export class SourceBucket {
   readonly facts: BucketFacts;
   /** Known once the first page has been listed. */
   isMinio = false;
-  /**
-   * SeaweedFS fills a page of versions in the order of its directories, where `a` has its versions in `a.versions`, and
-   * continues after the page's highest key. So it leaves out keys, and it lists no folder objects there at all.
-   */
+  /** It lists no folder objects among the versions. */
   isSeaweedFs = false;
-  /** Whether that may have happened. Only the current objects among those keys can be found in another way. */
-  mayHaveSkippedKeys = false;
   readonly connection: S3Connection;
   #hasVersionListing = true;
   #isGoogle = false;
@@ -53,10 +49,13 @@ export class SourceBucket {
     this.connection = new S3Connection({ ...store, bucket: facts.name, isReadOnly: true });
   }
 
-  /** By key, and newest first. Not all stores list their keys in byte order. */
-  async *versions(prefix = ""): AsyncGenerator<SourceVersion> {
-    const first = await this.#page(prefix, {});
-    const listing = this.#listing(prefix, first);
+  /**
+   * By key, and newest first. Not all stores list their keys in byte order.
+   *
+   * @param key only its versions are wanted; those of longer keys may follow
+   */
+  async *versions(key = ""): AsyncGenerator<SourceVersion> {
+    const listing = this.#listing(key, await this.#page(key, {}));
     yield* this.isMinio ? listing : newestFirst(listing);
   }
 
@@ -118,26 +117,21 @@ export class SourceBucket {
     return { ...request, key, query: { ...request.query, ...(hasId && { versionId: id }) } };
   }
 
-  async *#listing(prefix: string, first: Page): AsyncGenerator<SourceVersion> {
-    for (let page = first, position: Page["next"]; ; page = await this.#page(prefix, position)) {
+  async *#listing(key: string, first: Page): AsyncGenerator<SourceVersion> {
+    const pages = (prefix: string, query = {}) => this.#pages(prefix, query, prefix === key ? first : undefined);
+    if (this.isSeaweedFs && first.next?.["key-marker"] !== undefined)
+      yield* key === "" ? seaweedVersions(pages) : seaweedVersionsOf(pages, key);
+    else for await (const { versions } of pages(key)) yield* versions;
+  }
+
+  async *#pages(prefix: string, start: Page["next"], first: Page | undefined): AsyncGenerator<Page> {
+    let position = start;
+    for (let page = first ?? (await this.#page(prefix, position)); ; page = await this.#page(prefix, position)) {
       await this.#checkRights(page);
-      const maySkip = this.isSeaweedFs && prefix === "" && page.next?.["key-marker"] !== undefined;
-      this.mayHaveSkippedKeys ||= maySkip;
-      yield* maySkip ? this.#completed(page.versions, position?.["key-marker"]) : page.versions;
+      yield page;
       if (!page.next) return;
       if (isDeepStrictEqual(page.next, position)) throw invalidArgument("the source's listing makes no progress");
       position = page.next;
-    }
-  }
-
-  /** Looks up each key of which a page of SeaweedFS may have reached only the `null` version. */
-  async *#completed(versions: readonly SourceVersion[], keyBefore = ""): AsyncGenerator<SourceVersion> {
-    for (const [index, version] of versions.entries()) {
-      const { key } = version;
-      const [before = keyBefore, after = key] = [versions[index - 1]?.key, versions[index + 1]?.key];
-      const isAlone = version.id === "null" && before !== key;
-      if (!isAlone || !after.startsWith(key) || after > `${key}.versions`) yield version;
-      else yield* (await this.#page(key, {})).versions.filter((other) => other.key === key);
     }
   }
 

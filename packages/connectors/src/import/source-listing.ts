@@ -15,6 +15,8 @@ export interface ListedBucket {
 
 export interface Page {
   readonly versions: readonly SourceVersion[];
+  /** If the request had a delimiter. */
+  readonly folders: readonly string[];
   /** The query parameters that continue the listing. */
   readonly next: Readonly<Record<string, string>> | undefined;
 }
@@ -49,13 +51,15 @@ export function pageOf(document: XmlElement, { isMinio }: { readonly isMinio: bo
     .filter(({ name }) => name === "Version" || name === "DeleteMarker" || name === "Contents");
   const listed = elements.map((element) => versionOf(element, decoded));
   const versions = isMinio ? listed : interleaved(listed);
-  if (textOf(document, "IsTruncated") !== "true") return { versions, next: undefined };
+  const folders = childrenOf(document, "CommonPrefixes").map((folder) => decoded(textOf(folder, "Prefix")));
+  if (textOf(document, "IsTruncated") !== "true") return { versions, folders, next: undefined };
   const token = textOf(document, "NextContinuationToken");
-  if (token !== "") return { versions, next: { "continuation-token": token } };
+  if (token !== "") return { versions, folders, next: { "continuation-token": token } };
   const [key, id] = [textOf(document, "NextKeyMarker"), textOf(document, "NextVersionIdMarker")];
   if (key === "") throw invalidArgument("the source has cut a listing short, and does not say where it continues");
   const after = (marker: { key: string; id: string }): Page => ({
     versions,
+    folders,
     next: { "key-marker": marker.key, ...(marker.id && { "version-id-marker": marker.id }) },
   });
   const last = versions.at(-1);

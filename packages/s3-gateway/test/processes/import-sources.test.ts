@@ -130,14 +130,16 @@ for (const { name, hasVersions, hasChecksums } of isSoak ? sources : sources.sli
     for (const withVersions of hasVersions ? [true, ...(isSoak ? [false] : [])] : [false]) {
       test(`brings a listing of several pages ${withVersions ? "with" : "without"} versions`, async () => {
         await newBucket(`pages-${withVersions}`);
-        // The first page ends among the keys that begin with `log`.
+        // The first page ends among the keys that begin with `log`; in SeaweedFS, among the versions of `log` itself.
         const folder = "hour=03%3A00";
         const changing = [`${folder}.txt`, `${folder}/log`, "z"];
         for (const key of [...changing, "deleted"]) await put(key);
         if (withVersions) await setVersioning("Enabled");
         for (const key of changing) await put(key);
-        await remove("deleted");
-        const keys = Array.from({ length: 1020 }, (_, index) => `${folder}/${index < 970 ? "a" : "log"}-${index}`);
+        for (const key of [`${folder}-old/deleted`, ...Array(5).fill(`${folder}/log`)]) await put(key);
+        for (const key of ["deleted", `${folder}-old/deleted`]) await remove(key);
+        const nameOf = (index: number) => (index < 970 ? "a" : index < 995 ? "log" : "m");
+        const keys = Array.from({ length: 1010 }, (_, index) => `${folder}/${nameOf(index)}-${index}`);
         while (keys.length > 0) await Promise.all(keys.splice(0, 8).map((key) => put(key)));
         await expectImported();
       });
