@@ -39,11 +39,9 @@ export function publicFoldersChange(
     })),
   );
   const kept = parts.reduce((statements, { prefix, actions }) => {
+    if (actions.length === 0) return withoutPublicFolder(statements, { bucket, prefix });
     // Opening a folder changes only how it may be read without a condition.
-    const isReplaced = (one: Statement) => onlyAllows(one, readingActions) && !hasCondition(one);
-    const untouched = actions.length > 0 ? statements.filter((one) => !isReplaced(one)) : [];
-    const others = statements.filter((one) => !untouched.includes(one));
-    return [...untouched, ...withoutPublicFolder(others, { bucket, prefix })];
+    return statements.flatMap((one) => (onlyReads(one) ? narrowed(one, { bucket, prefix }) : [one]));
   }, statementsIn(settings.policy));
   // The bucket's own ACL opens all of it.
   const dropsAcl = settings.acl !== undefined && parts.some(({ prefix }) => prefix === "");
@@ -113,8 +111,12 @@ function isPlainReading(statement: Statement): boolean {
   // `${?}` is a literal question mark.
   const hasPattern = resources.some((one) => /[?*]|\$\{/.test(one.replaceAll(/\$\{[?$]\}|(?<=\/.*)\*$/g, "")));
   const hasLoneFile = resources.some((one) => /\/.*[^*]$/.test(one) && !resources.includes(`${one}/*`));
-  const onlyReads = onlyAllows(statement, [...readingActions, ...supportingActions]);
-  return onlyReads && !hasCondition(statement) && !hasPattern && !hasLoneFile;
+  return onlyReads(statement) && !hasPattern && !hasLoneFile;
+}
+
+/** It lets everybody read or list, without a condition. */
+function onlyReads(statement: Statement): boolean {
+  return onlyAllows(statement, [...readingActions, ...supportingActions]) && !hasCondition(statement);
 }
 
 /** A condition on the prefix of a listing only says which folder is meant. */

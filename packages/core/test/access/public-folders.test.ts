@@ -56,6 +56,17 @@ test("a folder can be closed although mc has opened another for uploads", () => 
   expect(publicFoldersChange({ policy }, "box", [close("a/")])).toEqual({ policy: policyOf(...uploads) });
 });
 
+test("a bucket that mc has opened for downloads stops being listed when it is set to reading", () => {
+  const policy = policyOf(
+    allow(["s3:GetBucketLocation", "s3:ListBucket", "s3:ListBucketMultipartUploads"], arn),
+    allow("s3:GetObject", `${arn}/*`),
+    uploads[1],
+  );
+  const changed = publicFoldersChange({ policy }, "box", [read("")]);
+  expect(publicFolders(changed, "box")).toContainEqual({ path: "", rights: ["read"], isPlain: true });
+  expect(JSON.parse(changed.policy).Statement.slice(0, 2)).toEqual([{ ...uploads[0], Resource: [arn] }, uploads[1]]);
+});
+
 test("opening a folder keeps a statement with a condition, and the policy's Id", () => {
   const statement = allow("s3:GetObject", `${arn}/a/*`, referer);
   const policy = JSON.stringify({ Id: "mine", Statement: [statement] });
