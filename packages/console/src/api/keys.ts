@@ -38,7 +38,7 @@ export interface KeyView {
   /** Set if the server takes the key's secret from its settings, so that it cannot be changed here. */
   readonly setBy?: "the cluster secret" | "MINIO_ROOT_PASSWORD" | "--secret-key" | undefined;
   readonly state: "active" | "disabled" | "expired" | "revoked" | "refused";
-  /** Set for `refused`, where the key itself is in order: `its group staff is disabled`. */
+  /** Why a key that is itself in order is `refused`, or is `active` only in some buckets: `its user is disabled`. */
   readonly refusal?: string;
   readonly revision: string;
   readonly createdAtMs: number;

@@ -1,11 +1,20 @@
 import type { NewAccessKey, QuorumFs, RoleTrustOptions } from "@quorumfs/client";
-import { clusterRights, everyBucket, formatAccessRule, invalidArgument, rights, storedAllow } from "@quorumfs/core";
+import {
+  anonymousName,
+  clusterRights,
+  everyBucket,
+  formatAccessRule,
+  ignore,
+  invalidArgument,
+  rights,
+  storedAllow,
+} from "@quorumfs/core";
 import { Fields } from "@quorumfs/service/http";
 import { wallDate } from "../adapters/wall-date.js";
 import type { KeyList, KeySecret, KeyView } from "../api/index.js";
 import type { ConsoleConfig } from "../config.js";
 import { storeReadyMade } from "../ready-made-policies.js";
-import { keyViews } from "../views/key-view.js";
+import { keyViews, withPublicBlocks } from "../views/key-view.js";
 import { ifUnchanged, readFields, required, textList, textMap } from "./fields.js";
 import type { RequestContext, Routes } from "./route.js";
 
@@ -24,7 +33,9 @@ export const keyRoutes = ({ login, machinesAccessKey }: ServerKeys): Routes => (
   "GET /api/keys": async (context): Promise<KeyList> => {
     const setBy = ({ name, pairs }: KeyView): KeyView["setBy"] =>
       pairs.some(({ accessKey }) => accessKey === machinesAccessKey) ? "the cluster secret" : settingOf(name, login);
-    return { keys: (await listKeys(await context.client(), context)).map((key) => ({ ...key, setBy: setBy(key) })) };
+    const keys = await listKeys(await context.client(), context);
+    const blocked = await bucketsThatBlockAnonymous(keys, context);
+    return { keys: keys.map((key) => ({ ...withPublicBlocks(key, blocked), setBy: setBy(key) })) };
   },
   "POST /api/keys": async (context): Promise<KeySecret> => {
     const { name, allow, expiresAt, grants, password } = await readKeyRequest(context);
@@ -102,6 +113,19 @@ export async function listKeys(client: QuorumFs, { clock, signal }: RequestConte
     groups,
     clock.wallMs(),
   );
+}
+
+async function bucketsThatBlockAnonymous(
+  keys: readonly KeyView[],
+  { client, signal }: RequestContext,
+): Promise<readonly string[]> {
+  const { buckets } = await client();
+  const names = new Set(keys.find(({ name }) => name === anonymousName)?.rules.map(({ bucket }) => bucket));
+  const blocked = [...names].map(async (name) => {
+    const stored = await buckets.settings(name, { signal }).catch(ignore("not_found", "permission_denied"));
+    return stored?.settings.publicAccessBlock?.restrictPublicBuckets ? [name] : [];
+  });
+  return (await Promise.all(blocked)).flat();
 }
 
 async function isOwnKey(name: string, { client, viewer, signal }: RequestContext): Promise<boolean> {

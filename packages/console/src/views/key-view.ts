@@ -20,6 +20,17 @@ export function keyViews(keys: readonly AccessKeyInfo[], groups: readonly GroupI
   });
 }
 
+/** @param blocked those buckets in the rules of the key `anonymous` whose public access block overrides them */
+export function withPublicBlocks(key: KeyView, blocked: readonly string[]): KeyView {
+  if (key.name !== anonymousName || key.state !== "active" || blocked.length === 0) return key;
+  const isShutOut = key.rules.every(({ bucket }) => blocked.includes(bucket));
+  return {
+    ...key,
+    state: isShutOut ? "refused" : "active",
+    refusal: `public access is blocked in ${blocked.join(", ")}`,
+  };
+}
+
 function keyView(key: AccessKeyInfo, nowMs: number): KeyView {
   return {
     name: key.name,

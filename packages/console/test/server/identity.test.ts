@@ -3,7 +3,7 @@ import { readdir, readFile, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
-import type { KeyPair } from "@quorumfs/core";
+import { type KeyPair, publicAccessBlock } from "@quorumfs/core";
 import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { buildOnce, buildTimeoutMs, waitUntil } from "@quorumfs/test-support";
 import { ask, askJson, askRaw } from "@quorumfs/test-support/console-requests";
@@ -411,6 +411,19 @@ test("a key that its group or its user shuts out is shown as refused", async () 
     "of-member": "the group paused is disabled",
     "of-team": "its user is disabled",
   });
+});
+
+test("the key anonymous names the buckets that block it, and is shown as refused if all do", async () => {
+  const { keys, buckets } = cluster.admin;
+  await buckets.create("blocked");
+  await keys.create("anonymous", { allow: ["read:blocked", "read:later"] });
+  const shown = async () => (await operator("GET /api/keys")).json.keys.find(({ name }) => name === "anonymous");
+  expect(await shown()).not.toHaveProperty("refusal");
+  await buckets.setSettings("blocked", { publicAccessBlock: publicAccessBlock(true) });
+  expect(await shown()).toMatchObject({ state: "active", refusal: "public access is blocked in blocked" });
+  await keys.set("anonymous", { allow: ["read:blocked"] });
+  expect(await shown()).toMatchObject({ state: "refused" });
+  await keys.delete("anonymous");
 });
 
 test("a revision gives no right to make a change", async () => {
