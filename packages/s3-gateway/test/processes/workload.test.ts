@@ -1,6 +1,6 @@
 /** `quorumfs-workload --s3 --verify`, on our gateway and on a store that ignores conditions. */
 import { expect, test } from "@jest/globals";
-import { clone, Program } from "@quorumfs/test-support";
+import { clone, Program, waitUntil } from "@quorumfs/test-support";
 import { testWith } from "@quorumfs/test-support/needs";
 import { startOtherStore } from "@quorumfs/test-support/s3";
 import { startGatewayCluster } from "../support/gateway-cluster.js";
@@ -31,6 +31,10 @@ test("conditional writes through our gateway are linearizable, and the run remov
   await cluster.admin.buckets.create("history", { versioning: "enabled" });
   expect((await verify(url, "history", environment, "--ops 20")).code).toBe(0);
   for await (const { path } of cluster.admin.versions("history")) throw new Error(`a version of ${path} is left`);
+  const key = await cluster.admin.keys.create("writer", { allow: ["read,list,write,delete:history"] });
+  const writer = { AWS_ACCESS_KEY_ID: key.accessKey, AWS_SECRET_ACCESS_KEY: key.secretKey };
+  await waitUntil("the key works", async () => (await verify(url, "history", writer, "--ops 1 --keep")).code === 0);
+  expect((await verify(url, "history", writer)).said).toContain("this key may not list and purge");
 
   expect(await verify(url, "missing", environment)).toEqual({
     code: 2,

@@ -38,7 +38,7 @@ export async function runComparison(
       process.stderr.write(reportAsTable(report));
       requireLinearizable(report);
     }
-    await cleanUpUnlessStopped(own, runId, context.stop.aborted);
+    await cleanUpUnlessStopped(own, runId, { stopped: context.stop.aborted, hasVersions: false });
     return report?.complete ? [report] : [];
   };
 

@@ -57,21 +57,23 @@ export function startRun(config: WorkloadConfig, work: (stop: AbortSignal) => Pr
 
 export async function runWorkload(config: WorkloadConfig, context: RunContext): Promise<void> {
   const runId = newRunId();
-  if (!config.keep) await requireCleanable(config, runId);
+  const hasVersions = await checkBucket(config, runId);
   const result = await measure(config, runId, context);
   if (result) {
     await print(formatReport(result.report, config.output));
     if (config.report !== undefined) await writePage(config.report, result);
     requireLinearizable(result.report);
   }
-  await cleanUpUnlessStopped(config, runId, context.stop.aborted);
+  await cleanUpUnlessStopped(config, runId, { stopped: context.stop.aborted, hasVersions });
 }
 
-async function requireCleanable(config: WorkloadConfig, runId: string): Promise<void> {
+/** @returns whether it keeps versions. @throws QuorumError `precondition_failed` if the files could not be deleted */
+async function checkBucket(config: WorkloadConfig, runId: string): Promise<boolean> {
   const files = new FileSpace({ ...config, runId });
   await using target = await connectTarget(config);
   const versions = await keptVersionsOf(target, files, config.timeoutMs);
-  if (versions) await requireDeletable(versions, files);
+  if (versions && !config.keep) await requireDeletable(versions, files);
+  return versions !== undefined;
 }
 
 export function newRunId(): string {
@@ -151,10 +153,15 @@ export function requireLinearizable({ verification, config, runId }: Report): vo
 }
 
 /** A user who stops a run does not want to wait for thousands of deletes, and the measurements do not need them. */
-export async function cleanUpUnlessStopped(config: WorkloadConfig, runId: string, stopped: boolean): Promise<void> {
+export async function cleanUpUnlessStopped(
+  config: WorkloadConfig,
+  runId: string,
+  { stopped, hasVersions }: { readonly stopped: boolean; readonly hasVersions: boolean },
+): Promise<void> {
   const files = new FileSpace({ bucket: config.bucket, runId, files: config.files });
   const place = `${files.bucket}/${files.prefix}`;
-  const advice = config.s3 ? `they are under ${place}\n` : `to delete them: quorumfs rm -r ${place}\n`;
+  const command = `quorumfs rm -r ${place}${hasVersions ? " --all-versions" : ""}`;
+  const advice = config.s3 ? `they are under ${place}\n` : `to delete them: ${command}\n`;
   const keptNotice = `the files were kept; ${advice}`;
   if (config.keep || stopped) {
     process.stderr.write(keptNotice);

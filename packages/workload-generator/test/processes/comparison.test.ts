@@ -38,3 +38,8 @@ test.each([
 test("quorums that do not overlap are refused before any run", async () => {
   expect(await run("--compare 2/2,1/1")).toMatchObject({ code: 2, stderr: expect.not.stringContaining("warm-up") });
 });
+
+test("the advice for files that are kept deletes their versions too", async () => {
+  await (await cluster.client()).buckets.create("history", { versioning: "enabled" });
+  expect((await run("--bucket history --keep")).stderr).toMatch(/rm -r history\/workload\/\w+ --all-versions\n/);
+});
