@@ -112,6 +112,14 @@ test("of several changes with the same revision, only one is made", async () => 
   expect((await Promise.all(saves)).map(({ status }) => status).sort()).toEqual([204, 412, 412, 412]);
 });
 
+test("of several changes to the tags of one version, only one is made", async () => {
+  const { revision, body } = await tags.shown();
+  const saves = ["a", "b", "c", "d"].map((name) =>
+    send(`POST files/metadata?bucket=history&path=a&revision=${revision}`, { ...body, tags: [{ name, value: "" }] }),
+  );
+  expect((await Promise.all(saves)).map(({ status }) => status).sort()).toEqual([204, 412, 412, 412]);
+});
+
 test("creating a group does not replace one, and changing its policies keeps its rules", async () => {
   expect((await send("PUT access/group?revision=none", { name: "new", rules })).status).toBe(204);
   expect((await send("PUT access/group?revision=none", { name: "new" })).json.message).toBe("group new exists already");

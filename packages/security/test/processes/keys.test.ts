@@ -336,6 +336,9 @@ describe("the audit log", () => {
     const refused = (...operations: string[]) => operations.map((operation) => `${operation} permission_denied`);
     const expected = ["legal-hold ok", ...refused("legal-hold-off", "set-audit", "set-settings")];
     expect(await audited({ bucket, key: "app" }, 4)).toEqual(expected);
+    const form = await clientOf("form", "all:vault");
+    await expect(form.buckets.setAudit(bucket, "off", { ifRevision: "any" })).rejects.toMatchObject(denied);
+    expect(await audited({ bucket, key: "form" }, 1)).toEqual(refused("set-audit"));
 
     const key = await admin.keys.create("s3-app", { allow: ["read,write,delete:vault"] });
     await untilGatewaySays(key, "ok");

@@ -1,7 +1,7 @@
 /** Rules of PROTOCOL.md that one function decides, and that the simulator's scenarios do not reach: with and without each. */
 import { describe, expect, test } from "@jest/globals";
-import { noop, pause } from "@quorumfs/core";
-import { ControlServiceService } from "@quorumfs/proto";
+import { noop, pause, QuorumError } from "@quorumfs/core";
+import { AdminServiceService, ControlServiceService } from "@quorumfs/proto";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { mutantLoader } from "../patched-sources.js";
 
@@ -111,6 +111,21 @@ const rules = [
     name: "one DataNode of 0.7.0 keeps the cluster at its version",
     without: { file: "core/src/cluster-version.ts", find: "Math.min(", replace: "Math.max(" },
     holds: ({ clusterVersionOf }) => clusterVersionOf([{ fileRules: 10 }, { fileRules: 9 }]) === 9,
+  },
+  {
+    name: "a leader of 0.7.0 makes no change that has a revision",
+    without: { file: "client/src/admin/revisions.ts", find: "ifRevision === undefined", replace: "true" },
+    async holds({ changeAtLeader }) {
+      const { setJobRate } = AdminServiceService;
+      let bytesPerSecond = 0;
+      const command = async ({ path }, request) => {
+        if (path !== setJobRate.path) throw new QuorumError({ code: "unimplemented", message: path });
+        bytesPerSecond = request.bytesPerSecond;
+      };
+      const options = { title: "jobs rate", ifRevision: "earlier" };
+      const error = await changeAtLeader({ command }, setJobRate, { bytesPerSecond: 1 }, options).catch((one) => one);
+      return bytesPerSecond === 0 && error.code === "unimplemented";
+    },
   },
 ];
 
