@@ -170,7 +170,7 @@ function checksumOf({ device, inode, size, modifiedMs, changedMs }: FileStamp, d
   return hash("sha256", text, "hex").slice(0, 2 * (tagAt - checksumAt));
 }
 
-/** Whoever can write to the cache can make a changed file pass for unchanged, so only the user's own files count. */
+/** A forged entry could make a changed file pass for unchanged, so only the user's own files count. */
 function openPrivate(path: string, flags: number): number | undefined {
   try {
     const fd = openSync(path, flags | constants.O_NOFOLLOW | constants.O_NONBLOCK, 0o600);
