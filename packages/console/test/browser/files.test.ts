@@ -220,15 +220,25 @@ describe(`on a screen of ${screen.width} px`, () => {
     await open(`${home}/dropped/`);
     const paths = ["single.txt", ...flat.slice(0, 25), ...nested.slice(0, 9)];
     const files = await writeLocal(Object.fromEntries(paths.map((path) => [path, path])));
-    for (const type of ["dragEnter", "dragOver", "drop"] as const) {
-      await session.send("Input.dispatchDragEvent", {
-        type,
-        x: 300,
-        // The drop hits another element than the last move did, as when the page shifts under the pointer.
-        y: type === "drop" ? 20 : 600,
-        data: { items: [], files, dragOperationsMask: 1 },
-      });
-      if (type === "dragOver") await see("Drop to upload into");
+    await page.evaluate(`addEventListener("drop", () => (globalThis.hasDropped = true), { capture: true })`);
+    const hasDropped = () =>
+      page
+        .waitForFunction(() => Reflect.get(globalThis, "hasDropped"), undefined, { timeout: 10_000 })
+        .then(Boolean, () => false);
+    // On a busy machine, the browser may not deliver a simulated drop. A page that refuses it does so every time.
+    for (let attempt = 1; ; attempt += 1) {
+      for (const type of ["dragEnter", "dragOver", "drop"] as const) {
+        await session.send("Input.dispatchDragEvent", {
+          type,
+          x: 300,
+          // The drop hits another element than the last move did, as when the page shifts under the pointer.
+          y: type === "drop" ? 20 : 600,
+          data: { items: [], files, dragOperationsMask: 1 },
+        });
+        if (type === "dragOver") await see("Drop to upload into");
+      }
+      if (await hasDropped()) break;
+      expect(attempt).toBeLessThan(3);
     }
     await tray().getByText("35 of 35 files uploaded").waitFor({ timeout: 120_000 });
     await see(/^3 items/);
