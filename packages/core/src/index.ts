@@ -479,6 +479,16 @@ export { type GroupLoss, isRecovering, partitionsAtRisk, type Recovery } from ".
 export { planShardTable } from "./layout/shard-plan.js";
 export { shardSpread } from "./layout/shard-spread.js";
 export { idealShares, unevenness } from "./layout/shares.js";
+export {
+  type Loss,
+  lossesIf,
+  nodesBeside,
+  type Outage,
+  type PlacedCluster,
+  type Survival,
+  survivalOf,
+  type Tolerance,
+} from "./layout/survival.js";
 export { gapError, gapOfFile, gapsOverlap, gapText, gapWithin, type ListingGap, ListingGaps } from "./listing/gaps.js";
 export { commonPrefixOf, ListAssembly, type ListedFile, type ListQuery } from "./listing/list-assembly.js";
 export {

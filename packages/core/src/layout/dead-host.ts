@@ -24,6 +24,6 @@ export function listensOn(host: string, { address, url }: Listener): boolean {
   );
 }
 
-function hostIn(address: string): string {
+export function hostIn(address: string): string {
   return address.replace(/:\d+$/, "").toLowerCase();
 }
