@@ -97,7 +97,8 @@ const stop = command({
   shape: "",
   describe: "Stop the change in progress once the partitions that are moving now have moved",
   details:
-    "Nothing is undone: partitions that have moved stay where they are, and quorumfs layout apply moves the rest.",
+    "Partitions that have moved stay where they are, and quorumfs layout apply moves the rest. A partition whose move\n" +
+    "waits for a node that is down stays on its old nodes.",
   options: {},
   examples: [["$0 layout stop", "Free the disks for now"]],
   async run(_input, context) {

@@ -228,7 +228,11 @@ export class ClusterState {
   get isConfirmed(): boolean {
     if (!this.#wasConfirmed) {
       const holders = this.#holders;
-      this.#wasConfirmed = holders.length === 0 || mostMachines(holders, (member) => this.#follows(member));
+      const mostFollow = (members: readonly Member[]) => mostMachines(members, (member) => this.#follows(member));
+      // New machines that fail in mid-move must not keep the leader from calling their moves off.
+      const established = new Set(assignmentsOf(this.#layout).flatMap(({ nodes }) => nodes));
+      this.#wasConfirmed =
+        holders.length === 0 || mostFollow(holders) || mostFollow(holders.filter(({ id }) => established.has(id)));
     }
     return this.#wasConfirmed && !this.isOutdated;
   }

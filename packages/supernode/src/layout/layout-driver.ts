@@ -129,7 +129,8 @@ export class LayoutDriver {
       await this.#endExcuses();
       await this.#replaceDeadNodes();
       await this.#repairTables();
-      if (!state.buckets.some(isTakingSnapshot)) await this.#step();
+      // A new layout makes a snapshot fail, so only a move that has to be called off does not wait for it.
+      if (!state.buckets.some(isTakingSnapshot) || this.#nextStep()?.calledOff) await this.#step();
     });
   }
 
@@ -235,13 +236,13 @@ export class LayoutDriver {
     const { layoutChanges, clock, log } = this.#options;
     await layoutChanges.publish(change, { layout: layoutToWire(layout) });
     this.#publishedAtMs = clock.nowMs();
-    const { begun, ended, turned, moving, remaining } = step;
+    const { begun, ended, calledOff, moving, remaining } = step;
     log.info("layout.published", {
       layout: layout.number,
       change: change?.id,
       begun,
       ended,
-      turned,
+      calledOff,
       moving,
       remaining,
     });

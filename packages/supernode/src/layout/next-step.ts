@@ -5,9 +5,9 @@
  * - A move *begins*: the target set joins, and all votes need both sets.
  * - It *ends* when all nodes of the new set, including those that stay, have taken the partition over, and so many of
  *   the old set know of the move that the rest cannot form a read, write or promise quorum.
- * - It *turns* (is redirected) to a new target if a node of the new set has died and the target has changed. If the
- *   new target is the old set, the move simply ends: every vote since it began had a quorum in the old set too, so
- *   there is nothing to take over.
+ * - It is *called off* if failures have cost the new set a quorum that the old set still has, or if it waits for a node
+ *   that is down and is no longer wanted. Every vote since it began had a quorum in the old set too, so that set simply
+ *   goes on alone. The move stays owed, and begins again once all nodes of its target are up.
  *
  * Moves that end are published together with those that begin next, under one layout number.
  */
@@ -15,6 +15,7 @@ import {
   assignmentAt,
   assignmentsOf,
   destinationOf,
+  hasQuorum,
   holderGroup,
   type Layout,
   type NodeId,
@@ -22,6 +23,7 @@ import {
   type QuorumSettings,
   quorumsFor,
   type Targets,
+  votersOf,
 } from "@quorumfs/core";
 import type { Role } from "../cluster/member.js";
 import type { Health } from "../membership/membership.js";
@@ -42,11 +44,13 @@ const freeSpaceFraction = 0.8;
  */
 const gatherMs = 2000;
 
+const quorumKinds = ["read", "write", "promise"] as const;
+
 /** The inputs of a step. */
 export interface StepView {
   readonly layout: Layout;
   readonly targets: Targets;
-  /** If set, no new move begins. */
+  /** If set, no new move begins, and those that wait for a node that is down are called off. */
   readonly stopping: boolean;
   readonly healthOf: (id: NodeId) => Health;
   readonly roleOf: (id: NodeId) => Role | undefined;
@@ -69,7 +73,7 @@ export interface Step {
   readonly layout: Layout | undefined;
   readonly begun: number;
   readonly ended: number;
-  readonly turned: number;
+  readonly calledOff: number;
   /** The number of partitions that were not at their target before this step. */
   readonly remaining: number;
   /** The number of partitions under joint quorums after this step. */
@@ -83,36 +87,39 @@ export function nextStep(view: StepView): Step {
   const { layout, targets } = view;
   const joint: number[] = [];
   const ready: number[] = [];
-  const turning: number[] = [];
+  const calledOff: number[] = [];
   const waiting: number[] = [];
   const reordered: number[] = [];
   for (const [partition, assignment] of assignmentsOf(layout).entries()) {
     const target = targets[partition] ?? destinationOf(assignment);
     if (assignment.joining.length > 0) {
       joint.push(partition);
-      if (mayEnd(view, partition, assignment, obstacles)) ready.push(partition);
-      else if (mustTurn(view, assignment, target)) turning.push(partition);
+      const state = stateOfMove(view, partition, assignment, obstacles);
+      const isUnwanted = view.stopping || waitsForDroppedNode(view, assignment, target);
+      if (costsQuorum(view, assignment) || (state === "blocked" && isUnwanted)) calledOff.push(partition);
+      else if (state === "complete") ready.push(partition);
     } else if (mustMove(assignment, target)) {
       waiting.push(partition);
     } else if (assignment.nodes.some((node, rank) => node !== target[rank])) {
       reordered.push(partition);
     }
   }
-  const waitsForMoreMoves = ready.length * 2 < joint.length && view.sincePublishedMs < gatherMs && turning.length === 0;
+  const waitsForMoreMoves =
+    ready.length * 2 < joint.length && view.sincePublishedMs < gatherMs && calledOff.length === 0;
   const ended = waitsForMoreMoves ? [] : ready;
-  const stillMoving = joint.length - ended.length;
+  const stillMoving = joint.length - ended.length - calledOff.length;
   // New moves wait until half a batch is free, so that they are worth a scan.
   const mayBegin = !view.stopping && stillMoving * 2 <= batchPartitionsMax;
   const begun = mayBegin ? choosePartitions(view, waiting, batchPartitionsMax - stillMoving, obstacles) : [];
   const toReorder = view.stopping ? [] : reordered;
-  const changeCount = ended.length + turning.length + begun.length + toReorder.length;
+  const changeCount = ended.length + calledOff.length + begun.length + toReorder.length;
   return {
-    layout: changeCount === 0 ? undefined : layoutAfter(view, { ended, turning, begun, reordered: toReorder }),
+    layout: changeCount === 0 ? undefined : layoutAfter(view, { ended, calledOff, begun, reordered: toReorder }),
     begun: begun.length,
     ended: ended.length,
-    turned: turning.length,
+    calledOff: calledOff.length,
     remaining: waiting.length + joint.length,
-    moving: joint.length - ended.length + begun.length,
+    moving: stillMoving + begun.length,
     obstacles: obstacles.texts,
   };
 }
@@ -146,24 +153,48 @@ function fencedNodesNeeded({ quorums: firstQuorums }: StepView, { length: replic
   return Math.max(majority, ...quorums.map(({ read, write }) => replicas - Math.min(read, write) + 1));
 }
 
-function mayEnd(view: StepView, partition: number, assignment: PartitionAssignment, obstacles: Obstacles): boolean {
+/** `blocked`: the move cannot end until a node returns. */
+function stateOfMove(
+  view: StepView,
+  partition: number,
+  assignment: PartitionAssignment,
+  obstacles: Obstacles,
+): "complete" | "copying" | "blocked" {
   const behind = assignment.joining.filter((node) => !view.hasSynced(node, partition, assignment.layout));
-  for (const node of behind) if (!isAvailable(view, node)) obstacles.add(partition, targetUnavailableText(view, node));
+  // The end makes the old nodes drop their copies, which must not be traded for those of a node that has fallen silent.
+  const silent = assignment.joining.filter((node) => !assignment.nodes.includes(node) && !isUp(view, node));
+  const absent = [...new Set([...behind, ...silent])].filter((node) => !isAvailable(view, node));
+  for (const node of absent) obstacles.add(partition, targetUnavailableText(view, node));
   // A node is fenced once it knows of the move, or is declared lost: it no longer votes under the old layout.
   const isFenced = (node: NodeId): boolean => view.roleOf(node) === "lost" || view.hasLearned(node, assignment.layout);
   const unaware = assignment.nodes.filter((node) => !isFenced(node));
   const needed = fencedNodesNeeded(view, assignment.nodes);
   // A node that is up will learn the layout in a moment.
   const missing = unaware.filter((node) => !isAvailable(view, node));
-  if (assignment.nodes.length - missing.length < needed) {
-    for (const node of missing) obstacles.add(partition, sourceUnavailableText(view, node));
-  }
-  return behind.length === 0 && assignment.nodes.length - unaware.length >= needed;
+  const lacksOldNodes = assignment.nodes.length - missing.length < needed;
+  if (lacksOldNodes) for (const node of missing) obstacles.add(partition, sourceUnavailableText(view, node));
+  if (absent.length > 0 || lacksOldNodes) return "blocked";
+  const isTakenOver = behind.length === 0 && silent.length === 0;
+  return isTakenOver && assignment.nodes.length - unaware.length >= needed ? "complete" : "copying";
 }
 
 /** Whether a move waits for a node that is down and no longer in the target. */
-function mustTurn(view: StepView, assignment: PartitionAssignment, target: readonly NodeId[]): boolean {
+function waitsForDroppedNode(view: StepView, assignment: PartitionAssignment, target: readonly NodeId[]): boolean {
   return assignment.joining.some((node) => !isAvailable(view, node) && !target.includes(node));
+}
+
+/**
+ * Whether some bucket lacks a quorum only because the partition moves. A failure that costs none leaves the move alone,
+ * since calling it off discards what has been copied.
+ */
+function costsQuorum(view: StepView, assignment: PartitionAssignment): boolean {
+  const votes = (node: NodeId): boolean => isAvailable(view, node);
+  if (assignment.joining.every(votes)) return false;
+  return view.quorums.some((quorums) => {
+    const alone = votersOf({ ...assignment, joining: [] }, quorums);
+    const joint = votersOf(assignment, quorums);
+    return quorumKinds.some((kind) => hasQuorum(alone, kind, votes) && !hasQuorum(joint, kind, votes));
+  });
 }
 
 /** Picks the next partitions to move, starting with those that have the fewest live replicas. */
@@ -228,6 +259,10 @@ function isAvailable(view: StepView, node: NodeId): boolean {
   return role !== undefined && role !== "lost" && view.healthOf(node) !== "down";
 }
 
+function isUp(view: StepView, node: NodeId): boolean {
+  return isAvailable(view, node) && view.healthOf(node) === "up";
+}
+
 function targetUnavailableText(view: StepView, node: NodeId): string {
   const how = view.roleOf(node) === "lost" ? "lost" : "down";
   return `waiting for DataNode ${node}, which is ${how} but should get a replica`;
@@ -240,7 +275,7 @@ function sourceUnavailableText(view: StepView, node: NodeId): string {
 
 function layoutAfter(
   { layout, targets }: StepView,
-  steps: Readonly<Record<"ended" | "turning" | "begun" | "reordered", readonly number[]>>,
+  steps: Readonly<Record<"ended" | "calledOff" | "begun" | "reordered", readonly number[]>>,
 ): Layout {
   const number = layout.number + 1;
   const partitions = [...assignmentsOf(layout)];
@@ -258,11 +293,7 @@ function layoutAfter(
     joining: [],
     layout: number,
   }));
-  change(steps.turning, (from, target) =>
-    mustMove(from, target)
-      ? { ...from, joining: target, layout: number }
-      : { nodes: target, joining: [], layout: number },
-  );
+  change(steps.calledOff, (from) => ({ ...from, joining: [], layout: number }));
   change(steps.begun, (from, target) => ({ ...from, joining: target, layout: number }));
   // The order only says which node to ask first. No vote depends on it, so the partition keeps its layout number.
   change(steps.reordered, (from, target) => ({ ...from, nodes: target }));

@@ -107,7 +107,11 @@ describe("ending moves", () => {
 
   test("waits for a node that is down but not for a lost one, and says so", () => {
     const hasLearned = (id: NodeId): boolean => id === 1;
-    const given = { ...everybody, hasLearned, healthOf: (id: NodeId): Health => (id === 1 ? "up" : "down") };
+    const given = {
+      ...everybody,
+      hasLearned,
+      healthOf: (id: NodeId): Health => (id === 2 || id === 3 ? "down" : "up"),
+    };
     const waiting = step(joint, targets, given);
     expect(waiting.layout).toBeUndefined();
     expect(waiting.obstacles).toHaveLength(2);
@@ -127,24 +131,56 @@ describe("ending moves", () => {
   });
 });
 
-describe("redirecting moves", () => {
-  const joint = layoutOf([{ joining: ids(1, 2, 4), layout: 7 }], 9);
-  const healthOf = (id: NodeId): Health => (id === 4 ? "down" : "up");
+describe("calling moves off", () => {
+  const jointTo = (...joining: number[]) => layoutOf([{ joining: ids(...joining), layout: 7 }], 9);
+  const whileDown = (...down: number[]) => ({ healthOf: (id: NodeId): Health => (down.includes(id) ? "down" : "up") });
+  const everybody = { hasSynced: () => true, hasLearned: () => true };
+  const oldSet = [{ nodes: ids(1, 2, 3), joining: [], layout: 10 }];
 
-  test("switches to the new target if a joining node is down and no longer wanted", () => {
-    const { layout, turned } = step(joint, [ids(1, 2, 5)], { healthOf });
-    expect(turned).toBe(1);
-    expect(layout?.partitions[0]).toEqual({ nodes: ids(1, 2, 3), joining: ids(1, 2, 5), layout: 10 });
+  test.each([
+    ["both new nodes", [1, 4, 5], [4, 5], { read: 2, write: 2 }],
+    ["a new node and one that stays", [1, 2, 4], [1, 4], { read: 2, write: 2 }],
+    ["a new node, where all must write", [1, 2, 4], [4], { read: 1, write: 3 }],
+    ["a new node, where all must read", [1, 2, 4], [4], { read: 3, write: 1 }],
+    ["three new nodes of five", [1, 2, 4, 5, 6], [4, 5, 6], { read: 2, write: 2 }],
+    ["the only node that is to stay", [1], [1], { read: 2, write: 2 }],
+  ])("the old set goes on alone without %s, and the move begins again when they return", (_, target, down, quorum) => {
+    const quorums = [{ replicas: 3, ...quorum }];
+    const targets = [ids(...target)];
+    for (const progress of [{}, everybody]) {
+      const { layout } = step(jointTo(...target), targets, { ...progress, ...whileDown(...down), quorums });
+      expect(layout?.partitions).toEqual(oldSet);
+      expect(step(layout, targets, { ...whileDown(...down), quorums })).toMatchObject({ begun: 0, remaining: 1 });
+      expect(step(layout, targets, { quorums }).begun).toBe(1);
+    }
   });
 
-  test("can return a partition to its old set", () => {
-    const { layout } = step(joint, [ids(3, 2, 1)], { healthOf });
-    expect(layout?.partitions[0]).toEqual({ nodes: ids(3, 2, 1), joining: [], layout: 10 });
+  test("a move that has its quorums keeps what it has copied, if its target is up or still wanted", () => {
+    expect(step(jointTo(1, 2, 4), [ids(1, 2, 4)], whileDown(4)).layout).toBeUndefined();
+    expect(step(jointTo(1, 2, 4), [ids(1, 2, 5)]).layout).toBeUndefined();
   });
 
-  test("leaves a move alone if the joining node is down but still wanted, or up but no longer wanted", () => {
-    expect(step(joint, [ids(1, 2, 4)], { healthOf }).layout).toBeUndefined();
-    expect(step(joint, [ids(1, 2, 5)]).layout).toBeUndefined();
+  test.each(["suspect", "down"] as const)("no good copy is given up for that of a new node that is %s", (health) => {
+    const healthOf = (id: NodeId): Health => (id === 4 ? health : "up");
+    expect(step(jointTo(1, 2, 4), [ids(1, 2, 4)], { ...everybody, healthOf }).layout).toBeUndefined();
+  });
+
+  test("a move to a node that is down and no longer wanted gives way to the new target", () => {
+    const { layout } = step(jointTo(1, 2, 4), [ids(1, 2, 5)], whileDown(4));
+    expect(layout?.partitions).toEqual(oldSet);
+    expect(step(layout, [ids(1, 2, 5)], whileDown(4)).layout?.partitions[0]?.joining).toEqual(ids(1, 2, 5));
+  });
+
+  test("a stop waits for the moves that can end, and for no other", () => {
+    const stop = (...down: number[]) =>
+      step(jointTo(1, 2, 4), [ids(1, 2, 4)], { ...whileDown(...down), stopping: true });
+    expect([stop(), stop(3), stop(4), stop(1)].map(({ moving }) => moving)).toEqual([1, 1, 0, 0]);
+  });
+
+  test("the survivors of a recovery still owe their takeover", () => {
+    const joint = layoutOf([{ nodes: ids(1), joining: ids(1, 4, 5), survivors: true }]);
+    const { layout } = step(joint, [ids(1, 4, 5)], whileDown(4, 5));
+    expect(layout?.partitions).toEqual([{ nodes: ids(1), joining: [], survivors: true, layout: 2 }]);
   });
 });
 
@@ -241,7 +277,7 @@ describe("any change, with random failures", () => {
       return sameSet(before.nodes, after.nodes) ? undefined : "moved without being joint";
     if (sameSet(before.nodes, after.nodes)) {
       const isStuck = before.joining.some((node) => view.healthOf(node) === "down");
-      return isStuck ? undefined : "turned without a reason";
+      return isStuck ? undefined : "called off without a reason";
     }
     if (!sameSet(before.joining, after.nodes) || after.joining.length > 0) return "ended elsewhere";
     if (!before.joining.every((node) => view.hasSynced(node, partition, before.layout))) return "ended incomplete";
