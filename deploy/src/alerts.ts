@@ -358,7 +358,7 @@ export const alerts: readonly Alert[] = [
     summary: "The S3 gateway at {{ $labels.instance }} cannot serve",
     description: "It runs, but the cluster refuses it, or it reaches no quorum.",
     meaning:
-      "A gateway runs, but its writes fail, and usually its reads too. Its [health checks](OPERATIONS.md#health-checks) answer 503.",
+      "A gateway runs, but its writes fail for some or all files, and usually its reads too. [`/minio/health/cluster`](OPERATIONS.md#health-checks) answers 503.",
     todo: "Its log gives the reason, as `s3.unhealthy`. If the cluster refuses it, look for [its key](SECURITY.md) in `quorumfs key list`. Otherwise, run `quorumfs doctor`.",
   },
   {

@@ -7,16 +7,23 @@
  * - Its clients' writes. A probe that wrote would need a bucket of its own, and keep every disk busy. Overload counts
  *   like any other failure: only while no write at all succeeds.
  *
+ * There are two verdicts. The strict one says whether all files can be served. Load balancers get the other: whether
+ * this gateway is of use. A failure that all gateways share must take none out, or it would become a total one. So a
+ * gateway is measured against what the cluster can still serve, and a failed request counts against it only while no
+ * partition lacks its quorum.
+ *
  * A full cluster is healthy: a load balancer must let the deletes through that make room. So is a gateway whose key
  * service is down: all gateways share that, and plain objects do not need it.
  */
-import type { BucketInfo, NodeHealth, QuorumFs } from "@quorumfs/client";
-import { type Clock, type ErrorCode, isInternalBucket, type Log, QuorumError } from "@quorumfs/core";
+import type { BucketInfo, NodeHealth, QuorumFs, QuorumHealth } from "@quorumfs/client";
+import { type Clock, type ErrorCode, isInternalBucket, type Log, QuorumError, within } from "@quorumfs/core";
 import { SharedCheck } from "@quorumfs/service/http";
 import { KeyServiceError } from "./named-keys.js";
 import type { S3Error } from "./s3-error.js";
 
 const probeTimeoutMs = 5000;
+/** Load balancers wait a second or two, and nodes that hang delay a probe for longer. */
+const readinessWaitMs = 500;
 /** A failed request counts for this long, so that a gateway which has lost its clients gets another chance. */
 const failureCountsMs = 10_000;
 /** Writes fail if those of this many objects have, for this long and without a success. One object may be damaged. */
@@ -25,7 +32,8 @@ const failingForMsMin = 5000;
 
 /** Overload, a full disk and damage to single objects are not among them. */
 const outageCodes: readonly ErrorCode[] = ["unavailable", "quorum_unavailable", "unknown_outcome"];
-const reads = new Set(["GetObject", "HeadObject", "ListObjects", "ListObjectsV2"]);
+const objectReads = new Set(["GetObject", "HeadObject"]);
+const reads = new Set([...objectReads, "ListObjects", "ListObjectsV2"]);
 const writes = new Set(["PutObject", "DeleteObject"]);
 /** A part ends with a vote too, and under overload, parts may be all that gets through. */
 const provingWrites = new Set([...writes, "UploadPart"]);
@@ -50,6 +58,14 @@ export interface Fault {
 export interface Verdict {
   readonly reads?: Fault | undefined;
   readonly writes?: Fault | undefined;
+  /** Why requests had better go to another gateway. */
+  readonly own?: Fault | undefined;
+}
+
+/** What one round of questions to the DataNodes has shown. */
+interface Findings extends Verdict {
+  /** The requests that were failing before it began. It has found all quorums, so the cause lies elsewhere. */
+  readonly unexplained?: Verdict;
 }
 
 /** A failed request that counts as evidence. */
@@ -81,9 +97,11 @@ export interface HealthOptions {
 export class Health {
   readonly #options: HealthOptions;
   readonly #closing = new AbortController();
-  readonly #quorums: SharedCheck<Verdict>;
+  readonly #quorums: SharedCheck<Findings>;
   readonly #listing: SharedCheck<Fault | undefined>;
   #readFailedAtMs = -Infinity;
+  /** No object has been read since. */
+  #objectReadFailedAtMs = -Infinity;
   /** The writes that have failed since the last success. */
   #failedWrites:
     | { readonly objects: Set<string>; readonly sinceMs: number; lastMs: number; detail: string }
@@ -111,7 +129,8 @@ export class Health {
       lists ? this.#listing.verdict() : undefined,
     ]);
     const readFault = quorums.reads ?? listing;
-    const verdict = { reads: readFault, writes: readFault ?? quorums.writes ?? this.#writeFault() };
+    const writeFault = readFault ?? quorums.writes ?? this.#writeFault();
+    const verdict = { reads: readFault, writes: writeFault, own: this.#ownFault(quorums) };
     if (verdict.writes?.code !== this.#last?.writes?.code && !this.#closing.signal.aborted) {
       if (verdict.writes) log.warn("s3.unhealthy", { reason: verdict.writes.reason, detail: verdict.writes.detail });
       else log.info("s3.healthy");
@@ -119,13 +138,24 @@ export class Health {
     return (this.#last = verdict);
   }
 
+  /** Why this gateway is of no use; undefined if it is. Answers within a second, by older probes if need be. */
+  async readiness(): Promise<Fault | undefined> {
+    await within(this.#options.clock, readinessWaitMs, this.check({ isRoutine: true }), undefined);
+    const findings = this.#quorums.last;
+    return findings ? this.#ownFault(findings) : faultOf("no_quorum", "the first probe has not ended");
+  }
+
   noteSuccess(operation: string): void {
+    if (objectReads.has(operation)) this.#objectReadFailedAtMs = -Infinity;
     if (this.#failedWrites && provingWrites.has(operation)) this.#failedWrites = undefined;
   }
 
   noteOutage({ operation, code, ...object }: Outage): void {
     const nowMs = this.#options.clock.nowMs();
-    if (reads.has(operation) && code !== "resource_exhausted") this.#readFailedAtMs = nowMs;
+    if (reads.has(operation) && code !== "resource_exhausted") {
+      this.#readFailedAtMs = nowMs;
+      if (objectReads.has(operation)) this.#objectReadFailedAtMs = nowMs;
+    }
     if (!writes.has(operation) || this.#isStricterThanAnother(object.bucket)) return;
     const failed = (this.#failedWrites ??= { objects: new Set(), sinceMs: nowMs, lastMs: nowMs, detail: "" });
     if (failed.objects.size < failedObjectsMin) failed.objects.add(`${object.bucket.name}/${object.path}`);
@@ -145,6 +175,22 @@ export class Health {
     return others.some((other) => !isInternalBucket(other.name) && nodesNeeded(other) < nodesNeeded(bucket));
   }
 
+  #ownFault(findings: Findings): Fault | undefined {
+    const listing = this.#listing.last;
+    // With one DataNode, no failure is partial.
+    if (this.#options.fs.layout.hasSingleNode())
+      return findings.reads ?? listing ?? findings.writes ?? this.#writeFault();
+    if (listing?.code === "locked_out") return listing;
+    const { own, unexplained } = findings;
+    return own ?? (unexplained?.reads && this.#readFault()) ?? (unexplained?.writes && this.#writeFault());
+  }
+
+  /** A listing alone proves too little, since it fails if any one partition does. */
+  #readFault(): Fault | undefined {
+    const isRecent = this.#options.clock.nowMs() - this.#objectReadFailedAtMs < failureCountsMs;
+    return isRecent ? this.#listing.last : undefined;
+  }
+
   #writeFault(): Fault | undefined {
     if (!this.#failedWrites) return undefined;
     const { objects, sinceMs, lastMs, detail } = this.#failedWrites;
@@ -153,12 +199,19 @@ export class Health {
     return isRecent && isOutage ? faultOf("writes_fail", detail) : undefined;
   }
 
-  async #askDataNodes(): Promise<Verdict> {
+  async #askDataNodes(): Promise<Findings> {
+    const failing = { reads: this.#readFault(), writes: this.#writeFault() };
     const call = { timeoutMs: probeTimeoutMs, signal: this.#closing.signal };
-    const { canRead, canWrite, unhealthy } = await this.#options.fs.checkup.quorums(call);
-    if (canRead && canWrite) return {};
-    const fault = faultOfNodes(unhealthy, { canRead });
-    return { reads: canRead ? undefined : fault, writes: fault };
+    const { canRead, canWrite, unhealthy, partitions } = await this.#options.fs.checkup.quorums(call);
+    if (!canRead || !canWrite) {
+      const fault = faultOfNodes(unhealthy, { canRead });
+      return { reads: canRead ? undefined : fault, writes: fault, own: isOfUse(partitions) ? undefined : fault };
+    }
+    if (!this.#quorums.last?.writes) return { unexplained: failing };
+    // The quorums are back. Their absence explains what has failed so far.
+    this.#failedWrites = undefined;
+    this.#objectReadFailedAtMs = -Infinity;
+    return {};
   }
 
   async #list(): Promise<Fault | undefined> {
@@ -182,6 +235,15 @@ export class Health {
       return outageCodes.includes(code) ? faultOf("reads_fail", message) : undefined;
     }
   }
+}
+
+/**
+ * Whether it reaches at least half of what the cluster can still serve. It need not reach all: the SuperNodes take
+ * seconds to notice a failure, and may have failed too. A gateway that is cut off learns of no failure, so it falls short.
+ */
+function isOfUse(partitions: QuorumHealth["partitions"]): boolean {
+  if (!partitions || partitions.read.reaches === 0) return false;
+  return Object.values(partitions).every(({ reaches, have }) => 2 * reaches >= have);
 }
 
 /** A refusal for lack of space names the nodes that lack it, also while they still expect to free some. */

@@ -123,8 +123,8 @@ export class Reports {
 
   async #send(identity: Identity, stopping = false): Promise<void> {
     const { fs, health, kms, log } = this.#options;
-    const { writes } = health.last ?? {};
-    const fault = writes && `${writes.reason} (${writes.detail})`;
+    const { own } = health.last ?? {};
+    const fault = own && `${own.reason} (${own.detail})`;
     const keyServiceFault = kms?.fault?.();
     const usedKeys = [...this.#usedKeys];
     this.#usedKeys = new Set();

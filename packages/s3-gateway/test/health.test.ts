@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import type { BucketInfo } from "@quorumfs/client";
+import type { BucketInfo, QuorumHealth } from "@quorumfs/client";
 import { type ErrorCode, pause, QuorumError, silentLog } from "@quorumfs/core";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { Health, outageOf } from "../src/health.js";
@@ -11,10 +11,22 @@ const [usual, strict] = [2, 3].map(
   (writeQuorum) => ({ name: `w${writeQuorum}`, audit: "off", readQuorum: 2, writeQuorum }) as BucketInfo,
 );
 
-/** A gateway whose DataNodes all answer, after `tookMs`. */
+const whole: QuorumHealth = { canRead: true, canWrite: true, unhealthy: [] };
+const partial = (reaches: number, have: number, write = { reaches, have }): QuorumHealth => ({
+  ...{ canRead: false, canWrite: false, unhealthy: [] },
+  partitions: { read: { reaches, have }, write },
+});
+
+/** A gateway whose DataNodes answer after `tookMs`. */
 function gateway({ hasSingleNode = false } = {}) {
   const clock = new VirtualClock();
-  const cluster = { probes: 0, listings: 0, tookMs: 0, listingFails: undefined as ErrorCode | undefined };
+  const cluster = {
+    probes: 0,
+    listings: 0,
+    tookMs: 0,
+    listingFails: undefined as ErrorCode | undefined,
+    quorums: whole,
+  };
   const fs = {
     layout: { hasSingleNode: () => hasSingleNode },
     buckets: { known: () => [usual, strict] },
@@ -22,7 +34,7 @@ function gateway({ hasSingleNode = false } = {}) {
       quorums: async () => {
         cluster.probes += 1;
         if (cluster.tookMs > 0) await pause(clock, cluster.tookMs);
-        return { canRead: true, canWrite: true, unhealthy: [] };
+        return cluster.quorums;
       },
     },
     async *list() {
@@ -51,7 +63,11 @@ function gateway({ hasSingleNode = false } = {}) {
     const { reads, writes } = await clock.settle(health.check());
     return [reads?.code, writes?.code];
   };
-  return { clock, cluster, health, failWrites, codes };
+  const readiness = async () => {
+    await clock.advance(1000);
+    return (await clock.settle(health.readiness()))?.code ?? "ready";
+  };
+  return { clock, cluster, health, failWrites, codes, readiness };
 }
 
 const healthy = [undefined, undefined];
@@ -121,6 +137,64 @@ test.each([
   const { failWrites, codes } = gateway();
   await failWrites(code, pathOf, bucket);
   expect(await codes()).toEqual(healthy);
+});
+
+test.each([
+  ["some partitions have lost their quorum", partial(960, 960), "ready"],
+  ["no SuperNode has noticed that", partial(960, 1024), "ready"],
+  ["most partitions are known to have lost it", partial(200, 200), "ready"],
+  ["no gateway can write, but all can read", partial(1024, 1024, { reaches: 0, have: 0 }), "ready"],
+  ["it is cut off with a few nodes", partial(200, 1024), "no_quorum"],
+  ["it can only read, while others can write", partial(1024, 1024, { reaches: 0, have: 1024 }), "no_quorum"],
+  ["no partition has a quorum", partial(0, 0), "no_quorum"],
+])("the strict check fails if %s, and load balancers get their own answer", async (_title, quorums, expected) => {
+  const { cluster, codes, readiness } = gateway();
+  Object.assign(cluster, { quorums, listingFails: "quorum_unavailable" });
+  expect(await codes()).toEqual(["no_quorum", "no_quorum"]);
+  expect(await readiness()).toBe(expected);
+});
+
+test("load balancers get an answer within a second while nodes hang, however long ago they asked", async () => {
+  const { clock, cluster, health } = gateway();
+  Object.assign(cluster, { quorums: partial(960, 960), tookMs: 5000 });
+  for (const expected of ["no_quorum", undefined]) {
+    const sinceMs = clock.nowMs();
+    expect((await clock.settle(health.readiness()))?.code).toBe(expected);
+    expect(clock.nowMs() - sinceMs).toBeLessThan(1000);
+    await clock.advance(60_000);
+  }
+});
+
+test("failed writes take a gateway out only if no missing quorum explains them, also when it is back", async () => {
+  const { cluster, failWrites, readiness } = gateway();
+  expect(await readiness()).toBe("ready");
+  Object.assign(cluster, { quorums: partial(960, 1024), tookMs: 5000 });
+  await failWrites("quorum_unavailable", String);
+  for (let second = 0; second < 5; second += 1) expect(await readiness()).toBe("ready");
+  Object.assign(cluster, { quorums: whole, tookMs: 0 });
+  await failWrites("quorum_unavailable", String);
+  expect([await readiness(), await readiness()]).toEqual(["ready", "ready"]);
+  await failWrites("quorum_unavailable", String);
+  expect(await readiness()).toBe("writes_fail");
+});
+
+test("failed listings take a gateway out only while it reads no object either", async () => {
+  const { cluster, health, readiness } = gateway();
+  const afterFailed = async (operation: string) => {
+    noteFailure(health, operation, { bucket: usual, path: "a" }, S3Error.from(errorOf("unavailable")));
+    await readiness();
+    return readiness();
+  };
+  cluster.listingFails = "unavailable";
+  expect([await afterFailed("ListObjectsV2"), await afterFailed("GetObject")]).toEqual(["ready", "reads_fail"]);
+  health.noteSuccess("GetObject");
+  expect(await readiness()).toBe("ready");
+});
+
+test("with a single DataNode, load balancers get the strict answer", async () => {
+  const { cluster, readiness } = gateway({ hasSingleNode: true });
+  cluster.quorums = partial(1024, 1024, { reaches: 0, have: 0 });
+  expect(await readiness()).toBe("no_quorum");
 });
 
 function noteFailure(health: Health, ...failed: Parameters<typeof outageOf>) {

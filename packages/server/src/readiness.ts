@@ -1,6 +1,6 @@
 /** Decides whether this machine has caught up, so that the next one may be restarted, and whether it still works. */
 import type { ClusterStatus, NodeInfo, OperationOptions, QuorumFs } from "@quorumfs/client";
-import { isDisplaced, witnessAdvice } from "@quorumfs/core";
+import { hostOf, isDisplaced, witnessAdvice } from "@quorumfs/core";
 import { emptyDownNodes, lacksOnlyCopies, obstacleOf, waitingNodes, waitingText } from "@quorumfs/diagnostics";
 import { isContainerId } from "@quorumfs/security";
 import { addressAt, type Peer, portOffsets } from "./config.js";
@@ -50,11 +50,17 @@ export async function readinessObstacle(
     return status.ready ? undefined : `its disks: ${status.condition}`;
   const emptyDown = await emptyDownNodes(cluster, status, shortTimeout);
   const countedNodes = status.nodes.filter((node) => !emptyDown.includes(node));
+  const isAnotherDown = countedNodes.some((node) => node.state === "down" && !isDisplaced(node));
   const obstacles = countedNodes
     .filter((node) => runsOnMachine(self, node) && !lacksOnlyCopies(status, node) && !hasLostOnlyCopies(status, node))
+    .filter((node) => !(isAnotherDown && cannotFetchChunks(node)))
     .flatMap((node) => obstacleOf(node)?.what ?? []);
   if (obstacles.length > 0) return `its DataNodes: ${obstacles.join("; ")}`;
-  const displacedNode = countedNodes.find(isDisplaced);
+  // The machine that has lost the store waits for the rebuild. If all did, each would stay out of use after a restart.
+  const otherHosts = status.nodes.filter((node) => !isDisplaced(node) && !runsOnMachine(self, node)).map(hostOf);
+  const ownHosts = status.nodes.filter((node) => runsOnMachine(self, node)).map(hostOf);
+  const isElsewhere = (node: NodeInfo) => otherHosts.includes(hostOf(node)) && !ownHosts.includes(hostOf(node));
+  const displacedNode = countedNodes.find((node) => isDisplaced(node) && !isElsewhere(node));
   if (displacedNode) {
     // The rebuild may need an operator.
     const what = `the files of DataNode ${displacedNode.id}, whose store was lost, to be rebuilt`;
@@ -99,6 +105,12 @@ export async function dataNodeObstacle(cluster: QuorumFs, nodes: readonly number
   // A node that refuses the key of the secret, as while that is being changed, does answer.
   const reasons = answers.flatMap(({ fault, error }) => fault ?? (error?.code === "unavailable" ? error.message : []));
   return reasons.length === answers.length ? `its DataNodes: ${reasons.join("; ")}` : undefined;
+}
+
+/** It has all records. The chunks that it lacks may be only on machines that are down, and it serves all other files. */
+function cannotFetchChunks({ state, load }: NodeInfo): boolean {
+  const sync = load?.sync;
+  return state === "up" && sync?.state === "catching_up" && sync.behindRecords === 0 && sync.obstacle !== undefined;
 }
 
 /** It cannot check the chunks of such files until an operator accepts the loss, and serves all others meanwhile. */

@@ -103,8 +103,8 @@ export class Server {
   }
 
   /**
-   * What the machine is waiting for; undefined if it is ready. Once it has caught up, it is ready while its gateway can
-   * serve, whatever its peers and the SuperNodes do. It has to catch up again after a role or its disks have failed.
+   * What the machine is waiting for; undefined if it is ready. Once it has caught up, it is ready while its gateway is of
+   * use, whatever its peers and the SuperNodes do. It has to catch up again after a role or its disks have failed.
    */
   async waitingFor(): Promise<Obstacle> {
     if (this.#closing.signal.aborted) return "its processes to stop";

@@ -3,6 +3,7 @@ import { dataNodeObstacle, peerObstacle, readinessObstacle } from "../src/readin
 
 const inSync = { sync: { state: "in_sync", joiningPartitions: 0 }, coding: {} };
 const lacksChunks = { sync: { state: "catching_up", behindChunks: 2, behindRecords: 0, joiningPartitions: 0 } };
+const findsNoChunks = { sync: { ...lacksChunks.sync, obstacle: "no running DataNode has 2 of the chunks" } };
 const up = (id: number, load = inSync) => ({ id, address: `n${id}:7001`, state: "up", load });
 const down = (id: number, address = `n${id}:7001`) => ({ id, address, state: "down" });
 const degraded = (spare: number) => ({ scanning: false, degraded: [{ spare }] });
@@ -22,6 +23,11 @@ test.each([
   ["a peer is down", { nodes: [up(1), up(2), down(3)] }],
   ["the shards of a peer that is down are missing", { nodes: [up(1), down(2)], coding: degraded(0) }],
   ["the DataNode that it replaced is down and holds no files", { nodes: [up(1), down(9, "node-9.invalid:1")] }],
+  [
+    "the lost store of another machine is being rebuilt",
+    { nodes: [up(1), up(2), { ...down(4, "node-4.invalid:1"), host: "n2" }] },
+  ],
+  ["it lacks chunks that only peers have which are down", { nodes: [up(1, findsNoChunks), down(2)], replicas: 3 }],
   ["it lacks chunks that had no other copy", { nodes: [up(1, lacksChunks)], replicas: 1 }],
   ["some chunks are beyond repair", { nodes: [up(1)], coding: degraded(-1) }],
 ])("a machine is ready although %s", async (_title, status) => {
@@ -32,6 +38,8 @@ test.each([
   ["to join", { nodes: [up(2)] }],
   ["DataNode 1 is comparing", { nodes: [up(1, { ...inSync, sync: { state: "comparing" } })] }],
   ["DataNode 1 is catching up", { nodes: [up(1, lacksChunks)], replicas: 3 }],
+  ["DataNode 1 is catching up", { nodes: [up(1, lacksChunks), down(2)], replicas: 3 }],
+  ["DataNode 1 is catching up", { nodes: [up(1, findsNoChunks), up(2)], replicas: 3 }],
   ["DataNode 4, whose store was lost", { nodes: [up(1), down(4, "node-4.invalid:1")] }],
   [
     "node remove 4 --lost",

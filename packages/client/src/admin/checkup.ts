@@ -38,7 +38,7 @@ export function checkupOf({ control, view, clock, nodes, probePort }: CheckupOpt
   };
   return {
     health: (options = {}) => checkNodes(nodes, options),
-    quorums: (options = {}) => checkQuorums({ nodes, view: view() }, options),
+    quorums: (options = {}) => checkQuorums({ nodes, view }, options),
     links: (options = {}) => checkLinks({ nodes, view: view(), probePort }, options),
     space: (options = {}) => askForSpace({ control, view, nodes }, options),
     superNode: (options = {}) =>

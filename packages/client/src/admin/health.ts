@@ -1,5 +1,5 @@
 /** Finds out from the DataNodes themselves whether this client could read and write. */
-import { MaintenanceServiceService } from "@quorumfs/proto";
+import { MaintenanceServiceService, NodeState } from "@quorumfs/proto";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import type { NodeHealth, QuorumHealth } from "../model/process.js";
@@ -21,22 +21,34 @@ export async function checkNodes(
 }
 
 export function checkQuorums(
-  { nodes, view }: { readonly nodes: NodeChannels; readonly view: ClusterView | undefined },
+  { nodes, view }: { readonly nodes: NodeChannels; readonly view: () => ClusterView | undefined },
   options: OperationOptions,
 ): Promise<QuorumHealth> {
-  const [answering, writing] = [new Set<number>(), new Set<number>()];
+  const present = { read: new Set<number>(), write: new Set<number>() };
+  const can = (kind: "read" | "write"): boolean => view()?.hasQuorums(kind, present[kind]) ?? false;
+  // By the view at the end, which may have learned meanwhile that the silent nodes are down.
+  const count = (kind: "read" | "write") => {
+    const silent = [...(view()?.nodes.values() ?? [])].filter(({ id }) => !present.read.has(id));
+    const onlyHere = silent.flatMap(({ id, state }) => (state === NodeState.NODE_STATE_UP ? id : []));
+    const countOf = (ids: readonly number[]): number => view()?.countQuorums(kind, new Set(ids)) ?? 0;
+    return { reaches: countOf([...present[kind]]), have: countOf([...present[kind], ...onlyHere]) };
+  };
   const verdict = (all: readonly NodeHealth[]): QuorumHealth => ({
-    canRead: view?.hasQuorums("read", answering) ?? false,
-    canWrite: view?.hasQuorums("write", writing) ?? false,
+    canRead: can("read"),
+    canWrite: can("write"),
     unhealthy: all.filter(({ error, fault }) => error ?? fault),
+    partitions: { read: count("read"), write: count("write") },
   });
   return new Promise((resolve, reject) => {
+    let isWhole = false;
     const onAnswer = ({ node, fault }: NodeHealth): void => {
-      answering.add(node);
-      if (fault === undefined) writing.add(node);
-      const soFar = verdict([]);
-      if (soFar.canRead && soFar.canWrite) resolve(soFar);
+      present.read.add(node);
+      if (fault === undefined) present.write.add(node);
+      isWhole ||= can("read") && can("write");
+      if (isWhole) resolve({ canRead: true, canWrite: true, unhealthy: [] });
     };
-    checkNodes(nodes, options, onAnswer).then(verdict).then(resolve, reject);
+    checkNodes(nodes, options, onAnswer)
+      .then((all) => isWhole || resolve(verdict(all)))
+      .catch(reject);
   });
 }

@@ -187,20 +187,29 @@ export class ClusterView {
 
   /** Whether these nodes are a quorum of every partition, in at least one bucket. */
   hasQuorums(kind: "read" | "write", present: ReadonlySet<number>): boolean {
-    if (this.layout === 0) return false;
+    return this.#quorumTests(kind, present).some((hasQuorum) => assignmentsOf(this.#table).every(hasQuorum));
+  }
+
+  /** Of how many partitions these nodes are a quorum, in the bucket that needs the fewest. */
+  countQuorums(kind: "read" | "write", present: ReadonlySet<number>): number {
+    const tests = this.#quorumTests(kind, present);
+    return Math.max(0, ...tests.map((hasQuorum) => assignmentsOf(this.#table).filter(hasQuorum).length));
+  }
+
+  /** One for each setting of the users' buckets; none while the cluster is forming. */
+  #quorumTests(kind: "read" | "write", present: ReadonlySet<number>): ((partition: Partition) => boolean)[] {
+    if (this.layout === 0) return [];
     const { replicas } = this;
     this.#quorums ??= distinctQuorums(
       [...this.#buckets.values()].flatMap((bucket) =>
         isInternalBucket(bucket.name) ? [] : firstQuorumsOf(bucket, replicas),
       ),
     );
-    return (this.#quorums.length > 0 ? this.#quorums : [completeQuorum({ replicas })]).some((quorums) => {
+    return (this.#quorums.length > 0 ? this.#quorums : [completeQuorum({ replicas })]).map((quorums) => {
       const isQuorum = (group: readonly number[], needed = quorumsFor(quorums, group.length)[kind]): boolean =>
         group.reduce((count, node) => count + Number(present.has(node)), 0) >= needed;
-      return assignmentsOf(this.#table).every(
-        ({ nodes, joining, survivors }) =>
-          isQuorum(nodes, survivors ? nodes.length : undefined) && (joining.length === 0 || isQuorum(joining)),
-      );
+      return ({ nodes, joining, survivors }) =>
+        isQuorum(nodes, survivors ? nodes.length : undefined) && (joining.length === 0 || isQuorum(joining));
     });
   }
 

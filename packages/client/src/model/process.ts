@@ -55,6 +55,11 @@ export interface QuorumHealth {
   readonly canWrite: boolean;
   /** The DataNodes that are missing; only complete if one of the above is false. */
   readonly unhealthy: readonly NodeHealth[];
+  /**
+   * Present if one of the above is false, to tell this client's trouble from everybody's: of how many partitions it
+   * `reaches` a quorum, and how many `have` one unless a node is known to be down or to have a disk that hangs.
+   */
+  readonly partitions?: Readonly<Record<"read" | "write", { readonly reaches: number; readonly have: number }>>;
 }
 
 /** Whether one machine reaches the port of a SuperNode or DataNode. */

@@ -11,7 +11,7 @@ test("a DataNode whose health check ends in an internal error is unhealthy, alth
   const nodes = nodesWith(async (method) =>
     method === MaintenanceServiceService.checkHealth ? Promise.reject(bug) : {},
   );
-  const view = { hasQuorums: (_kind, answering) => answering.has(1) };
+  const view = () => ({ nodes: new Map(), hasQuorums: (_kind, answering) => answering.has(1), countQuorums: () => 0 });
   expect(await checkQuorums({ nodes, view }, {})).toMatchObject({
     canRead: false,
     canWrite: false,

@@ -9,7 +9,7 @@ export const healthPrefix = "/minio/health/";
 /** @returns undefined if this is not a health check. Signed requests never are, since a bucket may be called `minio`. */
 export function answerHealth(
   head: RequestHead,
-  { health, domains }: { readonly health: Pick<Health, "check">; readonly domains: readonly string[] },
+  { health, domains }: { readonly health: Pick<Health, "check" | "readiness">; readonly domains: readonly string[] },
 ): Promise<Answer> | undefined {
   const { method, path, headers, query } = head;
   if (!path.startsWith(healthPrefix) || (method !== "GET" && method !== "HEAD")) return undefined;
@@ -17,8 +17,9 @@ export function answerHealth(
   const { key } = addressOf(head, domains);
   if (headers["authorization"] !== undefined || query.some(([name]) => name.endsWith("Signature"))) return undefined;
   if (key === "health/live") return Promise.resolve({ status: 200 });
+  if (key === "health/ready") return health.readiness().then(answerOf);
   if (key === "health/cluster/read") return health.check().then(({ reads }) => answerOf(reads));
-  if (key === "health/cluster" || key === "health/ready") return health.check().then(({ writes }) => answerOf(writes));
+  if (key === "health/cluster") return health.check().then(({ writes }) => answerOf(writes));
   return undefined;
 }
 

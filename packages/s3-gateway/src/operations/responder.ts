@@ -37,7 +37,7 @@ export interface ResponderOptions {
   readonly tokens: Pick<TokenVerifier, "verify">;
   readonly refusals: RefusalLog;
   readonly reports: Pick<Reports, "keyUsed">;
-  readonly health: Pick<Health, "check" | "noteSuccess" | "noteOutage">;
+  readonly health: Pick<Health, "check" | "readiness" | "noteSuccess" | "noteOutage">;
   readonly config: Pick<S3GatewayConfig, "domains" | "consoleUrl" | "corsOrigins" | "transfersMax" | "minioMetrics">;
   readonly proxies: readonly IpRange[];
 }

@@ -15,7 +15,7 @@ import type { ClusterSettings } from "../../adapters/cluster-client.js";
 import type { MetricsScope } from "../../admin/metrics-request.js";
 import type { BucketChange } from "../../buckets/bucket-names.js";
 import type { S3GatewayConfig } from "../../config.js";
-import type { Outage, Verdict } from "../../health.js";
+import type { Fault, Outage, Verdict } from "../../health.js";
 import type { CountedRequests, InProgress } from "../../request-counts.js";
 import type { PortKind, Traffic } from "../../http/adapters/s3-server.js";
 import type { Load } from "../scaling.js";
@@ -67,6 +67,7 @@ export interface MainApi extends Pick<AcceptedKeys, "wrap" | "unwrap" | "current
   log(level: LogLevel, event: string, fields: LogFields, errors: ReadonlyMap<string, PackedError>): void;
   readonly recordRefusal: RefusalAudit["record"];
   checkHealth(): Promise<Verdict>;
+  checkReadiness(): Promise<Fault | undefined>;
   metricsPage(scope: MetricsScope): Promise<string>;
   /** An error's class does not cross threads, so an expired token is a result. */
   verifyToken(

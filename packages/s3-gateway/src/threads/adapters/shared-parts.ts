@@ -31,6 +31,7 @@ export function mainApiOf(shared: SharedParts, log: Log): MainApi {
       }),
     recordRefusal: (refused) => shared.refusals.record(refused),
     checkHealth: () => shared.health.check(),
+    checkReadiness: () => shared.health.readiness(),
     metricsPage: shared.metricsPage,
     verifyToken: (token, trust) =>
       shared.tokens.verify(token, trust).catch((thrown: unknown) => {
@@ -61,6 +62,7 @@ export function remotePartsOf(main: Main, defaultKeyName: string | undefined): S
     reports: { keyUsed: (name) => void notes.usedKeys.add(name) },
     health: {
       check: () => main.call("checkHealth"),
+      readiness: () => main.call("checkReadiness"),
       noteSuccess: (operation) => void notes.successes.add(operation),
       noteOutage: (outage) => void (notes.outages.length < outagesMax && notes.outages.push(outage)),
     },

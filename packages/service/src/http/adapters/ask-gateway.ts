@@ -2,7 +2,7 @@ import { get, type IncomingMessage } from "node:http";
 import { json } from "node:stream/consumers";
 import { isRecord, QuorumError } from "@quorumfs/core";
 
-/** Longer than the gateway's own probes may take. */
+/** A gateway answers within a second, unless its machine is very busy. */
 const timeoutMs = 8000;
 
 /** Why a gateway cannot serve. Its health checks send this as JSON. */
@@ -13,10 +13,10 @@ export interface GatewayFault {
 }
 
 /**
- * Asks a gateway on this machine whether it can read and write. It uses the port of the S3 clients, so the answer also
+ * Asks a gateway on this machine whether it is of use. It uses the port of the S3 clients, so the answer also
  * covers the listener and the workers. Never rejects.
  *
- * @returns undefined if it can
+ * @returns undefined if it is
  */
 export async function askGateway(listener: {
   readonly host: string;
@@ -26,7 +26,7 @@ export async function askGateway(listener: {
   const signal = AbortSignal.timeout(timeoutMs);
   try {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      get({ host, port: listener.port, path: "/minio/health/cluster", agent: false, signal }, resolve).on(
+      get({ host, port: listener.port, path: "/minio/health/ready", agent: false, signal }, resolve).on(
         "error",
         reject,
       );
