@@ -179,6 +179,7 @@ export type {
   NodeShare,
   NodeTransfer,
   PartitionInfo,
+  Placement,
   PartitionMove,
 } from "./model/layout.js";
 export type {

@@ -30,7 +30,7 @@ import type { Snapshots } from "./model/snapshot.js";
 import type { SpaceReport } from "./model/space.js";
 import type { StateQuery } from "./model/file-state.js";
 import type { ClusterEvent, EventPage } from "./model/event.js";
-import type { LayoutChange, LayoutInfo, LayoutPlan, NodeChange, PartitionInfo } from "./model/layout.js";
+import type { LayoutChange, LayoutInfo, LayoutPlan, NodeChange, PartitionInfo, Placement } from "./model/layout.js";
 import type { Explanation } from "./model/explanation.js";
 import type {
   ByteSource,
@@ -412,6 +412,9 @@ export interface Layout {
 
   /** The DataNodes that vote on each partition, by partition number; empty while the cluster is forming. */
   partitions(options?: OperationOptions): Promise<readonly PartitionInfo[]>;
+
+  /** Where the copies, the shards and the voting SuperNodes are, and what is down. Suspect DataNodes count as down. */
+  placement(options?: OperationOptions): Promise<Placement>;
 
   /**
    * What {@link apply} would move. Changes nothing.

@@ -482,12 +482,14 @@ export { idealShares, unevenness } from "./layout/shares.js";
 export {
   type Loss,
   lossesIf,
+  lossText,
   nodesBeside,
   type Outage,
   type PlacedCluster,
   type Survival,
   survivalOf,
   type Tolerance,
+  vitalZones,
 } from "./layout/survival.js";
 export { gapError, gapOfFile, gapsOverlap, gapText, gapWithin, type ListingGap, ListingGaps } from "./listing/gaps.js";
 export { commonPrefixOf, ListAssembly, type ListedFile, type ListQuery } from "./listing/list-assembly.js";

@@ -6,7 +6,7 @@ import {
   type Random,
   requireWholeNumber,
 } from "@quorumfs/core";
-import { AdminServiceService } from "@quorumfs/proto";
+import { AdminServiceService, NodeState, SuperNodeServiceService } from "@quorumfs/proto";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { resumedStream } from "../cluster/resumed-stream.js";
 import { hasEnded, type LayoutChange, type NodeChange } from "../model/layout.js";
@@ -31,6 +31,20 @@ export function layoutOf(options: LayoutOptions): Layout {
     partitions: async (call = {}) => {
       const { cluster } = await control.ask(AdminServiceService.getStatus, {}, call);
       return assignmentsOf(cluster?.layout).map(({ nodes, joining }) => ({ nodes, joining }));
+    },
+    placement: async (call = {}) => {
+      const [status, { superNodes }] = await Promise.all([
+        control.ask(AdminServiceService.getStatus, {}, call),
+        control.ask(SuperNodeServiceService.listSuperNodes, {}, call),
+      ]);
+      const { replicas, layout, nodes, buckets, shardTables } = required(status.cluster, "cluster");
+      const voters = superNodes.filter(({ voter }) => voter);
+      return {
+        ...{ replicas, layout, nodes, buckets, shardTables },
+        superNodes: { addresses: voters.map(({ address }) => address) },
+        down: nodes.filter(({ state }) => state !== NodeState.NODE_STATE_UP).map(({ id }) => id),
+        downSuperNodes: voters.filter(({ up }) => !up).map(({ address }) => address),
+      };
     },
     plan: async (changes = [], call = {}) => {
       const { replicas } = call;

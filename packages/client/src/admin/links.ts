@@ -1,5 +1,5 @@
 /** Finds out which machine reaches which port of the others. */
-import { linkStates, type PortProbe, splitAddress } from "@quorumfs/core";
+import { isDisplaced, linkStates, type PortProbe, splitAddress } from "@quorumfs/core";
 import { MaintenanceServiceService, type Node, NodeRole, NodeState } from "@quorumfs/proto";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import type { ClusterView } from "../cluster/cluster-view.js";
@@ -19,7 +19,9 @@ export async function checkLinks(
   { view, nodes, probePort }: LinkSources,
   options: OperationOptions,
 ): Promise<readonly LinkInfo[]> {
-  const members = [...(view?.nodes.values() ?? [])].filter(({ role }) => role !== NodeRole.NODE_ROLE_LOST);
+  const members = [...(view?.nodes.values() ?? [])].filter(
+    (node) => node.role !== NodeRole.NODE_ROLE_LOST && !isDisplaced(node),
+  );
   const hosts = [...new Set(members.map(hostOf))];
   // In a container, the node of a dead disk may still have the host name of an earlier container.
   const machines = new Set(members.map((node) => node.machine || hostOf(node)));
@@ -33,7 +35,7 @@ export async function checkLinks(
     );
     return (answers.find(({ answer }) => answer)?.answer?.links ?? []).flatMap((link) => {
       const state = linkStates.find((known) => known === link.state);
-      return state ? { from, to: link.address, state } : [];
+      return state && !isDisplaced(link) ? { from, to: link.address, state } : [];
     });
   };
   const addresses = new Set([...view.superNodeAddresses, ...members.map(({ address }) => address)]);

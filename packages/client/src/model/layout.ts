@@ -1,3 +1,4 @@
+import type { Outage, PlacedCluster } from "@quorumfs/core";
 import { keyOf } from "@quorumfs/core";
 import {
   type GetLayoutResponse,
@@ -59,6 +60,9 @@ export interface PartitionInfo {
   /** The nodes that will hold it after the move; empty if it is not moving. */
   readonly joining: readonly number[];
 }
+
+/** All that decides which failures the cluster survives. It has only the buckets that the caller may see. */
+export interface Placement extends PlacedCluster, Required<Outage> {}
 
 /** What a change would move. */
 export interface LayoutPlan {

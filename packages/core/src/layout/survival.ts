@@ -7,11 +7,12 @@
  * W of the partition's replicas have them, so every read quorum has one.
  */
 import type { BucketStore, ShardTable } from "../coding/bucket-store.js";
-import { sameScheme, type Scheme } from "../coding/scheme.js";
+import { sameScheme, type Scheme, schemeName } from "../coding/scheme.js";
 import { schemesOf, shardGroups, tablesInUse } from "../coding/schemes-in-use.js";
 import { groupBy } from "../group-by.js";
 import { assignmentsOf, type PartitionTable } from "../placement/placement.js";
 import { completeQuorum, firstQuorumsOf, type QuorumSettings, quorumsFor } from "../quorum/quorum.js";
+import { countText } from "../units/count.js";
 import { hostIn } from "./dead-host.js";
 import { hostOf, type OnHost } from "./host.js";
 
@@ -36,7 +37,7 @@ interface Replicas {
   readonly survivors?: boolean | undefined;
 }
 
-/** Where everything is. The published `Cluster` message fits. */
+/** Where everything is. The published `Cluster` message fits, but it also lists SuperNodes that have no vote. */
 export interface PlacedCluster {
   readonly replicas: number;
   readonly layout?: PartitionTable<Replicas> | undefined;
@@ -47,6 +48,7 @@ export interface PlacedCluster {
     readonly store?: BucketStore | undefined;
   })[];
   readonly shardTables?: { readonly tables: readonly ShardTable[] } | undefined;
+  /** The voters. */
   readonly superNodes?: { readonly addresses: readonly string[] } | undefined;
 }
 
@@ -118,6 +120,33 @@ export function lossesIf(cluster: PlacedCluster, outage: Outage & { readonly sto
   const left = up.filter((address) => !stops(nodesBeside(cluster, address))).length;
   if (left < needed) losses.push({ kind: "superNodes", left, needed });
   return losses;
+}
+
+/** Completes "that would take ...", such as `the quorum of 12 partitions`. */
+export function lossText(loss: Loss): string {
+  switch (loss.kind) {
+    case "quorum":
+      return `the ${loss.unreadable === 0 ? "write quorum" : "quorum"} of ${countText(loss.partitions, "partition")}`;
+    case "shards":
+      return `too many shards of ${schemeName(loss.scheme)} in ${countText(loss.partitions, "partition")}`;
+    case "degraded":
+      return `shards that ${countText(loss.chunks, "chunk")} under repair may need`;
+    case "superNodes":
+      return "the majority of the SuperNodes";
+  }
+}
+
+/** The zones whose loss would cost something even if all other nodes were up, by name. None if there is only one. */
+export function vitalZones(cluster: PlacedCluster): { readonly zone: string; readonly losses: readonly Loss[] }[] {
+  const zones = groupBy(cluster.nodes, ({ zone }) => [zone]);
+  if (zones.size < 2) return [];
+  return [...zones]
+    .map(([zone, nodes]) => ({
+      zone,
+      losses: lossesIf(cluster, { stopping: nodes.map(({ id }) => id) }).filter(({ kind }) => kind !== "degraded"),
+    }))
+    .filter(({ losses }) => losses.length > 0)
+    .sort((a, b) => a.zone.localeCompare(b.zone));
 }
 
 /** How many of each may fail, whichever they are. The three are alternatives. */
