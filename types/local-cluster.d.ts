@@ -927,6 +927,11 @@ interface SuperNodeConfig {
    * the stored value, or 3 for a new cluster.
    */
   readonly replicas: number;
+  /**
+   * How many machines, or disks of a single one, a new cluster survives losing. It gets the default scheme for that,
+   * and the N unless `replicas` is given. Default: 0, which means N copies.
+   */
+  readonly survives?: number;
   /** The number of partitions; fixed at creation. Fewer are cheaper, but spread the files less evenly. */
   readonly partitions: number;
   /** How many DataNodes must have joined before files are spread over them; 0 means as many as there are replicas. */

@@ -491,6 +491,12 @@ interface Surroundings {
   bucketPolicy(bucket: string): Policy;
   hasPublicBucket(): boolean;
 }
+declare const brand: unique symbol;
+type Branded<T, Name> = T & {
+  readonly [brand]: Name;
+};
+/** A DataNode: 1 to 2^32 - 1, assigned by the SuperNode at the first Join, and never reused. */
+type NodeId = Branded<number, "NodeId">;
 /** The kinds of cluster events, each with its severity and meaning. */
 type EventSeverity = "info" | "warning" | "error";
 declare const eventKinds: {
@@ -785,6 +791,10 @@ declare const eventKinds: {
   readonly "damage.repaired": {
     readonly severity: "info";
     readonly meaning: "Damaged records or chunks were replaced from other replicas.";
+  };
+  readonly "cluster.protection-changed": {
+    readonly severity: "info";
+    readonly meaning: "`quorumfs protect` has set N and the default scheme; the message says by whom.";
   };
   readonly "jobs.rate-changed": {
     readonly severity: "info";
@@ -1445,6 +1455,134 @@ declare const adminObstacles: readonly [
   "unchanged",
 ];
 type AdminObstacle = (typeof adminObstacles)[number];
+interface OnHost {
+  /** `host:port`. */
+  readonly address: string;
+  readonly machine?: string | undefined;
+  /** The host that the SuperNode recorded when the node joined. Without it, the other fields tell. */
+  readonly host?: string | undefined;
+}
+/** Any `data` of the `data + parity` shards restore a chunk. With one data shard, each shard is a full copy. */
+interface Scheme {
+  readonly data: number;
+  readonly parity: number;
+}
+/**
+ * How a bucket stores the content of its large files (its erasure coding settings). An absent scheme means N copies.
+ */
+interface BucketStore {
+  readonly scheme?: Scheme | undefined;
+  /** How long a new chunk is kept as N full copies before it is erasure-coded. */
+  readonly afterMs: number;
+  /** S3 storage classes, which override `scheme` for their files. */
+  readonly classes: readonly {
+    readonly name: string;
+    readonly scheme?: Scheme | undefined;
+  }[];
+}
+/** Which nodes hold the shards of one scheme. */
+interface ShardTable<Node extends number = number> {
+  /** Every table has one. It is optional only so that the protobuf message fits this type. */
+  readonly scheme?: Scheme | undefined;
+  /** For each partition in turn, one node per shard. */
+  readonly nodes: readonly Node[];
+  /** True if the shards would not survive the loss of one host, although N copies would. */
+  readonly crowded: boolean;
+}
+/** How many of a file's replicas must answer a read, and how many must store a write. */
+interface QuorumSettings {
+  /** N: replicas of a file. */
+  readonly replicas: number;
+  /** R: answers that a read or a prepare needs. */
+  readonly read: number;
+  /** W: votes that make a write chosen. */
+  readonly write: number;
+}
+/**
+ * The quorums that a bucket was created with, given its published form.
+ *
+ * @param replicas N, as published with the bucket
+ */
+declare function firstQuorumsOf(
+  bucket: {
+    readonly readQuorum: number;
+    readonly writeQuorum: number /** Published only once N has changed. Until then, the two quorums above are the original ones. */;
+    readonly firstQuorums?: QuorumSettings | undefined;
+  },
+  replicas: number,
+): QuorumSettings;
+/** The DataNodes that hold one partition. */
+interface PartitionAssignment {
+  /** In order of preference as coordinator. */
+  readonly nodes: readonly NodeId[];
+  /** The nodes that take over, while the partition moves; empty otherwise. */
+  readonly joining: readonly NodeId[];
+  /** Number of the layout that changed this partition last. */
+  readonly layout: number;
+  /**
+   * Set if `nodes` are the survivors of a group that lost its quorum. Any one of them may hold the only vote for a
+   * value.
+   */
+  readonly survivors?: boolean | undefined;
+}
+/** A layout, or the message that carries one. */
+interface PartitionTable<Assignment = PartitionAssignment> {
+  readonly partitions: readonly Assignment[];
+}
+interface PlacedNode extends OnHost {
+  readonly id: number;
+  readonly zone: string;
+  readonly disk?: string | undefined;
+  /** How many DataNodes share its volume. */
+  readonly processes?: number | undefined;
+  readonly load?:
+    | {
+        readonly coding?:
+          | {
+              readonly degraded: readonly Degraded[];
+            }
+          | undefined;
+      }
+    | undefined;
+}
+interface Degraded {
+  /** How many more shards or copies these chunks can lose; -1 if they cannot be read. */
+  readonly spare: number;
+  readonly chunks: number;
+}
+interface Replicas {
+  readonly nodes: readonly number[];
+  readonly joining: readonly number[];
+  readonly survivors?: boolean | undefined;
+}
+/** Where everything is. The published `Cluster` message fits, but it also lists SuperNodes that have no vote. */
+interface PlacedCluster {
+  readonly replicas: number;
+  readonly layout?: PartitionTable<Replicas> | undefined;
+  readonly nodes: readonly PlacedNode[];
+  /** Without any, a bucket with majorities is assumed. */
+  readonly buckets: readonly (Parameters<typeof firstQuorumsOf>[0] & {
+    readonly name: string;
+    readonly store?: BucketStore | undefined;
+  })[];
+  readonly shardTables?:
+    | {
+        readonly tables: readonly ShardTable[];
+      }
+    | undefined;
+  /** The voters. */
+  readonly superNodes?:
+    | {
+        readonly addresses: readonly string[];
+      }
+    | undefined;
+}
+/** What is down already. */
+interface Outage {
+  readonly down?: readonly number[];
+  /** By address. By default, those at whose address all DataNodes are down. */
+  readonly downSuperNodes?: readonly string[];
+}
 /** Paths among which a listing may lack files. Those that it does show there are intact. */
 interface ListingGap {
   /** Inclusive; empty at the start of the bucket. */
@@ -1766,6 +1904,7 @@ interface BucketStoreInfo {
 }
 /** Omitted fields are left unchanged. */
 interface BucketStoreChange {
+  /** Here and in `classes`, `default` stands for the cluster's default scheme, or for N copies if it has none. */
   readonly scheme?: string;
   readonly afterMs?: number;
   /** `null` removes a class; its files then get the bucket's own scheme. */
@@ -3349,6 +3488,8 @@ interface PartitionInfo {
   /** The nodes that will hold it after the move; empty if it is not moving. */
   readonly joining: readonly number[];
 }
+/** All that decides which failures the cluster survives. It has only the buckets that the caller may see. */
+interface Placement extends PlacedCluster, Required<Outage> {}
 /** What a change would move. */
 interface LayoutPlan {
   /** The layout that the plan starts from. Pass it to `apply` to make sure that exactly this plan is applied. */
@@ -3746,6 +3887,19 @@ interface QuorumHealth {
   readonly canWrite: boolean;
   /** The DataNodes that are missing; only complete if one of the above is false. */
   readonly unhealthy: readonly NodeHealth[];
+  /**
+   * Present if one of the above is false, to tell this client's trouble from everybody's: of how many partitions it
+   * `reaches` a quorum, and how many `have` one unless a node is known to be down or to have a disk that hangs.
+   */
+  readonly partitions?: Readonly<
+    Record<
+      "read" | "write",
+      {
+        readonly reaches: number;
+        readonly have: number;
+      }
+    >
+  >;
 }
 /** Whether one machine reaches the port of a SuperNode or DataNode. */
 interface LinkInfo {
@@ -4044,6 +4198,29 @@ interface WorkloadReports {
   /** Newest first. */
   list(options?: OperationOptions): Promise<readonly string[]>;
 }
+/** The failures to survive, each kind on its own. For a kind that is left out, the cluster keeps what it survives now. */
+interface ProtectionGoal {
+  readonly disks?: number | undefined;
+  readonly machines?: number | undefined;
+  readonly zones?: number | undefined;
+  /** The default scheme, such as `10+2`, or `copies` for N copies. Default: the cluster chooses one. */
+  readonly scheme?: string | undefined;
+}
+/** What meeting a {@link ProtectionGoal} would change. */
+interface ProtectionPlan {
+  /** Of a bucket with the default scheme and quorums. */
+  readonly before: Protection & {
+    readonly replicas: number;
+  };
+  readonly after: Protection & {
+    readonly replicas: number;
+  };
+  readonly layout: LayoutPlan;
+  /** The buckets whose files are converted: those that have the default scheme, or none. */
+  readonly buckets: readonly string[];
+  /** Human-readable: what will still fall short of the goal. */
+  readonly warnings: readonly string[];
+}
 interface ClusterStatus {
   readonly clusterId: string;
   /** Version of the SuperNode's software. */
@@ -4061,6 +4238,8 @@ interface ClusterStatus {
   }[];
   /** N: the number of replicas of each file. */
   readonly replicas: number;
+  /** The scheme that new buckets get, such as `6+3`. Absent if they get N copies. */
+  readonly defaultScheme?: string;
   /** `off`: anyone who can reach a port has full access. `optional`: callers without TLS have full access. */
   readonly tls: "off" | "optional" | "required";
   /** When the cluster's certificate authority ends. Absent without TLS. */
@@ -5014,6 +5193,8 @@ interface Layout {
   hasSingleNode(): boolean;
   /** The DataNodes that vote on each partition, by partition number; empty while the cluster is forming. */
   partitions(options?: OperationOptions): Promise<readonly PartitionInfo[]>;
+  /** Where the copies, the shards and the voting SuperNodes are, and what is down. Suspect DataNodes count as down. */
+  placement(options?: OperationOptions): Promise<Placement>;
   /**
    * What {@link apply} would move. Changes nothing.
    *
@@ -5027,6 +5208,17 @@ interface Layout {
    * @throws QuorumError `precondition_failed` if the layout is not `baseLayout` any more
    */
   apply(changes?: readonly NodeChange[], options?: ApplyLayoutOptions): Promise<LayoutChange | undefined>;
+  /**
+   * The N and the default scheme that meet a goal, and what {@link protect} would move and convert. Changes nothing.
+   *
+   * @throws QuorumError `precondition_failed`, with what the goal would need
+   */
+  planProtection(goal: ProtectionGoal, options?: OperationOptions): Promise<ProtectionPlan>;
+  /**
+   * Sets that N and that scheme, for new buckets and for those that follow the default. Otherwise like {@link apply}.
+   * The DataNodes convert the files in the background. After `unknown_outcome`, it is safe to call again.
+   */
+  protect(goal: ProtectionGoal, options?: Omit<ApplyLayoutOptions, "replicas">): Promise<LayoutChange | undefined>;
   /**
    * Stops the current change once the partitions that are moving now have arrived. {@link apply} resumes it.
    *
@@ -5627,6 +5819,7 @@ export {
   type OwnUpload,
   type PartitionInfo,
   type PartitionMove,
+  type Placement,
   type PlaintextCallerInfo,
   type PlanLayoutOptions,
   PortProbe,
@@ -5634,6 +5827,8 @@ export {
   type ProcessInfo,
   type ProgressOptions,
   type Protection,
+  type ProtectionGoal,
+  type ProtectionPlan,
   type PublicAccessBlock,
   type PublicAcl,
   type PutChange,

@@ -77,6 +77,7 @@ const advice: Readonly<Record<EventKind, string>> = {
   "repair.completed": "",
   "damage.found": "[DamageFound](ALERTS.md#quorumfsdamagefound)",
   "damage.repaired": "",
+  "cluster.protection-changed": "",
   "jobs.rate-changed": "",
   "kms.auto-encryption-ended": "",
   "scrub.started": "",

@@ -93,6 +93,7 @@ export type {
   ReplicationReport,
 } from "./model/bucket.js";
 export type { BucketStoreChange, BucketStoreInfo, Failures, Protection, StorePlan } from "./model/bucket-store.js";
+export type { ProtectionGoal, ProtectionPlan } from "./model/protection-plan.js";
 export type { CodingInfo, DegradedChunks } from "./model/coding.js";
 export type { Lifecycle, RunLifecycleOptions } from "./lifecycle/lifecycle.js";
 export type { LifecycleAction, LifecyclePass, LifecycleStatus } from "./model/lifecycle.js";

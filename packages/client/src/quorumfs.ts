@@ -21,6 +21,7 @@ import type {
   ReplicationReport,
 } from "./model/bucket.js";
 import type { BucketStoreChange, StorePlan } from "./model/bucket-store.js";
+import type { ProtectionGoal, ProtectionPlan } from "./model/protection-plan.js";
 import type { ClusterStatus } from "./model/cluster.js";
 import type { NodeInfo } from "./model/node.js";
 import type { Recovery } from "./model/recovery.js";
@@ -430,6 +431,19 @@ export interface Layout {
    * @throws QuorumError `precondition_failed` if the layout is not `baseLayout` any more
    */
   apply(changes?: readonly NodeChange[], options?: ApplyLayoutOptions): Promise<LayoutChange | undefined>;
+
+  /**
+   * The N and the default scheme that meet a goal, and what {@link protect} would move and convert. Changes nothing.
+   *
+   * @throws QuorumError `precondition_failed`, with what the goal would need
+   */
+  planProtection(goal: ProtectionGoal, options?: OperationOptions): Promise<ProtectionPlan>;
+
+  /**
+   * Sets that N and that scheme, for new buckets and for those that follow the default. Otherwise like {@link apply}.
+   * The DataNodes convert the files in the background. After `unknown_outcome`, it is safe to call again.
+   */
+  protect(goal: ProtectionGoal, options?: Omit<ApplyLayoutOptions, "replicas">): Promise<LayoutChange | undefined>;
 
   /**
    * Stops the current change once the partitions that are moving now have arrived. {@link apply} resumes it.

@@ -20,6 +20,7 @@ export {
   isDataNodeTooOld,
   isGatewaysPut,
   isReleaseTooOld,
+  knowsDefaultScheme,
   oldestClusterVersion,
   tooOldError,
   unconfirmedViewWaitMs,
@@ -538,6 +539,8 @@ export {
   type QuorumSettings,
   quorumsFor,
   replicasMax,
+  replicasToSurvive,
+  survivesMax,
 } from "./quorum/quorum.js";
 export {
   type Ballot,

@@ -45,6 +45,11 @@ export function votesGuardKeys(clusterVersion: number): boolean {
   return clusterVersion > oldestClusterVersion;
 }
 
+/** A leader of 0.7.0 would give new buckets N copies, and leave the default scheme out of the view. */
+export function knowsDefaultScheme(clusterVersion: number): boolean {
+  return clusterVersion > oldestClusterVersion;
+}
+
 /** A SuperNode of 0.7.0 withholds keys and lifecycle rules from a caller that does not say this. */
 export const claimedAbilities = { knowsPolicies: true, knowsAllVersions: true } as const;
 

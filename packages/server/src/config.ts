@@ -16,6 +16,7 @@ import {
   Secret,
 } from "@quorumfs/service/flags";
 import { environmentName, type Settings } from "@quorumfs/service/settings";
+import { type FirstProtection, firstProtectionOf } from "./first-protection.js";
 import { flags as allFlags, type ownFlags, passedFlags, type Role } from "./flags.js";
 import type { RootUser } from "./minio/root-user.js";
 import { type MinioSettings, urlOf } from "./minio/settings.js";
@@ -60,8 +61,9 @@ export interface ServerConfig extends LogConfig, MachineSettings, Summary {
   readonly s3Port: number;
   /** `--public-url`, if it was given. */
   readonly publicUrl?: string | undefined;
-  /** The number of copies for a new cluster, and the number that `--rebalance` raises it to. */
+  /** The number of copies that `--rebalance` raises a cluster to. */
   readonly replicas: number;
+  readonly firstProtection: FirstProtection;
   readonly rebalances: boolean;
   /** Undefined: the machine keeps the secret in its data directory. */
   readonly secretFile: string | undefined;
@@ -192,6 +194,7 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
     s3Port,
     publicUrl: values["public-url"] as string | undefined,
     replicas,
+    firstProtection: firstProtectionOf(values, { replicas, domains, unit }),
     rebalances: values.rebalance,
     secretFile: secretFile === undefined ? undefined : resolve(secretFile),
     encryption: encryptionOf(values),

@@ -1,6 +1,8 @@
 /** What a server does in the background once it is ready. */
 import type { QuorumFs } from "@quorumfs/client";
+import { noop } from "@quorumfs/core";
 import { type ConsoleRedirectOptions, redirectToConsole } from "./adapters/console-redirect.js";
+import { reportUnmetProtection } from "./first-protection.js";
 import type { PeerAnswer } from "./founding.js";
 import type { FolderBuckets } from "./minio/adapters/folder-buckets.js";
 import { deliverEvents } from "./minio/webhooks.js";
@@ -22,6 +24,7 @@ export async function runDuties(
   void reportForeignPeers(options);
   void folders?.follow(cluster, signal);
   void rebalanceIfNew(cluster, options);
+  void reportUnmetProtection(cluster, config.firstProtection, log).catch(noop);
   // Only the first machine posts to the webhooks, or each event would arrive once from every machine.
   const targets = config.self === config.peers[0] ? (config.minio?.webhooks ?? []) : [];
   const shared = { cluster, clock, log, signal };

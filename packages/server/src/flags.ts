@@ -45,8 +45,14 @@ export const ownFlags = {
   },
   replicas: {
     type: "number",
-    defaultDescription: "3, or as many as there are --peers, or disks in a single machine",
+    defaultDescription: "what --survive needs, or 3, or as many as there are --peers, or disks in a single machine",
     describe: "Copies of each file in a new cluster; `quorumfs layout apply --replicas` changes it later",
+  },
+  survive: {
+    type: "number",
+    defaultDescription: "2 with six or more --peers, unless --replicas is given",
+    describe:
+      "Machines, or disks of a single machine, that a new cluster survives losing; `quorumfs protect` changes it later",
   },
   rebalance: {
     type: "boolean",

@@ -29,7 +29,9 @@ export function superNodeSettings(
     "tls-name": [...config.tlsNames],
     "secret-file": secretFile,
     // Only when founding: the number that the cluster has stored may have changed since.
-    ...(isFounding && { replicas: config.replicas }),
+    ...(isFounding && { replicas: config.firstProtection.replicas }),
+    // Any SuperNode may be leading when the last machine joins.
+    survive: config.firstProtection.survives,
     "initial-nodes": config.peers.length,
     "copy-dir": config.keepsCopiesOnDisks ? disks.map((disk) => join(disk, copyDirectoryName)).join(",") : "",
     "console-host": minio?.console.host ?? listen,

@@ -251,7 +251,6 @@ test.each([
   "IDENTITY_LDAP_SERVER_ADDR=hidden:636",
   "POLICY_PLUGIN_URL=http://hidden",
   "WORM=on",
-  "STORAGE_CLASS_STANDARD=EC:2",
   "AUDIT_WEBHOOK_ENDPOINT_B=http://hidden AUDIT_WEBHOOK_ENABLE_A=off",
   "AUDIT_WEBHOOK_ENDPOINT_B=http://hidden AUDIT_WEBHOOK_ENABLE=off AUDIT_WEBHOOK_ENABLE_B=on",
 ])("%s stops the start, and its value is not shown", async (variables) => {
@@ -279,6 +278,30 @@ test("other settings are named, unless they are turned off or mean nothing", asy
   const { minio } = await configOf("server ~/data --ftp address=:21", `${user} ${named} ${silent}`);
   const names = named.split(" ").map((pair) => `MINIO_${pair.split("=")[0]}`);
   expect(minio.notices.map((notice) => notice.split(" is ignored")[0])).toEqual(["--ftp", ...names]);
+});
+
+test.each([
+  ["http://minio{1...5}~/data", "", { replicas: 3, survive: 0 }],
+  ["http://minio{1...6}~/data", "", { replicas: 5, survive: 2 }],
+  ["http://minio{1...6}~/data --replicas 3", "", { replicas: 3, survive: 0 }],
+  ["http://minio{1...6}~/data", "STORAGE_CLASS_STANDARD=EC:1", { replicas: 3, survive: 1 }],
+  ["http://minio{1...12}~/data", "STORAGE_CLASS_STANDARD=EC:4", { replicas: 9, survive: 4 }],
+  ["~/disk{1...6}", "", { replicas: 3, survive: 0 }],
+  ["~/disk{1...6}", "STORAGE_CLASS_STANDARD=EC:2", { replicas: 5, survive: 2 }],
+])("server %s with %j founds a cluster with %j", async (line, variables, expected) => {
+  const config = await configOf(`server ${line}`, `${user} ${variables}`);
+  expect(superNodeSettings(config, { isFounding: true, secretFile: "s" })).toMatchObject(expected);
+  // With --rebalance, a new disk must not raise the N of a cluster that exists.
+  expect(config.replicas).toBe(3);
+});
+
+test.each([
+  ["http://minio{1...4}~/data", "EC:2", /EC:2\) needs 5 machines, since .*; with 4, choose at most 1/],
+  ["http://minio{1...6}~/data --replicas 3", "EC:2", "needs --replicas 5"],
+  ["~/data", "EC:1", "remove the setting"],
+  ["~/data", "two", "such as EC:2"],
+])("server %s is refused the storage class %s", async (line, value, message) => {
+  await expect(configOf(`server ${line}`, `${user} STORAGE_CLASS_STANDARD=${value}`)).rejects.toThrow(message);
 });
 
 test("ranges multiply, and keep their leading zeros", () => {

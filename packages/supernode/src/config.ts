@@ -1,5 +1,14 @@
 import { join as joinPath, resolve } from "node:path";
-import { checkQuorum, dayMs, invalidArgument, parseDuration, parseEndpoint, partitionCount } from "@quorumfs/core";
+import {
+  checkQuorum,
+  dayMs,
+  invalidArgument,
+  parseDuration,
+  parseEndpoint,
+  partitionCount,
+  replicasToSurvive,
+  survivesMax,
+} from "@quorumfs/core";
 import type { EncryptionSettings } from "@quorumfs/platform";
 import { parseTlsNames } from "@quorumfs/security";
 import {
@@ -33,6 +42,11 @@ export interface SuperNodeConfig {
    * the stored value, or 3 for a new cluster.
    */
   readonly replicas: number;
+  /**
+   * How many machines, or disks of a single one, a new cluster survives losing. It gets the default scheme for that,
+   * and the N unless `replicas` is given. Default: 0, which means N copies.
+   */
+  readonly survives?: number;
   /** The number of partitions; fixed at creation. Fewer are cheaper, but spread the files less evenly. */
   readonly partitions: number;
   /** How many DataNodes must have joined before files are spread over them; 0 means as many as there are replicas. */
@@ -118,6 +132,11 @@ export function superNodeConfig(given: Partial<SuperNodeConfig> = {}): SuperNode
   if (config.initialNodes > 1 && config.initialNodes < config.replicas) {
     throw invalidArgument(`${config.initialNodes} DataNodes cannot hold ${config.replicas} replicas of a file`);
   }
+  const { survives = 0 } = config;
+  requireWholeNumber("number of failures to survive", survives, { min: 0, max: survivesMax });
+  if (config.replicas !== 0 && config.replicas < replicasToSurvive(survives)) {
+    throw invalidArgument(`--survive ${survives} needs --replicas ${replicasToSurvive(survives)} or more`);
+  }
   checkGroupSettings(config);
   return config;
 }
@@ -164,6 +183,13 @@ export const flags = {
     defaultDescription: `${replicasDefault}, or what the cluster was created with`,
     describe:
       "N, the number of copies of each file in a new cluster; quorumfs layout apply --replicas changes it later",
+  },
+  survive: {
+    type: "number",
+    default: 0,
+    defaultDescription: "none",
+    describe:
+      "Give a new cluster the N and default scheme that survive losing this many machines; quorumfs protect changes them later",
   },
   "initial-nodes": {
     type: "number",
@@ -272,6 +298,7 @@ export function binaryConfigOf(values: SuperNodeFlags): BinaryConfig {
       spare: values.spare,
       generation: values.generation,
       replicas: values.replicas,
+      survives: values.survive,
       initialNodes: values["initial-nodes"],
       hasMinioRules: values["minio-rules"],
       hasFirstBucket: values["first-bucket"],

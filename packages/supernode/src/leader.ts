@@ -53,6 +53,7 @@ import { conditionOf } from "./cluster/condition.js";
 import { ControlStore } from "./cluster/control-store.js";
 import { envelopeRecorder } from "./cluster/envelopes.js";
 import { jobRateRoute } from "./cluster/job-rate.js";
+import { protectionRoutes } from "./protection/protection-routes.js";
 import { RequestLog } from "./cluster/request-log.js";
 import type { SuperNodeConfig } from "./config.js";
 import { EventLog, type Notice } from "./events/event-log.js";
@@ -168,7 +169,13 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const { initialNodes, partitions } = config;
   const { keyHolder } = options;
   const namedKeys = keyHolder && { encryptsByDefault: keyHolder.encryptsByDefault };
-  const store = await ControlStore.open({ disk, random, replicas: config.replicas, ...namedKeys });
+  const store = await ControlStore.open({
+    disk,
+    random,
+    replicas: config.replicas,
+    survives: config.survives,
+    ...namedKeys,
+  });
   const state = new ClusterState({ store, wallMs: clock.wallMs(), tlsMode, insecure: options.insecure, namedKeys });
   const { clusterId } = state;
   await recoverDeletions(state);
@@ -214,6 +221,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     initialNodes,
     hasMinioRules: config.hasMinioRules,
     hasFirstBucket: config.hasFirstBucket ?? true,
+    survives: config.survives ?? 0,
     partitions,
     silences: silencesFor(deadAfterMs, config.movedAfterMs),
     notice,
@@ -356,6 +364,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     ...passes.routes,
     ...targets.routes,
     jobRateRoute({ state, changes, notice }),
+    ...protectionRoutes({ state, changes, layoutChanges, driver, roster, notice }),
     ...accessRoutes({
       keys,
       documents,

@@ -3,7 +3,7 @@ import type { BucketStoreChange, StorePlan } from "@quorumfs/client";
 import { formatBytes, invalidArgument, QuorumError } from "@quorumfs/core";
 import { describeStorePlan } from "@quorumfs/diagnostics";
 import { type Context, operationOptions } from "../context.js";
-import { convertsFiles } from "../options/store-options.js";
+import { convertsFiles, withDefaultScheme } from "../options/store-options.js";
 
 /** Smaller files are never converted. */
 const sizeMin = 256 * 1024;
@@ -21,10 +21,11 @@ export async function confirmStore(
   { name, change, yes }: { readonly name: string; readonly change: BucketStoreChange; readonly yes: boolean },
 ): Promise<void> {
   const { printer, terminal } = context;
-  const { buckets } = await context.cluster();
+  const cluster = await context.cluster();
+  const { buckets } = cluster;
   const bucket = await buckets.info(name, operationOptions(context));
   const plan = await buckets.planStore(name, change, operationOptions(context));
-  if (!convertsFiles(bucket, change)) return;
+  if (!convertsFiles(bucket, await withDefaultScheme(cluster, change, operationOptions(context)))) return;
   const isTableOutput = printer.format === "table";
   if (isTableOutput) {
     await printer.one(

@@ -12,7 +12,14 @@ import {
   versioningText,
 } from "../options/bucket-options.js";
 import { allOption } from "../options/shared-options.js";
-import { convertsFiles, storeChangeOf, storeFacts, storeOptions, storeText } from "../options/store-options.js";
+import {
+  convertsFiles,
+  storeChangeOf,
+  storeFacts,
+  storeOptions,
+  storeText,
+  withDefaultScheme,
+} from "../options/store-options.js";
 import { tableText } from "../output/table.js";
 import { timeText } from "../output/wording.js";
 import { set, settings as showSettings } from "./bucket-settings.js";
@@ -98,7 +105,8 @@ const create = command({
         throw QuorumError.from(failure).code === "not_found" ? thrown : failure;
       });
       requireSameFixedSettings(bucket, fixedSettings);
-      if (!isDeepStrictEqual({ ...bucket, ...protection }, { ...bucket }) || !storeMatches(bucket, store)) {
+      const wantedStore = await withDefaultScheme(cluster, store ?? {}, operationOptions(context));
+      if (!isDeepStrictEqual({ ...bucket, ...protection }, { ...bucket }) || !storeMatches(bucket, wantedStore)) {
         const message = `bucket ${name} already exists, with other settings; change them with: quorumfs bucket set ${name}`;
         throw new QuorumError({ code: "precondition_failed", message });
       }
@@ -108,7 +116,7 @@ const create = command({
   },
 });
 
-function storeMatches(bucket: BucketInfo, requested: BucketStoreChange = {}): boolean {
+function storeMatches(bucket: BucketInfo, requested: BucketStoreChange): boolean {
   const { store } = bucket;
   return !convertsFiles(bucket, requested) && (!store || (requested.afterMs ?? store.afterMs) === store.afterMs);
 }

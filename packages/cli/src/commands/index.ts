@@ -34,6 +34,7 @@ import { mv } from "./mv.js";
 import { node } from "./node.js";
 import { notify } from "./notify.js";
 import { policy } from "./policy.js";
+import { protect } from "./protect.js";
 import { put } from "./put.js";
 import { quarantine } from "./quarantine.js";
 import { recover } from "./recover.js";
@@ -64,7 +65,7 @@ const commandsByJob: Readonly<Record<string, readonly Command[]>> = {
   "Read and write files": [put, get, cat, tail, cp, mv, rm, sync, mount, share, uploads],
   "Find files and space": [ls, find, stat, diff, du, df],
   "Set up buckets": [bucket, lifecycle, kms, apply, exportCommand, importCommand],
-  "Protect files, and get them back": [undelete, restore, lock, snapshot, backup, replicate, site],
+  "Protect files, and get them back": [protect, undelete, restore, lock, snapshot, backup, replicate, site],
   "Follow changes": [watch, feed, notify, audit],
   "Give access": [key, groupCommand, policy, role, access, session],
   "Connect to a cluster": [login, logout, whoami, context, cert, completion],

@@ -27,6 +27,7 @@ import {
   writtenSettings,
 } from "@quorumfs/core";
 import { protectionOf, publicActions, versioningText } from "../options/bucket-options.js";
+import { withDefaultScheme } from "../options/store-options.js";
 import { declaredStore, type DeclaredStore, exactDuration, readStore, storeChange } from "./bucket-store.js";
 import { parseJsonText } from "./documents.js";
 import type { Entry } from "./entry.js";
@@ -138,7 +139,7 @@ export async function planBucket(
     const { requireNoLeadingSlash } = await import("@quorumfs/connectors");
     await requireNoLeadingSlash({ cluster: fs, call: options }, name);
   }
-  const store = declared.store && storeChange(declared.store, bucket?.store);
+  const store = declared.store && storeChange(await withDefaultScheme(fs, declared.store, options), bucket?.store);
   // Called only for its errors, which are those that `setStore` would throw.
   if (store) await fs.buckets.planStore(name, store, { ...options, ...creation });
   const changedSettings = Object.keys(change).map((kind) => fieldOfSetting[kind] ?? kind);

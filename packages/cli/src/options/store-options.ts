@@ -1,5 +1,5 @@
 /** The flags for erasure coding in `bucket create` and `bucket set`, and how these settings are shown. */
-import type { BucketInfo, BucketStoreChange } from "@quorumfs/client";
+import type { BucketInfo, BucketStoreChange, OperationOptions, QuorumFs } from "@quorumfs/client";
 import { invalidArgument, parseDuration, parseScheme, schemeName } from "@quorumfs/core";
 import { afterText } from "@quorumfs/diagnostics";
 
@@ -8,9 +8,13 @@ const text = { type: "string", requiresArg: true } as const;
 export const storeOptions = {
   store: {
     ...text,
-    describe: "How large files are stored: data and parity shards (4+2, 2+1), copies (2x), or default for N copies",
+    describe:
+      "How large files are stored: data and parity shards (4+2, 2+1), copies (2x), or default for the cluster's",
   },
-  after: { ...text, describe: "How long new files remain N copies before they are converted; default: 1h" },
+  after: {
+    ...text,
+    describe: "How long new files remain N copies before they are converted; default: 1h, or 0s with a default scheme",
+  },
   class: {
     ...text,
     array: true,
@@ -48,6 +52,23 @@ function parseClass(pair: string): [name: string, scheme: string | null] {
 
 function normalizeScheme(scheme: string): string {
   return scheme === "default" ? scheme : schemeName(parseScheme(scheme));
+}
+
+/** Replaces `default` by the cluster's default scheme, if it has one, so that the change compares with a bucket. */
+export async function withDefaultScheme<Change extends BucketStoreChange>(
+  cluster: QuorumFs,
+  change: Change,
+  options: OperationOptions,
+): Promise<Change> {
+  const { scheme, classes } = change;
+  if (![scheme, ...Object.values(classes ?? {})].includes("default")) return change;
+  const { defaultScheme = "default" } = await cluster.status(options);
+  const named = (text: string | null) => (text === "default" ? defaultScheme : text);
+  return {
+    ...change,
+    ...(scheme && { scheme: named(scheme) }),
+    ...(classes && { classes: Object.fromEntries(Object.entries(classes).map(([name, text]) => [name, named(text)])) }),
+  };
 }
 
 /** Whether the change would give any file another scheme. */

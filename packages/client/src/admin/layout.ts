@@ -11,6 +11,7 @@ import type { ControlPlane } from "../cluster/control-plane.js";
 import { resumedStream } from "../cluster/resumed-stream.js";
 import { hasEnded, type LayoutChange, type NodeChange } from "../model/layout.js";
 import { fromNodeChange, toLayoutChange, toLayoutInfo, toLayoutPlan } from "../model/layout.js";
+import { checkGoal, toProtectionPlan } from "../model/protection-plan.js";
 import type { OperationOptions } from "../options.js";
 import type { Layout } from "../quorumfs.js";
 import { required } from "../model/required.js";
@@ -63,6 +64,14 @@ export function layoutOf(options: LayoutOptions): Layout {
         ...call,
         title: "the layout change",
       });
+      return change && toLayoutChange(change);
+    },
+    planProtection: async (goal, call = {}) =>
+      toProtectionPlan(await control.ask(AdminServiceService.planProtection, { goal: checkGoal(goal) }, call)),
+    protect: async (goal, { baseLayout = 0, ...call } = {}) => {
+      requireWholeNumber("baseLayout", baseLayout, { min: 0 });
+      const [request, title] = [{ goal: checkGoal(goal), baseLayout }, "the change of protection"];
+      const { change } = await control.command(AdminServiceService.setProtection, request, { ...call, title });
       return change && toLayoutChange(change);
     },
     stop: async (call = {}) => {

@@ -19,6 +19,7 @@ export interface BucketStoreInfo {
 
 /** Omitted fields are left unchanged. */
 export interface BucketStoreChange {
+  /** Here and in `classes`, `default` stands for the cluster's default scheme, or for N copies if it has none. */
   readonly scheme?: string;
   readonly afterMs?: number;
   /** `null` removes a class; its files then get the bucket's own scheme. */

@@ -1,3 +1,4 @@
+import { schemeName } from "@quorumfs/core";
 import { type GetStatusResponse, TlsMode } from "@quorumfs/proto";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import { type BucketInfo, byName, toBucketInfo } from "./bucket.js";
@@ -21,6 +22,8 @@ export interface ClusterStatus {
   readonly failingSchedules?: readonly { readonly bucket: string; readonly problem: string }[];
   /** N: the number of replicas of each file. */
   readonly replicas: number;
+  /** The scheme that new buckets get, such as `6+3`. Absent if they get N copies. */
+  readonly defaultScheme?: string;
   /** `off`: anyone who can reach a port has full access. `optional`: callers without TLS have full access. */
   readonly tls: "off" | "optional" | "required";
   /** When the cluster's certificate authority ends. Absent without TLS. */
@@ -65,6 +68,7 @@ export function toClusterStatus(response: GetStatusResponse): ClusterStatus {
       failingSchedules: [...response.failingSchedules.problems].map(([bucket, problem]) => ({ bucket, problem })),
     }),
     replicas: cluster.replicas,
+    ...(cluster.defaultStore?.scheme && { defaultScheme: schemeName(cluster.defaultStore.scheme) }),
     tls: tlsModes[cluster.tls] ?? "required",
     ...(response.authorityExpiresAtMs !== undefined && { authorityExpiresAt: wallDate(response.authorityExpiresAtMs) }),
     layout: cluster.layout?.number,

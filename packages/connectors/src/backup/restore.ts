@@ -128,7 +128,7 @@ export async function restoreSnapshot(
   const scope = snapshot.selection.length > 0 && !part ? `, which has only ${snapshot.selection.join(", ")}` : "";
   run.reporter.note(`using snapshot ${id} of ${snapshot.startedAt}${scope}`);
   for (const note of liveNotes(buckets)) run.reporter.note(note);
-  const { clusterId, replicas, key: ownKey } = await cluster.status(run.call);
+  const { clusterId, replicas, defaultScheme, key: ownKey } = await cluster.status(run.call);
   const isRebuild = !part && clusterId !== snapshot.clusterId;
   const result: RestoreResult = {
     snapshot: id,
@@ -187,7 +187,7 @@ export async function restoreSnapshot(
     const mayChangeSettings = !before || isRebuild;
     // Before the bucket is created, since it may refuse.
     if (bucket !== name && !before) policyOfCopy(documents.policy, { from: name, to: bucket });
-    const target = await restorer.restoreSettings(settings, { existing: before, replicas, isRebuild });
+    const target = await restorer.restoreSettings(settings, { existing: before, replicas, defaultScheme, isRebuild });
     const finishDocuments = await restorer.restoreDocuments(documents, {
       from: name,
       mayChangeSettings,
@@ -302,7 +302,12 @@ class BucketRestorer {
    */
   async restoreSettings(
     saved: BucketSettings,
-    { existing, replicas, isRebuild }: { existing: BucketInfo | undefined; replicas: number; isRebuild: boolean },
+    {
+      existing,
+      replicas,
+      defaultScheme,
+      isRebuild,
+    }: { existing: BucketInfo | undefined; replicas: number; defaultScheme: string | undefined; isRebuild: boolean },
   ): Promise<Target> {
     const { run, cluster, options, result, bucket } = this.#deps;
     const { call, reporter } = run;
@@ -338,12 +343,12 @@ class BucketRestorer {
     if ((isRebuild || !existing) && info.feedKeepMs === undefined && feedKeepMs !== undefined) {
       info = await cluster.buckets.setFeed(bucket, feedKeepMs, call);
     }
-    if ((isRebuild || !existing) && !info.store && saved.store) {
+    if ((isRebuild || !existing) && info.store?.scheme === defaultScheme && saved.store) {
       // A smaller cluster may refuse the erasure coding scheme. Restore the files anyway.
       await cluster.buckets.setStore(bucket, saved.store, call).catch((thrown: unknown) => {
         const { code, message } = QuorumError.from(thrown);
         if (code !== "precondition_failed") throw thrown;
-        reporter.note(`${bucket} keeps N copies: ${message}`);
+        reporter.note(`${bucket} keeps ${defaultScheme ?? "N copies"}: ${message}`);
       });
     }
     const values = new Map(Object.entries(info));

@@ -1,5 +1,6 @@
 /** Tests erasure coding schemes as operators and S3 clients use them, through the CLI and a gateway in this process. */
 import { randomBytes } from "node:crypto";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
@@ -91,7 +92,27 @@ test("objects get the scheme of their storage class, however they are written", 
   expect(Buffer.from((await fs.get("media/changed")).content).equals(content)).toBe(true);
 });
 
-test("a backup restores a bucket's schemes", async () => {
+test("protect gives a default scheme to the buckets without one, and to new ones from S3 and apply", async () => {
+  const schemeOf = async (name) => (await fs.buckets.info(name)).store?.scheme;
+  const file = join(cluster.dataDir, "buckets.json");
+  const declare = (...buckets) => writeFileSync(file, JSON.stringify({ buckets }));
+  expect((await cli("protect --machines 1")).err).toContain("takes at least 3 machines, and the cluster has 1");
+  const unasked = await cli("protect --disks 1");
+  expect(unasked.out).toMatch(/^now +N = 3, 3 copies: 3x.*\nafter +N = 3, 2\+1: 1\.5x/);
+  expect(unasked.err).toContain("add --yes");
+  expect(await schemeOf("files")).toBe("default");
+
+  expect(await cli("protect --disks 1", { answer: true })).toMatchObject({ code: 0 });
+  expect((await cli("protect")).out).toContain("nothing has to change");
+  await s3("CreateBucket", { Bucket: "by-s3" });
+  declare({ name: "files" }, { name: "declared" }, { name: "as-default", store: "default" });
+  expect(await cli(`apply ${file}`)).toMatchObject({ code: 0 });
+  for (const name of ["files", "by-s3", "declared", "as-default"]) expect(await schemeOf(name)).toBe("2+1");
+  expect((await cli(`apply ${file} --dry-run`)).out).not.toContain("as-default");
+  expect(await cli("bucket create by-s3 --store default --if-absent")).toMatchObject({ code: 0 });
+});
+
+test("a backup restores a bucket's schemes, also in a cluster with a default one", async () => {
   const { store } = await fs.buckets.create("saved", { store: { scheme: "2x", afterMs: 5, classes: { COLD: "2+1" } } });
   const run = {
     ...ports,

@@ -31,6 +31,8 @@ export interface BucketDetails {
   readonly revision: number;
   readonly auditRevision: string;
   readonly storeRevision: string;
+  /** If so, the scheme `default` stands for that one, and not for N copies. */
+  readonly hasDefaultScheme: boolean;
   /** What the key may not see, and is therefore empty here. Reports are the size, lifecycle passes and replications. */
   readonly hidden: readonly ("settings" | "reports")[];
   readonly settings: BucketSettings;

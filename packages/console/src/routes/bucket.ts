@@ -73,13 +73,14 @@ async function bucketDetails(context: RequestContext): Promise<BucketDetails> {
   const { query, clock, signal } = context;
   const name = query.required("bucket");
   const cluster = await context.client();
-  const [info, stored, keys, lifecycle, targets, replications] = await Promise.all([
+  const [info, stored, keys, lifecycle, targets, replications, status] = await Promise.all([
     cluster.buckets.info(name, { signal }),
     unlessDenied(cluster.buckets.settings(name, { signal })),
     unlessDenied(listKeys(cluster, context)),
     unlessDenied(cluster.lifecycle.status(name, { signal })),
     cluster.notificationTargets.list({ signal }),
     unlessDenied(cluster.buckets.replications(name, { signal })),
+    cluster.status({ signal }),
   ]);
   const { revision = 0, settings = {} } = stored ?? {};
   const lastPass = lifecycle?.lastPass;
@@ -88,6 +89,7 @@ async function bucketDetails(context: RequestContext): Promise<BucketDetails> {
     revision,
     auditRevision: revisionOf.audit(info.audit),
     storeRevision: revisionOf.store(info.store),
+    hasDefaultScheme: status.defaultScheme !== undefined,
     hidden: [...(stored ? [] : ["settings" as const]), ...(replications ? [] : ["reports" as const])],
     settings: writtenSettings(settings),
     publicFolders: publicFolders(settings, name),

@@ -9,13 +9,15 @@ export function schemesOf(stores: readonly (BucketStore | undefined)[]): readonl
 }
 
 /**
- * The tables of schemes that some bucket still uses. The rest remain only so that readers can find unconverted shards.
+ * The tables of the default scheme, and of those that some bucket still uses. The rest remain only so that readers can
+ * find unconverted shards.
  */
 export function tablesInUse<Table extends ShardTable>(cluster: {
   readonly buckets: readonly { readonly store?: BucketStore | undefined }[];
+  readonly defaultStore?: BucketStore | undefined;
   readonly shardTables?: { readonly tables: readonly Table[] } | undefined;
 }): readonly Table[] {
-  const schemes = schemesOf(cluster.buckets.map(({ store }) => store));
+  const schemes = schemesOf([...cluster.buckets.map(({ store }) => store), cluster.defaultStore]);
   return schemes.flatMap((scheme) => tableOf(cluster.shardTables?.tables ?? [], scheme) ?? []);
 }
 

@@ -151,6 +151,10 @@ export const eventKinds = {
   "repair.completed": { severity: "info", meaning: "A DataNode is back in sync." },
   "damage.found": { severity: "error", meaning: "A record or a chunk on a DataNode does not match its checksum." },
   "damage.repaired": { severity: "info", meaning: "Damaged records or chunks were replaced from other replicas." },
+  "cluster.protection-changed": {
+    severity: "info",
+    meaning: "`quorumfs protect` has set N and the default scheme; the message says by whom.",
+  },
   "jobs.rate-changed": {
     severity: "info",
     meaning: "The rate of the DataNodes' background jobs was changed; the message says by whom.",

@@ -14,6 +14,14 @@ export interface QuorumSettings {
 /** More replicas would cost more than they add in safety. The limit also bounds the memory that a vote needs. */
 export const replicasMax = 15;
 
+/** The most failures after which a majority can be left. */
+export const survivesMax = (replicasMax - 1) / 2;
+
+/** The smallest group that still has a majority after this many failures. */
+export function replicasToSurvive(failures: number): number {
+  return 2 * failures + 1;
+}
+
 /** Fills in missing quorums: majorities if both are missing, otherwise the smallest one that overlaps the given one. */
 export function completeQuorum(settings: { replicas: number; read?: number; write?: number }): QuorumSettings {
   const { replicas } = settings;

@@ -160,6 +160,7 @@ export const routePermissions = {
   "/quorumfs.v1.AdminService/ListWorkloadReports": observe,
   "/quorumfs.v1.AdminService/PlanBucketStore": { sees: ({ name }) => name },
   "/quorumfs.v1.AdminService/PlanLayout": observe,
+  "/quorumfs.v1.AdminService/PlanProtection": observe,
   "/quorumfs.v1.AdminService/ReportLifecyclePass": configure,
   "/quorumfs.v1.AdminService/ReportReplication": {
     actions: ({ name, report }) => [{ action: "s3:GetObject", bucket: name, path: report?.prefix, existing: "later" }],
@@ -170,6 +171,7 @@ export const routePermissions = {
   "/quorumfs.v1.AdminService/SetBucketStore": configure,
   "/quorumfs.v1.AdminService/SetJobRate": operate,
   "/quorumfs.v1.AdminService/SetNotificationTarget": operate,
+  "/quorumfs.v1.AdminService/SetProtection": operate,
   "/quorumfs.v1.AdminService/StopLayout": operate,
   "/quorumfs.v1.AdminService/WatchActivity": observe,
   "/quorumfs.v1.AdminService/WatchEvents": observe,

@@ -38,6 +38,8 @@ export interface Drives {
   readonly buckets: readonly string[];
   /** The drive in which later directories become buckets too. Unset if the server makes directories of its own there. */
   readonly bucketDirectory: string | undefined;
+  /** Whether MinIO would use erasure coding on them. */
+  readonly hasParity: boolean;
   readonly notices: readonly string[];
 }
 
@@ -104,14 +106,12 @@ export function drivesOf(patterns: readonly string[], files: LocalFiles, homeDir
     needsTls: drives[0]?.scheme === "https:",
     buckets: folders.flatMap(({ name, isEmpty }) => (isEmpty ? name : [])),
     bucketDirectory: isDataDirectory ? undefined : single,
+    hasParity: peers.length > 0 || (single === undefined && paths.length > 2),
     notices: [
       ...unserved.map(({ name }) => unservedNotice(join(drive, name))),
       ...(single === undefined && isOneVolume ? [`${paths.join(", ")} are on one file system, and fail together`] : []),
       ...(single !== undefined && paths.length > 1
         ? [`of ${paths.join(", ")}, only ${single} is used, without parity`]
-        : []),
-      ...(peers.length > 0 || (single === undefined && paths.length > 2)
-        ? ["objects are stored as full copies; see `quorumfs bucket set --store` for parity"]
         : []),
     ],
   };

@@ -6,12 +6,13 @@ import { environmentName } from "@quorumfs/service/settings";
 import type { MinioCommand } from "./command.js";
 import { type DefaultBucket, parseDefaultBuckets } from "./default-buckets.js";
 import { drivesOf, peersToRebuildMin } from "./drives.js";
+import { twoFailures } from "../first-protection.js";
 import { flags as serverFlags } from "../flags.js";
 import type { LocalFiles } from "./local-files.js";
 import { mentionsOpenId, openIdNotices, type OpenIdRole, openIdRolesOf } from "./openid.js";
 import { type RootUser, rootUserOf } from "./root-user.js";
 import { checkUnsupported } from "./unsupported.js";
-import { type Environment, Variables } from "./variables.js";
+import { type Environment, isOff, Variables } from "./variables.js";
 import { type WebhookTarget, webhookTargetsOf } from "./webhooks.js";
 
 export interface MinioSettings {
@@ -90,6 +91,7 @@ export function translateMinio(
     disks: drives.disks.join(","),
     peers: drives.peers.join(","),
     "first-bucket": "false",
+    survive: parityOf(variables),
     "s3-port": String(s3Port),
     ...(certificate
       ? { "tls-cert": certificate, "tls-key": key, "console-cert": certificate, "console-key": key }
@@ -121,6 +123,7 @@ export function translateMinio(
     ...(metricsAuth === "jwt" && consolePort !== "off" ? [ownMetricsNotice] : []),
     ...variables.notices,
     ...drives.notices,
+    ...(drives.hasParity && !ours.survive && drives.peers.length < twoFailures.machinesMin ? [copiesNotice] : []),
     ...certificates.notices,
     ...origins.flatMap((one) => (one.includes("?") ? `the CORS origin ${one} matches no page` : [])),
     ...roles.flatMap(openIdNotices),
@@ -155,8 +158,21 @@ export function translateMinio(
 const defaultUserNotice =
   "the default user minioadmin works only from loopback; for other addresses, set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD";
 
+const copiesNotice = "objects are stored as full copies; see `quorumfs protect` for parity";
+
 const ownMetricsNotice =
   "MINIO_PROMETHEUS_AUTH_TYPE protects only the S3 port; /metrics on the console's port needs no token";
+
+/** How many drives may fail. `EC:0` asks for nothing, and is left untaken, so that it is named as ignored. */
+function parityOf(variables: Variables): string | undefined {
+  const name = "STORAGE_CLASS_STANDARD";
+  const text = variables.peek(name);
+  if (text === undefined || text === "EC:0" || isOff(text)) return undefined;
+  variables.take(name);
+  const [, parity] = /^EC:(\d+)$/.exec(text) ?? [];
+  if (parity === undefined) throw invalidArgument(`MINIO_${name} must be EC: and a number, such as EC:2`);
+  return parity;
+}
 
 function namedKeysOf(variables: Variables) {
   const [given, inFile] = [variables.take("KMS_SECRET_KEY"), variables.findFile("KMS_SECRET_KEY_FILE")];

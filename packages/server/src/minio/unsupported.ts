@@ -15,18 +15,11 @@ const protections: Advice = [
   [/^(POLICY_(PLUGIN|OPA)|IAM_OPA)_/, "access decisions by another service; write them with `quorumfs policy set`"],
   [/^AUDIT_/, "an audit log in another service; QuorumFS keeps its own, which `quorumfs audit` turns on and reads"],
   [/^WORM$/, "objects that cannot be changed; use Object Lock, with `quorumfs bucket set --lock`"],
-  [
-    /^STORAGE_CLASS_STANDARD$/,
-    "a number of drives that may fail; choose it with --replicas and `quorumfs bucket set --store`",
-  ],
   [/^BROWSER_HSTS_/, "Strict-Transport-Security; let a proxy send that header"],
   [/^NOTIFY_WEBHOOK_CLIENT_/, "a client certificate for a webhook; use MINIO_NOTIFY_WEBHOOK_AUTH_TOKEN"],
   [/^CERT_PASSWD$/, "an encrypted private key; decrypt the file, and make it readable only by this user"],
   [/^DISTRIBUTED_MODE_ENABLED$/, "several machines; list them in the command, as in `server http://host{1...4}/data`"],
 ];
-
-/** Values that ask for no protection. */
-const unprotected: Readonly<Record<string, string>> = { STORAGE_CLASS_STANDARD: "EC:0" };
 
 const hints: Advice = [
   [/^NOTIFY_WEBHOOK_QUEUE_/, "events wait in the bucket's change feed"],
@@ -57,7 +50,7 @@ export function checkUnsupported(variables: Variables, { flags }: MinioCommand):
   for (const name of variables.untaken) {
     if (harmless.test(name) || variables.isTurnedOff(name)) continue;
     const value = variables.peek(name);
-    const protection = isOff(value) || value === unprotected[name] ? undefined : adviceFor(protections, name);
+    const protection = isOff(value) ? undefined : adviceFor(protections, name);
     const hint = adviceFor(hints, name);
     if (protection) refusals.push(`MINIO_${name} asks for ${protection}`);
     else notices.push(`MINIO_${name} is ignored${hint ? `: ${hint}` : ""}`);

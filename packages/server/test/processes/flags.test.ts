@@ -285,6 +285,8 @@ const likeMinio: Cases = {
 
 const withoutAStart: Cases = {
   help: [true, () => expect(help).toContain("Options:")],
+  // `minio.test.ts` follows it to the SuperNode, whose own tests found clusters with it.
+  survive: ["2", () => expect(configOf("--survive=2")).rejects.toThrow("needs 5 machines")],
   // `threads.test.ts` runs them.
   "s3-threads": [
     "2",

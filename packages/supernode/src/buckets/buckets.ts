@@ -49,7 +49,7 @@ import { requireRevision } from "../revisions.js";
 import { auditModeText, checkAuditMode } from "./audit-mode.js";
 import { requireRoomForBucket } from "./limits.js";
 import { withSettings } from "./published-settings.js";
-import { defaultStore, planStore, previewStore, schemeText, storeText } from "./store.js";
+import { plainStore, planStore, previewStore, schemeText, storeText } from "./store.js";
 
 const noStoreChange = BucketStoreChange.fromPartial({});
 
@@ -93,7 +93,7 @@ export class Buckets {
       const shown = bucket.store && { scheme: schemeText(bucket.store.scheme), afterMs: bucket.store.afterMs };
       requireRevision(ifRevision, () => revisionOf.store(shown), `the redundancy of bucket ${name}`);
       const { store, shardTables } = planStore(state, requireLayout(state, initialNodes), { name, change });
-      const before = bucket.store ?? defaultStore;
+      const before = bucket.store ?? plainStore;
       if (isDeepStrictEqual(BucketStore.fromPartial(before), BucketStore.fromPartial(store))) return bucket;
       await state.apply({ buckets: [{ ...bucket, store }], shardTables });
       const fields = { bucket: name, was: storeText(before), is: storeText(store), after_ms: store.afterMs, by };
@@ -193,6 +193,7 @@ export class Buckets {
     }
     requireRoomForBucket(state, name, principal);
     const storePlan = request.store && planStore(state, layout, { name, change: request.store });
+    const store = storePlan?.store ?? (isInternalBucket(name) ? undefined : state.defaultStore);
     const bucket: Bucket = {
       id: state.nextBucketId,
       name,
@@ -203,7 +204,7 @@ export class Buckets {
       deleting: false,
       audit: auditMode,
       ...(site && { site }),
-      ...(storePlan && { store: storePlan.store }),
+      ...(store && { store }),
     };
     const settings = request.settings === undefined ? undefined : initialSettings(request.settings, name);
     const furtherActions = [

@@ -25,7 +25,7 @@ import { currentTableOptions, planTable, type TableOptions, targetsOf, withTable
 import { requireRoomForClasses } from "./limits.js";
 
 /** No scheme, so N copies. Once one is set, coding waits an hour, since many files are replaced or deleted by then. */
-export const defaultStore: BucketStore = { afterMs: 3_600_000, classes: [] };
+export const plainStore: BucketStore = { afterMs: 3_600_000, classes: [] };
 
 const afterMsMax = 365 * 86_400_000;
 /** About as many as S3 has. Bounded because DataNodes check each chunk against every class of its bucket. */
@@ -55,16 +55,16 @@ export interface PlannedStore {
  */
 export function planStore(state: ClusterState, layout: Layout, { name, change }: StoreRequest): PlannedStore {
   if (isInternalBucket(name)) throw invalidArgument(`bucket ${name} is internal, and always keeps N copies`);
-  const before = state.bucket(name)?.store;
-  const store = changedStore(before ?? defaultStore, change);
+  const { defaultStore } = state;
+  const before = storeOf(state, name);
+  const store = changedStore(before ?? plainStore, change, defaultStore?.scheme);
   const others = state.buckets.filter((bucket) => bucket.name !== name).map((bucket) => bucket.store);
-  if (schemesOf([...others, store]).length > schemesInUseMax) {
-    throw refused(`a cluster can use at most ${schemesInUseMax} schemes at a time`);
-  }
+  requireFewSchemes([...others, store, defaultStore]);
   if (store.classes.length > (before?.classes.length ?? 0)) requireRoomForClasses([...others, store]);
   const tableOptions = currentTableOptions(state, layout);
+  // The default is never refused, even in a cluster that has shrunk: its table has followed every layout change.
   const addedSchemes = schemesOf([store]).filter(
-    (scheme) => !schemesOf([before]).some((oldScheme) => sameScheme(oldScheme, scheme)),
+    (scheme) => !schemesOf([before, defaultStore]).some((oldScheme) => sameScheme(oldScheme, scheme)),
   );
   for (const scheme of addedSchemes) requireFit(scheme, tableOptions);
   const inUse = tablesInUse(state);
@@ -72,6 +72,18 @@ export function planStore(state: ClusterState, layout: Layout, { name, change }:
     .filter((scheme) => !tableOf(inUse, scheme))
     .map((scheme) => planTable(scheme, tableOf(state.shardTables?.tables ?? [], scheme), tableOptions));
   return { store, shardTables: withTables(state.shardTables, tables) };
+}
+
+/** @throws QuorumError `precondition_failed` */
+export function requireFewSchemes(stores: readonly (BucketStore | undefined)[]): void {
+  if (schemesOf(stores).length <= schemesInUseMax) return;
+  throw refused(`a cluster can use at most ${schemesInUseMax} schemes at a time`);
+}
+
+/** A bucket that does not exist yet begins with the cluster's default. */
+function storeOf(state: ClusterState, name: string): BucketStore | undefined {
+  const bucket = state.bucket(name);
+  return bucket ? bucket.store : state.defaultStore;
 }
 
 /** What a change would cost and protect against. @param quorums the bucket's, for the layout's N */
@@ -88,7 +100,7 @@ export function previewStore(
   const blockingNodes = schemesOf([store]).length > 0 ? down : [];
   return {
     store,
-    before: protectionUnder(state.bucket(request.name)?.store?.scheme),
+    before: protectionUnder(storeOf(state, request.name)?.scheme),
     after: protectionUnder(store.scheme),
     classes: new Map(store.classes.map(({ name, scheme }) => [name, protectionUnder(scheme)])),
     warnings: blockingNodes.map(
@@ -103,7 +115,7 @@ export function schemeUses(state: ClusterState, layout: Layout): readonly Scheme
   const uses = new Map<string, SchemeUse>();
   for (const bucket of state.buckets.filter(({ name }) => !isInternalBucket(name))) {
     const quorums = quorumsFor(firstQuorumsOf(bucket, state.replicas), layout.replicas);
-    const store = bucket.store ?? defaultStore;
+    const store = bucket.store ?? plainStore;
     for (const { scheme } of [store, ...store.classes]) {
       const key = `${schemeText(scheme)} ${Math.max(quorums.read, quorums.write)}`;
       const table = scheme && tableOf(state.shardTables?.tables ?? [], scheme);
@@ -124,9 +136,9 @@ export function schemeText(scheme: Scheme | undefined): string {
   return scheme ? schemeName(scheme) : "default";
 }
 
-/** In a change, the scheme "default" means N copies, and an empty scheme removes its storage class. */
-function changedStore(before: BucketStore, change: BucketStoreChange): BucketStore {
-  const parse = (text: string) => (text === "default" ? undefined : parseScheme(text));
+/** In a change, the scheme "default" means the cluster's, and an empty scheme removes its storage class. */
+function changedStore(before: BucketStore, change: BucketStoreChange, defaultScheme: Scheme | undefined): BucketStore {
+  const parse = (text: string) => (text === "default" ? defaultScheme : parseScheme(text));
   const { afterMs = before.afterMs } = change;
   if (afterMs > afterMsMax) throw invalidArgument("new files can remain copies for at most 365 days");
   const classes = before.classes.filter(({ name }) => !change.classes.has(name));
@@ -146,19 +158,23 @@ function changedStore(before: BucketStore, change: BucketStoreChange): BucketSto
   };
 }
 
-function requireFit(scheme: Scheme, { nodes, replicas }: TableOptions): void {
-  const fits = (one: Scheme): boolean => {
-    if (widthOf(one) > nodes.length) return false;
-    const { crowded, sharesNodes } = shardSpread(nodes, one, replicas);
-    return !crowded && !sharesNodes;
-  };
-  if (fits(scheme)) return;
+/** Whether each shard gets a DataNode of its own, and no machine more of them than the scheme has parity. */
+export function fits(scheme: Scheme, { nodes, replicas }: TableOptions): boolean {
+  if (widthOf(scheme) > nodes.length) return false;
+  const { crowded, sharesNodes } = shardSpread(nodes, scheme, replicas);
+  return !crowded && !sharesNodes;
+}
+
+/** @throws QuorumError `precondition_failed` */
+export function requireFit(scheme: Scheme, options: TableOptions): void {
+  if (fits(scheme, options)) return;
+  const { nodes } = options;
   const [name, width] = [schemeName(scheme), widthOf(scheme)];
   const reason =
     width > nodes.length
       ? `${name} needs ${width} DataNodes that hold files, and the cluster has ${nodes.length}`
       : `${name} would put more than ${countText(scheme.parity, "shard")} of a chunk on one machine, ` +
         "so that losing the machine would lose files";
-  const fitting = usualSchemes.filter(fits).map(schemeName);
+  const fitting = usualSchemes.filter((one) => fits(one, options)).map(schemeName);
   throw refused(`${reason}; ${fitting.length > 0 ? `these would fit: ${fitting.join(", ")}` : "add DataNodes first"}`);
 }

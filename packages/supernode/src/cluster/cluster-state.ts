@@ -24,6 +24,7 @@ import {
 } from "@quorumfs/core";
 import {
   type Bucket,
+  type BucketStore,
   type Cluster,
   type HeartbeatRequest,
   type Load,
@@ -102,6 +103,7 @@ export class ClusterState {
   #isOverruled = false;
   #targets: Targets | undefined;
   #shardTables: ShardTables | undefined;
+  #defaultStore: BucketStore | undefined;
   /** The revision that last published the shard tables, or a bucket's `store` (its erasure-coding scheme). */
   #shardsRevision: number;
   #layout: Layout | undefined;
@@ -122,7 +124,7 @@ export class ClusterState {
     readonly namedKeys?: Cluster["namedKeys"];
   }) {
     const { store, wallMs, tlsMode = "off" } = options;
-    const { members, formers, layout, targets, shardTables, changes, buckets } = store.read();
+    const { members, formers, layout, targets, shardTables, defaultStore, changes, buckets } = store.read();
     this.#store = store;
     this.tlsMode = tlsMode;
     this.#insecure = tlsMode === "required" ? undefined : (options.insecure ?? false);
@@ -140,6 +142,7 @@ export class ClusterState {
     for (const change of changes) this.#layoutChanges.set(change.id, change);
     this.#targets = targets;
     this.#shardTables = shardTables;
+    this.#defaultStore = defaultStore;
     this.#shardsRevision = this.#firstRevision;
     for (const bucket of buckets) this.#buckets.set(bucket.name, bucket);
     this.#layoutMessage = layout;
@@ -199,6 +202,11 @@ export class ClusterState {
   /** Undefined until a bucket has an erasure-coding scheme. */
   get shardTables(): ShardTables | undefined {
     return this.#shardTables;
+  }
+
+  /** What new buckets get. Undefined means N copies. */
+  get defaultStore(): BucketStore | undefined {
+    return this.#defaultStore;
   }
 
   /** The buckets, sorted by name. */
@@ -338,6 +346,7 @@ export class ClusterState {
     }
     if (change.targets) this.#targets = change.targets;
     if (change.shardTables) this.#shardTables = change.shardTables;
+    if (change.defaultStore) this.#defaultStore = change.defaultStore.scheme && change.defaultStore;
     for (const layoutChange of change.changes ?? []) this.#layoutChanges.set(layoutChange.id, layoutChange);
     if (change.droppedChange !== undefined) this.#layoutChanges.delete(change.droppedChange);
     for (const bucket of change.buckets ?? []) this.#buckets.set(bucket.name, bucket);
@@ -457,6 +466,7 @@ export class ClusterState {
       insecure: this.#insecure,
       superNodes: this.#superNodes,
       shardTables: this.#shardTables,
+      defaultStore: this.#defaultStore,
       lineage: this.#store.lineage,
       jobBytesPerSecond: this.#store.jobBytesPerSecond || undefined,
       hasEnvelopes: this.#store.identity.hasEnvelopes,

@@ -5,9 +5,18 @@
  * `identity.changes` is a counter that grows with each such change and each start; the revisions of the cluster view
  * are based on it. The lists named `changes`, and the type `Change`, are something else: the history of layout changes.
  */
-import { type Disk, invalidArgument, QuorumError, type Random, type TableWrite, type Targets } from "@quorumfs/core";
+import {
+  type Disk,
+  invalidArgument,
+  QuorumError,
+  type Random,
+  replicasToSurvive,
+  type TableWrite,
+  type Targets,
+} from "@quorumfs/core";
 import {
   Bucket,
+  BucketStore,
   type IdRange,
   Layout,
   Lineage,
@@ -39,6 +48,7 @@ export interface StoredCluster {
   /** The target layout of the most recent change. */
   readonly targets: Targets | undefined;
   readonly shardTables: ShardTables | undefined;
+  readonly defaultStore: BucketStore | undefined;
   /** The layout changes, sorted by id. */
   readonly changes: readonly Change[];
   readonly buckets: readonly Bucket[];
@@ -53,6 +63,8 @@ export interface ControlChange {
   readonly targets?: Targets;
   /** Set with every change of a bucket's store, even if the tables are unchanged. */
   readonly shardTables?: ShardTables;
+  /** One without a scheme removes it. */
+  readonly defaultStore?: BucketStore;
   /** The layout changes to add to the history, or to update in it. */
   readonly changes?: readonly Change[];
   /** The id of a layout change to remove from the history. */
@@ -73,6 +85,7 @@ export interface ControlChange {
 const layoutKey = Buffer.from("layout");
 const targetsKey = Buffer.from("targets");
 const shardTablesKey = Buffer.from("shard-tables");
+const defaultStoreKey = Buffer.from("default-store");
 const lineageKey = Buffer.from("lineage");
 const jobRateKey = Buffer.from("job-rate");
 const autoEncryptionKey = Buffer.from("auto-encryption");
@@ -115,6 +128,7 @@ export class ControlStore {
    * Opens and migrates the store, creates a cluster if there is none, and begins an epoch unless the store is outdated.
    *
    * @param options.replicas the replica count; 0 means the stored value, or the default for a new cluster
+   * @param options.survives raises that default to the N that survives this many failures
    * @param options.encryptsByDefault turns auto-encryption on; false leaves it as it is
    * @throws QuorumError `invalid_argument` when the cluster in the store has another N; `corrupt`
    */
@@ -122,13 +136,14 @@ export class ControlStore {
     disk: Disk;
     random: Random;
     replicas: number;
+    survives?: number | undefined;
     encryptsByDefault?: boolean | undefined;
   }): Promise<ControlStore> {
-    const { disk, random, replicas } = options;
+    const { disk, random, replicas, survives = 0 } = options;
     await migrate(disk);
     const stored = ControlStore.identityOn(disk) ?? {
       clusterId: Buffer.from(random.bytes(16)).toString("hex"),
-      replicas: replicas === 0 ? replicasDefault : replicas,
+      replicas: replicas === 0 ? Math.max(replicasDefault, replicasToSurvive(survives)) : replicas,
       starts: 0,
       changes: 0,
       bucketsMade: 0,
@@ -215,12 +230,14 @@ export class ControlStore {
     const layout = this.#meta.get(layoutKey);
     const targets = this.#meta.get(targetsKey);
     const shardTables = this.#meta.get(shardTablesKey);
+    const defaultStore = this.#meta.get(defaultStoreKey);
     return {
       members: this.#members.entries().map(({ value }) => decodeMember(value)),
       formers: this.#formers.entries().map(({ value }) => decodeFormer(value)),
       layout: layout && Layout.decode(layout),
       targets: targets && decodeTargets(targets),
       shardTables: shardTables && ShardTables.decode(shardTables),
+      defaultStore: defaultStore && BucketStore.decode(defaultStore),
       changes: this.#layoutChanges.entries().map(({ value }) => decodeChange(value)),
       buckets: this.#buckets.entries().map(({ value }) => Bucket.decode(value)),
     };
@@ -256,7 +273,7 @@ export class ControlStore {
    */
   async commit(change: ControlChange, extraWrites: readonly TableWrite[] = []): Promise<void> {
     if (this.#identity.isOutdated) throw new QuorumError({ code: "precondition_failed", message: outdatedMessage });
-    const { settings, shardTables, hasEnvelopes } = change;
+    const { settings, shardTables, defaultStore, hasEnvelopes } = change;
     // "Resized" means that N, the number of replicas, has been changed.
     const isResized = change.layout?.resizedAt !== undefined;
     // The counter grows by 2 here but only by 1 at a start. A SuperNode that starts from an old copy of the store,
@@ -278,6 +295,9 @@ export class ControlStore {
     if (change.layout) writes.push(this.#meta.write(layoutKey, Layout.encode(change.layout).finish()));
     if (change.targets) writes.push(this.#meta.write(targetsKey, encodeTargets(change.targets)));
     if (shardTables) writes.push(this.#meta.write(shardTablesKey, ShardTables.encode(shardTables).finish()));
+    if (defaultStore) {
+      writes.push(this.#meta.write(defaultStoreKey, defaultStore.scheme && BucketStore.encode(defaultStore).finish()));
+    }
     for (const layoutChange of change.changes ?? []) {
       writes.push(this.#layoutChanges.write(idKey(layoutChange.id), encodeChange(layoutChange)));
     }

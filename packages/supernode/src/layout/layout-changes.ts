@@ -82,28 +82,30 @@ export class LayoutChanges {
    * @throws QuorumError as `plan` does, and `precondition_failed` if the layout has changed since
    */
   apply(changes: readonly RoleChange[], applyOptions: ApplyOptions): Promise<Change | undefined> {
-    const { baseLayout, replicas, by } = applyOptions;
-    return this.#options.changes.run(async () => {
-      const { state } = this.#options;
-      const { number } = this.requireLayout();
-      if (baseLayout !== 0 && baseLayout !== number) {
-        throw new QuorumError({
-          code: "precondition_failed",
-          message: `the plan is for layout ${baseLayout}, but the cluster now has layout ${number}; plan again`,
-        });
-      }
-      const request = this.#requestFor(changes, replicas);
-      const plan = makePlan(this.view(), request);
-      const isResize = plan.replicas !== plan.base.replicas;
-      // A partition that a recovery gave to its survivors must be taken over, even if its nodes stay the same.
-      const hasMoves = plan.moves.length > 0 || assignmentsOf(plan.base).some((one) => one.survivors && !isMoving(one));
-      const changesNoPlacement = !hasMoves && !plan.reorders && !this.#tablesIfChanged(plan.tables).shardTables;
-      // `plan.members` lists only the members whose role changes.
-      const isNoOp = !isResize && changesNoPlacement && plan.members.length === 0;
-      // The running change may still be making the moves that this plan counts as done. Let it finish.
-      if (isNoOp && (!state.change || state.change.state === "moving")) return state.change;
-      return this.begin(plan, { reason: reasonOf(plan, changes), automatic: false, without: request.without, by });
-    });
+    return this.#options.changes.run(() => this.start(changes, applyOptions));
+  }
+
+  /** {@link apply}, for a caller inside `changes.run`. */
+  async start(changes: readonly RoleChange[], { baseLayout, replicas, by }: ApplyOptions): Promise<Change | undefined> {
+    const { state } = this.#options;
+    const { number } = this.requireLayout();
+    if (baseLayout !== 0 && baseLayout !== number) {
+      throw new QuorumError({
+        code: "precondition_failed",
+        message: `the plan is for layout ${baseLayout}, but the cluster now has layout ${number}; plan again`,
+      });
+    }
+    const request = this.#requestFor(changes, replicas);
+    const plan = makePlan(this.view(), request);
+    const isResize = plan.replicas !== plan.base.replicas;
+    // A partition that a recovery gave to its survivors must be taken over, even if its nodes stay the same.
+    const hasMoves = plan.moves.length > 0 || assignmentsOf(plan.base).some((one) => one.survivors && !isMoving(one));
+    const changesNoPlacement = !hasMoves && !plan.reorders && !this.#tablesIfChanged(plan.tables).shardTables;
+    // `plan.members` lists only the members whose role changes.
+    const isNoOp = !isResize && changesNoPlacement && plan.members.length === 0;
+    // The running change may still be making the moves that this plan counts as done. Let it finish.
+    if (isNoOp && (!state.change || state.change.state === "moving")) return state.change;
+    return this.begin(plan, { reason: reasonOf(plan, changes), automatic: false, without: request.without, by });
   }
 
   /** @throws QuorumError `precondition_failed` if no change is in progress */

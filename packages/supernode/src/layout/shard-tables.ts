@@ -12,6 +12,7 @@ import {
   planShardTable,
   sameScheme,
   type Scheme,
+  type Targets,
 } from "@quorumfs/core";
 import type { ShardTable, ShardTables } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
@@ -46,16 +47,21 @@ export function targetsOf({ change, targets }: ClusterState, layout: Layout): re
  * about to.
  */
 export function currentTableOptions(state: ClusterState, layout: Layout): TableOptions {
-  const holders = new Set(targetsOf(state, layout).flat());
+  return tableOptionsFor(state, layout, { targets: targetsOf(state, layout), replicas: layout.replicas });
+}
+
+/** The same for the time when the layout has become this. */
+export function tableOptionsFor(
+  state: ClusterState,
+  layout: Layout,
+  { targets, replicas }: { readonly targets: Targets; readonly replicas: number },
+): TableOptions {
+  const holders = new Set(targets.flat());
   const members = state.members.filter(({ id, role }) => role === "active" && holders.has(id));
   const isDownOrFull = ({ id }: Member) => state.healthOf(id) === "down" || state.loadOf(id)?.full === true;
   return {
-    nodes: placementNodes(members, {
-      members: state.members,
-      current: destinations(layout),
-      replicas: layout.replicas,
-    }),
-    replicas: layout.replicas,
+    nodes: placementNodes(members, { members: state.members, current: destinations(layout), replicas }),
+    replicas,
     partitions: assignmentsOf(layout).length,
     // These nodes get no new slots unless too few others are left.
     noMore: new Set(members.filter(isDownOrFull).map(({ id }) => id)),

@@ -23,6 +23,7 @@ import { isUnchanged, type Member } from "../cluster/member.js";
 import { hex } from "../cluster/stored-row.js";
 import type { Notice } from "../events/event-log.js";
 import type { SuperNodeInstruments } from "../metrics.js";
+import { firstCoding } from "../protection/default-store.js";
 import { type Claim, type Silences, whyTaken } from "./copies.js";
 import type { Heartbeats } from "./heartbeats.js";
 
@@ -33,6 +34,8 @@ export interface JoinsOptions {
   readonly changes: Semaphore;
   readonly initialNodes: number;
   readonly hasFirstBucket: boolean;
+  /** As in `SuperNodeConfig`. */
+  readonly survives: number;
   readonly hasMinioRules?: boolean | undefined;
   /** The number of partitions in the first layout. */
   readonly partitions: number;
@@ -144,14 +147,18 @@ export class Joins {
   }
 
   async #formIfDue(): Promise<void> {
-    const { state, initialNodes, hasFirstBucket, partitions, notice, clock, log } = this.#options;
+    const { state, initialNodes, hasFirstBucket, survives, partitions, notice, clock, log } = this.#options;
     const layout = layoutIfDue(state, { initialNodes, partitions });
     if (!layout) return;
-    const bucket = defaultBucket({ id: state.nextBucketId, replicas: state.replicas, wallMs: clock.wallMs() });
+    const coding = firstCoding(state, layout, survives);
+    const bucket = {
+      ...defaultBucket({ id: state.nextBucketId, replicas: state.replicas, wallMs: clock.wallMs() }),
+      ...(coding && { store: coding.defaultStore }),
+    };
     const first = this.#options.hasMinioRules
       ? withSettings(bucket, minioSettings, clock.wallMs())
       : { buckets: [bucket] };
-    await state.apply({ layout: layoutToWire(layout), ...(hasFirstBucket && first) });
+    await state.apply({ layout: layoutToWire(layout), ...coding, ...(hasFirstBucket && first) });
     log.info("layout.formed", { layout: layout.number, replicas: layout.replicas, nodes: state.members.length });
     notice(
       "cluster.formed",

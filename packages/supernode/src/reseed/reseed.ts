@@ -123,6 +123,7 @@ export async function storeSeed(
       retired: seed.formers,
       ...(seed.layout && { layout: seed.layout, targets: destinations(layoutFromWire(seed.layout)) }),
       ...(seed.shardTables && { shardTables: seed.shardTables }),
+      ...(seed.defaultStore && { defaultStore: seed.defaultStore }),
       changes: [...stoppedChanges(stored, seed, clock.wallMs()), ...(change ? [change] : [])],
       buckets: seed.buckets,
       // These get no tombstone: a DataNode that was not asked may still have them.

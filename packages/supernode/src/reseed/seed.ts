@@ -9,7 +9,8 @@
  * recovery.
  */
 import { assignmentsOf, type NodeId, nodeId, refused } from "@quorumfs/core";
-import type { Bucket, Cluster, IdRange, Layout, Node, ShardTables } from "@quorumfs/proto";
+import type { Bucket, BucketStore, Cluster, IdRange, Layout, Node, ShardTables } from "@quorumfs/proto";
+import { plainStore } from "../buckets/store.js";
 import { isAnyAudited } from "../buckets/audit-mode.js";
 import type { StoredCluster } from "../cluster/control-store.js";
 import { type Identity, revisionsPerChange } from "../cluster/identity.js";
@@ -27,6 +28,8 @@ export interface Seed {
   readonly formers: readonly FormerNode[];
   readonly layout: Layout | undefined;
   readonly shardTables: ShardTables | undefined;
+  /** Undefined keeps the one in the store. */
+  readonly defaultStore?: BucketStore | undefined;
   readonly buckets: readonly Bucket[];
   /** Undefined keeps the tombstones in the store. */
   readonly deletedBuckets?: readonly IdRange[];
@@ -82,6 +85,7 @@ export function seedFrom(memories: readonly NodeMemory[], existing: ExistingStor
     formers: newest.formerNodes.map((id) => formerOf(nodeId(id), existing, newest)),
     layout: newest.layout && renumbered(newest.layout),
     shardTables: newest.shardTables,
+    defaultStore: newest.defaultStore ?? plainStore,
     buckets: newest.buckets.map(withFilesOnly),
     deletedBuckets,
     jobBytesPerSecond: newest.jobBytesPerSecond ?? 0,

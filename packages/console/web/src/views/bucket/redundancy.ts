@@ -30,6 +30,7 @@ function delayText(afterMs: number): string {
 
 export function changeRedundancy(bucket: EditedBucket): Promise<void> {
   const { store, replicas } = bucket.details().bucket;
+  const { hasDefaultScheme } = bucket.details();
   // A scheme is `2x` (copies) or `4+2` (data and parity shards), so only a coded one has a second number.
   const [, first, second] = /^(\d+)(?:x|\+(\d+))$/.exec(store?.scheme ?? "") ?? [];
   const kind = signal(second ? "coded" : "copies");
@@ -38,7 +39,7 @@ export function changeRedundancy(bucket: EditedBucket): Promise<void> {
   const afterMs = signal(store?.afterMs ?? hourMs);
   const request = () => {
     // A bucket that names its number of copies keeps it when the cluster's changes.
-    const followsCluster = Number(copies()) === replicas && store?.scheme !== `${replicas}x`;
+    const followsCluster = !hasDefaultScheme && Number(copies()) === replicas && store?.scheme !== `${replicas}x`;
     const copiesScheme = followsCluster ? "default" : `${copies()}x`;
     return { scheme: kind() === "coded" ? `${data()}+${parity()}` : copiesScheme, afterMs: afterMs() };
   };

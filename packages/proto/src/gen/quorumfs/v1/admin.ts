@@ -256,6 +256,48 @@ export interface Failures {
   zones: number;
 }
 
+/** The failures to survive, each kind on its own. For an absent kind, the cluster keeps what it survives now. */
+export interface ProtectionGoal {
+  disks?: number | undefined;
+  machines?: number | undefined;
+  zones?:
+    | number
+    | undefined;
+  /** A scheme, or `copies` for N copies. If absent, the SuperNode chooses. */
+  scheme?: string | undefined;
+}
+
+export interface PlanProtectionRequest {
+  goal: ProtectionGoal | undefined;
+}
+
+export interface PlanProtectionResponse {
+  /** Of a bucket with the default scheme and quorums. */
+  before: Protection | undefined;
+  after: Protection | undefined;
+  replicasBefore: number;
+  layout:
+    | LayoutPlan
+    | undefined;
+  /** The buckets whose files are converted. */
+  buckets: string[];
+  /** Human-readable: what will still fall short of the goal. */
+  warnings: string[];
+}
+
+export interface SetProtectionRequest {
+  goal:
+    | ProtectionGoal
+    | undefined;
+  /** As in ApplyLayoutRequest. */
+  baseLayout: number;
+}
+
+export interface SetProtectionResponse {
+  /** Absent if nothing has to move. */
+  change?: LayoutChange | undefined;
+}
+
 export interface SchemeUses {
   uses: SchemeUse[];
 }
@@ -2777,6 +2819,401 @@ export const Failures: MessageFns<Failures> = {
     message.disks = object.disks ?? 0;
     message.machines = object.machines ?? 0;
     message.zones = object.zones ?? 0;
+    return message;
+  },
+};
+
+function createBaseProtectionGoal(): ProtectionGoal {
+  return { disks: undefined, machines: undefined, zones: undefined, scheme: undefined };
+}
+
+export const ProtectionGoal: MessageFns<ProtectionGoal> = {
+  encode(message: ProtectionGoal, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.disks !== undefined) {
+      writer.uint32(8).uint32(message.disks);
+    }
+    if (message.machines !== undefined) {
+      writer.uint32(16).uint32(message.machines);
+    }
+    if (message.zones !== undefined) {
+      writer.uint32(24).uint32(message.zones);
+    }
+    if (message.scheme !== undefined) {
+      writer.uint32(34).string(message.scheme);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProtectionGoal {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProtectionGoal();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.disks = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.machines = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.zones = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.scheme = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ProtectionGoal>): ProtectionGoal {
+    return ProtectionGoal.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ProtectionGoal>): ProtectionGoal {
+    const message = createBaseProtectionGoal();
+    message.disks = object.disks ?? undefined;
+    message.machines = object.machines ?? undefined;
+    message.zones = object.zones ?? undefined;
+    message.scheme = object.scheme ?? undefined;
+    return message;
+  },
+};
+
+function createBasePlanProtectionRequest(): PlanProtectionRequest {
+  return { goal: undefined };
+}
+
+export const PlanProtectionRequest: MessageFns<PlanProtectionRequest> = {
+  encode(message: PlanProtectionRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.goal !== undefined) {
+      ProtectionGoal.encode(message.goal, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PlanProtectionRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePlanProtectionRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.goal = ProtectionGoal.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PlanProtectionRequest>): PlanProtectionRequest {
+    return PlanProtectionRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PlanProtectionRequest>): PlanProtectionRequest {
+    const message = createBasePlanProtectionRequest();
+    message.goal = (object.goal !== undefined && object.goal !== null)
+      ? ProtectionGoal.fromPartial(object.goal)
+      : undefined;
+    return message;
+  },
+};
+
+function createBasePlanProtectionResponse(): PlanProtectionResponse {
+  return { before: undefined, after: undefined, replicasBefore: 0, layout: undefined, buckets: [], warnings: [] };
+}
+
+export const PlanProtectionResponse: MessageFns<PlanProtectionResponse> = {
+  encode(message: PlanProtectionResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.before !== undefined) {
+      Protection.encode(message.before, writer.uint32(10).fork()).join();
+    }
+    if (message.after !== undefined) {
+      Protection.encode(message.after, writer.uint32(18).fork()).join();
+    }
+    if (message.replicasBefore !== 0) {
+      writer.uint32(24).uint32(message.replicasBefore);
+    }
+    if (message.layout !== undefined) {
+      LayoutPlan.encode(message.layout, writer.uint32(34).fork()).join();
+    }
+    for (const v of message.buckets) {
+      writer.uint32(42).string(v!);
+    }
+    for (const v of message.warnings) {
+      writer.uint32(50).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PlanProtectionResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePlanProtectionResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.before = Protection.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.after = Protection.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.replicasBefore = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.layout = LayoutPlan.decode(reader, reader.uint32());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.buckets.push(reader.string());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.warnings.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PlanProtectionResponse>): PlanProtectionResponse {
+    return PlanProtectionResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PlanProtectionResponse>): PlanProtectionResponse {
+    const message = createBasePlanProtectionResponse();
+    message.before = (object.before !== undefined && object.before !== null)
+      ? Protection.fromPartial(object.before)
+      : undefined;
+    message.after = (object.after !== undefined && object.after !== null)
+      ? Protection.fromPartial(object.after)
+      : undefined;
+    message.replicasBefore = object.replicasBefore ?? 0;
+    message.layout = (object.layout !== undefined && object.layout !== null)
+      ? LayoutPlan.fromPartial(object.layout)
+      : undefined;
+    message.buckets = object.buckets?.map((e) => e) || [];
+    message.warnings = object.warnings?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseSetProtectionRequest(): SetProtectionRequest {
+  return { goal: undefined, baseLayout: 0 };
+}
+
+export const SetProtectionRequest: MessageFns<SetProtectionRequest> = {
+  encode(message: SetProtectionRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.goal !== undefined) {
+      ProtectionGoal.encode(message.goal, writer.uint32(10).fork()).join();
+    }
+    if (message.baseLayout !== 0) {
+      writer.uint32(16).uint64(message.baseLayout);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetProtectionRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetProtectionRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.goal = ProtectionGoal.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.baseLayout = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<SetProtectionRequest>): SetProtectionRequest {
+    return SetProtectionRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<SetProtectionRequest>): SetProtectionRequest {
+    const message = createBaseSetProtectionRequest();
+    message.goal = (object.goal !== undefined && object.goal !== null)
+      ? ProtectionGoal.fromPartial(object.goal)
+      : undefined;
+    message.baseLayout = object.baseLayout ?? 0;
+    return message;
+  },
+};
+
+function createBaseSetProtectionResponse(): SetProtectionResponse {
+  return { change: undefined };
+}
+
+export const SetProtectionResponse: MessageFns<SetProtectionResponse> = {
+  encode(message: SetProtectionResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.change !== undefined) {
+      LayoutChange.encode(message.change, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetProtectionResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetProtectionResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.change = LayoutChange.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<SetProtectionResponse>): SetProtectionResponse {
+    return SetProtectionResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<SetProtectionResponse>): SetProtectionResponse {
+    const message = createBaseSetProtectionResponse();
+    message.change = (object.change !== undefined && object.change !== null)
+      ? LayoutChange.fromPartial(object.change)
+      : undefined;
     return message;
   },
 };
@@ -7464,6 +7901,29 @@ export const AdminServiceService = {
       asBuffer(PlanBucketStoreResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): PlanBucketStoreResponse => PlanBucketStoreResponse.decode(value),
   },
+  /** The N and the default scheme that meet a goal. Fails with `precondition_failed` if none do. */
+  planProtection: {
+    path: "/quorumfs.v1.AdminService/PlanProtection" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: PlanProtectionRequest): Buffer =>
+      asBuffer(PlanProtectionRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): PlanProtectionRequest => PlanProtectionRequest.decode(value),
+    responseSerialize: (value: PlanProtectionResponse): Buffer =>
+      asBuffer(PlanProtectionResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): PlanProtectionResponse => PlanProtectionResponse.decode(value),
+  },
+  /** Sets them, converts the buckets that follow the default, and starts the layout change. Idempotent. */
+  setProtection: {
+    path: "/quorumfs.v1.AdminService/SetProtection" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SetProtectionRequest): Buffer => asBuffer(SetProtectionRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SetProtectionRequest => SetProtectionRequest.decode(value),
+    responseSerialize: (value: SetProtectionResponse): Buffer =>
+      asBuffer(SetProtectionResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SetProtectionResponse => SetProtectionResponse.decode(value),
+  },
   getBucketSettings: {
     path: "/quorumfs.v1.AdminService/GetBucketSettings" as const,
     requestStream: false as const,
@@ -7749,6 +8209,10 @@ export interface AdminServiceServer extends UntypedServiceImplementation {
   setBucketStore: handleUnaryCall<SetBucketStoreRequest, SetBucketStoreResponse>;
   /** What SetBucketStore would cost and protect against, without changing anything. The bucket need not exist. */
   planBucketStore: handleUnaryCall<PlanBucketStoreRequest, PlanBucketStoreResponse>;
+  /** The N and the default scheme that meet a goal. Fails with `precondition_failed` if none do. */
+  planProtection: handleUnaryCall<PlanProtectionRequest, PlanProtectionResponse>;
+  /** Sets them, converts the buckets that follow the default, and starts the layout change. Idempotent. */
+  setProtection: handleUnaryCall<SetProtectionRequest, SetProtectionResponse>;
   getBucketSettings: handleUnaryCall<GetBucketSettingsRequest, GetBucketSettingsResponse>;
   /** Fails with `precondition_failed` until all SuperNodes, DataNodes and connected gateways support bucket settings. */
   setBucketSettings: handleUnaryCall<SetBucketSettingsRequest, SetBucketSettingsResponse>;
@@ -7910,6 +8374,38 @@ export interface AdminServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: PlanBucketStoreResponse) => void,
+  ): ClientUnaryCall;
+  /** The N and the default scheme that meet a goal. Fails with `precondition_failed` if none do. */
+  planProtection(
+    request: PlanProtectionRequest,
+    callback: (error: ServiceError | null, response: PlanProtectionResponse) => void,
+  ): ClientUnaryCall;
+  planProtection(
+    request: PlanProtectionRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: PlanProtectionResponse) => void,
+  ): ClientUnaryCall;
+  planProtection(
+    request: PlanProtectionRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: PlanProtectionResponse) => void,
+  ): ClientUnaryCall;
+  /** Sets them, converts the buckets that follow the default, and starts the layout change. Idempotent. */
+  setProtection(
+    request: SetProtectionRequest,
+    callback: (error: ServiceError | null, response: SetProtectionResponse) => void,
+  ): ClientUnaryCall;
+  setProtection(
+    request: SetProtectionRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SetProtectionResponse) => void,
+  ): ClientUnaryCall;
+  setProtection(
+    request: SetProtectionRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SetProtectionResponse) => void,
   ): ClientUnaryCall;
   getBucketSettings(
     request: GetBucketSettingsRequest,

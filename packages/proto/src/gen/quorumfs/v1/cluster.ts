@@ -23,7 +23,7 @@ import {
 } from "@grpc/grpc-js";
 import { Activity, NoticedEvent } from "./activity.js";
 import { FilePage } from "./state.js";
-import { Bucket, Scheme, StoreHistory } from "./types.js";
+import { Bucket, BucketStore, Scheme, StoreHistory } from "./types.js";
 
 export const SyncState = {
   SYNC_STATE_UNSPECIFIED: 0,
@@ -561,7 +561,11 @@ export interface Cluster {
     | boolean
     | undefined;
   /** Present if the leading SuperNode has named keys, or the cluster has ever had auto-encryption. */
-  namedKeys?: NamedKeyOffer | undefined;
+  namedKeys?:
+    | NamedKeyOffer
+    | undefined;
+  /** What new buckets get, and what the scheme `default` stands for. It has no classes. Absent means N copies. */
+  defaultStore?: BucketStore | undefined;
 }
 
 export interface NamedKeyOffer {
@@ -3357,6 +3361,7 @@ function createBaseCluster(): Cluster {
     jobBytesPerSecond: undefined,
     hasEnvelopes: undefined,
     namedKeys: undefined,
+    defaultStore: undefined,
   };
 }
 
@@ -3416,6 +3421,9 @@ export const Cluster: MessageFns<Cluster> = {
     }
     if (message.namedKeys !== undefined) {
       NamedKeyOffer.encode(message.namedKeys, writer.uint32(722).fork()).join();
+    }
+    if (message.defaultStore !== undefined) {
+      BucketStore.encode(message.defaultStore, writer.uint32(730).fork()).join();
     }
     return writer;
   },
@@ -3579,6 +3587,14 @@ export const Cluster: MessageFns<Cluster> = {
             message.namedKeys = NamedKeyOffer.decode(reader, reader.uint32());
             continue;
           }
+          case 91: {
+            if (tag !== 730) {
+              break;
+            }
+
+            message.defaultStore = BucketStore.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3624,6 +3640,9 @@ export const Cluster: MessageFns<Cluster> = {
     message.hasEnvelopes = object.hasEnvelopes ?? undefined;
     message.namedKeys = (object.namedKeys !== undefined && object.namedKeys !== null)
       ? NamedKeyOffer.fromPartial(object.namedKeys)
+      : undefined;
+    message.defaultStore = (object.defaultStore !== undefined && object.defaultStore !== null)
+      ? BucketStore.fromPartial(object.defaultStore)
       : undefined;
     return message;
   },

@@ -1,0 +1,101 @@
+/** The routes behind `quorumfs protect`. */
+import {
+  clusterVersionOf,
+  countText,
+  describePrincipal,
+  knowsDefaultScheme,
+  maySee,
+  refused,
+  replicasToSurvive,
+  type Route,
+  sameScheme,
+  type Semaphore,
+  tableOf,
+  tablesInUse,
+  unaryRoute,
+} from "@quorumfs/core";
+import { AdminServiceService, type Failures, type ProtectionGoal } from "@quorumfs/proto";
+import type { ClusterState } from "../cluster/cluster-state.js";
+import type { Notice } from "../events/event-log.js";
+import type { Roster } from "../group/roster.js";
+import { estimateMs } from "../layout/eta.js";
+import type { LayoutChanges } from "../layout/layout-changes.js";
+import type { LayoutDriver } from "../layout/layout-driver.js";
+import { planToWire } from "../layout/planning.js";
+import { withTables } from "../layout/shard-tables.js";
+import { defaultStoreWith } from "./default-store.js";
+import { goalText, type Proposal, propose } from "./proposal.js";
+
+export interface ProtectionRoutesOptions {
+  readonly state: ClusterState;
+  /** The lock that serializes all changes to the cluster. */
+  readonly changes: Semaphore;
+  readonly layoutChanges: LayoutChanges;
+  readonly driver: LayoutDriver;
+  readonly roster: Roster;
+  readonly notice: Notice;
+}
+
+export function protectionRoutes(options: ProtectionRoutesOptions): readonly Route[] {
+  const { state, changes, layoutChanges, driver, roster } = options;
+  const proposalFor = (goal: ProtectionGoal = {}): Proposal => {
+    if (!knowsDefaultScheme(clusterVersionOf(state.members.filter(({ role }) => role !== "lost")))) {
+      throw refused("some servers still run 0.7.0, which has no default scheme; finish the upgrade first");
+    }
+    return propose(state, layoutChanges, goal);
+  };
+  return [
+    unaryRoute(AdminServiceService.planProtection, async (request, { principal }) => {
+      const { goal, before, after, plan, converted, weaker } = proposalFor(request.goal);
+      const isVisible = (bucket: string) => maySee(principal, bucket);
+      return {
+        before,
+        after,
+        replicasBefore: plan.base.replicas,
+        layout: planToWire(plan, estimateMs(plan, state.changes)),
+        buckets: converted.map(({ name }) => name).filter(isVisible),
+        warnings: [
+          ...weaker.filter(isVisible).map((name) => `bucket ${name} survives less, with its own scheme or quorums`),
+          ...superNodeWarnings(goal, roster.list().filter(({ voter }) => voter).length),
+        ],
+      };
+    }),
+    unaryRoute(AdminServiceService.setProtection, async ({ goal, baseLayout }, { principal }) => {
+      const by = describePrincipal(principal);
+      // Two commits, each of which is safe alone. If the leader fails between them, the same call completes the work.
+      const change = await changes.run(async () => {
+        const proposal = proposalFor(goal);
+        const started = await layoutChanges.start([], { baseLayout, replicas: proposal.plan.replicas, by });
+        await setDefault(proposal, by, options);
+        return started;
+      });
+      driver.wake();
+      return { change: change && driver.describe(change) };
+    }),
+  ];
+}
+
+async function setDefault(proposal: Proposal, by: string, { state, notice }: ProtectionRoutesOptions): Promise<void> {
+  const { goal, before, after, plan, table, converted } = proposal;
+  const scheme = table?.scheme;
+  if (converted.length > 0 || !sameScheme(scheme, state.defaultStore?.scheme)) {
+    const isNewTable = table && scheme && !tableOf(tablesInUse(state), scheme);
+    await state.apply({
+      defaultStore: defaultStoreWith(scheme),
+      buckets: converted,
+      shardTables: withTables(state.shardTables, isNewTable ? [table] : []),
+    });
+  } else if (plan.replicas === plan.base.replicas) return;
+  notice("cluster.protection-changed", `the cluster was set to survive ${goalText(goal)} by ${by}`, {
+    fields: { replicas: plan.replicas, was: before.scheme, is: after.scheme, buckets: converted.length, by },
+  });
+}
+
+function superNodeWarnings({ machines, zones }: Failures, voters: number): readonly string[] {
+  const needed = replicasToSurvive(Math.max(machines, zones));
+  if (voters >= needed) return [];
+  return [
+    `with ${countText(voters, "SuperNode")}, such a loss can stop changes of buckets, keys and the layout; ` +
+      `that would take ${needed} (docs/NODES.md#supernodes)`,
+  ];
+}
