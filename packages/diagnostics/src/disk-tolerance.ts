@@ -1,6 +1,6 @@
 /** How many disks of a single machine may fail, in words. */
-import type { ClusterStatus, NodeInfo } from "@quorumfs/client";
-import { countText, isInternalBucket } from "@quorumfs/core";
+import type { ClusterStatus, Placement } from "@quorumfs/client";
+import { assignmentsOf, countText, membersOf, survivalOf } from "@quorumfs/core";
 
 /** The paths of the disks in use, if the cluster is one machine with several disks. Otherwise empty. */
 export function ownDisksOf({ nodes }: Pick<ClusterStatus, "nodes">): readonly string[] {
@@ -10,12 +10,9 @@ export function ownDisksOf({ nodes }: Pick<ClusterStatus, "nodes">): readonly st
   return isOneMachine && paths.size > 1 ? [...paths] : [];
 }
 
-/**
- * @param emptyDown see `emptyDownNodes`
- * @returns undefined unless the cluster is one machine with several disks
- */
-export function diskToleranceText(status: ClusterStatus, emptyDown: readonly NodeInfo[]): string | undefined {
-  const { replicas, nodes, buckets, protection = [], change } = status;
+/** @returns undefined unless the cluster is one machine with several disks */
+export function diskToleranceText(status: ClusterStatus, placement: Placement): string | undefined {
+  const { replicas, change } = status;
   const { length } = ownDisksOf(status);
   if (length === 0) return undefined;
   const start = `${length} disks, ${replicas === 1 ? "1 copy" : `${replicas} copies`} of each file`;
@@ -23,17 +20,11 @@ export function diskToleranceText(status: ClusterStatus, emptyDown: readonly Nod
     const advice = change ? "" : `; for more copies, run: quorumfs layout apply --replicas ${Math.min(3, length)}`;
     return `${start}: no disk may fail${advice}`;
   }
-  const down = nodes.filter((node) => node.state === "down" && !emptyDown.includes(node)).length;
+  const holders = new Set(assignmentsOf(placement.layout).flatMap(membersOf));
+  const down = placement.down.filter((id) => holders.has(id)).length;
   if (replicas === 2 && down === 0)
     return `${start}: if 1 disk fails, nothing is lost, but requests fail until it is swapped`;
-  const spare = Math.min(
-    Math.floor((replicas - 1) / 2),
-    ...buckets
-      .filter(({ name }) => !isInternalBucket(name))
-      .map(({ readQuorum, writeQuorum }) => replicas - Math.max(readQuorum, writeQuorum)),
-    ...protection.map(({ survives }) => survives.disks),
-  );
-  const left =
-    spare > down ? countText(spare - down, down > 0 ? "more disk" : "disk") : down > 0 ? "no other disk" : "no disk";
+  const spare = survivalOf(placement, placement).files.disks;
+  const left = spare > 0 ? countText(spare, down > 0 ? "more disk" : "disk") : down > 0 ? "no other disk" : "no disk";
   return `${start}: ${down > 0 ? `${down} down or not refilled yet; ` : ""}${left} may fail`;
 }

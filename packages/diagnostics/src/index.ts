@@ -5,6 +5,7 @@ export { examine } from "./doctor/checks.js";
 export { type Facts, gatewaysOf, gatherFacts, linksOf } from "./doctor/facts.js";
 export { type Finding, type FindingLevel, summaryOf, summaryText } from "./doctor/finding.js";
 export { examineWithoutLeader } from "./doctor/without-leader.js";
+export { hasManyMachines, namesText } from "./many-machines.js";
 export { describePlan, evennessText, percentText } from "./plan-description.js";
 export {
   bucketTitle,
@@ -25,6 +26,7 @@ export {
   recordsLimitText,
   schemeText,
 } from "./store-description.js";
+export { survivalText } from "./survival-description.js";
 export { quarantineText } from "./doctor/check-quarantine.js";
 export { siteBucketsOf, siteBucketText, siteGaps } from "./doctor/check-sites.js";
 export { waitingNodes, waitingText } from "./waiting-nodes.js";

@@ -1,7 +1,7 @@
 /** Puts the questions of `readiness.ts` to the cluster and to this machine's roles. It only reads. */
 import type { ClusterStatus } from "@quorumfs/client";
 import { type Clock, noop, QuorumError } from "@quorumfs/core";
-import { diskToleranceText, emptyDownNodes } from "@quorumfs/diagnostics";
+import { diskToleranceText } from "@quorumfs/diagnostics";
 import type { askGateway } from "@quorumfs/service/http";
 import type { ClusterAccess } from "./cluster-access.js";
 import { endpointsOf, type ServerConfig } from "./config.js";
@@ -70,7 +70,7 @@ export class MachineCheck {
     if (this.#options.config.disks.length < 2) return undefined;
     const cluster = await this.#options.access.client();
     const status = await cluster.status(shortTimeout);
-    return diskToleranceText(status, await emptyDownNodes(cluster, status, shortTimeout));
+    return diskToleranceText(status, await cluster.layout.placement(shortTimeout));
   }
 
   #runs(role: Role): boolean {

@@ -1,11 +1,12 @@
-import type { LinkInfo } from "@quorumfs/client";
-import { QuorumError } from "@quorumfs/core";
+import type { LinkInfo, NodeInfo } from "@quorumfs/client";
+import { groupBy, QuorumError } from "@quorumfs/core";
 import {
   examine,
   examineWithoutLeader,
   type Finding,
   type FindingLevel,
   gatherFacts,
+  hasManyMachines,
   linksOf,
   summaryOf,
   summaryText,
@@ -14,6 +15,7 @@ import { nodeJsVersion } from "../adapters/this-process.js";
 import { command } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { type Paint, paintWith, type Style } from "../output/paint.js";
+import { healthyMachinesText } from "../output/zone-summary.js";
 import { Reported } from "../transfer/for-each-file.js";
 import { printable } from "../output/wording.js";
 
@@ -21,6 +23,8 @@ import { printable } from "../output/wording.js";
 const callTimeoutMs = 5000;
 const checkChars = 9;
 const levelChars = 7;
+// With many machines, one cause often gives each of them the same finding.
+const alikeShown = 2;
 
 export const doctor = command({
   names: ["doctor"],
@@ -31,22 +35,26 @@ export const doctor = command({
     "Checks the SuperNode, the DataNodes and whether they can be reached from here, outdated and damaged copies, the layout,\n" +
     "disk space, machines, zones, quorums, clocks, fsync times, load, file descriptors, versions and recent errors.\n" +
     "Each machine also tries the ports of the others, with small and with large packets.\n" +
-    "Changes nothing, but each DataNode writes and removes 20 files of 4 KiB (skip this with --no-disk).\n\n" +
+    "Changes nothing, but each DataNode writes and removes 20 files of 4 KiB (skip this with --no-disk).\n" +
+    "With more than six machines, it shows the problems first, and sums up the rest.\n\n" +
     "Exit codes: 0 no errors (there may be warnings), 1 errors.",
   options: {
     disk: { type: "boolean", default: true, describe: "Have each DataNode measure its disk" },
     quiet: { type: "boolean", default: false, describe: "Show only warnings and errors" },
+    all: { type: "boolean", default: false, describe: "Show every finding, also with many machines" },
   },
   examples: [
     ["$0 doctor", "All checks"],
     ["$0 doctor --quiet || mail -s 'quorumfs' ops", "In a cron job"],
     ["$0 doctor -o json | jq '.findings[] | select(.level != \"ok\")'", "In a script"],
   ],
-  async run({ values: { disk, quiet } }, context) {
-    const findings = await diagnose(context, disk);
+  async run({ values: { disk, quiet, all } }, context) {
+    const { findings, nodes, hasMany } = await diagnose(context, disk);
+    const isBrief = hasMany && !all && context.printer.format === "table";
     const paint = paintWith(context.terminal.hasColours);
     const rows = context.printer.rows<Finding>({ line: (finding) => findingText(finding, paint), under: "findings" });
-    for (const finding of findings) if (!quiet || finding.level !== "ok") await rows.add(finding);
+    for (const finding of isBrief ? inBrief(findings, nodes) : findings)
+      if (!quiet || finding.level !== "ok") await rows.add(finding);
     const summary = summaryOf(findings);
     await rows.end({ value: { summary }, text: summaryText(summary) });
     if (summary.errors > 0) {
@@ -55,7 +63,14 @@ export const doctor = command({
   },
 });
 
-async function diagnose(context: Context, withDisks: boolean): Promise<readonly Finding[]> {
+interface Diagnosis {
+  readonly findings: readonly Finding[];
+  /** None if no SuperNode answers. */
+  readonly nodes: readonly NodeInfo[];
+  readonly hasMany: boolean;
+}
+
+async function diagnose(context: Context, withDisks: boolean): Promise<Diagnosis> {
   const { config, clock, printer, version } = context;
   const { endpoints } = config;
   let pendingChecks: readonly string[] = ["SuperNode"];
@@ -64,12 +79,16 @@ async function diagnose(context: Context, withDisks: boolean): Promise<readonly 
     const cluster = await context.cluster();
     const here = { endpoints, version, runtimeVersion: nodeJsVersion() };
     const onWaiting = (checks: readonly string[]) => (pendingChecks = checks);
-    return examine(await gatherFacts({ cluster, here, clock, withDisks, call: callOf(context), onWaiting }));
+    const facts = await gatherFacts({ cluster, here, clock, withDisks, call: callOf(context), onWaiting });
+    const { nodes } = facts.status;
+    return { findings: examine(facts), nodes, hasMany: hasManyMachines(nodes) };
   } catch (thrown) {
     const failure = QuorumError.from(thrown);
     if (failure.code !== "unavailable") throw thrown;
     pendingChecks = ["links"];
-    return examineWithoutLeader(failure, await linksFromCache(context));
+    const links = await linksFromCache(context);
+    const hasMany = hasManyMachines(links.map(({ to }) => ({ address: to })));
+    return { findings: examineWithoutLeader(failure, links), nodes: [], hasMany };
   } finally {
     endDisplay();
   }
@@ -89,6 +108,19 @@ async function linksFromCache(context: Context): Promise<readonly LinkInfo[]> {
     if (QuorumError.from(thrown).code === "unavailable") return [];
     throw thrown;
   }
+}
+
+/** The errors, the warnings, and the machines that are up. The last line counts the checks that have passed. */
+function inBrief(findings: readonly Finding[], nodes: readonly NodeInfo[]): readonly Finding[] {
+  const problems = (["error", "warning"] as const).flatMap((level) =>
+    [...groupBy(findings, (finding) => (finding.level === level ? [finding.check] : []))].flatMap(([check, alike]) => {
+      if (alike.length <= alikeShown + 1) return alike;
+      const message = `and ${alike.length - alikeShown} more; see quorumfs doctor --all`;
+      return [...alike.slice(0, alikeShown), { check, level, message }];
+    }),
+  );
+  if (nodes.length === 0) return problems;
+  return [...problems, { check: "machines", level: "ok", message: healthyMachinesText(nodes) }];
 }
 
 function findingText({ check, level, message, advice }: Finding, paint: Paint): string {

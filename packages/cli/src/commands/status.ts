@@ -1,16 +1,18 @@
 import type { ClusterStatus } from "@quorumfs/client";
-import { formatBytes, isInternalBucket, QuorumError, witnessAdvice } from "@quorumfs/core";
+import { countText, formatBytes, isInternalBucket, QuorumError, survivalOf, witnessAdvice } from "@quorumfs/core";
 import {
   costText,
   describeCoding,
   diskToleranceText,
-  emptyDownNodes,
   failuresText,
   gatewaysOf,
+  hasManyMachines,
+  namesText,
   quarantineText,
   schemeText,
   siteBucketsOf,
   siteBucketText,
+  survivalText,
   waitingNodes,
   waitingText,
 } from "@quorumfs/diagnostics";
@@ -21,16 +23,20 @@ import { bucketTable } from "./bucket.js";
 import { changeText } from "../layout/layout-text.js";
 import { nodeTable } from "../output/node-table.js";
 import { tableText } from "../output/table.js";
+import { firstFew, zoneSummary } from "../output/zone-summary.js";
 import { Reported } from "../transfer/for-each-file.js";
+
+const briefBucketsMax = 5;
 
 export const status = command({
   names: ["status"],
   operands: "",
   shape: "",
-  describe: "Show whether the cluster is ready, its DataNodes and its buckets",
+  describe: "Show whether the cluster is ready, what it survives, its DataNodes and its buckets",
   details:
     "Exits with 1 if something runs but does not work: a DataNode or its disk hangs, or a gateway cannot serve.\n" +
-    "To catch every problem, also a process that has stopped, use quorumfs doctor.",
+    "To catch every problem, also a process that has stopped, use quorumfs doctor.\n" +
+    "With more than six machines, it sums up the healthy ones by zone; quorumfs node list shows them all.",
   options: {},
   examples: [
     ["$0 status", "The cluster at a glance"],
@@ -39,6 +45,8 @@ export const status = command({
   async run(_input, context) {
     const cluster = await context.cluster();
     const state = await cluster.status(operationOptions(context));
+    const placement = await cluster.layout.placement(operationOptions(context));
+    const isBrief = hasManyMachines(state.nodes);
     const gateways = await gatewaysOf(cluster, operationOptions(context));
     const waiting = await waitingNodes(cluster, state.nodes, operationOptions(context));
     const faults = [
@@ -52,19 +60,24 @@ export const status = command({
         fault === undefined ? [] : `the S3 gateway at ${address} cannot serve: ${fault}`,
       ),
     ];
-    const downGateways = gateways.flatMap(({ address, state }) =>
-      state === "down" ? `the S3 gateway at ${address} is down` : [],
-    );
+    const downAddresses = gateways.flatMap(({ address, state }) => (state === "down" ? address : []));
+    const downGateways =
+      isBrief && downAddresses.length > 1
+        ? [`the S3 gateways at ${namesText(downAddresses)} are down`]
+        : downAddresses.map((address) => `the S3 gateway at ${address} is down`);
     const sites = await siteBucketsOf(cluster, state, operationOptions(context));
-    const problems = [...faults, ...downGateways, ...sites.map(siteBucketText)]
+    const problems = [
+      ...(isBrief ? firstFew(faults, "quorumfs doctor") : faults),
+      ...downGateways,
+      ...sites.map(siteBucketText),
+    ]
       .map((line) => `${printable(line)}\n`)
       .join("");
     const { condition, clusterId, version, startedAt, replicas, layout, change, nodes, buckets } = state;
     const facts = `cluster ${clusterId}  N = ${replicas}  layout ${layout ?? "none yet"}`;
     const superNode = `SuperNode ${version} since ${timeText(startedAt)}`;
-    // Only an operator may ask for the layout.
-    const emptyDown = await emptyDownNodes(cluster, state, operationOptions(context)).catch(() => []);
-    const disks = diskToleranceText(state, emptyDown);
+    const survives = layout === undefined || state.outdated ? undefined : survivalOf(placement, placement);
+    const survival = survives && (diskToleranceText(state, placement) ?? survivalText(placement, survives));
     const changeLine = change ? `\n${changeText(change)}` : "";
     const quarantineLines = nodes.map(({ id, load }) =>
       load?.quarantine ? `\nnode ${id} has ${quarantineText(load.quarantine)} in quarantine` : "",
@@ -78,14 +91,21 @@ export const status = command({
       load?.damage.lost ? `\nnode ${id} has lost files or ranges of names: ${load.damage.lost}; ${lossAdvice}` : "",
     );
     const protection = protectionTable(state);
+    const shown = buckets.filter(({ name }) => !isInternalBucket(name));
+    const bucketsText =
+      isBrief && shown.length > briefBucketsMax
+        ? `${countText(shown.length, "bucket")}; see quorumfs bucket list`
+        : bucketTable(shown);
+    const nodesText = isBrief ? zoneSummary(nodes) : nodeTable(nodes);
     await context.printer.one(
       {
         ...state,
+        survives,
         gateways,
         ...(sites.length > 0 && { sites }),
         ...(waiting.size > 0 && { waiting: [...waiting].map(([node, awaited]) => ({ node, awaited })) }),
       },
-      `${condition}\n${problems}${disks ? `${disks}\n` : ""}${facts}\n${superNode}${changeLine}\n\n${nodeTable(nodes)}${[...lossLines, ...quarantineLines].join("")}\n\n${bucketTable(buckets.filter(({ name }) => !isInternalBucket(name)))}${protection ? `\n\n${protection}` : ""}`,
+      `${condition}\n${survival ? `${survival}\n` : ""}${problems}${facts}\n${superNode}${changeLine}\n\n${nodesText}${[...lossLines, ...quarantineLines].join("")}\n\n${bucketsText}${protection ? `\n\n${protection}` : ""}`,
     );
     if (faults.length > 0) throw new Reported(new QuorumError({ code: "internal", message: faults.join("; ") }), 1);
   },
@@ -105,7 +125,7 @@ function protectionTable({ protection, coding, nodes }: ClusterStatus): string |
       costText(scheme.cost),
       `${formatBytes(scheme.usableBytes)} of ${formatBytes(rawBytes)}`,
       failuresText(scheme.survives),
-      scheme.buckets.join(", "),
+      namesText(scheme.buckets),
     ]),
   );
   const work = describeCoding(coding);

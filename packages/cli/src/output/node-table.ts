@@ -58,7 +58,7 @@ export function nodeTable(all: readonly NodeInfo[], { perProcess = false } = {})
 }
 
 /** `up` if all agree, otherwise `3 up, 1 down`. */
-function summary(words: readonly string[]): string {
+export function summary(words: readonly string[]): string {
   const distinct = [...new Set(words)];
   const withCount = (word: string) => `${words.filter((other) => other === word).length} ${word}`;
   return (distinct.length === 1 ? distinct : distinct.map(withCount)).join(", ");
@@ -110,7 +110,7 @@ function spaceTable(rows: readonly Row[]): string {
 }
 
 /** Ignores nodes that are down, because their last report is stale. */
-function loadOf(nodes: readonly NodeInfo[]): NodeLoadInfo | undefined {
+export function loadOf(nodes: readonly NodeInfo[]): NodeLoadInfo | undefined {
   return totalLoad(nodes.flatMap(({ load, state }) => (load && state !== "down" ? [load] : [])));
 }
 

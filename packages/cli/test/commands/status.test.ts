@@ -34,6 +34,27 @@ describe("node list", () => {
 });
 
 describe("status", () => {
+  it.each([
+    ["aabbc", [], [], "survives the loss of any 2 machines or 1 zone"],
+    ["aaaaa", [], [], "survives the loss of any 2 machines"],
+    ["aaabc", [], [], "survives the loss of any 2 machines, but not of a zone"],
+    ["aabbc", [5], [], "survives the loss of any 1 more machine, but not of a zone"],
+    ["aabbc", [4, 5], [], "survives no further failure"],
+    ["aaaaa", [], [1], "survives the loss of any 2 machines; the SuperNodes depend on one machine"],
+    ["aaaaa", [], [1, 2, 3], "survives the loss of any 2 machines; the SuperNodes survive the loss of any 1 machine"],
+  ])("five copies in the zones %s, with %j down and SuperNodes on %j: %s", async (zones, down, superNodes, line) => {
+    cluster.layout.placement = async () => ({
+      replicas: 5,
+      nodes: Array.from(zones, (zone, index) => ({ id: index + 1, address: `m${index + 1}:7001`, zone })),
+      layout: { partitions: [{ nodes: [1, 2, 3, 4, 5], joining: [] }] },
+      buckets: [],
+      superNodes: { addresses: superNodes.map((id) => `m${id}:7000`) },
+      down,
+      downSuperNodes: [],
+    });
+    expect((await bench.run(["status"])).out.split("\n")[1]).toBe(line);
+  });
+
   it("names the command that gets lost records back from the second of two copies", async () => {
     const status = await cluster.status();
     const nodes = status.nodes.map((node) => ({ ...node, load: node.load && { ...node.load, damage: { lost: 1 } } }));

@@ -110,10 +110,13 @@ interface Changes {
   readonly nodes?: readonly NodeInfo[];
   readonly status?: Partial<Facts["status"]>;
   readonly layout?: Partial<Facts["layout"]>;
+  readonly placement?: Partial<Facts["placement"]>;
   readonly facts?: Partial<Facts>;
 }
 
-function factsOf({ nodes = [1, 2, 3].map((id) => nodeOf(id)), status, layout, facts }: Changes = {}): Facts {
+const placed = (...groups: number[][]) => ({ layout: { partitions: groups.map((nodes) => ({ nodes, joining: [] })) } });
+
+function factsOf({ nodes = [1, 2, 3].map((id) => nodeOf(id)), status, layout, placement, facts }: Changes = {}): Facts {
   const share = { partitions: 1024, preferred: 341, idealPartitions: 1024 };
   return {
     endpoints: ["s:7000"],
@@ -141,6 +144,15 @@ function factsOf({ nodes = [1, 2, 3].map((id) => nodeOf(id)), status, layout, fa
       unevenness: 0,
       change: undefined,
       ...layout,
+    },
+    placement: {
+      replicas: 3,
+      nodes,
+      buckets: [bucket],
+      down: [],
+      downSuperNodes: [],
+      ...placed([1, 2, 3]),
+      ...placement,
     },
     superNode: processInfo,
     processes: nodes.map(({ id }): NodeProcess => ({ node: id, process: processInfo })),
@@ -177,7 +189,7 @@ function withDeadDisk(freeGib: number): Changes {
   const first = nodeOf(1, { machine: "n1", disk: "/mnt/a", load: { ...load, diskFreeBytes: freeGib * gib } });
   return {
     nodes: [first, ...others, nodeOf(4, { machine: "n1", disk: "/mnt/b", state: "down" })],
-    facts: { partitions: [1, 4].map((id) => ({ nodes: [id, 2, 3], joining: [] })) },
+    placement: placed([1, 2, 3], [4, 2, 3]),
   };
 }
 
@@ -261,12 +273,7 @@ describe("doctor: checks", () => {
       "copies that share a machine although there are enough machines",
       {
         nodes: [1, 2, 3, 4].map((id) => nodeOf(id, id <= 2 ? { host: "n1" } : {})),
-        facts: {
-          partitions: [
-            [1, 2, 3],
-            [1, 3, 4],
-          ].map((nodes) => ({ nodes, joining: [] })),
-        },
+        placement: placed([1, 2, 3], [1, 3, 4]),
       },
       "machines",
       "warning",
@@ -456,7 +463,7 @@ describe("doctor: checks", () => {
       { nodes: [nodeOf(1), nodeOf(2), nodeOf(3, { zone: "z1" })] },
       "zones",
       "warning",
-      /2 zones \(z1, z2\) cannot keep 3 copies apart: losing one zone can lose 2 copies/,
+      /^losing zone z1 would take the quorum of 1 partition \(bucket files\)$/,
     ],
     [
       "a small zone",
@@ -651,6 +658,67 @@ describe("doctor: checks", () => {
   });
 });
 
+describe("doctor: zones, by where the copies are", () => {
+  /** Nodes 1 to 4 are in zone a, 5 to 8 in b, and 9 to 12 in c. */
+  const nodes = Array.from({ length: 12 }, (_, index) => nodeOf(index + 1, { zone: "abc".charAt(index / 4) }));
+  const zonesOf = (changes: Changes) =>
+    examine(factsOf({ nodes, ...changes })).filter(({ check }) => check === "zones");
+  const spread = placed([1, 5, 9]);
+
+  it("fails if copies were placed before the zones were named, and only warns while they move", () => {
+    const placement = placed([1, 5, 9], [5, 6, 9]);
+    expect(zonesOf({ placement })).toMatchObject([
+      {
+        level: "error",
+        message: expect.stringMatching(/^losing zone b/),
+        advice: expect.stringMatching(/layout apply$/),
+      },
+    ]);
+    expect(zonesOf({ placement, layout: { change } })).toMatchObject([{ level: "warning" }]);
+  });
+
+  it("passes five copies in three zones", () => {
+    const buckets = [{ ...bucket, replicas: 5, readQuorum: 3, writeQuorum: 3 }];
+    const placement = { ...placed([1, 2, 5, 6, 9]), replicas: 5, buckets };
+    expect(zonesOf({ placement, status: { replicas: 5, buckets } })).toMatchObject([{ level: "ok" }]);
+  });
+
+  it("does not promise that a layout change mends a scheme with too little parity", () => {
+    const scheme = { data: 10, parity: 2 };
+    const buckets = [{ ...bucket, store: { scheme, afterMs: 0, classes: [] } }];
+    const shardTables = { tables: [{ scheme, nodes: nodes.map(({ id }) => id), crowded: false }] };
+    expect(zonesOf({ placement: { ...spread, buckets, shardTables } })).toMatchObject([
+      {
+        level: "warning",
+        message: expect.stringContaining("too many shards of 10+2"),
+        advice: expect.stringContaining("protect"),
+      },
+    ]);
+  });
+
+  it.each([
+    [[1, 2, 3], "replace n3:7000 n5:7000 && quorumfs supernode replace n2:7000 n9:7000"],
+    [[1, 2, 5], "replace n2:7000 n9:7000"],
+    [[1, 2, 3, 5, 6], "replace n3:7000 n9:7000"],
+  ])("gives the commands that spread the SuperNodes of the machines %j", (ids, commands) => {
+    const placement = { ...spread, superNodes: { addresses: ids.map((id) => `n${id}:7000`) } };
+    const [{ level, advice }] = zonesOf({ placement });
+    expect([level, advice.split("then run ")[1]]).toEqual(["warning", `quorumfs supernode ${commands}`]);
+  });
+
+  it("passes SuperNodes that are spread", () => {
+    const placement = { ...spread, superNodes: { addresses: ["n1:7000", "n5:7000", "n9:7000"] } };
+    expect(zonesOf({ placement })).toMatchObject([{ level: "ok" }]);
+  });
+
+  it("does not advise starting a node whose address an empty store has taken", () => {
+    const displaced = nodeOf(4, { address: "node-4.invalid:1", host: "n3", state: "down" });
+    const findings = examine(factsOf({ nodes: [nodeOf(1), ...others, displaced] }));
+    expect(findings.find(({ node }) => node === 4)?.advice).toContain("node remove 4 --lost");
+    expect(JSON.stringify(findings)).not.toMatch(/invalid|start it again/);
+  });
+});
+
 describe("links between machines", () => {
   type Network = (from: string, to: string, port: number) => string | false;
   const hosts = ["n1", "n2", "n3"];
@@ -774,6 +842,46 @@ describe("quorumfs doctor", () => {
     const { out } = await new CliBench(cluster).run(["doctor", "--quiet", "--no-disk"]);
     expect(out).not.toMatch(/^ok/m);
     expect(cluster.asked).toEqual([]);
+  });
+
+  describe("with fifty machines, of which a zone is down", () => {
+    const nodes = Array.from({ length: 50 }, (_, index) =>
+      nodeOf(index + 1, {
+        zone: "abc".charAt(index % 3),
+        ...(index % 3 === 1 && { state: "down", fault: "it hangs" }),
+      }),
+    );
+    function fifty(): CliBench {
+      const cluster = new Patient();
+      const down = nodes.flatMap(({ id, state }) => (state === "down" ? id : []));
+      const { status, placement } = factsOf({ nodes, status: { tls: "off" }, placement: { down } });
+      jest.spyOn(cluster, "status").mockResolvedValue(status);
+      jest.spyOn(cluster.layout, "placement").mockResolvedValue(placement);
+      return new CliBench(cluster);
+    }
+    const linesOf = async (...args: string[]) => (await fifty().run(args)).out.trim().split("\n");
+
+    it("fits on a screen, with the errors first, and hides nothing from --all or JSON", async () => {
+      const lines = await linesOf("doctor");
+      expect(lines.length).toBeLessThan(24);
+      expect(lines[0]).toMatch(/^error +nodes +node 2 /);
+      expect(lines.join("\n")).toContain("and 15 more; see quorumfs doctor --all");
+      expect(lines.at(-2)).toContain("up: 17 of 17 in zone a, 0 of 17 in zone b, 16 of 16 in zone c");
+      for (const args of [["--all"], ["-o", "json"]]) {
+        expect((await linesOf("doctor", ...args)).filter((line) => line.includes("it hangs"))).toHaveLength(17);
+      }
+    });
+
+    it("so does status, which says what the cluster still survives", async () => {
+      const lines = await linesOf("status");
+      expect(lines.length).toBeLessThan(24);
+      expect(lines[1]).toBe("survives no further failure");
+      expect(lines).toContainEqual(expect.stringMatching(/^down +b +n2, n5, n8 and 14 more /));
+      expect(lines).toContainEqual(expect.stringMatching(/^all +50 +33 up, 17 down /));
+      const json = JSON.parse((await linesOf("status", "-o", "json")).join(""));
+      expect(json.nodes).toHaveLength(50);
+      expect(json.survives.files).toEqual({ disks: 0, machines: 0, zones: 0 });
+    });
   });
 
   it("does not advise starting SuperNodes that run, but have no leader", () => {

@@ -6,6 +6,7 @@ import type {
   LayoutPlan,
   NodeChange,
   OperationOptions,
+  Placement,
 } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 
@@ -79,6 +80,10 @@ export class MemoryLayout implements Layout {
 
   async partitions(): Promise<never[]> {
     return [];
+  }
+
+  async placement(): Promise<Placement> {
+    return { replicas: 3, nodes: [], buckets: [], down: [], downSuperNodes: [] };
   }
 
   async plan(): Promise<LayoutPlan> {

@@ -1,6 +1,7 @@
-/** Checks of data placement and redundancy: quorums, machines, zones, space, layout, stale or damaged copies. */
+/** Checks of data placement and redundancy: quorums, machines, space, layout, stale or damaged copies. */
 import type { BucketInfo, NodeInfo, NodeLoadInfo } from "@quorumfs/client";
 import {
+  assignmentsOf,
   countText,
   crowdedPartitions,
   damagedCount,
@@ -81,7 +82,8 @@ function quorumFaults(bucket: BucketInfo, zones: number): readonly CheckResult[]
 
 /** Never reports an error, because a cluster on one machine is a supported way to develop and test. */
 export function checkMachines(facts: Facts): readonly CheckResult[] {
-  const { status, partitions = [] } = facts;
+  const { status } = facts;
+  const partitions = assignmentsOf(facts.placement.layout);
   const nodes = activeNodes(facts);
   const hosts = hostsOf(nodes);
   const names = hosts.length > 0 && hosts.length <= status.replicas ? ` (${hosts.join(", ")})` : "";
@@ -111,44 +113,6 @@ export function checkMachines(facts: Facts): readonly CheckResult[] {
   return faultsOrOk(
     faults,
     `${countText(nodes.length, "DataNode")} on ${machines}${isOnOwnDisks ? ", which has all copies" : ""}`,
-  );
-}
-
-export function checkZones(facts: Facts): readonly CheckResult[] {
-  const { replicas } = facts.status;
-  const capacities = new Map<string, number>();
-  for (const { zone, capacityBytes } of activeNodes(facts)) {
-    capacities.set(zone, (capacities.get(zone) ?? 0) + capacityBytes);
-  }
-  const zones = [...capacities.keys()].map((zone) => zone || "none");
-  if (zones.length <= 1) {
-    return faultsOrOk(
-      [],
-      "not used: all DataNodes are in one zone; if racks or rooms can fail as a whole, name them with --zone",
-    );
-  }
-  if (zones.length < replicas) {
-    const copiesAtRisk = Math.ceil(replicas / zones.length);
-    return [
-      warning(
-        `${zones.length} zones (${zones.join(", ")}) cannot keep ${replicas} copies apart: losing one zone can lose ${copiesAtRisk} copies of a file`,
-        `spread the DataNodes over at least ${replicas} zones`,
-      ),
-    ];
-  }
-  const [smallest, second] = [...capacities].sort(([, a], [, b]) => a - b);
-  // With as many zones as replicas, each zone holds a copy of everything.
-  const hasUndersizedZone = zones.length === replicas && smallest && second && smallest[1] < second[1] / 2;
-  return faultsOrOk(
-    hasUndersizedZone
-      ? [
-          warning(
-            `zone ${smallest[0]} has ${formatBytes(smallest[1])} and the next one ${formatBytes(second[1])}, but each must hold a copy of everything`,
-            `add DataNodes to zone ${smallest[0]}: it fills up first, and the space left in the other zones cannot be used`,
-          ),
-        ]
-      : [],
-    `${zones.length} zones (${zones.join(", ")}) for ${replicas} copies`,
   );
 }
 
@@ -222,7 +186,8 @@ function volumeOf(what: string, { usedBytes, freeBytes }: { readonly usedBytes: 
  * can take over.
  */
 function rebuildFaults(facts: Facts): readonly CheckResult[] {
-  const { status, partitions = [] } = facts;
+  const { status } = facts;
+  const partitions = assignmentsOf(facts.placement.layout);
   const nodes = activeNodes(facts);
   if (hostsOf(nodes).length !== status.replicas) return [];
   const partitionsHeldBy = (group: readonly NodeInfo[]): number =>

@@ -1,8 +1,9 @@
 /** Checks of the cluster's members: SuperNodes, DataNodes, gateways, reachability, versions and runtimes. */
 import type { NodeInfo } from "@quorumfs/client";
-import { countText, durationText, formatBytes, witnessAdvice } from "@quorumfs/core";
+import { countText, durationText, formatBytes, isDisplaced, witnessAdvice } from "@quorumfs/core";
 import { deadMachines } from "../dead-machines.js";
 import { ownDisksOf } from "../disk-tolerance.js";
+import { namesText } from "../many-machines.js";
 import { waitingText } from "../waiting-nodes.js";
 import { minorityAdvice } from "./check-links.js";
 import { activeNodes, type Facts, nodeName } from "./facts.js";
@@ -71,6 +72,11 @@ export function checkNodes(facts: Facts): readonly CheckResult[] {
           ),
         ];
       case "down": {
+        if (isDisplaced(node)) {
+          const message = `${nodeName(node)} has been down ${since}, and an empty store has taken its address`;
+          const advice = `it leaves after --dead-after, or with quorumfs node remove ${node.id} --lost`;
+          return [error(message, advice, node.id)];
+        }
         if (reach.isCutOff(node.address))
           return [error(`${nodeName(node)} is running, but has been cut off ${since}`, cutOffAdvice, node.id)];
         if (reach.isMinority)
@@ -238,7 +244,7 @@ export function checkVersions({ status, version }: Facts): readonly CheckResult[
   add(version, "this command");
   if (processesByVersion.size === 1) return [ok(`${version} everywhere`)];
   const list = [...processesByVersion]
-    .map(([release, processName]) => `${release || "unknown"}: ${processName.join(", ")}`)
+    .map(([release, processName]) => `${release || "unknown"}: ${namesText(processName)}`)
     .join("; ");
   return [
     warning(

@@ -7,7 +7,6 @@ import {
   checkMachines,
   checkQuorums,
   checkSpace,
-  checkZones,
   checkSchedules,
 } from "./check-files.js";
 import {
@@ -27,6 +26,7 @@ import { checkPolicies } from "./check-policies.js";
 import { checkQuarantine } from "./check-quarantine.js";
 import { checkShards } from "./check-shards.js";
 import { checkPassword, checkTls } from "./check-tls.js";
+import { checkZones } from "./check-zones.js";
 import type { Facts } from "./facts.js";
 import type { Finding, CheckResult } from "./finding.js";
 import { checkAutoEncryption, checkNamedKeys } from "./check-keys.js";

@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import { type Clock, QuorumError } from "@quorumfs/core";
+import { type Clock, isDisplaced, QuorumError } from "@quorumfs/core";
 import { findMinioSurprises, type MinioSurprise } from "./check-minio-rules.js";
 import type {
   ClusterEvent,
@@ -12,7 +12,7 @@ import type {
   NodeInfo,
   NodeProcess,
   OperationOptions,
-  PartitionInfo,
+  Placement,
   PlaintextCallerInfo,
   ProcessInfo,
   QuorumFs,
@@ -31,7 +31,7 @@ export interface Facts {
   readonly nowMs: number;
   readonly status: ClusterStatus;
   readonly layout: LayoutInfo;
-  readonly partitions?: readonly PartitionInfo[];
+  readonly placement: Placement;
   readonly superNode: ProcessInfo;
   readonly superNodes?: readonly SuperNodeInfo[];
   readonly gateways?: readonly GatewayInfo[];
@@ -55,7 +55,7 @@ export interface Facts {
 
 /** Formats a node as `node 2 at 127.0.0.1:7002`, or `node 2 (/mnt/b on n1) at 10.0.0.11:7002`. */
 export function nodeName(node: NodeInfo): string {
-  return `${shortName(node)} at ${node.address}`;
+  return isDisplaced(node) ? shortName(node) : `${shortName(node)} at ${node.address}`;
 }
 
 /** Formats a node as `node 2`, or `node 2 (/mnt/b on n1)`. */
@@ -122,11 +122,11 @@ async function queryAll(options: GatherOptions): Promise<Facts> {
       onWaiting([...pendingQueries]);
     }
   };
-  const [status, layout, partitions, superNode, superNodes, gateways, processes, disks, errors, links] =
+  const [status, layout, placement, superNode, superNodes, gateways, processes, disks, errors, links] =
     await Promise.all([
       track("SuperNode", () => cluster.status(call)),
       track("layout", () => layoutOf(cluster, call)),
-      track("partitions", () => cluster.layout.partitions(call)),
+      track("partitions", () => cluster.layout.placement(call)),
       track("clock of the SuperNode", () => cluster.checkup.superNode(call)),
       track("other SuperNodes", () => cluster.superNodes.list(call)),
       track("gateways", () => gatewaysOf(cluster, call)),
@@ -142,7 +142,7 @@ async function queryAll(options: GatherOptions): Promise<Facts> {
     ...here,
     status,
     layout,
-    partitions,
+    placement,
     superNode,
     superNodes,
     gateways,

@@ -3,19 +3,15 @@ import {
   countText,
   crowdedPartitions,
   destinations,
-  groupsLackingShards,
   holdersOf,
   isInternalBucket,
   isRecovering,
+  lossesIf,
   type NodeId,
-  firstQuorumsOf,
-  quorumsFor,
   schemeName,
-  tablesInUse,
 } from "@quorumfs/core";
 import { dataNodes } from "../layout/reason.js";
 import { remainingIn } from "../layout/next-step.js";
-import { quorumCounter } from "./quorum-counter.js";
 import type { ClusterState } from "./cluster-state.js";
 import { formingMessage } from "./forming.js";
 import { outdatedMessage } from "./identity.js";
@@ -49,7 +45,6 @@ export function conditionOf(
   const down = state.members.filter((member) => isDown(member) && holders.has(member.id)).map(({ id }) => id);
   const memberHealth = { members: state.members, healthOf: (id: NodeId) => state.healthOf(id) };
   const downText = down.length === 0 ? "" : `${dataNodes(down)} ${down.length === 1 ? "is" : "are"} down`;
-  const { lost, total, bucket } = partitionsWithoutQuorum(state);
   const notes = [
     ...unreadableNote(state),
     ...changeNote(state),
@@ -61,21 +56,13 @@ export function conditionOf(
   ]
     .map((note) => `; ${note}`)
     .join("");
-  const shortage = lost === 0 ? shardsShortage(state) : undefined;
+  const shortage = shortageOf(
+    state,
+    state.members.filter(isDown).map(({ id }) => id),
+    maySee,
+  );
   if (shortage !== undefined) return { ready: false, text: `${shortage}: ${downText}${notes}` };
-  if (lost === 0) return { ready: true, text: `${downText === "" ? "ready" : `ready, but ${downText}`}${notes}` };
-  const bucketText = isInternalBucket(bucket) ? "an internal bucket" : maySee(bucket) ? `bucket ${bucket}` : "a bucket";
-  return { ready: false, text: `${lost} of ${total} partitions of ${bucketText} have no quorum: ${downText}${notes}` };
-}
-
-/** Describes the partitions that have too few shard holders up; undefined if there are none. */
-function shardsShortage(state: ClusterState): string | undefined {
-  const down = new Set<number>(state.members.map(({ id }) => id).filter((id) => state.healthOf(id) === "down"));
-  for (const table of down.size > 0 ? tablesInUse(state) : []) {
-    const { length } = groupsLackingShards(table, (node) => !down.has(node));
-    if (length > 0 && table.scheme) return `${length} partitions have too few shards of ${schemeName(table.scheme)}`;
-  }
-  return undefined;
+  return { ready: true, text: `${downText === "" ? "ready" : `ready, but ${downText}`}${notes}` };
 }
 
 /** Unreadable chunks may be lost for good, so they get a note but do not keep the cluster from being ready. */
@@ -152,22 +139,19 @@ function goneNote({ members, healthOf }: MemberHealth, holders: ReadonlySet<Node
   return [`${dataNodes(gone)} ${be} down and ${hold} no files: if this lasts, run quorumfs doctor`];
 }
 
-/**
- * Finds the worst affected bucket, in which `lost` of `total` partitions have no quorum at the moment. In a tie, it
- * prefers a bucket that is not internal.
- */
-function partitionsWithoutQuorum(state: ClusterState): { lost: number; total: number; bucket: string } {
-  const isAvailable = (id: NodeId): boolean => state.healthOf(id) !== "down";
-  const countLacking = quorumCounter(state.layout, isAvailable);
-  let worst = { lost: 0, total: assignmentsOf(state.layout).length, bucket: "" };
-  for (const bucket of state.buckets) {
-    const { name } = bucket;
-    const firstQuorums = firstQuorumsOf(bucket, state.replicas);
-    const lost = countLacking((size) =>
-      Math.max(quorumsFor(firstQuorums, size).read, quorumsFor(firstQuorums, size).write),
-    );
-    if (lost > worst.lost || (lost === worst.lost && isInternalBucket(worst.bucket)))
-      worst = { ...worst, lost, bucket: name };
+/** What the nodes that are down have taken from the worst affected bucket; undefined if nothing. */
+function shortageOf(state: ClusterState, down: readonly NodeId[], maySee: (bucket: string) => boolean) {
+  const losses = down.length === 0 ? [] : lossesIf(state.cluster, { down });
+  const userBucketIn = ({ buckets }: { readonly buckets: readonly string[] }) =>
+    buckets.find((name) => !isInternalBucket(name));
+  const [worst] = losses
+    .filter((loss) => loss.kind === "quorum")
+    .sort((a, b) => b.partitions - a.partitions || Number(!userBucketIn(a)) - Number(!userBucketIn(b)));
+  if (worst && worst.buckets.length > 0) {
+    const name = userBucketIn(worst);
+    const bucket = name === undefined ? "an internal bucket" : maySee(name) ? `bucket ${name}` : "a bucket";
+    return `${worst.partitions} of ${assignmentsOf(state.layout).length} partitions of ${bucket} have no quorum`;
   }
-  return worst;
+  const coded = losses.find((loss) => loss.kind === "shards");
+  return coded && `${coded.partitions} partitions have too few shards of ${schemeName(coded.scheme)}`;
 }

@@ -1,8 +1,8 @@
 /** Human-readable warnings about what a plan means for erasure-coded files. */
-import { countText, groupsLackingShards, schemeName } from "@quorumfs/core";
-import type { Failures } from "@quorumfs/proto";
+import { completeQuorum, countText, groupsLackingShards, schemeName, survivalOf } from "@quorumfs/core";
+import type { Failures, ShardTable } from "@quorumfs/proto";
 import type { Plan, PlanView } from "./plan.js";
-import { shardsSurvive } from "./protection.js";
+import { placedBucket } from "./protection.js";
 import { dataNodes } from "./reason.js";
 
 type ShardPlan = Pick<Plan, "tables" | "members">;
@@ -13,15 +13,19 @@ const units: readonly (readonly [keyof Failures, string])[] = [
   ["zones", "zone"],
 ];
 
+const noFailures: Failures = { disks: 0, machines: 0, zones: 0 };
+
 export function shardWarnings(view: PlanView, plan: ShardPlan): readonly string[] {
   return [...weakerProtection(view, plan), ...irreplaceableShards(view, plan)];
 }
 
-function weakerProtection({ members, tables = [] }: PlanView, plan: ShardPlan): readonly string[] {
+function weakerProtection({ members, layout, tables = [] }: PlanView, plan: ShardPlan): readonly string[] {
+  const shardsSurvive = (table: ShardTable): Failures =>
+    survivalOf(placedBucket({ members, targets: [] }, completeQuorum(layout), [table])).shards ?? noFailures;
   return plan.tables.flatMap((table, index) => {
     if (!table.scheme) return [];
     const name = schemeName(table.scheme);
-    const [before, after] = [shardsSurvive(members, tables[index] ?? table), shardsSurvive(members, table)];
+    const [before, after] = [shardsSurvive(tables[index] ?? table), shardsSurvive(table)];
     const drops = units
       .filter(([unit]) => after[unit] < before[unit])
       .map(([unit, word]) => `${countText(after[unit], word)} instead of ${before[unit]}`);

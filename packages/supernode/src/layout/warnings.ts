@@ -1,16 +1,22 @@
 /** Human-readable warnings about a plan's risks and obstacles. */
 import {
   byMachine,
+  completeQuorum,
   countText,
   crowdedPartitions,
   destinations,
   hostsOf,
   isInternalBucket,
+  lossText,
   type NodeId,
+  type Targets,
+  vitalZones,
 } from "@quorumfs/core";
+import type { ShardTable } from "@quorumfs/proto";
 import { placementNodes, unitOf } from "../cluster/machines.js";
 import type { Member } from "../cluster/member.js";
 import type { Plan, PlanView } from "./plan.js";
+import { placedBucket } from "./protection.js";
 import { shardWarnings } from "./shard-warnings.js";
 
 /** @param holders the members that the plan may give partitions to */
@@ -24,7 +30,7 @@ export function warningsOf(
     ...machineWarnings(view, plan, holders),
     ...spareWarnings(view, plan, holders),
     ...singleCopyWarnings(plan, holders),
-    ...zoneWarnings(plan, holders),
+    ...zoneWarnings(view, plan, holders),
     ...downNodeWarnings(view, plan, holders),
     ...strictBucketWarnings(view, plan),
     ...spaceWarnings(view, plan),
@@ -95,10 +101,17 @@ function singleCopyWarnings({ replicas }: Pick<Plan, "replicas">, holders: reado
   ];
 }
 
-function zoneWarnings({ replicas }: Pick<Plan, "replicas">, holders: readonly Member[]): readonly string[] {
-  const count = new Set(holders.map(({ zone }) => zone)).size;
-  if (count === 1 || count >= replicas) return [];
-  return [`${replicas} replicas in ${count} zones: losing one zone can lose most replicas of a file`];
+function zoneWarnings(view: PlanView, plan: Omit<Plan, "warnings">, holders: readonly Member[]): readonly string[] {
+  // Fewer than three copies survive no failure wherever they are, which other warnings say.
+  if (plan.replicas < 3 || new Set(holders.map(({ zone }) => zone)).size < 2) return [];
+  const vitalIn = (targets: Targets, replicas: number, tables: readonly ShardTable[]) =>
+    vitalZones(placedBucket({ members: view.members, targets }, completeQuorum({ replicas }), tables));
+  const after = vitalIn(plan.targets, plan.replicas, plan.tables);
+  if (after.length > 0) {
+    return after.map(({ zone, losses }) => `losing zone ${zone} would take ${losses.map(lossText).join(" and ")}`);
+  }
+  const before = vitalIn(destinations(view.layout), view.layout.replicas, view.tables ?? []);
+  return before.length > 0 ? ["losing one zone can make files unavailable now: after this change, it cannot"] : [];
 }
 
 function downNodeWarnings(

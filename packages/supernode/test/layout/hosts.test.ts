@@ -1,10 +1,21 @@
 import { expect, test } from "@jest/globals";
-import { destinations, firstLayout, hostOf, type Layout, nodeId, type Targets } from "@quorumfs/core";
+import {
+  completeQuorum,
+  destinations,
+  firstLayout,
+  hostOf,
+  type Layout,
+  nodeId,
+  planShardTable,
+  survivalOf,
+  type Targets,
+} from "@quorumfs/core";
 import { JoinRequest } from "@quorumfs/proto";
 import { decodeMember, encodeMember, type Member, memberOf } from "../../src/cluster/member.js";
 import { placementNode } from "../../src/cluster/machines.js";
 import type { PlanRequest } from "../../src/layout/plan.js";
 import { makePlan } from "../../src/layout/planning.js";
+import { placedBucket } from "../../src/layout/protection.js";
 import { replacementDue, type ReplacementView } from "../../src/layout/replacement.js";
 
 const partitions = 64;
@@ -37,12 +48,12 @@ function mostOnOneHost(targets: Targets, hosts: string): number {
   return Math.max(...counts);
 }
 
-function clusterOf(members: readonly Member[], layout: Layout, down: readonly number[] = []) {
+function clusterOf(members: readonly Member[], layout: Layout, down: readonly number[] = [], tables = []) {
   const view = { layout, members, healthOf: (id: number) => (down.includes(id) ? ("down" as const) : ("up" as const)) };
   const dead = down.map((id) => nodeId(id));
   const plan = (wish: Partial<PlanRequest> = {}) =>
     makePlan(
-      { ...view, quorumsAt: () => [], loadOf: () => undefined },
+      { ...view, tables, quorumsAt: () => [], loadOf: () => undefined },
       {
         changes: [],
         without: [],
@@ -170,4 +181,18 @@ test("a swapped disk is declared lost only once it holds nothing, and its replac
   expect(rebuilt.plan({ replacements, holdersOnly: true }).moves).toHaveLength(partitions / 2);
   expect(clusterOf(members, layoutOf(others), [1, 5]).due().kind).toBe("none");
   expect(clusterOf([{ ...old, disk: undefined }, ...others, fresh], layoutOf(others), [1]).due().kind).toBe("none");
+});
+
+test.each([
+  [3, { data: 4, parity: 2 }],
+  [5, { data: 8, parity: 4 }],
+])("once zones are named, a plan spreads %i copies and the shards of %j over them", (replicas, scheme) => {
+  const unnamed = on("abcdefghijkl").map(placementNode);
+  const layout = firstLayout(unnamed, replicas, partitions);
+  const members = on("abcdefghijkl").map((member, index) => ({ ...member, zone: "xyz".charAt(index / 4) }));
+  const table = planShardTable({ nodes: unnamed, replicas, scheme, partitions });
+  const { targets, tables, warnings } = clusterOf(members, layout, [], [table]).plan();
+  const after = placedBucket({ members, targets }, completeQuorum({ replicas }), tables);
+  expect(survivalOf(after).files.zones).toBe(1);
+  expect(warnings).toEqual([expect.stringContaining("after this change, it cannot")]);
 });

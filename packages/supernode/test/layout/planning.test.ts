@@ -148,7 +148,7 @@ describe("warnings", () => {
       "there are too few zones",
       { members: [1, 2, 3, 4].map((id) => member(id, { zone: id < 3 ? "a" : "b" })) },
       {},
-      "3 replicas in 2 zones",
+      "losing zone a would take the quorum of",
     ],
     ["a node is down", { down: [2] }, {}, "DataNode 2 is down: it keeps its files"],
     ["a bucket needs all replicas", { bucket: { name: "strict", read: 1, write: 3 } }, {}, "can only be written while"],
