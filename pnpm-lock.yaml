@@ -53,9 +53,6 @@ importers:
       cli-table3:
         specifier: 0.6.5
         version: 0.6.5
-      client-zip:
-        specifier: 2.5.1
-        version: 2.5.1
       fs-native-extensions:
         specifier: 1.5.1
         version: 1.5.1(bare-url@2.7.0)
@@ -361,9 +358,6 @@ importers:
       '@quorumfs/service':
         specifier: workspace:*
         version: link:../service
-      client-zip:
-        specifier: 2.5.1
-        version: 2.5.1
     devDependencies:
       alien-signals:
         specifier: 3.2.1
@@ -3326,9 +3320,6 @@ packages:
   cli-table3@0.6.5:
     resolution: {integrity: sha512-+W/5efTR7y5HRD7gACw9yQjqMVvEMLBHmboM/kPWam+H+Hmyrgjh6YncVKK122YZkXrLudzTuAukUw9FnMf7IQ==}
     engines: {node: 10.* || >= 12.*}
-
-  client-zip@2.5.1:
-    resolution: {integrity: sha512-yOvNSBsQX1B7wtdvIVXJEIIShrlPiX+adhli7sWvQhsx3nX1DjvpSt+AwOxaX+3DCsT/Yx0nRy5hIjRLIYfebw==}
 
   cliui@8.0.1:
     resolution: {integrity: sha512-BSeNnyus75C4//NQ9gQt1/csTXyo/8Sb+afLAkzAptFuMsod9HFokGNudZpi/oQV73hnVK+sR+5PVRMd+Dr7YQ==}
@@ -6703,8 +6694,6 @@ snapshots:
       string-width: 4.2.3
     optionalDependencies:
       '@colors/colors': 1.5.0
-
-  client-zip@2.5.1: {}
 
   cliui@8.0.1:
     dependencies:

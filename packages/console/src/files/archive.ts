@@ -1,16 +1,17 @@
 /** Files and folders as one ZIP file, streamed. Nothing is compressed, since that would cost the SuperNode CPU time. */
-import { Readable } from "node:stream";
 import type { FileInfo, QuorumFs } from "@quorumfs/client";
-import { envelopeOf, hasEnvelope, keyVersionOf, plaintextSizeOf, QuorumError } from "@quorumfs/core";
+import { type ByteSink, envelopeOf, hasEnvelope, keyVersionOf, QuorumError } from "@quorumfs/core";
+import { downloading } from "@quorumfs/platform";
 import type { ArchiveRequest } from "../api/index.js";
 import type { NamedKeys } from "./named-keys.js";
+import { ZipWriter } from "./zip.js";
 
 interface Reading {
   readonly namedKeys: NamedKeys;
   readonly signal: AbortSignal;
 }
 
-/** ZIP counts entries in 16 bits, and the library only switches to ZIP64 for size. */
+/** ZIP counts entries in 16 bits, and ZIP64 is used only for size. */
 export const archiveFilesMax = 65_000;
 /**
  * A small file's content arrives with the first response, so reading ahead hides the round trips. Large files are
@@ -47,33 +48,33 @@ function keyOf(file: FileInfo): string {
 }
 
 /** Fails instead of leaving out a file that cannot be read. */
-export async function openArchive(
+export async function writeArchive(
   client: QuorumFs,
   request: ArchiveRequest,
-  { namedKeys, signal }: Reading,
-): Promise<Readable> {
-  const { makeZip } = await import("client-zip");
+  { namedKeys, signal, sink }: Reading & { readonly sink: ByteSink },
+): Promise<void> {
+  const zip = new ZipWriter(sink);
   const takenNames = new Set<string>();
-  const open = async ({ name, path }: FileInfo) => {
-    const relative = path.slice(request.prefix.length);
-    const fileName = unusedName(safeName(relative), takenNames);
-    const { file, content, body } = await client.read(name, { dataKey: namedKeys.dataKeyOf, signal });
-    const lastModified = file.modifiedAt;
-    const isFolderMarker = relative.endsWith("/") && plaintextSizeOf(file) === 0;
-    return isFolderMarker
-      ? { name: safeName(relative.slice(0, -1)), lastModified }
-      : { name: fileName, lastModified, input: content ?? body };
-  };
-  async function* entries() {
-    const smallFiles: FileInfo[] = [];
-    for await (const file of selectedFiles(client, request, signal)) {
-      if (file.size > readAhead.bytesMax) yield await open(file);
-      else smallFiles.push(file);
-      if (smallFiles.length === readAhead.files) yield* await Promise.all(smallFiles.splice(0).map(open));
+  const addAll = async (files: readonly FileInfo[]): Promise<void> => {
+    const reads = await Promise.all(
+      files.map(({ name }) => client.read(name, { dataKey: namedKeys.dataKeyOf, signal })),
+    );
+    for (const read of reads) {
+      const { file, length: size } = read;
+      const relative = file.path.slice(request.prefix.length);
+      const isFolderMarker = relative.endsWith("/") && size === 0;
+      const name = isFolderMarker ? `${safeName(relative.slice(0, -1))}/` : unusedName(safeName(relative), takenNames);
+      await downloading(read, (content) => zip.add({ name, size, modifiedAt: file.modifiedAt }, content));
     }
-    yield* await Promise.all(smallFiles.map(open));
+  };
+  const smallFiles: FileInfo[] = [];
+  for await (const file of selectedFiles(client, request, signal)) {
+    if (file.size > readAhead.bytesMax) await addAll([file]);
+    else smallFiles.push(file);
+    if (smallFiles.length === readAhead.files) await addAll(smallFiles.splice(0));
   }
-  return Readable.fromWeb(makeZip(entries()));
+  await addAll(smallFiles);
+  await zip.end();
 }
 
 async function* selectedFiles(

@@ -8,7 +8,7 @@
  */
 import type { IncomingMessage } from "node:http";
 import type { GetOptions, QuorumFs, ReadResult } from "@quorumfs/client";
-import { type ByteSource, invalidArgument, plaintextSizeOf, QuorumError, Shares } from "@quorumfs/core";
+import { type ByteSink, type ByteSource, invalidArgument, plaintextSizeOf, QuorumError, Shares } from "@quorumfs/core";
 import { contentTypeOfName, downloading, lendOnce, readerGone, streamSink } from "@quorumfs/platform";
 import { piecesOf, Refusal } from "@quorumfs/service/http";
 import type { DeletedFile, StoredFile } from "../api/index.js";
@@ -55,7 +55,7 @@ export async function download(context: RequestContext, { isPreview = false } = 
   const { file, offset, length } = result;
   // Any other file stays an attachment.
   const previewType = isPreview ? previewTypeOf(file) : undefined;
-  try {
+  return sendBody(context, async (sink) => {
     response.setHeader("Content-Type", previewType ?? "application/octet-stream");
     response.setHeader("Content-Disposition", attachmentHeader(file.path));
     response.setHeader("Content-Security-Policy", "sandbox; default-src 'none'");
@@ -72,7 +72,17 @@ export async function download(context: RequestContext, { isPreview = false } = 
       response.setHeader("Content-Range", `bytes ${offset}-${offset + length - 1}/${plaintextSizeOf(file)}`);
     }
     if (request.method === "HEAD") await result.body.cancel();
-    else await downloading(result, (content) => content.writeTo(streamSink(response)));
+    else await downloading(result, (content) => content.writeTo(sink));
+  });
+}
+
+/** Ends the response after `write`. If that fails, the response breaks off, so that it cannot pass for a whole one. */
+export async function sendBody(
+  { response, signal }: RequestContext,
+  write: (sink: ByteSink) => Promise<void>,
+): Promise<undefined> {
+  try {
+    await write(streamSink(response));
     response.end();
     return undefined;
   } catch (thrown) {

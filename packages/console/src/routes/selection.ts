@@ -2,14 +2,13 @@
  * Routes for several files at once. A browser streams a download to disk only if it follows a link, and a selection
  * does not fit into a URL. So the page posts the selection first, and gets a ticket to put in the link.
  */
-import { pipeline } from "node:stream/promises";
 import { checkPath, invalidArgument, type Random } from "@quorumfs/core";
 import { Fields, Refusal } from "@quorumfs/service/http";
 import type { ArchiveRequest, ArchiveTicket, BulkReport, DeleteReport } from "../api/index.js";
-import { archiveFilesMax, checkArchive, openArchive } from "../files/archive.js";
+import { archiveFilesMax, checkArchive, writeArchive } from "../files/archive.js";
 import { deleteFiles, moveFiles, purgeVersions, restoreFiles } from "../files/bulk.js";
 import type { Viewer } from "../viewer.js";
-import { attachmentHeader, transferLimit } from "./content.js";
+import { attachmentHeader, sendBody, transferLimit } from "./content.js";
 import { readFields, required } from "./fields.js";
 import type { RequestContext, Routes } from "./route.js";
 
@@ -52,7 +51,9 @@ export function selectionRoutes(random: Random): Routes {
           context.viewer(),
           ticketsOf(context).filter((other) => other !== ticket),
         );
-        await pipeline(await openArchive(await context.client(), ticket.selection, context), response);
+        const { namedKeys, signal } = context;
+        const client = await context.client();
+        return sendBody(context, (sink) => writeArchive(client, ticket.selection, { namedKeys, signal, sink }));
       }),
   };
 }

@@ -51,6 +51,16 @@ test("delivers a large file whole, even after more cancelled downloads than the 
   expect(large.equals((await unpack(await archiveUrl("large")))["large"] ?? new Uint8Array())).toBe(true);
 });
 
+test("an archive that is read slowly has nothing of those that are sent or cancelled meanwhile", async () => {
+  await client.put("files/other", Buffer.alloc(6 * 2 ** 20, "other"));
+  const slow = await fetch(await archiveUrl("large"));
+  for (let round = 0; round < 2; round += 1) {
+    await (await fetch(await archiveUrl("other"))).body?.cancel();
+    expect(Buffer.alloc(6 * 2 ** 20, "other").equals((await unpack(await archiveUrl("other")))["other"])).toBe(true);
+  }
+  expect(large.equals(unzipSync(new Uint8Array(await slow.arrayBuffer()))["large"])).toBe(true);
+});
+
 test.each([
   ["files/archive", { bucket: "files", names: ["missing/"] }, 404],
   ["files/archive", { bucket: "files", names: [1] }, 400],
