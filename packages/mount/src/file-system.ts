@@ -163,9 +163,12 @@ export class FileSystem {
     return new Listing(this.#context, this.inodes, directory);
   }
 
-  /** The inode of a listed file, if the listing is recent enough to save a lookup. */
+  /** The inode of a listed entry, if the listing is recent enough to save a lookup. */
   inodeOf({ kind, seen }: DirectoryEntry): Inode | undefined {
     if (!seen || this.inodes.hasChanged(seen.path, seen.epoch)) return undefined;
+    const known = this.inodes.at(seen.path);
+    // A directory may have got its marker since.
+    if (known && (this.renames.isMoving(known) || (known.file && !seen.file))) return undefined;
     return this.inodes.findOrAdd(seen.path, { kind, file: seen.file }, seen.epoch);
   }
 

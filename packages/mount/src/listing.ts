@@ -9,11 +9,13 @@ import type { Call, Listed } from "./remote.js";
 export interface DirectoryEntry {
   readonly name: string;
   readonly kind: Kind;
-  /** The file as listed, and the inode table's epoch from before the listing. */
-  readonly seen?: { readonly path: string; readonly file: FileInfo; readonly epoch: number };
+  /** The file as listed or the directory's marker, and the inode table's epoch from before the listing. */
+  readonly seen?: { readonly path: string; readonly file: FileInfo | undefined; readonly epoch: number };
 }
 
 const pageEntries = 1000;
+/** For each page. This bounds what a program that wants only the names has to wait for. */
+const markersMax = 100;
 
 export class Listing {
   readonly #context: InodeContext;
@@ -45,7 +47,11 @@ export class Listing {
       this.#start += this.#entries.length;
       this.#entries = entries;
     }
-    return this.#entries.slice(position - this.#start);
+    const prefix = directoryPrefix(this.#directory.path);
+    // The directory may have been renamed since.
+    return this.#entries
+      .slice(position - this.#start)
+      .map(({ seen, ...entry }) => (seen?.path === prefix + entry.name ? { ...entry, seen } : entry));
   }
 
   async #rewind(call: Call): Promise<void> {
@@ -68,15 +74,38 @@ export class Listing {
     const listed: Listed[] = [...page, ...unsavedInPage.map((name) => ({ path: prefix + name }))].sort((a, b) =>
       comparePaths(a.path, b.path),
     );
+    const markers = await this.#markersOf(page, call);
     return listed.flatMap(({ path, file }): DirectoryEntry[] => {
       const name = path.slice(prefix.length).replace(/\/$/, "");
       this.#fileNames = this.#fileNames.filter((other) => name.startsWith(other));
       // A name comes twice if a file hides a directory, or if a stored file also has unsaved changes.
       if (this.#fileNames.includes(name) || !isValidName(name)) return [];
-      if (path.endsWith("/")) return [{ name, kind: "directory" }];
+      if (path.endsWith("/")) {
+        const seen = markers.has(path) && { path: prefix + name, file: markers.get(path), epoch };
+        return [{ name, kind: "directory", ...(seen && { seen }) }];
+      }
       this.#fileNames.push(name);
       return [file ? { name, kind: kindOfFile(file.attributes), seen: { path, file, epoch } } : { name, kind: "file" }];
     });
+  }
+
+  /**
+   * Fetches the markers of subdirectories side by side. Otherwise the kernel would look up one after the other, each
+   * with two round trips. Those that fail are left to that lookup.
+   */
+  async #markersOf(page: readonly Listed[], call: Call): Promise<Map<string, FileInfo | undefined>> {
+    const markers = new Map<string, FileInfo | undefined>();
+    const unknown = page.filter(({ path, file }) => {
+      if (file) return false;
+      const known = this.#inodes.at(path.slice(0, -1));
+      return !known || this.#inodes.validMs(known) === 0;
+    });
+    await Promise.allSettled(
+      unknown
+        .slice(0, markersMax)
+        .map(async ({ path }) => markers.set(path, await this.#context.remote.stat(path, call))),
+    );
+    return markers;
   }
 }
 

@@ -79,6 +79,21 @@ describe("two mounts of one folder", () => {
     expect(calls).toEqual(["list", "checkPut", "put", "open"]);
   });
 
+  test("a listing spares the lookups of its directories, unless they have changed or moved since", async () => {
+    const { a, b, folder } = share();
+    for (const path of ["top", "top/marked", "top/late", "top/moved"]) await a.mkdir(path);
+    await a.fs.setMetadata(await a.inode("top/marked"), { mode: 0o700 }, caller);
+    for (const name of ["bare", "edited"]) await client.put(`${folder}top/${name}/f`, "");
+    const listing = b.fs.list(await b.inode("top"));
+    const [, , bare, edited, late, marked] = await listing.from(0, caller);
+    expect([bare, marked].map((entry) => b.fs.inodeOf(entry)?.stat.mode)).toEqual([0o755, 0o700]);
+    await b.rmdir("top/late");
+    await b.fs.setMetadata(await b.inode("top/edited"), { mode: 0o700 }, caller);
+    expect([edited, late].map((entry) => b.fs.inodeOf(entry))).toEqual([undefined, undefined]);
+    await b.rename("top", "renamed");
+    expect((await listing.from(6, caller)).map((entry) => b.fs.inodeOf(entry))).toEqual([undefined]);
+  });
+
   test("an open does not reuse the result of an earlier stat", async () => {
     const { a, b } = share();
     for (const name of ["first", "f", "g"]) await a.writeFile(name, "old");
