@@ -1,5 +1,5 @@
 /** Reads file content from its packs. */
-import { bulkPieceBytesMax, type ByteSource, groupBy, noop, Semaphore } from "@quorumfs/core";
+import { type ByteSource, groupBy, noop, Semaphore } from "@quorumfs/core";
 import { free, hashed, streamingHash } from "@quorumfs/platform";
 import type { LRUCache } from "lru-cache";
 import { inParallel } from "../in-parallel.js";
@@ -49,7 +49,8 @@ export async function readContents(
     await onPack?.(id, bytes);
     return bytes;
   };
-  function contentOf(entry: Entry, firstPack: Buffer | undefined): StoredBytes {
+  /** @param lent the pieces that a sink has, or may still have after its failure */
+  function contentOf(entry: Entry, firstPack: Buffer | undefined, lent: Set<Buffer>): StoredBytes {
     const unhashed: ByteSource = {
       async writeTo(sink) {
         let loading: Promise<Buffer | undefined> | undefined;
@@ -60,7 +61,10 @@ export async function readContents(
           loading?.catch(noop);
           const bytes = packBytes?.subarray(offset, offset + length);
           if (bytes?.length !== length) throw corruptError(`${packName(pack)} is ${bytes ? "too short" : "missing"}`);
-          for (let at = 0; at < length; at += bulkPieceBytesMax) await sink(bytes.subarray(at, at + bulkPieceBytesMax));
+          // In one piece, which a put copies only once.
+          lent.add(bytes);
+          await sink(bytes);
+          lent.delete(bytes);
           run.progress.bytes += length;
           if (index > 0 && packBytes && !recent) free(packBytes);
         }
@@ -86,14 +90,16 @@ export async function readContents(
       const endUse = await memory.acquire(isLarge ? 2 * packBytesMax : packBytes);
       try {
         const firstPack = pack === undefined ? undefined : await load(pack);
+        const lent = new Set<Buffer>();
         await inParallel(
           group,
           { ...run, parallel: isLarge ? 1 : Math.min(group.length, run.parallel) },
           async (entry) => {
-            await limit.run(() => act(entry, contentOf(entry, firstPack)));
+            await limit.run(() => act(entry, contentOf(entry, firstPack, lent)));
             run.progress.files += 1;
           },
         );
+        if (firstPack && !recent && lent.size === 0) free(firstPack);
       } finally {
         endUse();
       }

@@ -2,7 +2,7 @@
  * Copies a bucket into a backup. It walks the bucket's listing in step with its earlier index, one page at a time, and
  * reads only the files whose etag has changed.
  */
-import type { BucketInfo, QuorumFs } from "@quorumfs/client";
+import type { BucketInfo, QuorumFs, ReadResult } from "@quorumfs/client";
 import {
   type ByteSource,
   comparePaths,
@@ -22,8 +22,8 @@ import { unlessMissing } from "../unless-missing.js";
 import { type Entry, historiesOf, type History, packBytesMax, type Page, type SavedBucket, totalOf } from "./format.js";
 import { type ListedFile, listHistories, listHistoriesAt } from "./listing.js";
 import type { Lock } from "./lock.js";
-import { packsAtOnce, PackWriter } from "./pack-writer.js";
-import { type Repository, rethrowUnlessCorrupt, sha256 } from "./repository.js";
+import { hasOwnPacks, packsAtOnce, PackWriter } from "./pack-writer.js";
+import { corruptError, type Repository, rethrowUnlessCorrupt, sha256 } from "./repository.js";
 import { type BackupRun, countSkipped, Cursor } from "./run.js";
 import type { ContentKey } from "./sealed-content.js";
 
@@ -253,7 +253,7 @@ export class Copier {
       if (!source) return undefined;
       const { file } = source;
       // By what was read, which may be newer than the listing.
-      const newContent = await downloading(source, (content) => this.#add(content, file, this.#needsKey(info, file)));
+      const newContent = await (this.#needsKey(info, file) ? this.#addSealed(source) : this.#add(source));
       if (!newContent) return failedEntry(listed, plaintextAdvice);
       run.reporter.detail(`copied ${info.name}/${file.path}`);
       this.copied += 1;
@@ -272,18 +272,28 @@ export class Copier {
     }
   }
 
-  /** @returns undefined if the content needs a key, and there is none */
-  async #add(content: ByteSource, { size, etag }: ListedFile, needsKey: boolean): Promise<StoredContent | undefined> {
-    const { run, key } = this.#deps;
-    // The download checks such an etag.
+  async #add(source: ReadResult): Promise<StoredContent> {
+    const { name, size, etag } = source.file;
     const known = isContentHash(etag) ? etag : undefined;
-    if (!needsKey) return this.writer.add(content, { size, sha256: known });
-    if (!key) return undefined;
-    using hash = known === undefined ? streamingHash("sha256", size) : undefined;
-    const sealed = key.seal(hash ? hashed(content, hash) : content, size, run.random);
-    const stored = await this.writer.add(sealed, { size: ciphertextSizeOf(size) });
-    const digest = hash ? (await hash.digest()).toString("hex") : etag;
-    return { ...stored, sha256: digest, sealed: { key: key.fingerprint, sha256: stored.sha256 } };
+    const add = (content: ByteSource) => this.writer.add(content, { size, sha256: known });
+    const stored = await downloading(source, add, { checksHash: !hasOwnPacks(size) });
+    if (known === undefined || stored.sha256 === known) return stored;
+    throw corruptError(`the content of ${name} does not match its SHA-256`);
+  }
+
+  /** @returns undefined if there is no key */
+  #addSealed(source: ReadResult): Promise<StoredContent | undefined> {
+    const { run, key } = this.#deps;
+    const { size, etag } = source.file;
+    return downloading(source, async (content) => {
+      if (!key) return undefined;
+      // The download checks an etag that is a digest.
+      using hash = isContentHash(etag) ? undefined : streamingHash("sha256", size);
+      const sealed = key.seal(hash ? hashed(content, hash) : content, size, run.random);
+      const stored = await this.writer.add(sealed, { size: ciphertextSizeOf(size) });
+      const digest = hash ? (await hash.digest()).toString("hex") : etag;
+      return { ...stored, sha256: digest, sealed: { key: key.fingerprint, sha256: stored.sha256 } };
+    });
   }
 }
 

@@ -2,8 +2,9 @@
  * Stores file content in packs: backup objects that are named by their SHA-256. Small files share a pack; a large file
  * is split into packs of its own, so identical large files are stored once.
  *
- * The format has a digest for each file and for each pack. The first is usually known, since the SDK has checked it, and
- * for a file of one pack they are the same. Packs fill in shared memory, where the hash threads read them.
+ * The format has a digest for each file and for each pack, which are the same for a file of one pack. A larger file
+ * needs both: its own is compared with the cluster's, and those of its packs find the parts that have not changed.
+ * Packs fill in shared memory, where the hash threads read them.
  */
 import { assert, type ByteSource, noop, Semaphore } from "@quorumfs/core";
 import { bytesOf, copyInto, digestOf, iteratedSource, sharedBuffers, streamingHash } from "@quorumfs/platform";
@@ -20,8 +21,13 @@ type Stored = Pick<Entry, "sha256" | "content">;
 
 interface Expected {
   readonly size: number;
-  /** If the source fails unless its bytes have this digest. */
+  /** Of a small file, if the source fails unless its bytes have this digest. */
   readonly sha256?: string | undefined;
+}
+
+/** Whether the writer computes the file's digest in any case, and without a copy. */
+export function hasOwnPacks(size: number): boolean {
+  return size > sharedBytesMax;
 }
 
 export class PackWriter {
@@ -42,7 +48,7 @@ export class PackWriter {
 
   /** The `content` of a small file is filled in when its pack is written, at the latest by {@link flush}. */
   async add(source: ByteSource, expected: Expected): Promise<Stored> {
-    if (expected.size > sharedBytesMax) return this.#addLarge(source, expected);
+    if (hasOwnPacks(expected.size)) return this.#addLarge(source, expected.size);
     const bytes = await bytesOf(source);
     const content: Extent[] = [];
     this.#run.progress.bytes += bytes.length;
@@ -74,12 +80,11 @@ export class PackWriter {
     await writing;
   }
 
-  async #addLarge(source: ByteSource, { size, sha256: known }: Expected): Promise<Stored> {
-    const isOnePack = size <= packBytesMax;
-    using hash = known === undefined && !isOnePack ? streamingHash("sha256", size) : undefined;
+  async #addLarge(source: ByteSource, size: number): Promise<Stored> {
+    using hash = size > packBytesMax ? streamingHash("sha256", size) : undefined;
     const writes: Promise<Extent>[] = [];
     const startWrite = (full: Buffer): void => {
-      const writing = this.#write(full, { id: isOnePack ? known : undefined, hashing: hash?.update(full) });
+      const writing = this.#write(full, hash?.update(full));
       writing.catch(noop);
       writes.push(writing);
     };
@@ -107,22 +112,18 @@ export class PackWriter {
       await Promise.allSettled(writes);
       throw thrown;
     }
-    // Only now is `known` proven, and can name the pack.
     startWrite(buffer);
     await Promise.allSettled(writes);
     const content = await Promise.all(writes);
-    const digest = hash ? (await hash.digest()).toString("hex") : (known ?? content[0]?.pack);
+    const digest = hash ? (await hash.digest()).toString("hex") : content[0]?.pack;
     assert(digest !== undefined, "a large file has a pack");
     return { sha256: digest, content };
   }
 
   /** Gives the buffer back, unless it fails. @param hashing of another hash that reads the buffer */
-  async #write(
-    buffer: Buffer,
-    { id, hashing }: { readonly id?: string | undefined; readonly hashing?: Promise<void> | undefined } = {},
-  ): Promise<Extent> {
+  async #write(buffer: Buffer, hashing?: Promise<void>): Promise<Extent> {
     const { length } = buffer;
-    const pack = id ?? (await digestOf(iteratedSource([buffer]), { size: length }));
+    const pack = await digestOf(iteratedSource([buffer]), { size: length });
     if (this.#storedPacks.get(pack) !== length) {
       await this.#run.place.write(packName(pack), buffer);
       if (this.#storedPacks.get(pack) !== length) this.addedBytes += length;

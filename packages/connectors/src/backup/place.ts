@@ -14,7 +14,7 @@ export interface Place {
   readonly url: string;
   /** `BUCKET/PREFIX/`, if it is in an S3 store. */
   readonly s3Prefix?: string;
-  /** @returns undefined if there is no such object */
+  /** @returns a buffer that is the caller's; undefined if there is no such object */
   read(name: string): Promise<Buffer | undefined>;
   /** Atomic, and durable when it resolves. @throws QuorumError `resource_exhausted` if the place is full */
   write(name: string, bytes: Buffer): Promise<void>;

@@ -127,6 +127,21 @@ describe("create and restore", () => {
     expect(objects(".").filter((path) => statSync(path).mode & 0o077)).toEqual([]);
   });
 
+  test("leave out a file whose content does not match the cluster's SHA-256", async () => {
+    await putAll({ "one-pack": randomBytes(2 * mebibyte), "two-packs": randomBytes(17 * mebibyte) });
+    const connectTo = async () => {
+      const client = await source.client();
+      const read = client.read.bind(client);
+      client.read = async (...call) => {
+        const result = await read(...call);
+        return Object.assign(result, { file: { ...result.file, etag: sha256("other") } });
+      };
+      return client;
+    };
+    const { code, err } = await bench.run(["backup", "create", place, bucket], { connectTo });
+    expect([code === 0, err.match(/does not match its SHA-256/g)?.length]).toEqual([false, 2]);
+  });
+
   test("give each file and pack its SHA-256, whether or not the cluster knows it", async () => {
     const contents = { "one-pack": randomBytes(2 * mebibyte), "six-packs": randomBytes(81 * mebibyte) };
     await putAll({ known: contents["one-pack"].subarray(1) });

@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
-import { type FileHandle, mkdir, open, readdir, readlink, realpath, rename, rm, stat } from "node:fs/promises";
+import { type FileHandle, mkdir, open, readlink, realpath, rm, stat } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { noop, QuorumError } from "@quorumfs/core";
-import { closeDirectory, isMissing, isNodeError, localError, writeAll } from "@quorumfs/platform";
+import { closeDirectory, isMissing, isNodeError, localError, quickFs, writeAll } from "@quorumfs/platform";
 import { markerName } from "../format.js";
 import type { Place } from "../place.js";
 
@@ -19,27 +19,37 @@ export function directoryPlace(directory: string): Place {
   const throwUnlessMissing = (verb: string, name: string) => (error: unknown) =>
     isMissing(error) ? undefined : throwLocalError(verb, name)(error);
 
-  const folders = new Set<string>();
+  const folders = new Map<string, Promise<void>>();
   let isClosed = false;
   let owner: Promise<Owner | undefined> | undefined;
+
+  /** Once for each folder, so that no write ends before the folder that another has made is durable. */
+  function requireFolder(path: string, heir: Owner | undefined): Promise<void> {
+    const make = async (): Promise<void> => {
+      if (path !== root && dirname(path) !== root) await requireFolder(dirname(path), heir);
+      await makeDirectory(path, heir);
+    };
+    const making = folders.get(path) ?? make();
+    folders.set(path, making);
+    making.catch(() => folders.delete(path));
+    return making;
+  }
 
   async function write(name: string, bytes: Buffer): Promise<void> {
     const [draft, path] = [join(root, "tmp", randomBytes(16).toString("hex")), join(root, name)];
     const heir = await (owner ??= otherOwnerOf(root));
-    for (const folder of [dirname(draft), dirname(path)]) {
-      if (!folders.has(folder)) await makeDirectory(folder, heir);
-      folders.add(folder);
-    }
+    await requireFolder(dirname(draft), heir);
     // Not earlier: only a write shows that the directory is a backup's.
     if (!isClosed) closeDirectory(root);
     isClosed = true;
     await withOpen(open(draft, "wx", 0o600), async (file) => {
       await writeAll(file, bytes);
-      await file.sync();
+      // Side by side, both share one commit of the file system's journal.
+      await Promise.all([file.sync(), requireFolder(dirname(path), heir)]);
       const isOwed = heir && (await file.stat()).uid !== heir.uid;
       // Some shares, whose files all have one owner, cannot rename an open one.
       if (!isOwed) await file.close();
-      await rename(draft, path);
+      await quickFs.rename(draft, path);
       if (isOwed) await handOver(file, heir);
     }).catch(async (error: unknown) => {
       await rm(draft, { force: true });
@@ -49,9 +59,11 @@ export function directoryPlace(directory: string): Place {
   }
 
   async function* list(folder: string): ReturnType<Place["list"]> {
-    const children = await readdir(join(root, folder)).catch(throwUnlessMissing("list", folder));
-    const names = (children ?? []).map((child) => folder + child).filter((name) => name !== "lost+found");
-    const statOf = (name: string) => stat(join(root, name)).catch(throwUnlessMissing("list", name));
+    const children = await quickFs.entries(join(root, folder)).catch(throwUnlessMissing("list", folder));
+    const names = (children ?? [])
+      .map((child) => folder + child.name.toString())
+      .filter((name) => name !== "lost+found");
+    const statOf = (name: string) => quickFs.stat(join(root, name)).catch(throwUnlessMissing("list", name));
     for (const [name, stats] of await Promise.all(names.map(async (one) => [one, await statOf(one)] as const))) {
       if (stats?.isDirectory()) yield* list(`${name}/`);
       else if (stats) yield { name, size: stats.size };
