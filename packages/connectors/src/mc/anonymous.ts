@@ -7,9 +7,9 @@ import {
   supportingActions,
   withoutPublicFolder,
 } from "@quorumfs/core";
-import { decodeText, readSmallStream } from "@quorumfs/platform";
+import { decodeText } from "@quorumfs/platform";
 import { S3Refusal } from "../s3/s3-refusal.js";
-import { print, readLocal } from "./adapters/local.js";
+import { print, readSmallLocal } from "./adapters/local.js";
 import type { Invocation, McCommand } from "./command.js";
 import { recordOf, type Remote } from "./remote.js";
 
@@ -54,7 +54,7 @@ export const anonymousCommands: readonly McCommand[] = [
 ];
 
 export async function readPolicy(file: string): Promise<Buffer> {
-  const bytes = await readSmallStream(readLocal(file), { name: file, bytesMax: policyBytesMax });
+  const bytes = await readSmallLocal(file, policyBytesMax);
   return Buffer.from(decodeText(bytes, file));
 }
 

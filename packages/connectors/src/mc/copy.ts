@@ -1,7 +1,8 @@
 /** `mc cp` and `mc mirror`, between local files and buckets, or between buckets. */
 import { basename, join, resolve } from "node:path";
-import { ignore, invalidArgument, QuorumError } from "@quorumfs/core";
+import { type ByteSource, ignore, invalidArgument, QuorumError } from "@quorumfs/core";
 import { contentTypeOfName, metaPrefix, NameGuard, standardHeaderSet } from "@quorumfs/platform";
+import { sourceOfBody } from "../s3/content.js";
 import type { S3Headers } from "../s3/s3-client.js";
 import { type Entry, print, readLocal, removeLocal, statLocal, walkLocal, writeLocal } from "./adapters/local.js";
 import type { Invocation, McCommand } from "./command.js";
@@ -19,8 +20,8 @@ interface Place {
   isFolder(): Promise<boolean>;
   walk(): AsyncIterable<Entry>;
   nameOf(path: string): string;
-  read(path: string): Promise<{ readonly content: AsyncIterable<Uint8Array>; readonly headers: S3Headers }>;
-  write(path: string, content: AsyncIterable<Uint8Array>, headers: S3Headers, size: number): Promise<unknown>;
+  read(path: string): Promise<{ readonly content: ByteSource; readonly headers: S3Headers }>;
+  write(path: string, content: ByteSource, headers: S3Headers, size: number): Promise<unknown>;
   remove(path: string): Promise<void>;
 }
 
@@ -164,7 +165,7 @@ function remotePlace(remote: Remote): Place {
       const kept = Object.entries(headers)
         .filter(([name]) => standardHeaderSet.has(name) || name.startsWith(metaPrefix))
         .map(([name, value = ""]) => [name, Buffer.from(value, "latin1").toString()] as const);
-      return { content: body, headers: Object.fromEntries(kept) };
+      return { content: sourceOfBody(body), headers: Object.fromEntries(kept) };
     },
     write: (path, content, headers, size) => remote.upload(keyOf(path), content, headers, size),
     remove: (path) => objects.delete(keyOf(path)),

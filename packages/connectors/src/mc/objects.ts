@@ -1,5 +1,6 @@
 /** `mc ls`, `stat`, `cat`, `pipe` and `rm`. Scripts parse their output, so it has the form of MinIO's client. */
 import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { sourceOfBody } from "../s3/content.js";
 import { type Entry, isoTimeOf, listLocal, print, readLocal } from "./adapters/local.js";
 import type { Invocation, McCommand } from "./command.js";
 import { headersOf } from "./copy.js";
@@ -33,8 +34,8 @@ export const objectCommands: readonly McCommand[] = [
     async run(operands, mc) {
       for (const operand of operands) {
         const remote = (await mc.isLocal(operand)) ? undefined : await mc.remote(operand, "key");
-        for await (const piece of remote ? await remote.objects.get(remote.key) : readLocal(operand))
-          await print(piece);
+        const content = remote ? sourceOfBody(await remote.objects.get(remote.key)) : readLocal(operand);
+        await content.writeTo((piece) => print(piece));
       }
     },
   },

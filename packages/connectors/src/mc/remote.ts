@@ -1,5 +1,5 @@
 /** `ALIAS/BUCKET/KEY`, and the requests that the commands send there. */
-import { invalidArgument, isRecord, parseIsoTime, QuorumError } from "@quorumfs/core";
+import { type ByteSource, invalidArgument, isRecord, parseIsoTime, QuorumError } from "@quorumfs/core";
 import { readSmallStream, systemClock } from "@quorumfs/platform";
 import { inParallel } from "../in-parallel.js";
 import {
@@ -10,8 +10,9 @@ import {
   type S3Response,
   textOf,
 } from "../s3/adapters/s3-connection.js";
+import { forEachPart } from "../s3/content.js";
 import { S3Refusal } from "../s3/s3-refusal.js";
-import { S3Client, type S3Headers } from "../s3/s3-client.js";
+import { S3Client, type S3Headers, type S3Upload } from "../s3/s3-client.js";
 import { unlessMissing } from "../unless-missing.js";
 import type { Alias } from "./adapters/aliases.js";
 import { type Entry, sleep } from "./adapters/local.js";
@@ -26,8 +27,6 @@ export interface RemoteEntry extends Entry {
 const startWaitMs = 60_000;
 const retryMs = 250;
 const timeoutMs = 120_000;
-const partBytesMin = 8 * 1024 * 1024;
-const partsMax = 10_000;
 const documentBytesMax = 16 * 1024 * 1024;
 
 export class Remote {
@@ -160,26 +159,18 @@ export class Remote {
   }
 
   /** Holds one part in memory. @param size as far as it is known @returns the number of bytes */
-  async upload(key: string, content: AsyncIterable<Uint8Array>, headers: S3Headers, size = 0): Promise<number> {
-    const partBytes = Math.max(partBytesMin, Math.ceil(size / partsMax));
+  async upload(key: string, content: ByteSource, headers: S3Headers, size = 0): Promise<number> {
     const etags: string[] = [];
-    let upload: Awaited<ReturnType<S3Client["createUpload"]>> | undefined;
-    let [pieces, bytes, sentBytes] = [Array.of<Uint8Array>(), 0, 0];
-    const sendPart = async (): Promise<void> => {
-      upload ??= await this.objects.createUpload(key, headers);
-      etags.push(await this.objects.uploadPart(upload, etags.length + 1, Buffer.concat(pieces)));
-      [pieces, sentBytes] = [[], bytes];
-    };
+    let upload: S3Upload | undefined;
+    let bytes = 0;
     try {
-      for await (const piece of content) {
-        if (bytes - sentBytes >= partBytes) await sendPart();
-        pieces.push(piece);
-        bytes += piece.length;
-      }
-      if (upload) {
-        await sendPart();
-        await this.objects.completeUpload(upload, etags);
-      } else await this.objects.put(key, Buffer.concat(pieces), headers);
+      await forEachPart(content, size, async (part, { isLast }) => {
+        bytes += part.length;
+        if (isLast && !upload) return this.objects.put(key, part, headers);
+        upload ??= await this.objects.createUpload(key, headers);
+        etags.push(await this.objects.uploadPart(upload, etags.length + 1, part));
+        if (isLast) await this.objects.completeUpload(upload, etags);
+      });
       return bytes;
     } catch (thrown) {
       if (upload) await this.objects.abortUpload(upload).catch(() => undefined);

@@ -1,13 +1,14 @@
 import { hasEnvelope, invalidArgument, QuorumError, type Random, Semaphore } from "@quorumfs/core";
-import { digestOf, lendOnce } from "@quorumfs/platform";
+import { digestOf } from "@quorumfs/platform";
 import { dateOf } from "../backup/adapters/host.js";
 import type { Reporter } from "../reporter.js";
+import { partBytesOf, sourceOfBody } from "../s3/content.js";
 import type { S3Client } from "../s3/s3-client.js";
 import type { BucketPrefix } from "./cluster-bucket.js";
 import { alteredHeaders, fingerprintOf, headersOf, type KeepsHeader, originOf, sourceEntry } from "./s3-headers.js";
 import { S3Names } from "./s3-names.js";
 import { S3Probe } from "./s3-probe.js";
-import { partBytesOf, uploadObject } from "./s3-upload.js";
+import { uploadObject } from "./s3-upload.js";
 import type { Target } from "./target.js";
 
 // The memory for all uploads together, enough for eight parts. Files above 625 GiB have parts larger than this limit,
@@ -57,12 +58,7 @@ export function s3Target(
     isListed: async (path) => (await s3.find(prefix + path)) !== undefined,
     isCopyOf: (copy, source) => copy.size === source.size && copy.etag === fingerprintOf(source),
     async digest(path) {
-      const pieces = await s3.get(prefix + path);
-      return digestOf({
-        async writeTo(sink) {
-          for await (const piece of pieces) await lendOnce([piece], sink);
-        },
-      });
+      return digestOf(sourceOfBody(await s3.get(prefix + path)));
     },
     async alteredAttributes(path, source) {
       const head = await s3.head(prefix + path);

@@ -1,12 +1,10 @@
 import { createHash } from "node:crypto";
 import { QuorumError } from "@quorumfs/core";
+import { forEachPart, partBytesMin } from "../s3/content.js";
 import type { S3Client, S3Headers } from "../s3/s3-client.js";
 import { unlessMissing } from "../unless-missing.js";
 import { optionalHeaders } from "./s3-headers.js";
 import type { SourceFile, Task } from "./target.js";
-
-const partBytesMin = 8 * 1024 * 1024;
-const partsMax = 10_000;
 
 export interface ObjectUpload {
   readonly key: string;
@@ -19,16 +17,13 @@ export interface ObjectUpload {
   readonly onAccepted: (refused: readonly string[]) => void;
 }
 
-/** How much of a file is in memory while it is uploaded. */
-export function partBytesOf(size: number): number {
-  return Math.min(size, Math.max(partBytesMin, Math.ceil(size / partsMax)));
-}
-
 /** Creates the object only after the source was read to its end, which is when its SHA-256 is checked. */
 export async function uploadObject(s3: S3Client, upload: ObjectUpload): Promise<void> {
   const { key, source } = upload;
   if (source.file.size > partBytesMin) return uploadInParts(s3, upload);
-  await forEachPart(source, (body) => withHeaders(upload, (headers) => s3.put(key, body, headers)));
+  await forEachPart(source.content, source.file.size, (body) =>
+    withHeaders(upload, (headers) => s3.put(key, body, headers)),
+  );
 }
 
 async function uploadInParts(s3: S3Client, object: ObjectUpload): Promise<void> {
@@ -40,7 +35,7 @@ async function uploadInParts(s3: S3Client, object: ObjectUpload): Promise<void> 
   }
   const upload = { key, uploadId: task.upload.id };
   const etags: string[] = [];
-  await forEachPart(source, async (body) => {
+  await forEachPart(source.content, source.file.size, async (body) => {
     const partNumber = etags.length + 1;
     const etag = storedParts?.get(partNumber);
     // A part from an earlier attempt is reused only if its ETag holds the MD5 of these bytes.
@@ -71,23 +66,4 @@ async function withHeaders<T>(
       refusedAttributes.push(attribute);
     }
   }
-}
-
-/** At least one part, all in the same buffer. The last one comes after the content has ended. */
-async function forEachPart({ file, content }: SourceFile, send: (part: Buffer) => Promise<void>): Promise<void> {
-  const part = Buffer.allocUnsafe(partBytesOf(file.size));
-  let filled = 0;
-  await content.writeTo(async (bytes) => {
-    for (let at = 0; at < bytes.length;) {
-      if (filled === part.length) {
-        await send(part);
-        filled = 0;
-      }
-      const piece = bytes.subarray(at, at + part.length - filled);
-      part.set(piece, filled);
-      filled += piece.length;
-      at += piece.length;
-    }
-  });
-  await send(part.subarray(0, filled));
 }

@@ -1,10 +1,16 @@
 /** This machine's side of `mc`: its files, its output, and its time. */
-import { createReadStream, createWriteStream } from "node:fs";
-import { lstat, mkdir, readdir, realpath, rename, rm, stat } from "node:fs/promises";
+import { lstat, mkdir, open, readdir, realpath, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { pipeline } from "node:stream/promises";
-import { invalidArgument, noop } from "@quorumfs/core";
-import { isMissing, localError } from "@quorumfs/platform";
+import { type ByteSource, invalidArgument, noop } from "@quorumfs/core";
+import {
+  fileSource,
+  isMissing,
+  iteratedSource,
+  localError,
+  readSmallFile,
+  readSmallStream,
+  writeAll,
+} from "@quorumfs/platform";
 
 export { setTimeout as sleep } from "node:timers/promises";
 
@@ -63,18 +69,37 @@ export async function* listLocal(path: string, isRecursive: boolean): AsyncGener
   }
 }
 
-export function readLocal(path: string): AsyncIterable<Uint8Array> {
-  return path === "-" || path === "/dev/stdin" ? process.stdin : createReadStream(path);
+export function readLocal(path: string): ByteSource {
+  if (isStdin(path)) return iteratedSource(process.stdin);
+  return {
+    async writeTo(sink) {
+      await using file = await open(path);
+      await fileSource(file).writeTo(sink);
+    },
+  };
+}
+
+export function readSmallLocal(path: string, bytesMax: number): Promise<Buffer> {
+  return isStdin(path) ? readSmallStream(process.stdin, { name: path, bytesMax }) : readSmallFile(path, bytesMax);
+}
+
+/** It may be a socket, which cannot be opened by its name. */
+function isStdin(path: string): boolean {
+  return path === "-" || path === "/dev/stdin";
 }
 
 /** A download that fails leaves the file as it was. */
-export async function writeLocal(path: string, content: AsyncIterable<Uint8Array>): Promise<void> {
+export async function writeLocal(path: string, content: ByteSource): Promise<void> {
+  const writeAs = async (name: string): Promise<void> => {
+    await using file = await open(name, "w");
+    await content.writeTo((piece) => writeAll(file, piece));
+  };
   // Renaming would put a file in the place of a pipe, or of a device such as /dev/null.
-  if ((await stat(path).catch(noop))?.isFile() === false) return pipeline(content, createWriteStream(path));
+  if ((await stat(path).catch(noop))?.isFile() === false) return writeAs(path);
   const draft = `${path}.${process.pid}.part`;
   await makeDirectory(dirname(path));
   try {
-    await pipeline(content, createWriteStream(draft));
+    await writeAs(draft);
     await rename(draft, path);
   } finally {
     await removeLocal(draft);
