@@ -2434,6 +2434,12 @@ interface MaintenanceOptions extends OperationOptions {
   /** Ids; default: all. */
   readonly nodes?: readonly number[];
 }
+/** Which machines would stop together. Default: any one. */
+interface MayStopOptions extends OperationOptions {
+  /** Each by its name, by the host in its address, or as the id of a single DataNode. */
+  readonly machines?: readonly string[] | undefined;
+  readonly zone?: string | undefined;
+}
 interface StartScrubOptions extends MaintenanceOptions {
   /** Default: the rate at which a pass takes the nodes' configured period (14 days). */
   readonly bytesPerSecond?: number;
@@ -3901,6 +3907,28 @@ interface QuorumHealth {
     >
   >;
 }
+/** What stopping some machines now would cost. */
+interface StopVerdict {
+  /** The DataNodes that were asked about; empty if the question was about any one machine. */
+  readonly nodes: readonly number[];
+  /** Empty if they may stop. */
+  readonly risks: readonly StopRisk[];
+  /** The DataNodes that count as stopped already. `silent`: up, but it did not answer this client. */
+  readonly absent: readonly {
+    readonly node: number;
+    readonly state: "down" | "silent" | "behind";
+  }[];
+  /** By address. */
+  readonly downSuperNodes: readonly string[];
+}
+interface StopRisk {
+  /** What endangers reads endangers writes too. Without the SuperNodes, buckets and keys cannot change. */
+  readonly to: "reads" | "writes" | "superNodes";
+  /** For people. It completes "stopping would take ...". */
+  readonly what: string;
+  /** It would remain if all nodes were up and in sync. */
+  readonly isLasting: boolean;
+}
 /** Whether one machine reaches the port of a SuperNode or DataNode. */
 interface LinkInfo {
   /** The host of the machine that has tried; absent for this client. */
@@ -5165,6 +5193,13 @@ interface Checkup {
   /** Like {@link health}, but judges the answers by the layout, and waits only until enough of them are good. */
   quorums(options?: OperationOptions): Promise<QuorumHealth>;
   /**
+   * Whether all buckets that this key may see, and the SuperNodes, keep their quorums if some machines stop now. It
+   * takes one to three seconds, and reserves nothing.
+   *
+   * @throws QuorumError `not_found` for an unknown machine or zone; `unavailable` if no SuperNode can tell
+   */
+  mayStop(options?: MayStopOptions): Promise<StopVerdict>;
+  /**
    * Makes this client and each machine with a DataNode try the ports of all members, with small and with large packets.
    * That takes up to 6 seconds, and needs no SuperNode. Empty for a single machine. The attempts of a machine are
    * missing if it does not answer, or the caller lacks the `observe` right.
@@ -5789,6 +5824,7 @@ export {
   type LoginSession,
   type LoginUpdate,
   type MaintenanceOptions,
+  type MayStopOptions,
   type MutationOptions,
   type NamedPolicy,
   type NamesChange,
@@ -5891,6 +5927,8 @@ export {
   type StateOptions,
   type StateQuery,
   type StateSummary,
+  type StopRisk,
+  type StopVerdict,
   type StorePlan,
   type StoredContent,
   type SuperNodeInfo,

@@ -83,6 +83,8 @@ export type {
   NodeTime,
   ProcessInfo,
   QuorumHealth,
+  StopRisk,
+  StopVerdict,
   TimeInfo,
 } from "./model/process.js";
 export type {
@@ -203,6 +205,7 @@ export type {
   ListVersionsOptions,
   LockOptions,
   MaintenanceOptions,
+  MayStopOptions,
   MutationOptions,
   OpenOptions,
   OperationOptions,

@@ -364,6 +364,13 @@ export interface MaintenanceOptions extends OperationOptions {
   readonly nodes?: readonly number[];
 }
 
+/** Which machines would stop together. Default: any one. */
+export interface MayStopOptions extends OperationOptions {
+  /** Each by its name, by the host in its address, or as the id of a single DataNode. */
+  readonly machines?: readonly string[] | undefined;
+  readonly zone?: string | undefined;
+}
+
 export interface StartScrubOptions extends MaintenanceOptions {
   /** Default: the rate at which a pass takes the nodes' configured period (14 days). */
   readonly bytesPerSecond?: number;

@@ -11,7 +11,15 @@ import type { WorkloadReports } from "./admin/workload-reports.js";
 import type { Access } from "./admin/access.js";
 import type { AccessKeys } from "./admin/access-keys.js";
 import type { ActivitySample } from "./model/activity.js";
-import type { LinkInfo, NodeDisk, NodeHealth, NodeProcess, ProcessInfo, QuorumHealth } from "./model/process.js";
+import type {
+  LinkInfo,
+  NodeDisk,
+  NodeHealth,
+  NodeProcess,
+  ProcessInfo,
+  QuorumHealth,
+  StopVerdict,
+} from "./model/process.js";
 import type { AuditSetting } from "./model/audit.js";
 import type {
   BucketInfo,
@@ -66,6 +74,7 @@ import type {
   ListVersionsOptions,
   LockOptions,
   MaintenanceOptions,
+  MayStopOptions,
   OpenOptions,
   OperationOptions,
   PlanLayoutOptions,
@@ -381,6 +390,13 @@ export interface Checkup {
   health(options?: MaintenanceOptions): Promise<readonly NodeHealth[]>;
   /** Like {@link health}, but judges the answers by the layout, and waits only until enough of them are good. */
   quorums(options?: OperationOptions): Promise<QuorumHealth>;
+  /**
+   * Whether all buckets that this key may see, and the SuperNodes, keep their quorums if some machines stop now. It
+   * takes one to three seconds, and reserves nothing.
+   *
+   * @throws QuorumError `not_found` for an unknown machine or zone; `unavailable` if no SuperNode can tell
+   */
+  mayStop(options?: MayStopOptions): Promise<StopVerdict>;
   /**
    * Makes this client and each machine with a DataNode try the ports of all members, with small and with large packets.
    * That takes up to 6 seconds, and needs no SuperNode. Empty for a single machine. The attempts of a machine are

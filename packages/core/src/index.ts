@@ -455,7 +455,7 @@ export {
   voterGroup,
   votersOf,
 } from "./layout/layout.js";
-export { deadHosts, listensOn } from "./layout/dead-host.js";
+export { deadHosts, hostIn, listensOn } from "./layout/dead-host.js";
 export { crowdedPartitions, hostOf, hostsOf } from "./layout/host.js";
 export {
   continues,

@@ -31,6 +31,8 @@ export interface S3GatewayConfig {
   readonly port: number;
   /** The URL in share links and in the console. Default: made from the host and the port. */
   readonly publicUrl?: string | undefined;
+  /** The host in the addresses of this machine's DataNodes. Default: not known. */
+  readonly beside?: string | undefined;
   /** Where a browser that asks for `/` is sent: a URL, or `:PORT` on the same host. Default: nowhere. */
   readonly consoleUrl?: string;
   /** Base domains for virtual-hosted requests, as in `BUCKET.s3.example.com`. */
@@ -261,6 +263,12 @@ export const flags = {
     default: "token" as const,
     describe: "Whether /minio/v2/metrics/cluster on the S3 port needs the token of `mc admin prometheus generate`",
   },
+  beside: {
+    type: "string",
+    default: "",
+    defaultDescription: "it answers whether any one machine may stop",
+    describe: "Name or address of this machine, as in `quorumfs node list`, for /minio/health/cluster?maintenance=true",
+  },
   "socket-dir": {
     type: "string",
     default: "",
@@ -304,6 +312,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
     gateway: s3GatewayConfig({
       host: values.host,
       port: values.port,
+      ...(values.beside !== "" && { beside: values.beside }),
       ...(values["public-url"] !== "" && { publicUrl: parseGatewayUrl(values["public-url"]) }),
       ...(values["console-url"] !== "" && { consoleUrl: values["console-url"] }),
       ...(values.region !== "" && { region: values.region }),

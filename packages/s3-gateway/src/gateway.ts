@@ -14,6 +14,7 @@ import { KeyWatch } from "./encryption/key-watch.js";
 import { Health } from "./health.js";
 import { openS3Port } from "./http/adapters/s3-port.js";
 import type { PortKind, Traffic } from "./http/adapters/s3-server.js";
+import { MaintenanceCheck } from "./maintenance.js";
 import { gatewayMetrics, type GatewayReadings, totalInProgress } from "./metrics.js";
 import { UploadUpkeep } from "./multipart/upload-upkeep.js";
 import { gatewayIdentity, Reports } from "./reports.js";
@@ -96,6 +97,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     refusals,
     reports,
     health,
+    maintenance: new MaintenanceCheck(fs, config.beside),
     tokens: new TokenVerifier({ file: options.issuerKeysFile, clock, log }),
     namedKeys: accepted,
     metricsPage,

@@ -17,7 +17,10 @@ import { RequestHandler, type RequestHandlerOptions } from "./operations/request
 import { SiteHosts } from "./website/site-hosts.js";
 
 /** What a gateway has once, however many threads it has. */
-export interface SharedParts extends Pick<RequestHandlerOptions, "health" | "reports" | "tokens" | "metricsPage"> {
+export interface SharedParts extends Pick<
+  RequestHandlerOptions,
+  "health" | "maintenance" | "reports" | "tokens" | "metricsPage"
+> {
   readonly refusals: Pick<RefusalAudit, "record">;
   readonly namedKeys: GatewayKeyService | undefined;
   /** Resolves when the other threads have seen a change too. */

@@ -1,5 +1,6 @@
 /** The settings of each role: those that the server chooses, and those that it passes on. Pure. */
 import { join } from "node:path";
+import { hostIn } from "@quorumfs/core";
 import type { flags as dataNodeFlags } from "@quorumfs/datanode/config";
 import type { flags as gatewayFlags } from "@quorumfs/s3-gateway/config";
 import type { FlagValues } from "@quorumfs/service/flags";
@@ -57,6 +58,7 @@ export function dataNodeSettings(config: ServerConfig): Partial<FlagValues<typeo
 
 export function gatewaySettings(config: ServerConfig): Partial<FlagValues<typeof gatewayFlags>> {
   const { self, listen, minio } = config;
+  const { machine } = config.givenFor("datanode");
   return {
     ...(config.oneProcess && { "s3-threads": "1" }),
     ...sharedSettings("s3", config),
@@ -66,6 +68,7 @@ export function gatewaySettings(config: ServerConfig): Partial<FlagValues<typeof
     endpoint: [...endpointsOf(config)],
     "console-url": consoleUrlOf(config, consolePortOf(config)),
     "socket-dir": join(config.dataDirectory, "sockets"),
+    beside: typeof machine === "string" && machine !== "" ? machine : hostIn(addressAt(self)),
     "tls-name": [...config.tlsNames, self.host],
     "metrics-host": listen,
     "metrics-port": String(self.port + portOffsets.s3Metrics),

@@ -6,6 +6,7 @@ import { type Context, operationOptions } from "../context.js";
 import { applyChange, applyFlags, planFlag, showPlan } from "../layout/apply-change.js";
 import { idsOf, replacementChanges, roleChanges } from "../layout/node-names.js";
 import { nodeTable } from "../output/node-table.js";
+import { mayStop } from "./may-stop.js";
 
 const list = command({
   names: ["list", "ls"],
@@ -216,6 +217,6 @@ function checkNodes(changes: readonly NodeChange[], nodes: readonly NodeInfo[]):
 
 export const node = group({
   name: "node",
-  describe: "List DataNodes, and drain, remove, replace or trust them",
-  commands: [list, drain, activate, remove, replace, trust],
+  describe: "List DataNodes, ask if they may stop, and drain, remove, replace or trust them",
+  commands: [list, mayStop, drain, activate, remove, replace, trust],
 });

@@ -34,7 +34,7 @@ Exit codes: 0 all are in sync, 4 timed out and some are not, 5 timed out and the
     },
   },
   canBeSilent: true,
-  examples: [["$0 wait --in-sync --timeout 1h", "Before restarting the next machine"]],
+  examples: [["$0 wait --in-sync --timeout 1h", "After a restart or a layout change"]],
   async run({ values }, context) {
     if (!values["in-sync"]) throw invalidArgument("missing condition; use quorumfs wait --in-sync");
     const { clock, config, printer, stopping } = context;

@@ -11,6 +11,7 @@ import type { OperationOptions } from "../options.js";
 import type { Checkup } from "../quorumfs.js";
 import { checkNodes, checkQuorums } from "./health.js";
 import { checkLinks } from "./links.js";
+import { mayStopOf } from "./may-stop.js";
 import { addUpSpace } from "./space.js";
 
 /** The most files that one call of `disks` writes on each node. */
@@ -39,6 +40,7 @@ export function checkupOf({ control, view, clock, nodes, probePort }: CheckupOpt
   return {
     health: (options = {}) => checkNodes(nodes, options),
     quorums: (options = {}) => checkQuorums({ nodes, view }, options),
+    mayStop: mayStopOf({ control, nodes, clock }),
     links: (options = {}) => checkLinks({ nodes, view: view(), probePort }, options),
     space: (options = {}) => askForSpace({ control, view, nodes }, options),
     superNode: (options = {}) =>

@@ -62,6 +62,27 @@ export interface QuorumHealth {
   readonly partitions?: Readonly<Record<"read" | "write", { readonly reaches: number; readonly have: number }>>;
 }
 
+/** What stopping some machines now would cost. */
+export interface StopVerdict {
+  /** The DataNodes that were asked about; empty if the question was about any one machine. */
+  readonly nodes: readonly number[];
+  /** Empty if they may stop. */
+  readonly risks: readonly StopRisk[];
+  /** The DataNodes that count as stopped already. `silent`: up, but it did not answer this client. */
+  readonly absent: readonly { readonly node: number; readonly state: "down" | "silent" | "behind" }[];
+  /** By address. */
+  readonly downSuperNodes: readonly string[];
+}
+
+export interface StopRisk {
+  /** What endangers reads endangers writes too. Without the SuperNodes, buckets and keys cannot change. */
+  readonly to: "reads" | "writes" | "superNodes";
+  /** For people. It completes "stopping would take ...". */
+  readonly what: string;
+  /** It would remain if all nodes were up and in sync. */
+  readonly isLasting: boolean;
+}
+
 /** Whether one machine reaches the port of a SuperNode or DataNode. */
 export interface LinkInfo {
   /** The host of the machine that has tried; absent for this client. */

@@ -25,6 +25,7 @@ export const flags = {
   "disable-pager": toggle,
   "with-versioning": toggle,
   "cluster-read": toggle,
+  maintenance: toggle,
   force: toggle,
   overwrite: toggle,
   remove: toggle,

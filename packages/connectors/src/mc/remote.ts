@@ -65,13 +65,13 @@ export class Remote {
   }
 
   /** Asks one of MinIO's health checks, which need no key. @throws QuorumError */
-  probe(check: "live" | "cluster" | "cluster/read"): Promise<void> {
+  probe(check: "live" | "cluster" | "cluster/read", query: Readonly<Record<string, string>> = {}): Promise<void> {
     return new S3Connection({
       ...this.#options,
       bucket: "minio",
       credentials: { accessKeyId: "", secretAccessKey: "" },
     })
-      .call({ method: "GET", key: `health/${check}` })
+      .call({ method: "GET", key: `health/${check}`, query })
       .then(() => undefined);
   }
 

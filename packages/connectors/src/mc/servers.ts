@@ -48,11 +48,12 @@ export const serverCommands: readonly McCommand[] = [
   {
     names: ["ready"],
     operands: "ALIAS",
-    flags: ["cluster-read"],
+    flags: ["cluster-read", "maintenance"],
     async run([name = ""], mc) {
       const remote = aliasOf(name, mc);
+      const check = mc.has("cluster-read") ? "cluster/read" : "cluster";
       for (let said = ""; ; await sleep(retryMs)) {
-        const failure = await failureOf(remote.probe(mc.has("cluster-read") ? "cluster/read" : "cluster"));
+        const failure = await failureOf(remote.probe(check, mc.has("maintenance") ? { maintenance: "true" } : {}));
         if (failure === undefined) return mc.say(`The cluster '${name}' is ready`, { alias: name, healthy: true });
         if (failure !== said) await mc.say(`The cluster '${name}' is not ready: ${failure}`, { healthy: false });
         said = failure;

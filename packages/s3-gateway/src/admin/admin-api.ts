@@ -17,7 +17,7 @@ const alternatives: readonly (readonly [RegExp, string])[] = [
   [/config/, "settings are flags of quorumfs-server; for a webhook target, run `quorumfs notify serve`"],
   [
     /^service|^update/,
-    "restart or upgrade quorumfs-server, one machine at a time, with `quorumfs wait --in-sync` in between",
+    "restart or upgrade quorumfs-server, one machine at a time, each after `quorumfs node may-stop --wait`",
   ],
   [/heal(?!th)/, "the cluster repairs itself; use `quorumfs scrub start` and `quorumfs jobs`"],
   [/^pools/, "use `quorumfs node remove` and `quorumfs layout show`"],

@@ -1,15 +1,19 @@
 /** MinIO's health endpoints, used by Compose files, load balancers and `mc ready`. They need no access key. */
-import type { Fault, Health } from "../health.js";
 import { addressOf } from "../http/address.js";
 import type { Answer } from "../http/answer.js";
 import type { RequestHead } from "../http/request-head.js";
+import type { ResponderOptions } from "./responder.js";
 
 export const healthPrefix = "/minio/health/";
 
 /** @returns undefined if this is not a health check. Signed requests never are, since a bucket may be called `minio`. */
 export function answerHealth(
   head: RequestHead,
-  { health, domains }: { readonly health: Pick<Health, "check" | "readiness">; readonly domains: readonly string[] },
+  {
+    health,
+    maintenance,
+    domains,
+  }: Pick<ResponderOptions, "health" | "maintenance"> & { readonly domains: readonly string[] },
 ): Promise<Answer> | undefined {
   const { method, path, headers, query } = head;
   if (!path.startsWith(healthPrefix) || (method !== "GET" && method !== "HEAD")) return undefined;
@@ -17,14 +21,18 @@ export function answerHealth(
   const { key } = addressOf(head, domains);
   if (headers["authorization"] !== undefined || query.some(([name]) => name.endsWith("Signature"))) return undefined;
   if (key === "health/live") return Promise.resolve({ status: 200 });
-  if (key === "health/ready") return health.readiness().then(answerOf);
-  if (key === "health/cluster/read") return health.check().then(({ reads }) => answerOf(reads));
-  if (key === "health/cluster") return health.check().then(({ writes }) => answerOf(writes));
-  return undefined;
+  if (key === "health/ready") return health.readiness().then((fault) => answerOf(fault, 503));
+  if (key !== "health/cluster" && key !== "health/cluster/read") return undefined;
+  const requests = key === "health/cluster" ? "writes" : "reads";
+  if (!query.some(([name, value]) => name === "maintenance" && value === "true"))
+    return health.check().then((verdict) => answerOf(verdict[requests], 503));
+  return maintenance
+    .objections()
+    .then(({ [requests]: reason }) => answerOf(reason === undefined ? undefined : { code: "needed", reason }, 412));
 }
 
-function answerOf(fault: Fault | undefined): Answer {
+function answerOf(fault: { readonly code: string; readonly reason: string } | undefined, status: 412 | 503): Answer {
   if (!fault) return { status: 200 };
   const body = Buffer.from(JSON.stringify({ status: "failing", code: fault.code, reason: fault.reason }));
-  return { status: 503, headers: { "Content-Type": "application/json" }, body };
+  return { status, headers: { "Content-Type": "application/json" }, body };
 }

@@ -42,7 +42,7 @@ export class RequestHandler {
    */
   async handle(exchange: Exchange, site?: string): Promise<void> {
     const { request, response } = exchange;
-    const { context, config, health, instruments } = this.#options;
+    const { context, config, health, maintenance, instruments } = this.#options;
     const { clock, random } = context;
     const startedMs = clock.nowMs();
     const { inProgress } = instruments;
@@ -59,7 +59,7 @@ export class RequestHandler {
     try {
       const head = requestHeadOf(request, site === undefined);
       // Comes before the TLS check, because load balancers often probe over plain HTTP.
-      const probe = site === undefined && answerHealth(head, { health, domains: config.domains });
+      const probe = site === undefined && answerHealth(head, { health, maintenance, domains: config.domains });
       if (probe) responder = { operation: "Health", answer: () => probe };
       else {
         // A website is public, and its visitors send no credentials.

@@ -8,6 +8,7 @@ import type { Health } from "../health.js";
 import type { Answer, errorAnswer } from "../http/answer.js";
 import type { Exchange } from "../http/exchange.js";
 import type { RequestHead } from "../http/request-head.js";
+import type { MaintenanceCheck } from "../maintenance.js";
 import type { Reports } from "../reports.js";
 import type { S3Error } from "../s3-error.js";
 import type { CallOptions, GatewayContext } from "./call.js";
@@ -38,6 +39,7 @@ export interface ResponderOptions {
   readonly refusals: RefusalLog;
   readonly reports: Pick<Reports, "keyUsed">;
   readonly health: Pick<Health, "check" | "readiness" | "noteSuccess" | "noteOutage">;
+  readonly maintenance: Pick<MaintenanceCheck, "objections">;
   readonly config: Pick<S3GatewayConfig, "domains" | "consoleUrl" | "corsOrigins" | "transfersMax" | "minioMetrics">;
   readonly proxies: readonly IpRange[];
 }

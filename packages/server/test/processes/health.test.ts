@@ -339,6 +339,15 @@ describe("three machines", () => {
   afterEach(() => site.thaw());
   afterAll(() => site.close());
 
+  test("let any one of them stop, but not two", async () => {
+    const check = "/minio/health/cluster?maintenance=true";
+    await until("the first may stop", async () => (await first.ask(181, check)).startsWith("200"));
+    expect(await site.quorumfs("node", "may-stop", "1", "2")).toEqual({
+      code: 4,
+      said: expect.stringContaining("quorum"),
+    });
+  });
+
   testOnLoopDevice("route around the one whose volume hangs, which is in sync only once it has caught up", async () => {
     const frozenNode = async () =>
       (await admin.nodes().catch(() => [])).find(({ machine }) => first.data.endsWith(`-${machine?.slice(1)}`));
@@ -481,9 +490,11 @@ describe("three machines", () => {
     expect(await second.program?.ended).toMatchObject({ code: 0 });
   });
 
-  test("stay ready without one of them", async () => {
+  test("stay ready without one of them, but let no other stop", async () => {
     await second.stop();
     await first.ready();
+    for (const check of ["cluster", "cluster/read"])
+      expect(await first.ask(181, `/minio/health/${check}?maintenance=true`)).toMatch(/^412/);
     await first.putWithRetries("two-of-three");
   });
 

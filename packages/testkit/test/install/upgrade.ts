@@ -110,11 +110,12 @@ function scenario(installation: Installation): void {
     for (const machine of machines) {
       inService = machines.filter((other) => other !== machine);
       await load.progress();
+      await quorumfs(`node may-stop ${hosts[machines.indexOf(machine)]} --wait --timeout 4m`);
       await machine.stop();
       await machine.start(root).said(ready);
-      await inSync();
       inService = machines;
     }
+    await inSync();
     await load.progress();
     await load.stop();
     expect(load.failures).toEqual([]);

@@ -16,6 +16,7 @@ import type { MetricsScope } from "../../admin/metrics-request.js";
 import type { BucketChange } from "../../buckets/bucket-names.js";
 import type { S3GatewayConfig } from "../../config.js";
 import type { Fault, Outage, Verdict } from "../../health.js";
+import type { Objections } from "../../maintenance.js";
 import type { CountedRequests, InProgress } from "../../request-counts.js";
 import type { PortKind, Traffic } from "../../http/adapters/s3-server.js";
 import type { Load } from "../scaling.js";
@@ -66,6 +67,7 @@ export interface News {
 export interface MainApi extends Pick<AcceptedKeys, "wrap" | "unwrap" | "currentVersion" | "renew"> {
   log(level: LogLevel, event: string, fields: LogFields, errors: ReadonlyMap<string, PackedError>): void;
   readonly recordRefusal: RefusalAudit["record"];
+  checkMaintenance(): Promise<Objections>;
   checkHealth(): Promise<Verdict>;
   checkReadiness(): Promise<Fault | undefined>;
   metricsPage(scope: MetricsScope): Promise<string>;

@@ -32,6 +32,7 @@ export function mainApiOf(shared: SharedParts, log: Log): MainApi {
     recordRefusal: (refused) => shared.refusals.record(refused),
     checkHealth: () => shared.health.check(),
     checkReadiness: () => shared.health.readiness(),
+    checkMaintenance: () => shared.maintenance.objections(),
     metricsPage: shared.metricsPage,
     verifyToken: (token, trust) =>
       shared.tokens.verify(token, trust).catch((thrown: unknown) => {
@@ -66,6 +67,7 @@ export function remotePartsOf(main: Main, defaultKeyName: string | undefined): S
       noteSuccess: (operation) => void notes.successes.add(operation),
       noteOutage: (outage) => void (notes.outages.length < outagesMax && notes.outages.push(outage)),
     },
+    maintenance: { objections: () => main.call("checkMaintenance") },
     refusals: { record: (refused) => main.tell("recordRefusal", refused) },
     tokens: {
       verify: async (token, trust) => {

@@ -27,7 +27,7 @@ export function describeProduction(installation: Installation): void {
       await host(12).run("cat > trusted.pem; echo 10.0.0.11 s3.example.com >> /etc/hosts", { input });
       await host(11).run(block);
       expect(await curl("https://s3.example.com:7080/")).toContain("<html");
-      await curl("https://s3.example.com:9000/minio/health/ready");
+      await curl("https://s3.example.com:9000/minio/health/cluster");
     });
 
     step(page, "key create app", "give an application a key", async (block) => {
