@@ -3,8 +3,8 @@
 # 1, or 3 and more. From three pods on, each file has three copies and any one pod may fail.
 # A cluster that begins with six or more uses erasure coding, and any two may fail (docs/REDUNDANCY.md).
 replicaCount: 3
-# How many of the first pods run a SuperNode: 3 or 5.
-superNodes: 3
+# How many of the first pods run a SuperNode: 3 or 5. Default: 5 if the cluster begins with six or more pods, else 3.
+superNodes: null
 
 image:
   # Build it from deploy/docker/Dockerfile, and push it to your registry.

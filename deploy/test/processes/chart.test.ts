@@ -56,6 +56,19 @@ describeWith("helm")("the Helm chart", () => {
     expect(peers[0]).toEqual(self);
   });
 
+  test.each([
+    [{ replicaCount: 5 }, 3, 0],
+    [{ replicaCount: 6 }, 5, 2],
+    [{ replicaCount: 6, superNodes: 3 }, 3, 2],
+  ])("a new cluster with %j has %i SuperNodes, and a default scheme for %i failures", (values, count, survives) => {
+    const objects = renderChart(values);
+    const args = containerOf(objects, "StatefulSet").args.map((text) => text.replace("$(POD_NAME)", "quorumfs-0"));
+    const { data } = objects.find(({ metadata }) => metadata.name === "quorumfs-peers");
+    expect(args).toContain(`--supernodes=${count}`);
+    const { firstProtection } = JSON.parse(run("quorumfs-server", [...args, "--print-config"], data));
+    expect(firstProtection).toMatchObject({ survives });
+  });
+
   test("quorumfs apply accepts the Job's file, and a Secret is generated only for keys that name none", async () => {
     const objects = renderChart(everything);
     const environment = environmentOf(containerOf(objects, "Job"));

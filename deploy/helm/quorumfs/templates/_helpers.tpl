@@ -40,8 +40,15 @@ labels:
 {{- end -}}
 {{- end }}
 
+{{/* A new cluster of six pods survives losing two, and so must its SuperNodes. A running one keeps its number. */}}
+{{- define "quorumfs.superNodes" -}}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "quorumfs.name" .) -}}
+{{- $flag := dig "spec" "template" "spec" "containers" list $running | toJson | regexFind "--supernodes=[0-9]" -}}
+{{ .Values.superNodes | default (trimPrefix "--supernodes=" $flag) | default (ge (int .Values.replicaCount) 6 | ternary 5 3) }}
+{{- end }}
+
 {{- define "quorumfs.superNodeCount" -}}
-{{ min .Values.replicaCount .Values.superNodes }}
+{{ min .Values.replicaCount (include "quorumfs.superNodes" . | int) }}
 {{- end }}
 
 {{- define "quorumfs.serviceHost" -}}

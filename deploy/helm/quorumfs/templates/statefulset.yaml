@@ -55,7 +55,7 @@ spec:
             - --host=$(POD_NAME).{{ include "quorumfs.podDomain" . }}
             - --machine=$(POD_NAME)
             - --listen=0.0.0.0
-            - --supernodes={{ .Values.superNodes }}
+            - --supernodes={{ include "quorumfs.superNodes" . }}
             - --secret-file=/run/quorumfs/cluster/secret
             # The volume's own directory belongs to root, so it cannot be made private.
             - --data-dir=/var/lib/quorumfs/server
