@@ -37,9 +37,18 @@ export function storeChange(
   return { ...declared, ...(declared.classes && { classes: { ...removedClasses, ...declared.classes } }) };
 }
 
-/** The inverse of {@link readStore}. */
-export function declaredStore({ scheme, afterMs, classes }: BucketStoreInfo): object {
-  return { scheme, after: exactDuration(afterMs), ...(Object.keys(classes).length > 0 && { classes }) };
+/** The inverse of {@link readStore}. The cluster's default is not named, or applying the file would undo a later one. */
+export function declaredStore(
+  { scheme, afterMs, classes }: BucketStoreInfo,
+  defaultScheme: string | undefined,
+): object {
+  const declared = (text: string) => (text === defaultScheme ? "default" : text);
+  const pairs = Object.entries(classes).map(([name, text]) => [name, declared(text)] as const);
+  return {
+    scheme: declared(scheme),
+    after: exactDuration(afterMs),
+    ...(pairs.length > 0 && { classes: Object.fromEntries(pairs) }),
+  };
 }
 
 /** Formats a duration without rounding, in the largest unit that divides it. */

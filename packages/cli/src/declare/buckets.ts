@@ -211,7 +211,7 @@ function settingsChange(
 }
 
 /** The inverse of {@link readBucket}. Defaults are left out, so that the result fits a cluster of another size too. */
-export function declaredBucket(bucket: BucketInfo, stored: BucketSettings): object {
+export function declaredBucket(bucket: BucketInfo, stored: BucketSettings, defaultScheme: string | undefined): object {
   const settings = writtenSettings(stored);
   const { name, replicas, readQuorum, writeQuorum, durability, audit, feedKeepMs, store } = bucket;
   const { objectLock, quotaBytes, policy } = settings;
@@ -221,7 +221,7 @@ export function declaredBucket(bucket: BucketInfo, stored: BucketSettings): obje
     name,
     ...(!isDefault && { readQuorum, writeQuorum }),
     ...(durability !== "fsync" && { durability }),
-    ...(store && { store: declaredStore(store) }),
+    ...(store && { store: declaredStore(store, defaultScheme) }),
     ...(audit !== "off" && { audit }),
     ...(feedKeepMs !== undefined && { feed: feedKeepMs === 0 ? "off" : exactDuration(feedKeepMs) }),
     ...(bucket.versioning && { versioning: versioningText(bucket) }),

@@ -242,10 +242,11 @@ export async function describe(
   { fs, options }: Omit<PlanContext, "prune">,
   { withKeys }: { readonly withKeys: boolean },
 ): Promise<{ readonly value: object; readonly yaml: string }> {
+  const { defaultScheme } = await fs.status(options);
   const buckets = [];
   for (const bucket of await fs.buckets.list(options)) {
     try {
-      buckets.push(declaredBucket(bucket, (await fs.buckets.settings(bucket.name, options)).settings));
+      buckets.push(declaredBucket(bucket, (await fs.buckets.settings(bucket.name, options)).settings, defaultScheme));
     } catch (thrown) {
       // It may have been deleted since the listing.
       if (QuorumError.from(thrown).code !== "not_found") throw thrown;

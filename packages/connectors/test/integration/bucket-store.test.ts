@@ -109,6 +109,7 @@ test("protect gives a default scheme to the buckets without one, and to new ones
   expect(await cli(`apply ${file}`)).toMatchObject({ code: 0 });
   for (const name of ["files", "by-s3", "declared", "as-default"]) expect(await schemeOf(name)).toBe("2+1");
   expect((await cli(`apply ${file} --dry-run`)).out).not.toContain("as-default");
+  expect((await cli("export")).out).not.toContain("2+1");
   expect(await cli("bucket create by-s3 --store default --if-absent")).toMatchObject({ code: 0 });
 });
 

@@ -51,7 +51,9 @@ export interface Proposal {
 export function propose(state: ClusterState, layoutChanges: LayoutChanges, wanted: ProtectionGoal): Proposal {
   const layout = layoutChanges.requireLayout();
   const before = currentProtection(state, layout);
-  const goal = completeGoal(wanted, survivedWith(before));
+  const survived = survivedWith(before);
+  // The shards of a cluster that has shrunk survive less than it was meant to, which its N still tells.
+  const goal = completeGoal(wanted, { ...survived, ...before.records, zones: survived.zones });
   const plan = planRecords(layoutChanges, goal);
   const { targets, tables } = plan;
   const prospect = { members: state.members, targets, tables, tableOptions: tableOptionsFor(state, layout, plan) };
@@ -125,7 +127,7 @@ function requireRecordsMeet(prospect: Prospect, goal: Failures): void {
     machines: `${replicasToSurvive(goal.machines)} machines, and the cluster has ${hosts}`,
     zones:
       `${replicasToSurvive(goal.zones)} zones (--zone), so that such a loss leaves most of a record's ${replicas} copies; ` +
-      `the cluster has ${zones.join(", ")}`,
+      `the cluster has ${zones.join(", ")}; ask for 0 zones to do without`,
   };
   throw refused(`surviving ${countText(goal[kind], kind.slice(0, -1))} takes at least ${need[kind]}`);
 }

@@ -10,6 +10,7 @@ import {
   type Route,
   sameScheme,
   type Semaphore,
+  survivalOf,
   tableOf,
   tablesInUse,
   unaryRoute,
@@ -37,7 +38,7 @@ export interface ProtectionRoutesOptions {
 }
 
 export function protectionRoutes(options: ProtectionRoutesOptions): readonly Route[] {
-  const { state, changes, layoutChanges, driver, roster } = options;
+  const { state, changes, layoutChanges, driver } = options;
   const proposalFor = (goal: ProtectionGoal = {}): Proposal => {
     if (!knowsDefaultScheme(clusterVersionOf(state.members.filter(({ role }) => role !== "lost")))) {
       throw refused("some servers still run 0.7.0, which has no default scheme; finish the upgrade first");
@@ -56,7 +57,7 @@ export function protectionRoutes(options: ProtectionRoutesOptions): readonly Rou
         buckets: converted.map(({ name }) => name).filter(isVisible),
         warnings: [
           ...weaker.filter(isVisible).map((name) => `bucket ${name} survives less, with its own scheme or quorums`),
-          ...superNodeWarnings(goal, roster.list().filter(({ voter }) => voter).length),
+          ...superNodeWarnings(goal, options),
         ],
       };
     }),
@@ -91,11 +92,15 @@ async function setDefault(proposal: Proposal, by: string, { state, notice }: Pro
   });
 }
 
-function superNodeWarnings({ machines, zones }: Failures, voters: number): readonly string[] {
-  const needed = replicasToSurvive(Math.max(machines, zones));
-  if (voters >= needed) return [];
+function superNodeWarnings(goal: Failures, { state, roster }: ProtectionRoutesOptions): readonly string[] {
+  const addresses = roster.list().flatMap(({ address, voter }) => (voter ? address : []));
+  const cluster = { replicas: state.replicas, nodes: state.members, buckets: [], superNodes: { addresses } };
+  const { superNodes: survived = goal } = survivalOf(cluster);
+  const needed = replicasToSurvive(Math.max(goal.machines, goal.zones));
+  if (addresses.length >= needed && survived.machines >= goal.machines && survived.zones >= goal.zones) return [];
+  const cure = addresses.length < needed ? `run ${needed}` : "spread them";
   return [
-    `with ${countText(voters, "SuperNode")}, such a loss can stop changes of buckets, keys and the layout; ` +
-      `that would take ${needed} (docs/NODES.md#supernodes)`,
+    `with ${countText(addresses.length, "SuperNode")}, such a loss can stop changes of buckets, keys and the layout; ` +
+      `${cure} (docs/NODES.md#supernodes)`,
   ];
 }

@@ -80,7 +80,7 @@ test("a cluster that shrinks below its default still creates buckets, and is off
   await fixture.apply({ 1: "leaving", 2: "leaving" });
   expect(schemeOf(await fixture.createBucket("more"))).toBe("4+2");
   expect(new Set((await fixture.cluster()).shardTables.tables[0].nodes)).toEqual(new Set([3, 4, 5, 6, 7]));
-  expect(await plan({ machines: 2 })).toMatchObject({ after: { scheme: "3+2" }, buckets: ["more"] });
+  expect(await plan({})).toMatchObject({ after: { scheme: "3+2" }, layout: { replicas: 5 }, buckets: ["more"] });
 });
 
 test("a goal sets N and the default, and converts only the buckets that follow the default", async () => {
