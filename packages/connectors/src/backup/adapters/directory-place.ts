@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { type FileHandle, mkdir, open, readlink, realpath, rm, stat } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { noop, QuorumError } from "@quorumfs/core";
-import { closeDirectory, isMissing, isNodeError, localError, quickFs, writeAll } from "@quorumfs/platform";
+import { closeDirectory, FileSink, isMissing, isNodeError, localError, quickFs } from "@quorumfs/platform";
 import { markerName } from "../format.js";
 import type { Place } from "../place.js";
 
@@ -43,9 +43,10 @@ export function directoryPlace(directory: string): Place {
     if (!isClosed) closeDirectory(root);
     isClosed = true;
     await withOpen(open(draft, "wx", 0o600), async (file) => {
-      await writeAll(file, bytes);
+      const sink = new FileSink(file);
+      await sink.write(bytes);
       // Side by side, both share one commit of the file system's journal.
-      await Promise.all([file.sync(), requireFolder(dirname(path), heir)]);
+      await Promise.all([sink.sync(), requireFolder(dirname(path), heir)]);
       const isOwed = heir && (await file.stat()).uid !== heir.uid;
       // Some shares, whose files all have one owner, cannot rename an open one.
       if (!isOwed) await file.close();
