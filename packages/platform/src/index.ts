@@ -34,6 +34,7 @@ export {
 export { type OpenFile, quickFs } from "./adapters/quick-fs.js";
 export { NameGuard } from "./adapters/name-guard.js";
 export {
+  afterParsing,
   canTransferSockets,
   compactHeap,
   deviceSocket,

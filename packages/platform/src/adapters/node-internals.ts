@@ -11,6 +11,7 @@
  * For `quorumfs`, compile-cache.ts sets `--no-lazy`; cli/test/processes/start-cost.test.ts checks that.
  */
 import { existsSync, readdirSync } from "node:fs";
+import type { IncomingMessage } from "node:http";
 import { Socket, type SocketConstructorOpts } from "node:net";
 import { noop } from "@quorumfs/core";
 
@@ -107,6 +108,17 @@ export function setOnRead(
 
 function supportsUserBuffer(handle: unknown): handle is { useUserBuffer(buffer: Uint8Array): void } {
   return typeof handle === "object" && handle !== null && "useUserBuffer" in handle;
+}
+
+/**
+ * Node.js reads a response into new buffers, and its parser copies the body out of them. This passes them to `onParsed`
+ * once nothing needs them any more.
+ */
+export function afterParsing(response: IncomingMessage, onParsed: (bytes: Buffer) => void): void {
+  const { socket } = response;
+  // The socket's next response has its parser behind this listener.
+  const onData = (bytes: Buffer): void => (response.complete ? void socket.off("data", onData) : onParsed(bytes));
+  if (!response.complete) socket.on("data", onData);
 }
 
 /** The number of a socket's file descriptor. Negative if the socket is closed, and on Windows. */

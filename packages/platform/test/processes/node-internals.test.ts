@@ -43,6 +43,27 @@ function testInternalsOf(node: string): void {
     expect(printedBy(body)).toBe(true);
   });
 
+  test("bodies outlive the buffers that they were parsed from, also for a slow reader on a reused socket", () => {
+    const body = `
+      const [http, content] = [process.getBuiltinModule("http"), Buffer.alloc(2 ** 20, "0123456")];
+      const server = http.createServer((_, response) => response.end(content));
+      await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
+      const results = [];
+      for (let round = 0; round < 2; round += 1) {
+        const response = await new Promise((resolve) => http.get("http://127.0.0.1:" + server.address().port, resolve));
+        let [pieces, parsed] = [[], 0];
+        internals.afterParsing(response, (bytes) => (parsed += bytes.fill(0).length));
+        for await (const piece of response) await new Promise((resolve) => setImmediate(resolve, pieces.push(piece)));
+        results.push([response.req.reusedSocket, parsed > 0, Buffer.concat(pieces).equals(content)]);
+      }
+      print(results);
+    `;
+    expect(printedBy(body)).toEqual([
+      [false, true, true],
+      [true, true, true],
+    ]);
+  });
+
   test("--semi-space-growth-factor stops and resumes the young generation's growth, up to a server's maximum", () => {
     const body = `print([1, 16].map((factor) => {
       internals.setV8Flag("--semi-space-growth-factor=" + factor);

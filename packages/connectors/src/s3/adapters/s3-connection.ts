@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import http, { type IncomingMessage } from "node:http";
 import https from "node:https";
 import { assert, invalidArgument, noop, QuorumError } from "@quorumfs/core";
-import { proxyAgent } from "@quorumfs/platform";
+import { afterParsing, free, proxyAgent } from "@quorumfs/platform";
 import { parseXml, XmlElement } from "@rgrove/parse-xml";
 import aws4 from "aws4";
 import { percentEncoded } from "../percent-encoded.js";
@@ -177,7 +177,9 @@ export class S3Connection {
     });
   }
 
-  async *#bodyOf(response: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  async *#bodyOf(response: IncomingMessage): AsyncGenerator<Uint8Array> {
+    // Collecting those buffers would cost as much as the rest of the download.
+    afterParsing(response, free);
     try {
       yield* response;
     } catch (error) {
