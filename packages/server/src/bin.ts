@@ -15,7 +15,15 @@ import { readyRoute } from "./adapters/ready-route.js";
 import { onMountedVolume } from "./adapters/mounted-volume.js";
 import { systemPlaces } from "./adapters/places.js";
 import { ClusterAccess } from "./cluster-access.js";
-import { addressAt, endpointsOf, type Peer, portOffsets, type ServerConfig, serverConfigOf } from "./config.js";
+import {
+  addressAt,
+  endpointsOf,
+  type Peer,
+  portOffsets,
+  type ServerConfig,
+  serverConfigOf,
+  withCharter,
+} from "./config.js";
 import { flags } from "./flags.js";
 import { imageVolumesVariable } from "./image-volume.js";
 import { quoted } from "./join-command.js";
@@ -77,9 +85,10 @@ function homeDirectory(): string {
 /**
  * Does not wait until the machine is ready, so that a signal stops it gracefully while it still waits for its peers.
  */
-async function start(config: ServerConfig): Promise<Running> {
+async function start(given: ServerConfig): Promise<Running> {
+  const directory = await DataDirectory.open(given);
+  const config = withCharter(given, directory);
   const { self, listen, logDirectory, logLevel, logFormat } = config;
-  const directory = await DataDirectory.open(config);
   const log = createLog({ component: "server", directory: logDirectory, level: logLevel, console: logFormat });
   for (const warning of directory.warnings) log.warn(...warning);
   for (const reason of config.minio?.notices ?? []) log.warn("server.minio-setting", { reason });
@@ -99,7 +108,7 @@ async function start(config: ServerConfig): Promise<Running> {
     process.stdout.write(`${disks ? `storage ${disks}\n` : ""}${outsideAddressLine(config)}${lines}`);
   };
   const system = { clock: systemClock(), random: systemRandom(), log };
-  const access = new ClusterAccess({ endpoints: endpointsOf(config), key: secret.key, directory });
+  const access = new ClusterAccess({ endpoints: () => endpointsOf(config), key: secret.key, directory });
   const drive = config.minio?.bucketDirectory;
   // With --data-dir on the drive itself, the directories there are the server's own.
   const folders = drive === undefined || drive === config.dataDirectory ? undefined : new FolderBuckets(drive, system);
@@ -119,11 +128,12 @@ async function start(config: ServerConfig): Promise<Running> {
     },
     log,
   });
+  const mayGetSuperNode = directory.isEmpty && !config.isSuperNode;
   leaveHealthCheckNote(listen, http.port, log);
   return {
     ended: server.run(),
     log,
-    closeTimeoutMs: closeTimeoutMsFor(places.plan.length),
+    closeTimeoutMs: closeTimeoutMsFor(places.plan.length + (mayGetSuperNode ? 1 : 0)),
     close: async () => {
       await server.close();
       await access.close();

@@ -8,7 +8,7 @@ import { shortTimeout } from "./readiness.js";
 
 export interface ClusterAccessOptions {
   /** HOST:PORT of SuperNodes. */
-  readonly endpoints: readonly string[];
+  readonly endpoints: () => readonly string[];
   readonly key: KeyPair;
   readonly directory: Pick<DataDirectory, "isEmpty" | "clusterId" | "setClusterId">;
 }
@@ -41,7 +41,8 @@ export class ClusterAccess {
   }
 
   async #connect(): Promise<QuorumFs> {
-    const { endpoints, key, directory } = this.#options;
+    const { key, directory } = this.#options;
+    const endpoints = this.#options.endpoints();
     const login = await firstAnswer(endpoints, async (endpoint) => {
       const newLogin = await logIn(endpoint, key).catch((cause: unknown) => {
         const { code, message } = QuorumError.from(cause);

@@ -21,6 +21,7 @@ import { flags as allFlags, type ownFlags, passedFlags, type Role } from "./flag
 import type { RootUser } from "./minio/root-user.js";
 import { type MinioSettings, urlOf } from "./minio/settings.js";
 import { type MachineSettings, planMachine, usualFacts } from "./plan.js";
+import { type Charter, chooseSuperNodes } from "./super-node-choice.js";
 
 /** A machine of the cluster. */
 export interface Peer {
@@ -50,13 +51,34 @@ export function endpointsOf({ superNodes }: ServerConfig): readonly string[] {
   return superNodes.map((peer) => addressAt(peer));
 }
 
+/** Settings whose SuperNodes follow the charter, which an empty machine learns only when it finds its cluster. */
+export function withCharter(config: ServerConfig, source: { readonly charter: Charter | undefined }): ServerConfig {
+  const superNodes = () => superNodesAmong(config.peers, source.charter, config.superNodeCount);
+  return {
+    ...config,
+    get superNodes() {
+      return superNodes();
+    },
+    get isSuperNode() {
+      return superNodes().includes(config.self);
+    },
+  };
+}
+
+function superNodesAmong(peers: readonly Peer[], charter: Charter | undefined, count: number | undefined): Peer[] {
+  const addresses = peers.map((peer) => addressAt(peer));
+  return chooseSuperNodes(addresses, charter, count).flatMap((address) => peers[addresses.indexOf(address)] ?? []);
+}
+
 /** The settings of the process, as `--print-config` shows them. */
 export interface ServerConfig extends LogConfig, MachineSettings, Summary {
   /** One of `peers`, unless this machine is not listed. */
   readonly self: Peer;
   readonly peers: readonly Peer[];
-  /** The peers that run a SuperNode. */
+  /** The peers that run a SuperNode; see {@link withCharter}. */
   readonly superNodes: readonly Peer[];
+  /** `--supernodes`, if it was given. */
+  readonly superNodeCount?: number | undefined;
   readonly listen: string;
   readonly s3Port: number;
   /** `--public-url`, if it was given. */
@@ -142,7 +164,8 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
         "`secret` from its data directory; for a new cluster, run `quorumfs secret > secret`",
     );
   }
-  if (![1, 3, 5].includes(supernodes)) throw invalidArgument(`--supernodes must be 1, 3 or 5, got ${supernodes}`);
+  if (supernodes !== undefined && ![1, 3, 5].includes(supernodes))
+    throw invalidArgument(`--supernodes must be 1, 3 or 5, got ${supernodes}`);
   if (!Number.isInteger(replicas) || replicas < 1 || replicas > domains) {
     throw invalidArgument(`--replicas must be from 1 to the number of ${unit}, ${domains}; got ${replicas}`);
   }
@@ -173,7 +196,7 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
   // The gateway's own default has the scheme https, and the host name, which nobody knows of a container.
   const publicUrl =
     values["public-url"] || (minio && urlOf(minio, { host: minio.s3Host, port: s3Port, machine: self.host }));
-  const superNodes = peers.slice(0, supernodes);
+  const superNodes = superNodesAmong(peers, undefined, supernodes);
   const settings: MachineSettings = {
     isAlone,
     isSuperNode: superNodes.includes(self),
@@ -190,6 +213,7 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
     self,
     peers,
     superNodes,
+    superNodeCount: supernodes,
     listen: listen ?? (self.host === "localhost" ? "127.0.0.1" : isIP(self.host) === 0 ? "0.0.0.0" : self.host),
     s3Port,
     publicUrl: values["public-url"] as string | undefined,

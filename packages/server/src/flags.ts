@@ -40,8 +40,8 @@ export const ownFlags = {
   "data-dir": { type: "string", default: "data/server", describe: "Directory for everything that is not on --disks" },
   supernodes: {
     type: "number",
-    default: 3,
-    describe: "This many of the first --peers run a SuperNode and the console: 1, 3 or 5",
+    defaultDescription: "3; 5 in a cluster founded with five replicas",
+    describe: "This many --peers run a SuperNode and the console, spread over their zones: 1, 3 or 5",
   },
   replicas: {
     type: "number",

@@ -6,6 +6,7 @@
  * machine grows to three, the two new ones are a majority, and the first has all the data. Unanimity costs nothing,
  * since a new cluster waits for all its machines anyway. Every other machine joins, and so needs only a SuperNode.
  */
+import type { Charter } from "./super-node-choice.js";
 
 /** What a machine reports about itself in the handshake. */
 export interface PeerState {
@@ -16,6 +17,9 @@ export interface PeerState {
   readonly isEmpty: boolean;
   /** Empty if it has never contacted a cluster. */
   readonly clusterId: string;
+  /** Empty without `--zone`; undefined from release 0.7.0. */
+  readonly zone?: string | undefined;
+  readonly charter?: Charter | undefined;
 }
 
 /** The outcome of asking a peer. `failure` completes a sentence that begins with its address. */

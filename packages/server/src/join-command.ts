@@ -4,6 +4,7 @@ import { addressOf, isLoopback } from "@quorumfs/core";
 import { isWildcard, type ServerConfig } from "./config.js";
 import { ownFlags } from "./flags.js";
 import type { MinioSettings } from "./minio/settings.js";
+import { usualSuperNodes } from "./super-node-choice.js";
 
 /** These describe one machine, or one start. */
 const localFlags = [
@@ -24,7 +25,7 @@ export function joinCommand(config: ServerConfig): string {
     "quorumfs-server",
     ...(minio ? minioWords(minio, config) : [s3Port !== ownFlags["s3-port"].default && `--s3-port=${s3Port}`]),
     self.port !== ownFlags.port.default && `--port=${self.port}`,
-    superNodes.length !== Math.min(peers.length, ownFlags.supernodes.default) && `--supernodes=${superNodes.length}`,
+    superNodes.length !== Math.min(peers.length, usualSuperNodes) && `--supernodes=${superNodes.length}`,
     tlsNames.length > 0 && `--tls-name=${tlsNames.join(",")}`,
     // This can be a command, with a token among its arguments.
     ...shared.map((arg) => (arg.startsWith("--encrypt-with=") ? "--encrypt-with=KEY_FILE_OR_COMMAND" : arg)),

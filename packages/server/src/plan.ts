@@ -64,7 +64,7 @@ export const usualFacts: MachineFacts = {
 
 /** @returns the roles in the order of their start; they stop in the opposite one */
 export function planMachine(settings: MachineSettings, facts: MachineFacts): readonly PlannedRole[] {
-  // A SuperNode that is no longer among the first peers may still be a voter, so it runs until it is removed.
+  // A SuperNode that the settings no longer choose may still be a voter, so it runs until it is removed.
   const hasSuperNode = settings.isSuperNode || facts.hasSuperNodeStore;
   const roles: readonly Role[] = hasSuperNode ? ["supernode", "datanode", "s3"] : ["datanode", "s3"];
   return roles.map((role) => {

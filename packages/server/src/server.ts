@@ -12,10 +12,11 @@ import { Changes } from "./changes.js";
 import { addressAt } from "./config.js";
 import { tendDisks } from "./disks/tend-disks.js";
 import { type DutyOptions, runDuties } from "./duties.js";
-import { foundingObstacle, type PeerState } from "./founding.js";
+import { foundingObstacle, type PeerAnswer, type PeerState } from "./founding.js";
 import { type CheckOptions, clusterObstacle, MachineCheck, type Obstacle, obstacleOfFailure } from "./machine-check.js";
 import { shortTimeout } from "./readiness.js";
 import { type Places, Roles } from "./roles.js";
+import { charterOf } from "./super-node-choice.js";
 
 export interface ServerOptions extends CheckOptions, Omit<DutyOptions, "signal"> {
   readonly places: Places;
@@ -113,24 +114,43 @@ export class Server {
 
   get state(): PeerState {
     const { config, directory } = this.#options;
-    const { isEmpty, clusterId } = directory;
-    return { address: addressAt(config.self), peers: config.peers.map((peer) => addressAt(peer)), isEmpty, clusterId };
+    const { isEmpty, clusterId, charter } = directory;
+    const { zone = "" } = config.givenFor("datanode") as { readonly zone?: string };
+    const peers = config.peers.map((peer) => addressAt(peer));
+    return { address: addressAt(config.self), peers, isEmpty, clusterId, zone, charter };
   }
 
   /** Logs in to a running cluster, or decides to found one. */
   async #findCluster(): Promise<Obstacle> {
-    const { config, directory, access, askPeers, log } = this.#options;
+    const { config, directory, access, log } = this.#options;
     if (!config.isAlone) {
-      const login = access.client().then(noop, (thrown: unknown) => QuorumError.from(thrown));
-      const [failure, answers] = await Promise.all([login, askPeers()]);
-      if (!failure) return void log.info("server.joining", { cluster: directory.clusterId });
+      const answers = await this.#askPeers();
+      const failure = await access.client().then(noop, (thrown: unknown) => QuorumError.from(thrown));
+      if (!failure) {
+        // The cluster may have been founded since the peers answered.
+        if (answers.every((answer) => "failure" in answer || answer.isEmpty)) await this.#askPeers();
+        return void log.info("server.joining", { cluster: directory.clusterId });
+      }
       // Founding is considered only if no SuperNode is available. Any other failure may come from an existing cluster.
       if (failure.code !== "unavailable") return `a SuperNode: ${failure.message}`;
       const obstacle = foundingObstacle(this.state, answers);
       if (obstacle !== undefined) return obstacle;
+      const charter = charterOf(this.state, answers, config.firstProtection.replicas);
+      if (charter) await directory.setCharter(charter);
     }
     directory.beginFounding();
     return void log.info("server.founding", { peers: this.state.peers.join(",") });
+  }
+
+  /** Also adopts the charter of a member, which says where the SuperNodes are. */
+  async #askPeers(): Promise<readonly PeerAnswer[]> {
+    const { directory, askPeers } = this.#options;
+    const answers = await askPeers();
+    const [charter] = answers.flatMap((answer) =>
+      "failure" in answer || answer.isEmpty ? [] : (answer.charter ?? []),
+    );
+    if (charter && !directory.charter) await directory.setCharter(charter);
+    return answers;
   }
 
   /** Creates the keys and buckets that the settings ask for. */

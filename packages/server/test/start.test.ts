@@ -46,6 +46,7 @@ function machine(values = {}, { isNew = true } = {}) {
     has: () => !isNew,
     isEnrolled: () => !isNew,
     beginFounding: () => Object.assign(directory, { isEmpty: false, isFounding: true }),
+    setCharter: async (charter) => Object.assign(directory, { charter }),
     setSuperNodeJoining: async () => undefined,
   };
   const server = new Server({
@@ -123,6 +124,20 @@ test("an empty machine starts nothing until its peer has said that it is empty t
   world.peers = [{ ...server.state, address: "n2:7000" }];
   await clock.advance(1000);
   expect(steps).toContain("ready");
+});
+
+test("the founder notes the zones of its peers, and an empty machine learns them from a member", async () => {
+  const values = { peers: ["n1,n2,n3,n4"], "secret-file": "s", zone: "a" };
+  const [founder, joiner] = [machine(values), machine({ ...values, host: "n4" })];
+  founder.world.peers = [2, 3, 4].map((at) => ({ ...founder.server.state, address: `n${at}:7000`, zone: `z${at}` }));
+  void founder.server.run();
+  await founder.clock.quiet();
+  const { charter } = founder.server.state;
+  expect(charter.peers.map(({ zone }) => zone)).toEqual(["a", "z2", "z3", "z4"]);
+  joiner.world.peers = [{ address: "n2:7000", failure: "does not answer" }, founder.server.state];
+  void joiner.server.run();
+  await joiner.clock.quiet();
+  expect(joiner.server.state.charter).toEqual(charter);
 });
 
 test("a used machine serves without a leader, and enrolls its gateway again if the cluster then refuses it", async () => {

@@ -22,6 +22,7 @@ import { DiskSet, removeCopies } from "../disks/adapters/disk-set.js";
 import type { Role } from "../flags.js";
 import { systemFiles } from "../minio/adapters/system-files.js";
 import { refuseMinioData, storeName } from "../minio/drives.js";
+import type { Charter } from "../super-node-choice.js";
 import { checkKey } from "./key-check.js";
 import { ownWhenFree } from "./own-when-free.js";
 
@@ -38,6 +39,7 @@ export class DataDirectory {
   readonly #repairs = { log: { warn: (...warning: [string, LogFields?]) => void this.warnings.push(warning) } };
   readonly #config: ServerConfig;
   #clusterId = "";
+  #charter: Charter | undefined;
   #isEmpty = false;
   #hasBegunFounding = false;
   #lacksSecret = false;
@@ -68,6 +70,15 @@ export class DataDirectory {
   /** Empty until the machine has contacted its cluster. */
   get clusterId(): string {
     return this.#clusterId;
+  }
+
+  get charter(): Charter | undefined {
+    return this.#charter;
+  }
+
+  async setCharter(charter: Charter): Promise<void> {
+    await doubledFile(this.path("charter")).write(`${JSON.stringify(charter)}\n`);
+    this.#charter = charter;
   }
 
   /** Whether the machine has yet to get the secret from its peers. */
@@ -177,6 +188,8 @@ export class DataDirectory {
       !this.hasSuperNodeStore &&
       !markerPaths.some((names) => this.has(...names)) &&
       !disks.some((disk) => existsSync(join(disk, "records")));
+    const charter = this.#isEmpty ? undefined : await doubledFile(this.path("charter"), this.#repairs).read();
+    if (charter !== undefined) this.#charter = JSON.parse(charter) as Charter;
     if (this.diskKey.current) await this.#clearUnusedSecrets();
     if (secretFile !== undefined || (await this.storedSecret.read()) !== undefined) return;
     if (!this.#isEmpty) throw invalidArgument("this machine belongs to a cluster; name its secret with --secret-file");

@@ -33,14 +33,19 @@ const storage = "quorumfs-storage";
 
 /** @throws QuorumError `invalid_argument` */
 export function systemPlaces(config: ServerConfig, directory: DataDirectory): Places {
-  const plan = planMachine(config, {
+  const facts = {
     hasSuperNodeStore: directory.hasSuperNodeStore,
     hasSeveralStores: directory.has("datanode", "process-2"),
     hasLargePool: threadPool.isShareable,
     isMemoryScarce,
     faultsPerMapping: faultsPerMapping(process.platform, release()),
-  });
-  const dataNodes = binaryConfigOf(withDefaults(flags, dataNodeSettings(config)));
+  };
+  // Until an empty machine has found its cluster, the SuperNodes may change. No other role's place depends on them.
+  const currentPlan = () => planMachine(config, facts);
+  const dataNodes = () => binaryConfigOf(withDefaults(flags, dataNodeSettings(config)));
+  // Refuses wrong flags before the machine waits for its peers.
+  dataNodes();
+  const plan = currentPlan();
   // A gateway leaves this to the DataNode in its process.
   if (plan.some(({ place }) => place === "children")) keepHeapHeadroom();
   if (plan.every(({ place }) => place === "here")) claimMemoryLimit();
@@ -54,7 +59,7 @@ export function systemPlaces(config: ServerConfig, directory: DataDirectory): Pl
     releaseBallastIfFull(config.dataDirectory);
     // A role that has failed here returns in a process of its own.
     if (place !== "here") shareMemoryLimit();
-    const rolesThere = plan.flatMap((planned) => (planned.place === place ? planned.role : []));
+    const rolesThere = currentPlan().flatMap((planned) => (planned.place === place ? planned.role : []));
     switch (place) {
       case "here":
         return startHere(role, launch);
@@ -71,10 +76,15 @@ export function systemPlaces(config: ServerConfig, directory: DataDirectory): Pl
           options,
         );
       case "children":
-        return new NodeProcesses(dataNodes, launch.values);
+        return new NodeProcesses(dataNodes(), launch.values);
     }
   };
-  return { plan, start };
+  return {
+    get plan() {
+      return currentPlan();
+    },
+    start,
+  };
 }
 
 /** The gateway calls the roles on this thread without a socket. */
