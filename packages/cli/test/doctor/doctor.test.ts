@@ -220,6 +220,14 @@ describe("doctor: checks", () => {
     ]);
   });
 
+  it("does not advise giving up a new node that has failed before any partition has moved to it", () => {
+    const nodes = [nodeOf(1), ...others, nodeOf(4, { state: "down" })];
+    const change = { state: "moving", reason: "node 4 joins", obstacles: [], startedAt: new Date(nowMs) };
+    const facts = { partitions: [{ nodes: [1, 2, 3], joining: [] }] };
+    const { advice } = examine(factsOf({ nodes, layout: { change }, facts })).find(({ check }) => check === "nodes");
+    expect(advice).toMatch(/^it holds no partition: .* quorumfs node drain 4$/);
+  });
+
   it("does not advise spreading single copies over three nodes", () => {
     const layout = { shares: [{ node: 2, partitions: 0, preferred: 0, idealPartitions: 341 }] };
     const findings = examine(factsOf({ status: { replicas: 1 }, layout }));

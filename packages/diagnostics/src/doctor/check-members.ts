@@ -85,6 +85,10 @@ export function checkNodes(facts: Facts): readonly CheckResult[] {
         const machine = machines.find(({ nodes }) => nodes.includes(node));
         const mayBeLost = secondsInState >= lostAdviceAfterSeconds;
         const why = node.fault === undefined ? "" : `: ${node.fault}`;
+        if (isAwaitedNewcomer(node, facts)) {
+          const advice = `it holds no partition: start it again, or let the layout change go on without it: quorumfs node drain ${node.id}`;
+          return [error(`${nodeName(node)} has been down ${since}${why}`, advice, node.id)];
+        }
         if (!machine && why) {
           const advice =
             "check its machine and its disks, and the kernel's log there; it returns by itself once they work";
@@ -108,6 +112,12 @@ export function checkNodes(facts: Facts): readonly CheckResult[] {
     }
   });
   return faultsOrOk(faults, `${countText(status.nodes.length, "DataNode")}, all up`);
+}
+
+/** Such a node need not be given up: the old holders serve the partitions that were moving to it. */
+function isAwaitedNewcomer({ id, role }: NodeInfo, { layout, partitions }: Facts): boolean {
+  const holdsNone = partitions?.every(({ nodes }) => !nodes.includes(id)) === true;
+  return role === "active" && layout.change !== undefined && holdsNone;
 }
 
 /**
