@@ -156,8 +156,10 @@ export class Timekeeper {
 
   /** Compares the clocks at once, unless they agree. Call when more machines may answer than before. */
   hurry(): void {
-    const { clock } = this.#options;
+    const { clock, local } = this.#options;
     const begun = this.#begun;
+    // A forming cluster cannot agree, and a round of all machines for each newcomer would take n³ calls.
+    if (!local.store.view.layout) return;
     if (begun === 0 || !clock.isInDoubt) return;
     clock.endOfTurn(() => {
       if (this.#begun === begun) void this.#compareOrLog();
