@@ -1,6 +1,6 @@
 /** The DataNodes of a cluster with many machines: those with a problem by machine, then all by zone. */
 import type { NodeInfo } from "@quorumfs/client";
-import { formatBytes, groupBy, hostsOf, unrepairedCount } from "@quorumfs/core";
+import { formatBytes, groupBy, hostsOf, isDisplaced, unrepairedCount } from "@quorumfs/core";
 import { behindText, namesText } from "@quorumfs/diagnostics";
 import { loadOf, summary } from "./node-table.js";
 import { tableText } from "./table.js";
@@ -19,7 +19,7 @@ export function firstFew(lines: readonly string[], command: string): readonly st
 
 /** Such as `up: 4 of 4 in zone a, 3 of 4 in zone b`. */
 export function healthyMachinesText(nodes: readonly NodeInfo[]): string {
-  const counts = [...byZone(nodes)].map(([zone, own]) => {
+  const counts = [...byZone(nodes.filter((node) => !isDisplaced(node)))].map(([zone, own]) => {
     const { length } = hostsOf(own);
     return `${length - hostsOf(own.filter(({ state }) => state !== "up")).length} of ${length} in zone ${zone}`;
   });

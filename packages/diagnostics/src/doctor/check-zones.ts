@@ -89,7 +89,7 @@ function superNodeFaults({ placement }: Facts, zones: Zones): readonly CheckResu
   const voters = placement.superNodes?.addresses ?? [];
   const zoneOf = (address: string): string | undefined => nodesBeside(placement, address)[0]?.zone;
   const inZone = voters.filter((address) => zoneOf(address) === vital.zone);
-  const share = voters.length === 1 ? "the only SuperNode" : `${inZone.length} of the ${voters.length} SuperNodes`;
+  const share = voters.length === 1 ? "the only SuperNode" : `${inZone.length} of ${voters.length} SuperNodes`;
   const message = `zone ${vital.zone} has ${share}: without it, commands fail, and buckets, keys and the layout cannot change`;
   if (zones.size < 3) return [warning(message, "add a third zone, and move a SuperNode there")];
   if (voters.length < 3) return [warning(message, "run three SuperNodes, each in another zone (docs/NODES.md)")];
@@ -109,9 +109,9 @@ function superNodeFaults({ placement }: Facts, zones: Zones): readonly CheckResu
     after[after.indexOf(old)] = by;
     replacements.push([old, by]);
   }
-  const hostsText = (addresses: readonly string[]): string => addresses.map((one) => splitAddress(one).host).join(",");
+  const hostsText = (addresses: readonly string[]): string => addresses.map((one) => splitAddress(one).host).join(", ");
   const advice =
-    `begin --peers with ${hostsText(after)} on every machine, and restart ${hostsText(replacements.map(([, by]) => by))} ` +
+    `put ${hostsText(after)} first in --peers on every machine, and restart ${hostsText(replacements.map(([, by]) => by))} ` +
     "(with separate services, start quorumfs-supernode --join ... --spare there); then run " +
     replacements.map(([old, by]) => `quorumfs supernode replace ${old} ${by}`).join(" && ");
   return [warning(message, advice)];
