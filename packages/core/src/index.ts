@@ -23,6 +23,7 @@ export {
   knowsDefaultScheme,
   oldestClusterVersion,
   tooOldError,
+  refusesReadsOfDeletedBuckets,
   unconfirmedViewWaitMs,
   votesGuardKeys,
 } from "./mixing.js";

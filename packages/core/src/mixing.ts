@@ -50,6 +50,11 @@ export function knowsDefaultScheme(clusterVersion: number): boolean {
   return clusterVersion > oldestClusterVersion;
 }
 
+/** A DataNode of 0.7.0 answers them as if the files did not exist. Until then, deleting a bucket needs every DataNode. */
+export function refusesReadsOfDeletedBuckets(clusterVersion: number): boolean {
+  return clusterVersion > oldestClusterVersion;
+}
+
 /** A SuperNode of 0.7.0 withholds keys and lifecycle rules from a caller that does not say this. */
 export const claimedAbilities = { knowsPolicies: true, knowsAllVersions: true } as const;
 

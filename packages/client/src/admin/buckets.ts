@@ -213,7 +213,7 @@ async function feedCursorFor(
   return allTargetsExist ? feed.watchCursor(name, options) : undefined;
 }
 
-/** Never returns a deleted bucket: a deletion completes only after every DataNode knows that it has begun. */
+/** A node that was cut off during a deletion may still name the bucket, but finds no quorum for any of its files. */
 async function infoFromDataNodes(deps: BucketsDeps, name: string, options: OperationOptions): Promise<BucketInfo> {
   const { view, nodes, clock, random } = deps;
   // A random order, with the nodes that are up first.

@@ -57,8 +57,8 @@ export function hasTombstone(tombstones: BucketList<unknown>["tombstones"], buck
 }
 
 /**
- * The buckets of an earlier view that `view` has neither kept nor deleted. One that was `deleting` needs no tombstone:
- * a bucket is deleted only after every DataNode has seen it in that state.
+ * The buckets of an earlier view that `view` has neither kept nor deleted. One that was `deleting` needs no tombstone.
+ * A node that has not seen it in that state can count on one: none is dropped by a deletion that a node misses.
  */
 export function forgottenBuckets<Bucket extends BucketIdentity & { readonly deleting: boolean }>(
   view: BucketList<Bucket>,

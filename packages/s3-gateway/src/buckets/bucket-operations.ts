@@ -164,6 +164,9 @@ export async function deleteBucket(call: Call): Promise<Answer> {
     await call.fs.buckets.delete(call.bucket, { actsFor: auditNameOf(call.identity) });
   } catch (thrown) {
     const error = QuorumError.from(thrown);
+    // The SuperNode's refusal names the DataNodes by their numbers only.
+    if (error.code === "unavailable" && error.details.nodes?.length)
+      throw new S3Error("ServiceUnavailable", error.message, { cause: thrown });
     if (error.code !== "precondition_failed") throw thrown;
     if ((await call.fs.buckets.info(call.bucket)).snapshots?.length) {
       const message = `The bucket has snapshots. See them with: quorumfs snapshot list ${call.bucket}`;
@@ -173,10 +176,8 @@ export async function deleteBucket(call: Call): Promise<Answer> {
     for await (const _file of call.fs[versioning ? "versions" : "list"](call.bucket, { pageSize: 1 })) {
       throw new S3Error("BucketNotEmpty", "The bucket you tried to delete is not empty", { cause: thrown });
     }
-    // A bucket cannot be deleted while a DataNode is down, because that node may still have files of it.
-    throw new S3Error("ServiceUnavailable", "A bucket can be deleted only while all DataNodes are up.", {
-      cause: thrown,
-    });
+    const message = "The bucket is being deleted or written to, or may have files that a DataNode has lost.";
+    throw new S3Error("ServiceUnavailable", message, { cause: thrown });
   }
   await call.context.buckets.untilGone(call.bucket);
   // The DataNodes free the parts. Records that are left here go when their uploads count as abandoned.

@@ -1,7 +1,7 @@
 /**
- * Deletes an empty bucket. The hard part is to rule out concurrent writes. First the bucket is published as being
- * deleted. Each DataNode then refuses writes to it, and confirms this by its heartbeat. From then on its contents
- * cannot change, so the DataNodes' records can be scanned. On any doubt, the bucket is restored.
+ * Deletes an empty bucket (PROTOCOL.md, "Deleting a bucket"). The hard part is to rule out concurrent writes. First the
+ * bucket is published as being deleted. Each DataNode then refuses writes to it, and confirms this by its heartbeat.
+ * Once enough have, its contents cannot change, so their records can be scanned. On any doubt, the bucket is restored.
  *
  * A bucket with any version or delete marker is not empty, and there is no way to force it. Locked versions rely on
  * that.
@@ -10,8 +10,9 @@ import {
   CancelScope,
   type CancelSignal,
   type Clock,
+  clusterVersionOf,
   type Log,
-  type NodeFailure,
+  type NodeId,
   QuorumError,
   type Semaphore,
 } from "@quorumfs/core";
@@ -22,7 +23,9 @@ import type { Member } from "../cluster/member.js";
 import type { RequestLog } from "../cluster/request-log.js";
 import { hex } from "../cluster/stored-row.js";
 import type { Notice } from "../events/event-log.js";
+import { dataNodes } from "../layout/reason.js";
 import type { StateQueries } from "../state/state-queries.js";
+import { obstacleToDeletion } from "./absent-nodes.js";
 
 export interface DeletionOptions {
   readonly state: ClusterState;
@@ -54,8 +57,8 @@ export class Deletion {
   }
 
   /**
-   * @throws QuorumError `not_found`; `precondition_failed` if it has files; `unavailable` unless all DataNodes take
-   *   part
+   * @throws QuorumError `not_found`; `precondition_failed` if it has files; `unavailable`, with the nodes, if it
+   *   needs DataNodes that do not take part
    */
   async delete({ name, requestId }: DeleteBucketRequest, by: string): Promise<void> {
     const { requests, notice, log, clock } = this.#options;
@@ -63,8 +66,8 @@ export class Deletion {
     if (!bucket) return;
     using deadline = new CancelScope(this.#stop.signal).abortAfter(clock, this.#options.timeoutMs);
     try {
-      await this.#awaitDataNodes(this.#options.state.revision, deadline);
-      await this.#requireEmpty(bucket, deadline);
+      const unfenced = await this.#awaitDataNodes(bucket, deadline);
+      await this.#requireEmpty(bucket, unfenced, deadline);
       await this.#options.auditModes.remember(bucket);
       await this.#options.changes.run(() => requests.apply({ removedBuckets: [bucket] }, requestId));
       log.info("bucket.deleted", { bucket: name, bucketId: bucket.id });
@@ -100,11 +103,11 @@ export class Deletion {
         const message = `bucket ${name} is not empty: it has snapshots; see them with: quorumfs snapshot list ${name}`;
         throw new QuorumError({ code: "precondition_failed", message });
       }
-      const membersNotUp = this.#membersNotLost().filter(({ id }) => state.healthOf(id) !== "up");
-      if (membersNotUp.length > 0) {
-        const nodes = membersNotUp.map(({ id }) => ({ node: id, reason: state.healthOf(id) }));
-        throw nodesUnavailable(`bucket ${name} can only be deleted while all DataNodes are up`, nodes);
-      }
+      const down = this.#membersNotLost().filter(({ id }) => state.healthOf(id) === "down");
+      this.#requireEnough(
+        bucket,
+        down.map(({ id }) => id),
+      );
       const marked = { ...bucket, deleting: true };
       this.#inProgress.set(name, requestId && hex(requestId));
       try {
@@ -117,20 +120,22 @@ export class Deletion {
     });
   }
 
-  async #awaitDataNodes(revision: number, signal: CancelSignal): Promise<void> {
+  /** Waits for all that are not down. @returns the nodes that may still take writes to the bucket */
+  async #awaitDataNodes(bucket: Bucket, signal: CancelSignal): Promise<readonly NodeId[]> {
     const { state } = this.#options;
+    const { revision } = state;
     for (;;) {
-      const behind = this.#membersNotLost().filter(({ id }) => state.confirmedRevisionOf(id) < revision);
-      if (behind.length === 0) return;
-      if (signal.aborted) {
-        const nodes = behind.map(({ id }) => ({ node: id, reason: "has not confirmed the deletion" }));
-        throw nodesUnavailable("not all DataNodes confirmed the deletion in time", nodes);
-      }
+      const behind = this.#membersNotLost()
+        .map(({ id }) => id)
+        .filter((id) => state.confirmedRevisionOf(id) < revision);
+      const awaited = behind.filter((id) => state.healthOf(id) !== "down");
+      if (awaited.length === 0) return behind;
+      if (signal.aborted) throw this.#refusal(bucket, awaited, "the deletion was not confirmed in time");
       await state.heartbeatReceived.next(signal);
     }
   }
 
-  async #requireEmpty(bucket: Bucket, signal: CancelSignal): Promise<void> {
+  async #requireEmpty(bucket: Bucket, unfenced: readonly NodeId[], signal: CancelSignal): Promise<void> {
     const { state, queries } = this.#options;
     const layoutAtStart = state.layout?.number;
     const { unreachable, example } = await queries.firstFile(bucket, signal);
@@ -151,12 +156,28 @@ export class Deletion {
         message: `bucket ${bucket.name} may have files whose records DataNode ${damaged.id} has lost; see quorumfs recover report`,
       });
     }
-    if (unreachable.length > 0) {
-      const nodes = unreachable.map((node) => ({ node, reason: "did not answer" }));
-      throw nodesUnavailable(`cannot tell whether bucket ${bucket.name} is empty`, nodes);
-    }
     // During a layout change, a file may have moved from a node that was not scanned yet to one that already was.
-    if (state.layout?.number !== layoutAtStart) await this.#requireEmpty(bucket, signal);
+    if (state.layout?.number !== layoutAtStart) return this.#requireEmpty(bucket, unfenced, signal);
+    this.#requireEnough(
+      bucket,
+      [...new Set([...unfenced, ...unreachable])].sort((a, b) => a - b),
+    );
+  }
+
+  #requireEnough(bucket: Bucket, absent: readonly NodeId[]): void {
+    const { members, layout, replicas, areTombstonesFull } = this.#options.state;
+    const lost = members.filter(({ role }) => role === "lost").map(({ id }) => id);
+    const clusterVersion = clusterVersionOf(this.#membersNotLost());
+    const obstacle = obstacleToDeletion({ bucket, layout, replicas, clusterVersion, areTombstonesFull, absent, lost });
+    if (obstacle) throw this.#refusal(bucket, obstacle.nodes, obstacle.reason);
+  }
+
+  /** Gateways pass its message on to S3 clients, so it names no address. */
+  #refusal({ name }: Bucket, ids: readonly NodeId[], reason: string): QuorumError {
+    const { state } = this.#options;
+    const nodes = ids.map((node) => ({ node, reason: state.healthOf(node) === "down" ? "it is down" : "no answer" }));
+    const message = `bucket ${name} cannot be deleted without ${dataNodes(ids)}: ${reason}`;
+    return new QuorumError({ code: "unavailable", message, details: { nodes } });
   }
 
   /** The members that can still write: all except those declared lost. */
@@ -168,9 +189,4 @@ export class Deletion {
     const { state, changes } = this.#options;
     await changes.run(() => state.apply({ buckets: [{ ...bucket, deleting: false }] }));
   }
-}
-
-function nodesUnavailable(what: string, nodes: readonly NodeFailure[]): QuorumError {
-  const reasons = nodes.map(({ node, reason }) => `node ${node}: ${reason}`).join(", ");
-  return new QuorumError({ code: "unavailable", message: `${what} (${reasons})`, details: { nodes } });
 }

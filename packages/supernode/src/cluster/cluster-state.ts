@@ -43,7 +43,7 @@ import type { Health } from "../membership/membership.js";
 import type { ControlChange, ControlStore } from "./control-store.js";
 import { outdatedMessage, revisionsPerChange } from "./identity.js";
 import { layoutFromWire } from "./layout-wire.js";
-import { distantBucketId, mostMachines } from "./lineage.js";
+import { distantBucketId, mostMachines, rangesMax } from "./lineage.js";
 import { type FormerNode, type Member, roleToWire } from "./member.js";
 import { ForeignNodes } from "./foreign-nodes.js";
 
@@ -243,6 +243,11 @@ export class ClusterState {
         holders.length === 0 || mostFollow(holders) || mostFollow(holders.filter(({ id }) => established.has(id)));
     }
     return this.#wasConfirmed && !this.isOutdated;
+  }
+
+  /** Whether the tombstone of one more bucket might push another out of the view. */
+  get areTombstonesFull(): boolean {
+    return this.#store.deletedBuckets.length >= rangesMax;
   }
 
   /** Whether the DataNodes of most machines have confirmed this revision of the view. */

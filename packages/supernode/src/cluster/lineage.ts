@@ -7,7 +7,7 @@ import type { Member } from "./member.js";
 const endedEpochsKept = 32;
 const endedEpochsMax = 4 * endedEpochsKept;
 /** Only live buckets, of which there are at most 10,000, and skipped ids separate two ranges. */
-const rangesMax = 20_000;
+export const rangesMax = 20_000;
 
 /** Skipped ids leave room for the buckets of a history that this store does not know. */
 const skippedIdsMin = 1000;

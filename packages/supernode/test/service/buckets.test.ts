@@ -99,15 +99,25 @@ describe("delete", () => {
     expect(await names()).toEqual(["files"]);
   });
 
-  test("fails at once if a DataNode is down, and names it", async () => {
+  test("fails at once if too many DataNodes are down, and names them", async () => {
     await fixture.createBucket("more");
-    await fixture.node(2).kill();
-    await settle();
+    for (const id of [2, 3]) await fixture.node(id).kill();
+    await fixture.clock.advance(3000);
     await expect(deleteBucket("more")).rejects.toMatchObject({
       code: "unavailable",
-      details: { nodes: [{ node: 2 }] },
+      message: "bucket more cannot be deleted without DataNodes 2, 3: some of its partitions have no quorum",
+      details: { nodes: [{ node: 2 }, { node: 3 }] },
     });
     expect(await names()).toEqual(["files", "more"]);
+  });
+
+  test("waits for a DataNode that has just died until it counts as down", async () => {
+    await fixture.createBucket("more");
+    await fixture.node(2).kill();
+    const deleted = deleteBucket("more");
+    await fixture.clock.advance(4000);
+    await deleted;
+    expect(await names()).toEqual(["files"]);
   });
 
   test("fails and restores the bucket if a DataNode does not confirm within 10 s", async () => {
@@ -124,13 +134,16 @@ describe("delete", () => {
     expect(await names()).toEqual(["files", "more"]);
   });
 
-  test("fails if a DataNode does not answer the scan, and names it", async () => {
+  test("fails if too many DataNodes do not answer the scan, and names them", async () => {
     await fixture.createBucket("more");
-    fixture.network.mute.add(fixture.node(1).address);
+    for (const id of [1, 2]) fixture.network.mute.add(fixture.node(id).address);
     const deleted = deleteBucket("more");
     deleted.catch(() => undefined);
-    await fixture.clock.advance(5000);
-    await expect(deleted).rejects.toMatchObject({ code: "unavailable", details: { nodes: [{ node: 1 }] } });
+    await fixture.clock.advance(8000);
+    await expect(deleted).rejects.toMatchObject({
+      code: "unavailable",
+      details: { nodes: [{ node: 1 }, { node: 2 }] },
+    });
     expect(await names()).toEqual(["files", "more"]);
   });
 

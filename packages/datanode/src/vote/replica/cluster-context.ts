@@ -1,4 +1,4 @@
-import type { Clock } from "@quorumfs/core";
+import { bucketOfTwin, type Clock, isTwinBucketId } from "@quorumfs/core";
 import type { LocalPartitions } from "../../cluster/local-partitions.js";
 import type { ReplicaContext } from "./replica-context.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
@@ -30,6 +30,10 @@ export function replicaContext(options: {
       // Usually a new bucket that the coordinator learned of first.
       if (!bucket) void refresh();
       return bucket;
+    },
+    isDeleted: (id) => {
+      const bucket = isTwinBucketId(id) ? bucketOfTwin(id) : id;
+      return !store.view.buckets.has(bucket) && store.view.isDeleted(bucket);
     },
     isMember: (node) => store.view.hasNode(node),
     wasMember: (node) => store.view.hasHadNode(node),

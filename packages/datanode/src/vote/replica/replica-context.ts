@@ -24,6 +24,8 @@ export interface ReplicaContext {
   layout(): Layout | undefined;
   /** Undefined if the bucket is not known here, which may trigger a refresh of the view. */
   bucket(id: BucketId): ReplicaBucket | undefined;
+  /** Whether the view has the tombstone of this bucket, or of the one whose twin it is. */
+  isDeleted(id: BucketId): boolean;
   /** Whether this is a DataNode of the cluster. */
   isMember(node: number): boolean;
   /** Whether this is, or once was, a DataNode of the cluster. Records still hold ballots of nodes that have left. */

@@ -63,9 +63,13 @@ export class ReplicaScans {
   /**
    * One page of a listing.
    *
-   * @throws QuorumError `invalid_argument`: a limit out of bounds; `unavailable`: the disk failed
+   * @throws QuorumError `invalid_argument`: a limit out of bounds; `unavailable`: the disk failed, or the bucket was
+   *   deleted
    */
   async rangeRead(request: RangeRequest): Promise<StoredPage> {
+    // The coordinator has missed the deletion, and the name may belong to a new bucket by now.
+    if (this.#options.context.isDeleted(request.bucket))
+      throw new QuorumError({ code: "unavailable", message: `bucket ${request.bucket} was deleted` });
     // A memory bucket acknowledges writes before they are on disk, and a later listing must include them.
     if (this.#state.isMemoryBucket(request.bucket)) await this.#state.batches.settled();
     return await this.#ranges.page(request);

@@ -64,6 +64,9 @@ export class VoteAdmission {
   }
 
   #refusalByBucket(target: ReplicaTarget, request: ReplicaRequest): ReplicaReply | undefined {
+    // The coordinator has missed the deletion, and the name may belong to a new bucket by now.
+    if (request.kind === "read" && this.#options.context.isDeleted(target.bucket))
+      return unavailable(`bucket ${target.bucket} was deleted`);
     if (request.kind !== "read" && request.kind !== "commit" && this.#options.isBacklogged?.())
       return refused("resource_exhausted", "its volume is too full even for deletes; make room on it");
     if (request.kind !== "prepare" && request.kind !== "accept") return undefined;

@@ -47,6 +47,7 @@ export const context: ReplicaContext = {
   layout: () => layout,
   bucket: (id) => buckets.get(id),
   isMember: (node) => node >= 1 && node <= 3,
+  isDeleted: () => false,
   wasMember: (node) => node >= 1 && node <= 3,
   holds: () => true,
   holdsAll: true,

@@ -36,6 +36,7 @@ class FakeCluster {
       layout: () => this.layout,
       holds: (number) => !this.notHeld.has(number),
       holdsAll: true,
+      isDeleted: () => false,
       wasMember: (node) => node >= 1 && node <= 5,
       newerLayout: (isThere) => new Promise((resolve) => this.#waiting.add(() => resolve(isThere()))),
     };

@@ -41,6 +41,7 @@ const replica = new LocalReplica({
     layout: () => layout,
     bucket: () => ({ deleting: false, durability: "fsync" }),
     isMember: (node) => node <= 3,
+    isDeleted: () => false,
     wasMember: (node) => node <= 3,
     holds: () => true,
     holdsAll: true,

@@ -81,8 +81,8 @@ export async function cutLink(bed: ControlBed): Promise<void> {
   await bed.until("the key is deleted behind the cut link", () => keyCount === 0, 4000);
   watching.abort();
   await bed.world.sleep(3000);
-  // This needs the heartbeats of all DataNodes, and a call from the leader to each.
-  await cut.client.buckets.create("brief");
+  // With this durability, it needs the heartbeats of all DataNodes, and a call from the leader to each.
+  await cut.client.buckets.create("brief", { durability: "memory" });
   await cut.client.buckets.delete("brief");
   await bed.world.sleep(settleMs - 3000);
   await useFeatures(bed, [leading, cut], "behind the cut link");

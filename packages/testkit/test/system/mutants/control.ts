@@ -143,7 +143,7 @@ export const mutants: readonly (readonly [string, SourcePatch[], ScenarioName, R
     "the leader calls a DataNode the way that its heartbeats come",
     patch("state/data-nodes.ts", "follower !== undefined", "false"),
     "cutLink",
-    /cannot tell whether bucket brief is empty/,
+    /bucket brief cannot be deleted without/,
   ],
   [
     "the nodes that are present at a snapshot reach each other",
