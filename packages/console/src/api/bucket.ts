@@ -87,6 +87,8 @@ export interface FolderSizes {
   readonly bytes: number;
   /** False if there are too many files to count them all. */
   readonly isComplete: boolean;
+  /** The DataNodes that did not answer, if any. Files that only they have are not counted. */
+  readonly unreachable?: readonly number[];
 }
 
 export type PublicAccess = "none" | "read" | "list";

@@ -20,7 +20,13 @@ export async function folderSizes(
     sum.bytes += file.size;
     sums.set(path, sum);
   }
-  const { files = 0, bytes = 0 } = state.summary ?? {};
+  const { files = 0, bytes = 0, unreachable = [] } = state.summary ?? {};
   const folders = [...sums.values()].sort((a, b) => b.bytes - a.bytes).slice(0, foldersShown);
-  return { folders, files, bytes, isComplete: state.next === undefined };
+  return {
+    folders,
+    files,
+    bytes,
+    isComplete: state.next === undefined,
+    ...(unreachable.length > 0 && { unreachable }),
+  };
 }

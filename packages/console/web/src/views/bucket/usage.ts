@@ -129,7 +129,7 @@ export function folderPanel(bucket: string): HTMLElement {
 }
 
 function folderBars(
-  { bucket, prefix, folders, files, bytes, isComplete }: FolderSizes & { bucket: string; prefix: string },
+  { bucket, prefix, folders, files, bytes, isComplete, unreachable }: FolderSizes & { bucket: string; prefix: string },
   open: (folder: string) => void,
 ): HTMLElement {
   const name = (path: string): Child =>
@@ -150,5 +150,7 @@ function folderBars(
       ),
     ),
     !isComplete && h("li", { class: "muted small" }, `Only the first ${formatCount(files)} files were counted.`),
+    unreachable !== undefined &&
+      h("li", { class: "muted small" }, `Files may be missing: no answer from DataNode ${unreachable.join(", ")}.`),
   );
 }
