@@ -98,6 +98,8 @@ interface ErrorDetails {
   readonly needed?: number;
   readonly got?: number;
   readonly nodes?: readonly NodeFailure[];
+  /** The request has not waited for its deadline, because `nodes` are known to be down. Never sent over the wire. */
+  readonly nodesAreDown?: true;
   /** How long to wait before a retry, for `resource_exhausted` and `unavailable`. */
   readonly retryAfterMs?: number;
   /** The version that a failed condition found; 0 if the file does not exist. */
@@ -2115,7 +2117,8 @@ interface UploadedPart {
 interface OperationOptions {
   /**
    * Deadline of the whole operation, retries included. Default 30,000. For a transfer of content above 128 KiB, which
-   * may take hours, it limits the time without progress instead.
+   * may take hours, it limits the time without progress instead. With a value above the default, it also waits for
+   * DataNodes that are known to be down; see `ConnectOptions.failFast`.
    */
   readonly timeoutMs?: number;
   /**
@@ -5564,6 +5567,12 @@ interface ConnectOptions {
    * `unknown_outcome`. Default: true.
    */
   readonly pinWrites?: boolean;
+  /**
+   * Whether an operation fails at once if it needs DataNodes that have been down for 10 s, or for a minute if they are
+   * half of all. Otherwise it waits for them until its deadline, as does one with a `timeoutMs` above 30,000.
+   * Default: true.
+   */
+  readonly failFast?: boolean;
   /**
    * For gateways: codes chunks here and writes their shards at once, in buckets whose store has `afterMs: 0`. DataNodes
    * accept that from gateways with a certificate, and in clusters without TLS. Whenever they do not, the client writes

@@ -22,7 +22,7 @@ await runBinary({
   configOf: binaryConfigOf,
   start: async ({ postgres, endpoints, catalog: config, logging }) => {
     const log = createLog({ component: "catalog", id: config.schema, ...logging });
-    const fs = await connect({ endpoints, log });
+    const fs = await connect({ endpoints, log, failFast: false });
     const stop = new AbortController();
     let onWriting = noop;
     const writing = new Promise<void>((resolve) => (onWriting = resolve));

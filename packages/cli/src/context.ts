@@ -25,12 +25,12 @@ export interface Context {
   readonly delayExit?: () => void;
   /** Queues a hint to print when the command ends. Duplicates are dropped. */
   advise(line: string): void;
-  /** Connects on the first call; later calls share the connection. */
-  cluster(): Promise<QuorumFs>;
+  /** Connects on the first call; later calls share the connection, and its options. */
+  cluster(options?: Pick<ConnectOptions, "failFast">): Promise<QuorumFs>;
   /** Opens a separate connection, to any cluster. The caller closes it. */
   connect(
     address: ClusterAddress,
-    options?: Pick<ConnectOptions, "chunkCache" | "pinWrites" | "connectFromCache">,
+    options?: Pick<ConnectOptions, "chunkCache" | "pinWrites" | "failFast" | "connectFromCache">,
   ): Promise<QuorumFs>;
   /** The login with which this command has connected to a cluster. Undefined if it needed none. */
   loginOf(address: ClusterAddress): Promise<Login | undefined>;

@@ -128,8 +128,8 @@ async function withCluster(
   };
   let cluster: Promise<QuorumFs> | undefined;
   let clusterId: Promise<string> | undefined;
-  const sharedConnection = (): Promise<QuorumFs> =>
-    (cluster ??= open(config).catch((error: unknown) => {
+  const sharedConnection: Context["cluster"] = (extraOptions) =>
+    (cluster ??= open(config, extraOptions).catch((error: unknown) => {
       // Forget the failed connection: the SuperNode may be up by the next call.
       cluster = undefined;
       throw error;

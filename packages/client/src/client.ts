@@ -128,6 +128,7 @@ export interface ClientOptions {
   readonly chunkCache?: ChunkCache | undefined;
   readonly actsFor?: OperationDeps["actsFor"];
   readonly pinWrites: boolean;
+  readonly failFast: boolean;
   readonly mayUseRelay: boolean;
   readonly hasTls: boolean;
   readonly useNamedKeys: boolean;
@@ -182,6 +183,7 @@ export class Client implements QuorumFs {
     this.#control = new ControlPlane(options);
     const dataNodes = new DataNodes({
       ...options,
+      isViewLive: () => this.#clusterWatch.isLive,
       relay: options.mayUseRelay ? () => this.#clusterWatch.relay : undefined,
     });
     const queueLimit = new QueueLimit();

@@ -81,6 +81,12 @@ export interface ConnectOptions {
    */
   readonly pinWrites?: boolean;
   /**
+   * Whether an operation fails at once if it needs DataNodes that have been down for 10 s, or for a minute if they are
+   * half of all. Otherwise it waits for them until its deadline, as does one with a `timeoutMs` above 30,000.
+   * Default: true.
+   */
+  readonly failFast?: boolean;
+  /**
    * For gateways: codes chunks here and writes their shards at once, in buckets whose store has `afterMs: 0`. DataNodes
    * accept that from gateways with a certificate, and in clusters without TLS. Whenever they do not, the client writes
    * copies. Default: false.
@@ -151,6 +157,7 @@ export async function connect(options: ConnectOptions): Promise<QuorumFs> {
     newSpillFile: () => new DiskSpillFile(options.spillDirectory),
     actsFor: options.actsFor,
     pinWrites: options.pinWrites ?? true,
+    failFast: options.failFast ?? true,
     // A gateway's login has neither. It is a member of the cluster, and must not depend on the SuperNode.
     mayUseRelay: Boolean(login && (login.current.key ?? login.current.certificate)),
     writeShards: options.writeShards,

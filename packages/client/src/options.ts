@@ -16,7 +16,8 @@ import type { UploadedPart } from "./model/uploaded-part.js";
 export interface OperationOptions {
   /**
    * Deadline of the whole operation, retries included. Default 30,000. For a transfer of content above 128 KiB, which
-   * may take hours, it limits the time without progress instead.
+   * may take hours, it limits the time without progress instead. With a value above the default, it also waits for
+   * DataNodes that are known to be down; see `ConnectOptions.failFast`.
    */
   readonly timeoutMs?: number;
   /**

@@ -44,6 +44,8 @@ export interface ErrorDetails {
   readonly needed?: number;
   readonly got?: number;
   readonly nodes?: readonly NodeFailure[];
+  /** The request has not waited for its deadline, because `nodes` are known to be down. Never sent over the wire. */
+  readonly nodesAreDown?: true;
   /** How long to wait before a retry, for `resource_exhausted` and `unavailable`. */
   readonly retryAfterMs?: number;
   /** The version that a failed condition found; 0 if the file does not exist. */

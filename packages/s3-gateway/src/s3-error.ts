@@ -1,5 +1,5 @@
 /** S3's error codes and their HTTP statuses, on which clients base their behavior. */
-import { abridged, QuorumError } from "@quorumfs/core";
+import { abridged, type NodeFailure, QuorumError } from "@quorumfs/core";
 
 const statusOf = {
   AccessDenied: 403,
@@ -146,9 +146,17 @@ const damageMessage =
 
 function messageOf(error: QuorumError, code: S3ErrorCode): string | undefined {
   if (error.code === "corrupt") return damageMessage;
+  if (code === "ServiceUnavailable" && error.details.nodesAreDown) return outageMessage(error.details.nodes ?? []);
   if (code !== "XMinioStorageFull") return publicMessages[code];
   const doubt = error.code === "unknown_outcome" ? ", and the write may or may not have taken effect" : "";
   return `The storage is full${doubt}. Delete objects or add disk space.`;
+}
+
+/** Gives the nodes' numbers, which tell a stranger nothing about the network. */
+function outageMessage(nodes: readonly NodeFailure[]): string {
+  const numbers = nodes.map(({ node }) => node).join(", ");
+  const subject = nodes.length === 1 ? `DataNode ${numbers}, which is` : `DataNodes ${numbers}, which are`;
+  return `This request needs ${subject} down. Please try again later.`;
 }
 
 /** Hides the name of the internal bucket in which gateways record open uploads. */

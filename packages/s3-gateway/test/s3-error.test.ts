@@ -29,6 +29,14 @@ describe("a cluster error as reported to clients", () => {
     expect(S3Error.from(error)).toMatchObject({ code: "SlowDown", status: 503 });
   });
 
+  it("names the DataNodes that are down by their numbers only", () => {
+    const nodes = [4, 7].map((node) => ({ node, reason: "/mnt/disk hangs" }));
+    const details = { nodes, nodesAreDown: true } as const;
+    expect(S3Error.from(new QuorumError({ code: "quorum_unavailable", message: "10.0.0.1", details })).message).toBe(
+      "This request needs DataNodes 4, 7, which are down. Please try again later.",
+    );
+  });
+
   it("does not name the internal uploads bucket", () => {
     const message = "access key gateway is not allowed to write .s3-uploads/parts/00ff/00001";
     expect(S3Error.from(new QuorumError({ code: "permission_denied", message })).message).toBe(

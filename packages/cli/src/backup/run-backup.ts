@@ -70,7 +70,7 @@ export async function create(
     const stateDirectory = state && join(state, "quorumfs", "backup-disks");
     if (run.place.s3Prefix === undefined)
       await requireMounted(values.place, { stateDirectory, allowsUnmounted: values["allow-unmounted"] });
-    return createSnapshot(run, await context.cluster(), options);
+    return createSnapshot(run, await context.cluster({ failFast: false }), options);
   });
   const { id, files, bytes, copied, addedBytes, unreadable } = result;
   await context.printer.one(
@@ -156,7 +156,9 @@ export async function restore(
     allowsPlaintext: values["allow-plaintext"],
     secretsKey: await secretsKeyOf(values),
   };
-  const result = await withRun(context, values, async (run) => restoreSnapshot(run, await context.cluster(), options));
+  const result = await withRun(context, values, async (run) =>
+    restoreSnapshot(run, await context.cluster({ failFast: false }), options),
+  );
   const { restored, bytes, unchanged, conflicts, damaged, refused } = result;
   const verb = dryRun ? "would restore" : "restored";
   const lines = [

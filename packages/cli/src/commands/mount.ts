@@ -78,7 +78,7 @@ export const mount = command({
 
     const chunkCache = cacheDirectory === undefined ? undefined : { directory: cacheDirectory, bytesMax };
     // Write pinning is off, because it works badly when several mounts write the same files.
-    await using cluster = await context.connect(config, { chunkCache, pinWrites: false });
+    await using cluster = await context.connect(config, { chunkCache, pinWrites: false, failFast: false });
     const log = mountLog(context);
     const activeMount = await startMount({
       cluster,

@@ -54,7 +54,7 @@ export async function runImport(context: Context, values: Arguments): Promise<vo
   const report = new ImportReport(printer);
   const work = new Import({
     source: { ...store, credentials: s3CredentialsOf(environment), ...call },
-    cluster: await context.cluster(),
+    cluster: await context.cluster({ failFast: false }),
     buckets,
     accounts,
     again: values.again,

@@ -42,11 +42,11 @@ export async function runReplication(context: Context, values: Arguments): Promi
   const advice = copyBackAdvice({ ...from, cluster: config }, to);
   let hasAdvised = false;
   const options: ReplicationOptions = {
-    from: { ...from, connect: () => context.cluster() },
+    from: { ...from, connect: () => context.cluster({ failFast: false }) },
     to:
       to.kind === "s3"
         ? { ...to, credentials: s3CredentialsOf(environment) }
-        : { ...to, connect: () => context.connect(to.cluster) },
+        : { ...to, connect: () => context.connect(to.cluster, { failFast: false }) },
     targetUrl: urlOf(to),
     stateFile,
     once: values.once,

@@ -30,7 +30,7 @@ import {
 } from "@quorumfs/core";
 import { type Bucket, type Cluster, type Node, NodeRole, type Partition, type ViewPosition } from "@quorumfs/proto";
 import { type BucketInfo, byName, toBucketInfo } from "../model/bucket.js";
-import type { ChunkPlacement } from "./chunk-placement.js";
+import type { ChunkGroup, ChunkPlacement } from "./chunk-placement.js";
 import { shardRoute, type ShardRoute } from "./shard-route.js";
 
 /** Nodes that may have a chunk, in the order in which to ask them. */
@@ -177,6 +177,24 @@ export class ClusterView {
   /** The nodes that hold a file, preferred coordinator first; empty if that is not known here, and any node will do. */
   replicasOf(bucket: BucketId | undefined, path: string): readonly number[] {
     return bucket === undefined ? [] : replicasOf(this.#table, bucket, path);
+  }
+
+  /**
+   * The groups that hold a file or, without a path, a whole bucket. Nodes that are only taking partitions over are left
+   * out: if they fail, the SuperNode calls the move off.
+   *
+   * @param request.needed the answers that a coordinator has asked for, perhaps of such a joining group
+   */
+  holdingGroups(request: { readonly bucket: string; readonly path?: string; readonly needed: number }): ChunkGroup[] {
+    const bucket = this.#buckets.get(request.bucket);
+    if (!bucket) return [];
+    const only = request.path === undefined ? undefined : this.partitionOf(request.bucket, request.path);
+    const all = assignmentsOf(this.#table);
+    return (only === undefined ? all : all.slice(only, only + 1)).map(({ nodes, survivors }) => {
+      const { read, write } = quorumsFor(firstQuorumsOf(bucket, this.replicas), nodes.length);
+      const neededMax = survivors ? nodes.length : only === undefined ? read : Math.max(read, write);
+      return { nodes, needed: Math.min(request.needed, neededMax) };
+    });
   }
 
   /** Undefined if this view does not know the bucket, or has no layout yet. */

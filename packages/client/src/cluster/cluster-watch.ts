@@ -60,6 +60,11 @@ export class ClusterWatch {
     return this.#view;
   }
 
+  /** Whether a SuperNode keeps the view up to date. */
+  get isLive(): boolean {
+    return !this.#isDisconnected && !this.#isViewFromCache;
+  }
+
   /** Undefined unless the SuperNode passes connections on to the DataNodes. */
   get relay(): Relay | undefined {
     return this.#relay;

@@ -1,7 +1,7 @@
 import { type CancelSignal, invalidArgument } from "@quorumfs/core";
 import type { OperationOptions } from "../options.js";
 
-const timeoutMsDefault = 30_000;
+export const timeoutMsDefault = 30_000;
 // Keeps timeouts within the wire's 32 bits, and below 2^31 ms, beyond which a timer fires at once.
 const timeoutMsMax = 24 * 60 * 60 * 1000;
 

@@ -216,7 +216,10 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
     attempt.recordFailure(error);
     if (timedOut) attempt.target.latency[this.kind].missed(clock.nowMs() - attempt.sentAtMs);
     const step = this.#policy.onNoAnswer(error, timedOut);
-    if (error.code === "cancelled") this.#fail(this.#policy.cancellationError(error));
+    if (error.code === "cancelled") return this.#fail(this.#policy.cancellationError(error));
+    // If all nodes are gone, no coordinator is left to report the missing quorum.
+    const outage = attempt.target.isDown && !this.#policy.mayHaveRun ? this.#outageError(attempt, 1) : undefined;
+    if (outage) this.#retry(attempt, this.#policy.onErrorAnswer(outage), outage);
     else this.#retry(attempt, step, error);
   }
 
@@ -235,13 +238,23 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
 
   #onError(attempt: Attempt, error: QuorumError): void {
     if (this.#adoptNewerVersion(error)) return this.#send();
-    const step = this.#policy.onErrorAnswer(error);
+    const { needed } = error.details;
+    const outage = error.code === "quorum_unavailable" && needed ? this.#outageError(attempt, needed) : undefined;
+    const step = this.#policy.onErrorAnswer(outage ?? error);
     const { repair } = this.spec;
     // A node that suggests a retry delay is overloaded, not missing data.
     if (!repair || error.code !== "unavailable" || error.details.retryAfterMs !== undefined) {
       return this.#retry(attempt, step, error);
     }
     this.#repair(repair, attempt, step, error);
+  }
+
+  /** The error to end with, if nodes that are gone keep the operation from getting `needed` answers. */
+  #outageError({ target }: Attempt, needed: number): QuorumError | undefined {
+    const { spec } = this;
+    const hasFailed = (node: number) => node === target.id || this.#schedule?.hasEverTried(node) === true;
+    const waiter = { timeoutMs: spec.timeoutMs, hasFailed };
+    return this.#deps.dataNodes.outages.operationError(titleOf(spec), { ...spec.request.value, needed }, waiter);
   }
 
   /**

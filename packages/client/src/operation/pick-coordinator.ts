@@ -10,6 +10,11 @@ const pinnedBytesMax = 4096;
 /** `turns` queues this client's mutations of each file, and remembers which node is coordinating them. */
 type Deps = Pick<OperationDeps, "dataNodes" | "turns">;
 
+interface PickedFor {
+  readonly kind: WaitingRequest["kind"];
+  readonly spec: OperationSpec;
+}
+
 /**
  * The DataNode for an operation's next attempt.
  *
@@ -17,7 +22,20 @@ type Deps = Pick<OperationDeps, "dataNodes" | "turns">;
  */
 export function pickCoordinator(
   deps: Deps,
-  { kind, spec }: { readonly kind: WaitingRequest["kind"]; readonly spec: OperationSpec },
+  operation: PickedFor,
+  tried: readonly number[],
+  nowMs: number,
+): Target | undefined {
+  const best = pickUntried(deps, operation, tried, nowMs);
+  if (!best?.isDown) return best;
+  const excluded = [...tried, ...deps.dataNodes.outages.unconnected(operation.spec.timeoutMs)];
+  // Without any left, a new round begins, unless this is its first attempt.
+  return pickUntried(deps, operation, excluded, nowMs) ?? (tried.length === 0 ? best : undefined);
+}
+
+function pickUntried(
+  deps: Deps,
+  { kind, spec }: PickedFor,
   tried: readonly number[],
   nowMs: number,
 ): Target | undefined {

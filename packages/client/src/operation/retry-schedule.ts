@@ -17,6 +17,7 @@ export class RetrySchedule {
   tried: number[] = [];
   readonly #replicas: readonly number[];
   readonly #deps: OperationDeps;
+  readonly #triedEarlier = new Set<number>();
   #round = 1;
   /** Consecutive refusals beyond the budget. */
   #refusals = 0;
@@ -44,8 +45,13 @@ export class RetrySchedule {
     return Math.max(jitteredHintMs(retryAfterMs ?? 0, random), backoffMs(round, random));
   }
 
+  hasEverTried(node: number): boolean {
+    return this.tried.includes(node) || this.#triedEarlier.has(node);
+  }
+
   /** Starts over after every node has been tried. @returns the pause in ms */
   nextRound(): number {
+    for (const node of this.tried) this.#triedEarlier.add(node);
     this.tried = [];
     this.#round += 1;
     return backoffMs(this.#round - 1, this.#deps.random);

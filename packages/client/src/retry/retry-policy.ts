@@ -96,7 +96,7 @@ export class RetryPolicy {
         // A node that suggests a retry delay is alive, so retry there.
         return error.details.retryAfterMs === undefined ? elsewhere : again;
       case "quorum_unavailable":
-        return later;
+        return error.details.nodesAreDown ? finish : later;
       case "resource_exhausted":
         if (error.details.storageFull) return finish;
         // These nodes lack space. Another one may have some, or know that none will be freed.

@@ -3,13 +3,14 @@ import type { Loads } from "@quorumfs/proto";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import { BulkPeer } from "./bulk-peer.js";
 import { NodeRoute, type Relay } from "./node-route.js";
+import { Outages, type OutagesOptions } from "./outages.js";
 import { PartitionFloors } from "./partition-floors.js";
 import { Session } from "./session.js";
 import type { TimedKind } from "./outlier-detector.js";
 import { type Rank, worstRank, Target } from "./target.js";
 import { pinnedOperationsMax, WritePin } from "./write-pin.js";
 
-export interface DataNodesOptions {
+export interface DataNodesOptions extends Pick<OutagesOptions, "failFast" | "isViewLive"> {
   readonly network: Network;
   readonly clock: Clock;
   readonly random: Random;
@@ -24,6 +25,7 @@ export interface DataNodesOptions {
  */
 export class DataNodes {
   readonly pin: WritePin;
+  readonly outages: Outages;
   readonly #options: DataNodesOptions;
   readonly #targets = new Map<number, Target>();
   readonly #floors = new PartitionFloors();
@@ -33,6 +35,7 @@ export class DataNodes {
 
   constructor(options: DataNodesOptions) {
     this.#options = options;
+    this.outages = new Outages({ ...options, target: (id) => this.#targets.get(id) });
     this.pin = new WritePin({
       pick: (nowMs) => {
         if (!options.pinWrites) return undefined;
@@ -50,6 +53,7 @@ export class DataNodes {
     if (this.#clusterId !== view.clusterId) this.#closeAll();
     this.#clusterId = view.clusterId;
     this.#floors.follow(view);
+    this.outages.install(view);
     for (const node of view.nodes.values()) {
       const existing = this.#targets.get(node.id);
       if (existing?.address === node.address && existing.certificateId === node.certificateId) {

@@ -78,6 +78,11 @@ export class Session {
     return this.#lane.call(request, options, done);
   }
 
+  /** Connects now rather than with the first request. */
+  open(): void {
+    (this.#lane ??= this.#open()).open();
+  }
+
   #open(): FileLane {
     const { network, address, identity, server, clock, random, peer, floors, onChange } = this.#options;
     const channel = network.connect({ address, purpose: "files", identity, server });

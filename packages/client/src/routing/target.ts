@@ -157,6 +157,11 @@ export class Target {
     return this.#reportedTier === 2;
   }
 
+  /** Whether this client has found it unreachable, and has seen no sign of life since. */
+  get isFailing(): boolean {
+    return this.#isFailing;
+  }
+
   rank(nowMs: number): Rank {
     if (this.#isFailing || this.#reportedTier === 2) return 4;
     if (this.#reportedTier === 1) return 3;

@@ -77,7 +77,7 @@ export class FakeCluster {
     });
   }
 
-  async connect(options: { readonly pinWrites?: boolean } = {}): Promise<QuorumFs> {
+  async connect(options: { readonly pinWrites?: boolean; readonly failFast?: boolean } = {}): Promise<QuorumFs> {
     const random = sequence();
     const { network, clock } = this;
     return clock.settle(connect({ endpoints: [superNodeAddress], network, clock, random, ...options }));

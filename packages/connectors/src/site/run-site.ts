@@ -38,7 +38,7 @@ export async function runSite(options: RunSiteOptions): Promise<void> {
   const { link, signal, clock, random, log } = options;
   const { name, endpoints, login } = link.peer;
   setMaxListeners(0, signal);
-  const common = { clock, random, signal, pinWrites: false };
+  const common = { clock, random, signal, pinWrites: false, failFast: false };
   const peer = { ...options.there, ...common, endpoints, login: login !== "" && parseLogin(login, `site ${name}`) };
   link.check = () => unreachedNodes(peer);
   const here = await connect({ ...options.here, ...common });

@@ -94,7 +94,7 @@ async function removeAll(
       const servedBefore = served;
       const outcome = outage ?? (await remove(call, entry, depth).catch((thrown: unknown) => S3Error.from(thrown)));
       if (!outageIn(outcome)) served += 1;
-      else if (served === servedBefore) outage = outageIn(outcome);
+      else if (served === servedBefore && !hasFailedAtOnce(outcome)) outage = outageIn(outcome);
       report(entry, outcome);
     });
   }
@@ -149,6 +149,12 @@ async function remove(call: Call, entry: Entry, depth: number): Promise<RemovalR
 /** @returns the outcome if it is a failure of the cluster, and not one of its key */
 function outageIn(outcome: RemovalResult | S3Error): S3Error | undefined {
   return outcome instanceof S3Error && (outcome.status === 503 || isUnknown(outcome)) ? outcome : undefined;
+}
+
+/** Such a key has cost no time, and says nothing about those on other DataNodes. */
+function hasFailedAtOnce(outcome: RemovalResult | S3Error): boolean {
+  const cause = outageIn(outcome)?.cause;
+  return cause instanceof QuorumError && cause.details.nodesAreDown === true;
 }
 
 function isUnknown({ cause }: S3Error): boolean {

@@ -90,6 +90,12 @@ test("keys without a quorum do not keep the others from being deleted", async ()
   expect(await clock.settle(batch(500))).toHaveLength(50);
 });
 
+test("nor do keys that fail at once, before any other is done", async () => {
+  const outage = new QuorumError({ code: "quorum_unavailable", message: "", details: { nodesAreDown: true } });
+  const { clock, batch } = gateway((name) => name.endsWith("9") && outage);
+  expect(await clock.settle(batch(500))).toHaveLength(50);
+});
+
 test("a cluster that serves nothing fails the request, or each key once the answer has begun", async () => {
   const [quick, slow] = [5000, 30_000].map((tookMs) => gateway(() => error("unavailable"), tookMs));
   await expect(quick.clock.settle(quick.batch(500))).rejects.toMatchObject({ code: "ServiceUnavailable" });

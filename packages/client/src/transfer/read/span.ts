@@ -83,7 +83,7 @@ export class SpanRead {
   /** Asks the best replica that was not asked in this round, or begins another round after a pause. */
   #requestNext(): void {
     try {
-      const target = pickHolder(this.#context, this.#options, this.#tried);
+      const target = this.#pickHolder();
       if (target) this.#open(target);
       else if (this.#streams.size === 0) this.#nextRound();
     } catch (thrown) {
@@ -157,10 +157,36 @@ export class SpanRead {
     if (this.#streams.size === 0) this.#requestNext();
   }
 
+  #isGone(node: number): boolean {
+    const waiter = { timeoutMs: this.#options.timeoutMs, hasFailed: (id: number) => this.#failures.has(id) };
+    return this.#context.dataNodes.outages.isGone(node, waiter);
+  }
+
+  /** After a round: the error to end with, if some holders are gone and the others have said that they cannot help. */
+  #outageError(): QuorumError | undefined {
+    const { dataNodes, view } = this.#context;
+    const { name, piece, route } = this.#options;
+    const holders = [...view().chunkReaders(piece.upload, piece.index).replicas.flat(), ...(route?.holders ?? [])];
+    const gone = holders.filter((node) => this.#isGone(node));
+    const lacksShards = route && route.holders.filter((node) => !gone.includes(node)).length < route.scheme.data;
+    const cannotHelp = (node: number): boolean => {
+      const code = this.#failures.get(node)?.code;
+      // A node says `unavailable` if it reaches too few shards to assemble the range.
+      return (
+        code === "not_found" || (code === "unavailable" && lacksShards === true && dataNodes.target(node)?.tier === 0)
+      );
+    };
+    if (gone.length === 0 || !holders.every((node) => gone.includes(node) || cannotHelp(node))) return undefined;
+    const { text, details } = dataNodes.outages.describe(gone);
+    const message = `no DataNode can deliver chunk ${piece.index} of ${name}: ${text}`;
+    return new QuorumError({ code: "unavailable", message, details });
+  }
+
   #nextRound(): void {
     const { clock, random } = this.#context;
     const refusal = this.#round > refusedRoundsMax ? this.#refusal : undefined;
-    if (refusal) return this.#fail(refusal);
+    const error = refusal ?? this.#outageError();
+    if (error) return this.#fail(error);
     if (this.#round > missingRoundsMax && this.#isMissingEverywhere) return this.#fail(this.#giveUpError());
     this.#tried = [];
     this.#cancelTimer?.();
@@ -181,6 +207,10 @@ export class SpanRead {
     // On a slow link, one piece can take longer than the timeout.
     for (const stream of this.#streams) if (stream.countPartialProgress()) this.#lastProgressAtMs = nowMs;
     if (this.#remainingMs <= 0) return this.#fail(this.#giveUpError());
+    // A machine that is off may not refuse a call.
+    for (const stream of [...this.#streams]) if (!stream.hasBegun && this.#isGone(stream.peer.id)) this.#drop(stream);
+    if (this.#streams.size === 0) this.#requestNext();
+    if (this.#streams.size === 0) return;
     let lastActivityMs = -Infinity;
     for (const { lastProgressAtMs } of this.#streams) lastActivityMs = Math.max(lastActivityMs, lastProgressAtMs);
     let hedgeDelayMs = this.#hedgeDelayMs;
@@ -223,8 +253,17 @@ export class SpanRead {
     }
     // Exclude only the replicas with open streams, so that one that failed earlier can be asked again.
     this.#tried = [...this.#streams].map(({ peer }) => peer.id);
-    const target = pickHolder(this.#context, this.#options, this.#tried);
+    const target = this.#pickHolder();
     if (target) this.#open(target);
+  }
+
+  /** Passes over the nodes that are gone. */
+  #pickHolder(): Target | undefined {
+    for (let excluded = this.#tried; ;) {
+      const target = pickHolder(this.#context, this.#options, excluded);
+      if (!target?.isDown || !this.#isGone(target.id)) return target;
+      excluded = [...excluded, target.id];
+    }
   }
 
   /** A replica's refusal of the caller, unless another one has admitted the caller and is only busy. */

@@ -86,6 +86,8 @@ export class ChunkUpload implements ChunkStorage, Straggler {
       if (refusal) return this.#fail(refusal);
       if (isQuorumImpossible(placement, (node) => this.#isFull(node)))
         return this.#fail(this.#shortfallError(placement, { storageFull: true }));
+      const outage = this.#outageError(placement);
+      if (outage) return this.#fail(outage);
       this.#startWrites(placement);
       const transitAllowanceMs = Math.max(
         0,
@@ -272,6 +274,14 @@ export class ChunkUpload implements ChunkStorage, Straggler {
       if (failure && isPermanent(failure) && !this.#storedOn.has(node)) refusals.set(node, failure);
     }
     return isQuorumImpossible(placement, (node) => refusals.has(node)) ? [...refusals.values()][0] : undefined;
+  }
+
+  /** Only the first group counts: if the nodes that take a partition over fail, the SuperNode calls the move off. */
+  #outageError({ groups }: ChunkPlacement): QuorumError | undefined {
+    if (this.#failures.size + this.#writes.size + this.#storedOn.size === 0) return undefined;
+    const { title, timeoutMs } = this.#options;
+    const waiter = { timeoutMs, hasFailed: (node: number) => this.#failures.has(node) };
+    return this.#context.dataNodes.outages.quorumError(title, groups.slice(0, 1), waiter);
   }
 
   #isFull(node: number): boolean {

@@ -226,6 +226,9 @@ class RangeRound {
     }
     const peer = peers.find(node);
     if (!peer) throw new QuorumError({ code: "unavailable", message: "its address is unknown" });
+    // A machine that is off may not refuse a call, which would then take until the deadline.
+    if (!peer.votes.up && view.nodes.get(node)?.state === "down")
+      throw new QuorumError({ code: "unavailable", message: "it is down" });
     const sinceMs = clock.nowMs();
     const timeoutMs = Math.max(1, Math.ceil(deadlineMs - sinceMs));
     const request = { ...range, layout: view.layoutNumber, epoch: this.#query.epoch, takesSharedVotes };

@@ -97,8 +97,11 @@ export class PiecePeers {
 
   /** The pieces of one chunk that a node can deliver. @throws QuorumError `unavailable` */
   async sources(node: NodeId, chunk: ChunkKey, signal: CancelSignal): Promise<readonly ReportedPiece[]> {
-    if (mayHaveShards(this.#options.store.view, chunk))
-      return (await this.find(node, [chunk], { withBlocks: true, signal })).pieces;
+    const { store, peers } = this.#options;
+    // A machine that is off may not refuse a call, and a reader would wait for its timeout.
+    if (store.view.nodes.get(node)?.state === "down" && peers.find(node)?.votes.up === false)
+      throw new QuorumError({ code: "unavailable", message: `DataNode ${node} is down` });
+    if (mayHaveShards(store.view, chunk)) return (await this.find(node, [chunk], { withBlocks: true, signal })).pieces;
     // This goes on the lane, and so needs no stream of its own.
     const ranges = [{ upload: chunk.upload, first: chunk.index, count: 1 }];
     const [content] = await this.stat(node, chunk.owner, ranges, { renew: false, signal });

@@ -13,6 +13,7 @@ import { mutants as keyRights } from "./key-rights.js";
 import { mutants as keys } from "./keys.js";
 import { mutants as lineage } from "./lineage.js";
 import { mutants as lostRecords } from "./lost-records.js";
+import { mutants as outages } from "./outages.js";
 import { blackouts } from "./plans.js";
 import { mutants as quarantine } from "./quarantine.js";
 import { mutants as receipts } from "./receipts.js";
@@ -29,7 +30,7 @@ import { mutants as uploads } from "./uploads.js";
 import { mutants as witness } from "./witness.js";
 
 const topics = {
-  ...{ copies, fullDisk, keyRights, keys, lineage, lostRecords, quarantine, receipts, reconcile, recovery },
+  ...{ copies, fullDisk, keyRights, keys, lineage, lostRecords, outages, quarantine, receipts, reconcile, recovery },
   ...{ replication, singleRules, sites, snapshots, time, uploads, witness },
 };
 const mutants = Object.entries(topics).flatMap(([topic, rows]) =>
