@@ -92,7 +92,7 @@ export interface ConnectOptions {
    * copies. Default: false.
    */
   readonly writeShards?: boolean;
-  /** Hashes large content of a known size on up to four other threads. Default: true, unless `clock` is given. */
+  /** Hashes large content on up to four other threads. Default: true, unless `clock` is given. */
   readonly hashOnThreads?: boolean;
   /**
    * For gateways: after the start and after each change of the cluster, reads the versions of the first 32 files before

@@ -35,6 +35,12 @@ describeIf(usableCores() > 1 && !isMemoryScarce, "two cores and enough memory")(
     }
   });
 
+  test("content of unknown size goes to a thread too", async () => {
+    using hash = streamingHash("sha256", Infinity);
+    await hash.update(content);
+    await expect(hash.digest()).resolves.toEqual(digestOf("sha256", content));
+  });
+
   test("shared memory is read in place, and may be reused once the promise has resolved", async () => {
     using hash = streamingHash("md5", content.length);
     const buffer = Buffer.from(new SharedArrayBuffer(2 ** 20));

@@ -63,7 +63,7 @@ let eligibleBytes = 0;
 /**
  * Uses another thread if the content is large. Threads start on demand, and end when idle.
  *
- * @param bytes the size of the content, which must not be exceeded; undefined to stay on this thread
+ * @param bytes the size of the content, which must not be exceeded, or Infinity; undefined to stay on this thread
  */
 export function streamingHash(algorithm: HashAlgorithm, bytes = 0): StreamingHash {
   const thread = bytes >= threadedBytesMin ? leastBusyThread(algorithm, bytes) : undefined;

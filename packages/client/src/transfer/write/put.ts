@@ -137,7 +137,7 @@ export async function putContent(
   const upload = new Upload(context, { ...scope, shortLease: options.keepOnFailure === false || undefined });
   let result: PutResult, etag: Uint8Array;
   try {
-    using hash = streamingHash("sha256", context.hashOnThreads ? source.size : undefined);
+    using hash = streamingHash("sha256", context.hashOnThreads ? (source.size ?? Infinity) : undefined);
     const sinceMs = context.clock.nowMs();
     const hashes: ByteSink[] = [(chunk) => hash.update(chunk), source.inspectChunks()];
     const extent = await upload.write((sink) => source.writeTo(sink), { first: 0, hashes, size: source.size });
