@@ -116,7 +116,6 @@ export {
   streamSink,
   digestOf,
   downloading,
-  FileSink,
   fileSource,
   free,
   hashed,
@@ -124,6 +123,7 @@ export {
   lendOnce,
   writeAll,
 } from "./adapters/bulk-content.js";
+export { FileSink } from "./adapters/file-sink.js";
 export { type StreamingHash, streamingHash } from "./adapters/hash-threads.js";
 export { revisionOf } from "./adapters/revisions.js";
 export { copyInto, sharedBuffers } from "./adapters/shared-buffers.js";

@@ -1,15 +1,6 @@
 import { createHash, randomBytes } from "node:crypto";
 import { expect, test } from "@jest/globals";
-import {
-  bytesOf,
-  digestOf,
-  downloading,
-  FileSink,
-  fileSource,
-  hashed,
-  iteratedSource,
-  lendOnce,
-} from "../src/index.js";
+import { bytesOf, digestOf, downloading, fileSource, hashed, iteratedSource, lendOnce } from "../src/index.js";
 
 const mebibyte = 2 ** 20;
 const content = randomBytes(3 * mebibyte + 17);
@@ -40,20 +31,6 @@ test("a file's buffer is reused, unless its sink has failed and may still have i
   expect(buffers.size).toBe(1);
   await expect(read(() => Promise.reject(new Error("gone")))).rejects.toThrow("gone");
   await read(({ buffer }) => expect(buffers.has(buffer)).toBe(false));
-});
-
-test("a flush that fails on the way fails the file, although later ones succeed", async () => {
-  const failures = [new Error("EIO")];
-  const flush = async () => {
-    for (const failure of failures.splice(0)) throw failure;
-  };
-  const sink = new FileSink({
-    write: async (bytes, at) => ({ bytesWritten: bytes.length - at }),
-    datasync: flush,
-    sync: async () => undefined,
-  });
-  for (let piece = 0; piece < 20; piece += 1) await sink.write(content);
-  await expect(sink.sync()).rejects.toThrow("EIO");
 });
 
 test("content that is larger than all before it has the right digest, although its thread has yet to start", async () => {

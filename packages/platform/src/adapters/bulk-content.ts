@@ -4,7 +4,7 @@
  *
  *     up:   fileSource ─▶ put ─▶ shared chunk buffer ─┬─▶ the DataNodes' sockets
  *                                                     └─▶ hash thread
- *     down: socket ─▶ pooled buffer ─▶ downloading ─┬─▶ FileSink ─▶ the disk, flushed on the way
+ *     down: socket ─▶ pooled buffer ─▶ downloading ─┬─▶ FileSink (file-sink.ts) ─▶ the disk
  *                                                   └─▶ hash thread
  *
  * The steps overlap without a queue of the caller's: the SDK sends and fetches several chunks beside the current one,
@@ -16,9 +16,6 @@ import { bulkPieceBytesMax, type ByteSink, type ByteSource, noop, QuorumError } 
 import { plainBuffers } from "./buffer-pool.js";
 import { type HashAlgorithm, type StreamingHash, streamingHash } from "./hash-threads.js";
 import type { OpenFile } from "./quick-fs.js";
-
-/** Leaves the last fsync of a file little to do. More often would keep the file system's journal busy. */
-const flushEveryBytes = 16 * 2 ** 20;
 
 /** The part of the SDK's `ReadResult` that is needed here. */
 interface Download {
@@ -103,34 +100,6 @@ export function streamSink(stream: Writable): (bytes: Uint8Array) => Promise<voi
       rejectPending = reject;
       stream.write(bytes, (error) => (error ? reject(readerGone) : resolve()));
     });
-}
-
-/** Writes to an open file, which the caller closes. */
-export class FileSink {
-  readonly #handle: Pick<OpenFile, "write" | "sync" | "datasync">;
-  #unflushedBytes = 0;
-  /** The flush that is running or has failed. The kernel reports a lost write only once, so its failure is kept. */
-  #flushing: Promise<void> | undefined;
-
-  /** @param handle of a regular file */
-  constructor(handle: Pick<OpenFile, "write" | "sync" | "datasync">) {
-    this.#handle = handle;
-  }
-
-  readonly write = async (bytes: Uint8Array): Promise<void> => {
-    await writeAll(this.#handle, bytes);
-    this.#unflushedBytes += bytes.length;
-    if (this.#flushing || this.#unflushedBytes < flushEveryBytes) return;
-    this.#unflushedBytes = 0;
-    this.#flushing = this.#handle.datasync().then(() => void (this.#flushing = undefined));
-    this.#flushing.catch(noop);
-  };
-
-  /** Resolves once all that was written is on the disk. */
-  async sync(): Promise<void> {
-    await this.#flushing;
-    await this.#handle.sync();
-  }
 }
 
 export async function writeAll(handle: Pick<OpenFile, "write">, bytes: Uint8Array): Promise<void> {

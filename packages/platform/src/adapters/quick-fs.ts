@@ -96,9 +96,11 @@ export const quickFs = {
 
 /** What is used of a `FileHandle`. */
 export interface OpenFile {
+  /** Negative once the file is being closed. */
+  readonly fd: number;
   read(buffer: Uint8Array, at: number, length: number, position: number | null): Promise<{ bytesRead: number }>;
   /** Writes the bytes from `at` on, or some of them. */
-  write(bytes: Uint8Array, at: number): Promise<{ bytesWritten: number }>;
+  write(bytes: Uint8Array, at: number, length?: number, position?: number | null): Promise<{ bytesWritten: number }>;
   stat(): Promise<fs.Stats>;
   sync(): Promise<void>;
   datasync(): Promise<void>;
@@ -115,6 +117,10 @@ class QuickFile implements OpenFile {
     this.#fd = fd;
   }
 
+  get fd(): number {
+    return this.#closing ? -1 : this.#fd;
+  }
+
   read(buffer: Uint8Array, at: number, length: number, position: number | null): Promise<{ bytesRead: number }> {
     return this.#use((fd) => {
       const onPool = (): Promise<{ bytesRead: number }> => pool.read(fd, buffer, at, length, position);
@@ -123,11 +129,11 @@ class QuickFile implements OpenFile {
     });
   }
 
-  write(bytes: Uint8Array, at: number): Promise<{ bytesWritten: number }> {
+  write(bytes: Uint8Array, at: number, length = bytes.length - at, position: number | null = null) {
     return this.#use((fd) => {
-      const onPool = (): Promise<{ bytesWritten: number }> => pool.write(fd, bytes, at);
-      const here = () => ({ bytesWritten: fs.writeSync(fd, bytes, at) });
-      return bytes.length > quickBytesMax ? onPool() : writes.run(here, onPool);
+      const onPool = (): Promise<{ bytesWritten: number }> => pool.write(fd, bytes, at, length, position);
+      const here = () => ({ bytesWritten: fs.writeSync(fd, bytes, at, length, position) });
+      return length > quickBytesMax ? onPool() : writes.run(here, onPool);
     });
   }
 
