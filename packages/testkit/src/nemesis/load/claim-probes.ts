@@ -15,7 +15,7 @@ const timeoutMs = 5000;
 /** A write through a gateway has failed after `timeoutMs`, but goes on: its success shows that the machine is only slow. */
 const slowWriteTimeoutMs = 30_000;
 /** Each gateway writes these in turn, so that they are in several partitions, and no write waits for the one before. */
-const filesPerGateway = 8;
+const filesPerGateway = 16;
 /** More than a run has DataNodes, each of which may keep one from being written. */
 const replicaFiles = 20;
 const replicaPrefix = "claims/replicas/";
@@ -69,8 +69,13 @@ export class ClaimProbes {
     const api = new S3Api({ api: "s3", gateways: [address], key, authority: tls?.admin.authority }, () => 0);
     const watches = checks.map((url) => ({ url, watch: new GreenWatch() }));
     const noteWrite = (failure: string | undefined): void => {
+      const others = bed.s3Endpoints.filter((other) => other.address !== address);
+      const isServing = (other: string) => clock.nowMs() - (this.#servedAtMs.get(other) ?? -Infinity) < timeoutMs;
+      const isShared = others.length > 0 && !others.some((other) => isServing(other.address));
       for (const { url, watch } of watches) {
-        if (signal.aborted || !watch.noteRequest(failure === undefined, clock.nowMs())) continue;
+        // Readiness says only that this gateway does no worse than the others.
+        const isTrue = failure === undefined || (isShared && url.endsWith("/readyz"));
+        if (signal.aborted || !watch.noteRequest(isTrue, clock.nowMs())) continue;
         onFalseClaim(`${url} answered 200 for ${toleratedMs / 1000} s while every write failed: ${failure}`);
       }
     };
