@@ -1,5 +1,4 @@
 export { s3Place } from "./backup/place.js";
-export { Import, type ImportEvent } from "./import/import.js";
 export { forgetKey, keepKey, keyStatus } from "./keys/key-status.js";
 export { type KeyVersionUse, rewrapObjects } from "./keys/rewrap.js";
 export { ReplicationFile } from "./replicate/adapters/replication-file.js";

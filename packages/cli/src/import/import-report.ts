@@ -1,5 +1,5 @@
 /** Prints what an import finds: one line for each event, as text or as JSON. */
-import type { ImportEvent } from "@quorumfs/connectors";
+import type { ImportEvent } from "@quorumfs/connectors/import";
 import { countText, formatBytes } from "@quorumfs/core";
 import type { Printer } from "../output/printer.js";
 import { printable } from "../output/wording.js";

@@ -1,5 +1,5 @@
 /** Turns the flags of `quorumfs import` into passes of the connector, and their results into output and exit codes. */
-import { Import, s3CredentialsOf, s3StoreOf } from "@quorumfs/connectors";
+import { Import, s3CredentialsOf, s3StoreOf } from "@quorumfs/connectors/import";
 import { countText, formatBytes, invalidArgument, type KeyService, pause, QuorumError } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { tuneHeap } from "../adapters/heap.js";
