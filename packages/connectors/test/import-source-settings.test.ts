@@ -17,6 +17,8 @@ async function read(answers: Record<string, string | number>, { isEncrypted = tr
     if (typeof answer === "number") response.writeHead(answer).end();
     else response.end(answer);
   });
+  let connections = 0;
+  server.on("connection", () => (connections += 1));
   await once(server.listen(0, "127.0.0.1"), "listening");
   try {
     const store = await SettingsStore.open({
@@ -28,7 +30,10 @@ async function read(answers: Record<string, string | number>, { isEncrypted = tr
     });
     const said: string[] = [];
     const say = (message: string) => void said.push(message);
-    return { said, settings: await readSourceSettings({ store, bucket: "logs", say, ownKey: "admin", isEncrypted }) };
+    const settings = await readSourceSettings({ store, bucket: "logs", say, ownKey: "admin", isEncrypted });
+    // One to recognize the store, and one for all settings.
+    expect(connections).toBe(2);
+    return { said, settings };
   } finally {
     server.close();
   }

@@ -21,6 +21,13 @@ type Answer =
   | { readonly outcome: "absent" | "no bucket" }
   | { readonly outcome: "refused"; readonly error: QuorumError };
 
+type Request = Pick<S3Request, "key" | "query">;
+
+interface BucketDocuments extends Disposable {
+  /** @param resource such as `versioning` @throws QuorumError `unavailable` */
+  read(resource: string): Promise<Answer>;
+}
+
 export class SettingsStore {
   readonly isMinio: boolean;
   readonly #options: StoreOptions;
@@ -31,7 +38,8 @@ export class SettingsStore {
   }
 
   static async open(options: StoreOptions): Promise<SettingsStore> {
-    const { headers } = await get({ ...options, bucket: "" }, {}).catch(refusalIn);
+    using connection = connectionTo(options, "");
+    const { headers } = await connection.get({}).catch(refusalIn);
     const header = (name: string) => String(headers[name] ?? "");
     // A proxy may put its own name into `Server`. MinIO's host id is a SHA-256, where that of AWS is in base64.
     return new SettingsStore(options, /^minio/i.test(header("server")) || /^[\da-f]{64}$/.test(header("x-amz-id-2")));
@@ -43,19 +51,24 @@ export class SettingsStore {
     return answer?.outcome === "found" ? /"deploymentID":\s*"([\w-]+)"/.exec(answer.bytes.toString())?.[1] : undefined;
   }
 
-  /** @param resource such as `versioning` @throws QuorumError `unavailable` */
-  setting(bucket: string, resource: string): Promise<Answer> {
-    return this.#ask(bucket, { query: { [resource]: "" } });
+  /** A bucket has dozens of settings, which share one connection. */
+  settingsOf(bucket: string): BucketDocuments {
+    const connection = connectionTo(this.#options, bucket);
+    return {
+      read: (resource) => this.#ask(connection, { query: { [resource]: "" } }),
+      [Symbol.dispose]: () => connection[Symbol.dispose](),
+    };
   }
 
   /** @param call such as `export-iam` @throws QuorumError `unavailable` */
-  admin(call: string, query: Readonly<Record<string, string>> = {}): Promise<Answer> {
-    return this.#ask("minio", { key: `admin/v3/${call}`, query });
+  async admin(call: string, query: Readonly<Record<string, string>> = {}): Promise<Answer> {
+    using connection = connectionTo(this.#options, "minio");
+    return await this.#ask(connection, { key: `admin/v3/${call}`, query });
   }
 
-  async #ask(bucket: string, request: Pick<S3Request, "key" | "query">): Promise<Answer> {
+  async #ask(connection: ReturnType<typeof connectionTo>, request: Request): Promise<Answer> {
     try {
-      const { bytes } = await get({ ...this.#options, bucket }, request);
+      const { bytes } = await connection.get(request);
       const document = documentIn(bytes);
       // A store that does not know the query may take the request for a listing.
       const isAbsent = bytes.length === 0 || document?.name === "ListBucketResult";
@@ -76,11 +89,10 @@ function refusalIn(thrown: unknown): S3Refusal {
   return refusal;
 }
 
-async function get(options: S3ConnectionOptions, request: Pick<S3Request, "key" | "query">) {
-  const connection = new S3Connection({ ...options, isReadOnly: true });
-  try {
-    return await connection.read(request, answerBytesMax);
-  } finally {
-    connection.close();
-  }
+function connectionTo(options: StoreOptions, bucket: string) {
+  const connection = new S3Connection({ ...options, bucket, isReadOnly: true });
+  return {
+    get: (request: Request) => connection.read(request, answerBytesMax),
+    [Symbol.dispose]: () => connection.close(),
+  };
 }

@@ -123,9 +123,10 @@ const lackedFeatures: readonly (readonly [string, (document: XmlElement | undefi
  */
 export async function readSourceSettings(reading: BucketReading): Promise<SourceSettings | undefined> {
   const { store, bucket, say } = reading;
+  using documents = store.settingsOf(bucket);
   const settings: Record<string, unknown> = {};
   for (const [kind, translation] of Object.entries(translations) as [SettingKind, Translation<unknown>][]) {
-    const answer = await store.setting(bucket, translation.resource);
+    const answer = await documents.read(translation.resource);
     if (answer.outcome === "no bucket") return undefined;
     try {
       if (answer.outcome === "refused") throw answer.error;
@@ -144,7 +145,7 @@ export async function readSourceSettings(reading: BucketReading): Promise<Source
     }
   }
   for (const [resource, isOn, message] of lackedFeatures) {
-    const answer = await store.setting(bucket, resource);
+    const answer = await documents.read(resource);
     if (answer.outcome === "found" && isOn(answer.document)) say(message);
   }
   return { ...settings, ...(await quotaOf(reading)), ...(store.isMinio && { leadingSlash: "drop" }) };
