@@ -1,5 +1,5 @@
 import type { LinkInfo, NodeInfo } from "@quorumfs/client";
-import { groupBy, QuorumError } from "@quorumfs/core";
+import { groupBy, hostsOf, QuorumError } from "@quorumfs/core";
 import {
   examine,
   examineWithoutLeader,
@@ -111,7 +111,8 @@ async function linksFromCache(context: Context): Promise<readonly LinkInfo[]> {
 }
 
 /** The errors, the warnings, and the machines that are up. The last line counts the checks that have passed. */
-function inBrief(findings: readonly Finding[], nodes: readonly NodeInfo[]): readonly Finding[] {
+function inBrief(all: readonly Finding[], nodes: readonly NodeInfo[]): readonly Finding[] {
+  const findings = withZonesThatAreDown(all, nodes);
   const problems = (["error", "warning"] as const).flatMap((level) =>
     [...groupBy(findings, (finding) => (finding.level === level ? [finding.check] : []))].flatMap(([check, alike]) => {
       if (alike.length <= alikeShown + 1) return alike;
@@ -121,6 +122,23 @@ function inBrief(findings: readonly Finding[], nodes: readonly NodeInfo[]): read
   );
   if (nodes.length === 0) return problems;
   return [...problems, { check: "machines", level: "ok", message: healthyMachinesText(nodes) }];
+}
+
+/** A zone of which all machines are down is one problem, and comes first. */
+function withZonesThatAreDown(findings: readonly Finding[], nodes: readonly NodeInfo[]): readonly Finding[] {
+  const zones = [...groupBy(nodes, ({ zone }) => [zone])];
+  const down = zones.filter(([, own]) => hostsOf(own).length > 1 && own.every(({ state }) => state === "down"));
+  if (down.length === zones.length) return findings;
+  const ids = new Set(down.flatMap(([, own]) => own.map(({ id }) => id)));
+  return [
+    ...down.map(([zone, own]): Finding => ({
+      check: "nodes",
+      level: "error",
+      message: `zone ${zone} is down, with its ${hostsOf(own).length} machines`,
+      advice: "check its power and its network; quorumfs doctor --all shows each machine",
+    })),
+    ...findings.filter(({ check, node }) => check !== "nodes" || node === undefined || !ids.has(node)),
+  ];
 }
 
 function findingText({ check, level, message, advice }: Finding, paint: Paint): string {

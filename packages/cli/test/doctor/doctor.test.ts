@@ -223,8 +223,7 @@ describe("doctor: checks", () => {
   it("does not advise giving up a new node that has failed before any partition has moved to it", () => {
     const nodes = [nodeOf(1), ...others, nodeOf(4, { state: "down" })];
     const change = { state: "moving", reason: "node 4 joins", obstacles: [], startedAt: new Date(nowMs) };
-    const facts = { partitions: [{ nodes: [1, 2, 3], joining: [] }] };
-    const { advice } = examine(factsOf({ nodes, layout: { change }, facts })).find(({ check }) => check === "nodes");
+    const { advice } = examine(factsOf({ nodes, layout: { change } })).find(({ check }) => check === "nodes");
     expect(advice).toMatch(/^it holds no partition: .* quorumfs node drain 4$/);
   });
 
@@ -872,8 +871,8 @@ describe("quorumfs doctor", () => {
     it("fits on a screen, with the errors first, and hides nothing from --all or JSON", async () => {
       const lines = await linesOf("doctor");
       expect(lines.length).toBeLessThan(24);
-      expect(lines[0]).toMatch(/^error +nodes +node 2 /);
-      expect(lines.join("\n")).toContain("and 15 more; see quorumfs doctor --all");
+      expect(lines[0]).toMatch(/^error +nodes +zone b is down, with its 17 machines/);
+      expect(lines.join("\n")).not.toContain("it hangs");
       expect(lines.at(-2)).toContain("up: 17 of 17 in zone a, 0 of 17 in zone b, 16 of 16 in zone c");
       for (const args of [["--all"], ["-o", "json"]]) {
         expect((await linesOf("doctor", ...args)).filter((line) => line.includes("it hangs"))).toHaveLength(17);

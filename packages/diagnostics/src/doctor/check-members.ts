@@ -1,6 +1,6 @@
 /** Checks of the cluster's members: SuperNodes, DataNodes, gateways, reachability, versions and runtimes. */
 import type { NodeInfo } from "@quorumfs/client";
-import { countText, durationText, formatBytes, isDisplaced, witnessAdvice } from "@quorumfs/core";
+import { assignmentsOf, countText, durationText, formatBytes, isDisplaced, witnessAdvice } from "@quorumfs/core";
 import { deadMachines } from "../dead-machines.js";
 import { ownDisksOf } from "../disk-tolerance.js";
 import { namesText } from "../many-machines.js";
@@ -115,8 +115,8 @@ export function checkNodes(facts: Facts): readonly CheckResult[] {
 }
 
 /** Such a node need not be given up: the old holders serve the partitions that were moving to it. */
-function isAwaitedNewcomer({ id, role }: NodeInfo, { layout, partitions }: Facts): boolean {
-  const holdsNone = partitions?.every(({ nodes }) => !nodes.includes(id)) === true;
+function isAwaitedNewcomer({ id, role }: NodeInfo, { layout, placement }: Facts): boolean {
+  const holdsNone = assignmentsOf(placement.layout).every(({ nodes }) => !nodes.includes(id));
   return role === "active" && layout.change !== undefined && holdsNone;
 }
 

@@ -100,7 +100,9 @@ async function expectAllServed(): Promise<void> {
 }
 
 function untilTolerance(text: string): Promise<unknown> {
-  return until(`the status says ${text}`, async () => diskToleranceText(await cluster.status(), [])?.includes(text));
+  return until(`the status says ${text}`, async () =>
+    diskToleranceText(await cluster.status(), await cluster.layout.placement())?.includes(text),
+  );
 }
 
 function untilWhole(): Promise<unknown> {
