@@ -6,6 +6,7 @@ import { availableParallelism } from "node:os";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
 import { controlCommand } from "./control-command.js";
+import { fleetCommand } from "./fleet-command.js";
 import { parseQuorum, registerCommand } from "./register-command.js";
 import { scenarioNames } from "./system/control/run-control.js";
 import { systemCommand, traceSystem } from "./system-command.js";
@@ -88,6 +89,19 @@ await yargs(hideBin(process.argv))
         .check(positiveIntegers("seed", "seeds")),
     async (options) => {
       if (!(await controlCommand(options))) process.exitCode = 1;
+    },
+  )
+  .command(
+    "fleet",
+    "Simulate fifty machines that lose a rack, two machines and a new one, and are restarted rack by rack.",
+    (command) =>
+      command
+        .option("seed", seedOption)
+        .option("seeds", { type: "number", default: 2, describe: "Number of seeds to run" })
+        .option("trace", { type: "boolean", default: false, describe: "Print every event" })
+        .check(positiveIntegers("seed", "seeds")),
+    async (options) => {
+      if (!(await fleetCommand(options))) process.exitCode = 1;
     },
   )
   .strict()

@@ -16,13 +16,14 @@ export type CancelEvent = () => void;
 const eventsPerTurn = 5000;
 
 // A hundred times the events of a normal run: more indicates an endless loop.
-const eventsMax = 1_000_000;
+const eventsMaxDefault = 1_000_000;
 
 /** Several times the length of the longest run, including its healing phase. */
 const virtualMsMaxDefault = 30 * 60_000;
 
 export class World {
   virtualMsMax = virtualMsMaxDefault;
+  eventsMax = eventsMaxDefault;
   readonly trace: Trace;
   readonly random: Prng;
   readonly #queue = new EventQueue();
@@ -94,7 +95,8 @@ export class World {
           if (isOver()) return afterTurn(resolve);
           if (!this.#queue.step()) throw new Error("the scenario is still waiting, but no events are pending");
           this.#events += 1;
-          if (this.#events > eventsMax) throw new Error(`more than ${eventsMax} events, and the run has not ended`);
+          if (this.#events > this.eventsMax)
+            throw new Error(`more than ${this.eventsMax} events, and the run has not ended`);
           if (this.nowMs > this.virtualMsMax)
             throw new Error(`${this.virtualMsMax} virtual ms have passed, and the run has not ended`);
         } catch (thrown) {

@@ -13,6 +13,7 @@ import { mutants as keyRights } from "./key-rights.js";
 import { mutants as keys } from "./keys.js";
 import { mutants as lineage } from "./lineage.js";
 import { mutants as lostRecords } from "./lost-records.js";
+import { mutants as moves } from "./moves.js";
 import { mutants as outages } from "./outages.js";
 import { blackouts } from "./plans.js";
 import { mutants as quarantine } from "./quarantine.js";
@@ -31,7 +32,7 @@ import { mutants as witness } from "./witness.js";
 
 const topics = {
   ...{ copies, fullDisk, keyRights, keys, lineage, lostRecords, outages, quarantine, receipts, reconcile, recovery },
-  ...{ replication, singleRules, sites, snapshots, time, uploads, witness },
+  ...{ moves, replication, singleRules, sites, snapshots, time, uploads, witness },
 };
 const mutants = Object.entries(topics).flatMap(([topic, rows]) =>
   rows.map((row) => ({ ...row, topic, patches: row.secondPatch ? [row, row.secondPatch] : [row] })),
