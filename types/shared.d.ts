@@ -5460,7 +5460,7 @@ interface Buckets {
    * @throws QuorumError `precondition_failed` while the leading SuperNode has `--kms-auto-encryption`
    */
   endAutoEncryption(options?: OperationOptions): Promise<void>;
-  /** @throws QuorumError `not_found`, `precondition_failed` unless it is empty and every DataNode is up */
+  /** @throws QuorumError `not_found`, `precondition_failed` if it has files, `unavailable` without enough DataNodes */
   delete(name: string, options?: OperationOptions & Pick<CreateBucketOptions, "actsFor">): Promise<void>;
 }
 /** The time that most of the cluster's machines agree on. It stamps versions, and decides what has expired. */

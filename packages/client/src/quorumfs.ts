@@ -666,6 +666,6 @@ export interface Buckets {
    * @throws QuorumError `precondition_failed` while the leading SuperNode has `--kms-auto-encryption`
    */
   endAutoEncryption(options?: OperationOptions): Promise<void>;
-  /** @throws QuorumError `not_found`, `precondition_failed` unless it is empty and every DataNode is up */
+  /** @throws QuorumError `not_found`, `precondition_failed` if it has files, `unavailable` without enough DataNodes */
   delete(name: string, options?: OperationOptions & Pick<CreateBucketOptions, "actsFor">): Promise<void>;
 }

@@ -39,7 +39,7 @@ function contentOf(key: string): Buffer {
   return Buffer.alloc(Number(key.split("/").at(-1)), key);
 }
 
-/** The bucket stays: deleting one needs every DataNode. */
+/** The bucket stays: a DataNode that is up but cannot be called delays a deletion. */
 export async function useBucket({ s3 }: Host, name: string): Promise<void> {
   const own = { Bucket: name };
   const deny = { Effect: "Deny", Principal: "*", Action: "s3:GetObject", Resource: `arn:aws:s3:::${name}/private/*` };

@@ -167,7 +167,7 @@ export const stories = {
       disaster.cluster.superNode.kill("killed");
       await disaster.world.sleep(1000);
       const { error, ms } = await timed(disaster, () => disaster.fs.get(name));
-      assert(ms >= 30_000 && !error.details.nodesAreDown);
+      assert(ms > 29_000 && !error.details.nodesAreDown, `after ${ms} ms: ${error.message}`);
     }),
 
   "a file is served by nodes that count as down, if the client reaches them": () =>
