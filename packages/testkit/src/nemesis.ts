@@ -5,6 +5,7 @@ import { runBinary, type Running } from "@quorumfs/service/process";
 import { thisMachine } from "./nemesis/adapters/machine.js";
 import { requireReportDir, writeReport } from "./nemesis/adapters/write-report.js";
 import { runDailyCommand } from "./nemesis/daily/command.js";
+import { runFleetCommand } from "./nemesis/fleet/command.js";
 import { runNetworkCommand } from "./nemesis/network/command.js";
 import { type NemesisConfig, nemesisConfig, settings } from "./nemesis/options.js";
 import { reportAsTable } from "./nemesis/report/table.js";
@@ -14,6 +15,7 @@ const version = installedVersion();
 
 if (process.argv[2] === "daily") await runDailyCommand();
 else if (process.argv[2] === "network") await runNetworkCommand();
+else if (process.argv[2] === "fleet") await runFleetCommand();
 else await runFaultsCommand();
 
 function runFaultsCommand(): Promise<void> {
@@ -64,6 +66,7 @@ function runFaultsCommand(): Promise<void> {
       ["$0 --tls --encrypt --supernodes 3 --gateways 2", "With TLS, encryption at rest, three SuperNodes and S3"],
       ["$0 daily --help", "Daily use instead: no faults, default settings and small volumes"],
       ["$0 network --help", "Long faults of a real network instead, between machines in namespaces"],
+      ["$0 fleet --help", "Twelve machines in three racks instead, behind HAProxy"],
     ],
     configOf: (values) => nemesisConfig(values, Math.floor(systemRandom().fraction() * 2 ** 32)),
     start: async (config) => start(config),

@@ -129,7 +129,7 @@ export class LoadClient {
       const startedAt = clock.nowMs();
       const { failure, ...results } = await this.#execute(operation);
       const group = kind.startsWith("put") || kind.startsWith("delete") ? "writes" : "reads";
-      const sample = { api: task.target.api, kind, group, needsAll, startedAt, endedAt: clock.nowMs() } as const;
+      const sample = { api: task.target.api, kind, file, group, needsAll, startedAt, endedAt: clock.nowMs() } as const;
       await send({ kind: "ended", sample: { ...sample, failure }, ...results });
     } finally {
       if (isBig) this.#bigInFlight -= 1;

@@ -63,6 +63,8 @@ export type BegunMutation = { readonly id: number; readonly file: string; readon
 export interface ClientSample {
   readonly api: Target["api"];
   readonly kind: OperationKind;
+  /** For a listing, the directory. */
+  readonly file: string;
   readonly group: "reads" | "writes";
   /** Whether the operation needs every replica of its file, so that one unavailable replica makes it fail. */
   readonly needsAll: boolean;

@@ -3,7 +3,7 @@ import { invalidArgument, requireWholeNumber } from "@quorumfs/core";
 import { installedVersion, systemRandom } from "@quorumfs/platform";
 import { runBinary } from "@quorumfs/service/process";
 import { parseList, settings as faultSettings } from "../options.js";
-import { runIsolated } from "./adapters/isolate.js";
+import { startIsolated } from "./adapters/isolate.js";
 import { faults } from "./faults.js";
 import type { NetworkConfig } from "./run.js";
 
@@ -62,12 +62,6 @@ export function runNetworkCommand(): Promise<void> {
         ...(release !== undefined && { release: { directory: release, machines } }),
       };
     },
-    start: async (config) => {
-      const ended = runIsolated(config);
-      // `runBinary` learns of a failure through `ended`. Until it waits for that, it must not be an unhandled rejection.
-      ended.catch(() => undefined);
-      // After Ctrl-C, the namespaces end with this process.
-      return { ended, close: () => Promise.resolve() };
-    },
+    start: async (config) => startIsolated(new URL("adapters/first-process.js", import.meta.url), config),
   });
 }

@@ -12,6 +12,7 @@ const pages = [
   "docs/TUTORIAL.md",
   "docs/ONE-MACHINE.md",
   "docs/OPERATIONS.md",
+  "docs/MANY-MACHINES.md",
   "docs/MONITORING.md",
   "docs/NODES.md",
   "docs/UPGRADE.md",

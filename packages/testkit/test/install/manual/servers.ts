@@ -153,6 +153,13 @@ export function describeServers(installation: Installation): void {
     notRun("docs/NODES.md", "--disks /mnt", "needs disks; processes/disks.test.ts runs it on directories");
     notRun("docs/NODES.md", "quorumfs token > /mnt", "needs disks; processes/disks.test.ts runs it on directories");
 
+    for (const part of ["quorumfs doctor", "layout apply", "systemctl restart"])
+      notRun(
+        "docs/MANY-MACHINES.md",
+        part,
+        "needs twelve machines; processes/fleet.soak.test.ts takes it from the page",
+      );
+
     let old = "";
 
     step(

@@ -4,7 +4,7 @@
  */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { S3 } from "@aws-sdk/client-s3";
 import { assert, QuorumError } from "@quorumfs/core";
@@ -15,7 +15,9 @@ import { expectThat, failureText } from "../../daily/expect.js";
 import type { NetworkConfig } from "../run.js";
 
 export const bucket = "app";
-const appKey = { accessKey: "app", secretKey: "secret-of-the-network-run" };
+/** That of this process. */
+export const ownAddress = "10.0.0.1";
+export const appKey = { accessKey: "app", secretKey: "secret-of-the-network-run" };
 /** Far more than a healthy request takes, but a client that waits for a dead peer runs into it. */
 const requestTimeoutMs = 10_000;
 /** Only ends a start or a command that hangs. */
@@ -31,14 +33,14 @@ export class Host {
   address: string;
   readonly s3: S3;
   readonly #home: string;
-  readonly #serverArgs: readonly string[];
+  readonly #serverCommand: readonly string[];
   #server: ReturnType<typeof spawn> | undefined;
 
-  constructor(number: number, directory: string, serverArgs: readonly string[]) {
+  constructor(number: number, directory: string, serverCommand: readonly string[]) {
     this.name = nameOf(number);
     this.address = `10.0.0.${10 + number}`;
     this.#home = join(directory, this.name);
-    this.#serverArgs = serverArgs;
+    this.#serverCommand = serverCommand;
     this.s3 = this.s3With(appKey);
   }
 
@@ -79,26 +81,33 @@ export class Host {
     await this.shell(`ip link set lo up; ip address add ${this.address}/24 dev eth0; ip link set eth0 up`);
   }
 
-  /** Resolves when its server says that it is ready. */
-  async powerOn(): Promise<void> {
+  /**
+   * Resolves when its server says that it is ready.
+   * @param options.yields until then, it leaves most of the processors to the other machines
+   */
+  async powerOn({ yields = false } = {}): Promise<void> {
     await run("ip", ["link", "set", this.name, "up"]);
     const settings = {
       QUORUMFS_ACCESS_KEY: appKey.accessKey,
       QUORUMFS_SECRET_KEY: appKey.secretKey,
       QUORUMFS_BUCKETS: bucket,
     };
-    const server = (this.#server = spawn("nsenter", [...this.#namespaces, process.execPath, ...this.#serverArgs], {
+    const server = (this.#server = spawn("nsenter", [...this.#namespaces, ...this.#serverCommand], {
       cwd: this.#home,
+      // Linux shares the processors among sessions. In a common one, all servers would get as much as one detached child.
+      detached: true,
       env: { ...this.#environment, ...settings },
     }));
     server.stderr.on("data", (bytes: Buffer) => appendFileSync(`${this.#home}.log`, bytes));
-    const isReady = await new Promise<boolean>((settle) => {
+    const isReady = new Promise<boolean>((settle) => {
       let said = "";
       server.stdout.on("data", (bytes: Buffer) => /^ready /m.test((said += bytes.toString())) && settle(true));
       server.once("exit", () => settle(false));
       setTimeout(() => settle(false), hangMs).unref();
     });
-    expectThat(isReady, `${this.name} has not become ready`);
+    if (yields) await setNice(server, 8);
+    expectThat(await isReady, `${this.name} has not become ready`);
+    if (yields) await setNice(server, 0);
   }
 
   /** The cable goes first, since a machine without power closes no connection. */
@@ -109,6 +118,16 @@ export class Host {
     await run("ip", ["link", "set", this.name, "down"]);
     signalTree(server.pid, "SIGKILL");
     await once(server, "exit");
+  }
+
+  /** Stops its server as systemd does. */
+  async stop(): Promise<void> {
+    const server = this.#server;
+    assert(server !== undefined, "only a running server is stopped");
+    this.#server = undefined;
+    expectThat(server.kill("SIGTERM"), `the server of ${this.name} has ended by itself`);
+    await once(server, "exit");
+    expectThat(server.exitCode === 0, `the server of ${this.name} has not stopped cleanly`);
   }
 
   shell(script: string): Promise<string> {
@@ -157,16 +176,22 @@ export class Lan {
       release && number <= release.machines
         ? resolve(release.directory, "packages/server/bin/quorumfs-server.js")
         : commandScript("quorumfs-server");
-    const hosts = numbers.map((number) => new Host(number, directory, [scriptOf(number), ...flags]));
+    const hosts = numbers.map((number) => new Host(number, directory, [process.execPath, scriptOf(number), ...flags]));
+    const lan = await Lan.connect(directory, hosts);
+    await Promise.all(hosts.map((host) => host.powerOn()));
+    const login = ["login", nameOf(1), "--secret-file", secretFile, "--timeout", "2m"];
+    await Promise.all(hosts.map((host) => host.quorumfs(login)));
+    return lan;
+  }
+
+  /** Plugs the machines in, and leaves them off. */
+  static async connect(directory: string, hosts: readonly Host[]): Promise<Lan> {
     const lan = new Lan(hosts, join(directory, "hosts"));
     await run("mount", ["--bind", lan.#hostsFile, "/etc/hosts"]);
     // Without an address of its own, the bridge would change it whenever a cable is pulled.
     await run("ip", ["link", "add", "lan", "up", "address", "02:00:00:00:00:01", "type", "bridge"]);
-    await run("ip", ["address", "add", "10.0.0.1/24", "dev", "lan"]);
+    await run("ip", ["address", "add", `${ownAddress}/24`, "dev", "lan"]);
     for (const host of hosts) await host.plugIn();
-    await Promise.all(hosts.map((host) => host.powerOn()));
-    const login = ["login", nameOf(1), "--secret-file", secretFile, "--timeout", "2m"];
-    await Promise.all(hosts.map((host) => host.quorumfs(login)));
     return lan;
   }
 
@@ -188,18 +213,28 @@ export class Lan {
   }
 }
 
+/** Linux goes by the session's value if it has autogroups, and otherwise by that of each thread. */
+async function setNice({ pid }: ReturnType<typeof spawn>, nice: number): Promise<void> {
+  if (existsSync(`/proc/${pid}/autogroup`)) writeFileSync(`/proc/${pid}/autogroup`, `${nice}`);
+  await run("renice", [`${nice}`, "-g", `${pid}`]);
+}
+
 async function verdictAt(url: string): Promise<string> {
   const response = await fetch(url, { signal: AbortSignal.timeout(requestTimeoutMs) });
   const body = await response.text();
   return response.status === 200 ? "ready" : `unready (${body.trim()})`;
 }
 
-function nameOf(number: number): string {
+export function nameOf(number: number): string {
   return `n${number}`;
 }
 
 /** @param options.mayFail accepts any exit code, if there is output */
-function run(program: string, args: readonly string[], { env = process.env, mayFail = false } = {}): Promise<string> {
+export function run(
+  program: string,
+  args: readonly string[],
+  { env = process.env, mayFail = false } = {},
+): Promise<string> {
   return new Promise((succeed, fail) => {
     execFile(program, args, { env, timeout: hangMs }, (cause, stdout, stderr) => {
       if (!cause || (mayFail && stdout !== "")) succeed(stdout);
