@@ -97,7 +97,7 @@ const timedInSoak = process.env["QUORUMFS_TEST_SUITE"] === "soak" ? ["/packages/
  */
 const patterns = {
   // Minutes of load and of faults, a Kubernetes node, and the benchmarks. Each needs the whole machine.
-  load: ["/(nemesis/run|real-cluster|large-files|chart)\\.soak", "/bench/test/", ...timedInSoak],
+  load: ["/(nemesis/run|real-cluster|large-files|chart|fleet)\\.soak", "/bench/test/", ...timedInSoak],
   // The other files that only the soak suite runs.
   soak: ["\\.soak"],
   // Asks the npm registry.

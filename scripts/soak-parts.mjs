@@ -24,6 +24,7 @@ export const soakParts = {
   monitoring: [...packages("console"), "deploy/"],
   daily: testkit("processes/daily"),
   network: testkit("processes/network"),
+  fleet: testkit("processes/fleet"),
   nemesis: testkit("nemesis/"),
   install: testkit("install/"),
   upgrade: ["compat/"],

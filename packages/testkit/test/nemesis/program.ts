@@ -60,7 +60,7 @@ export async function survive(flags: string): Promise<NemesisReport> {
   return report;
 }
 
-/** Runs `daily` or `network`. @returns the names of the steps that have passed */
+/** Runs `daily`, `network` or `fleet`. @returns the names of the steps that have passed */
 export async function passedIn(command: string, launcher?: readonly string[]): Promise<readonly string[]> {
   const { code, stdout, stderr } = await run(`${command} --seed ${seed}`, undefined, launcher);
   if (code !== 0) throw new Error(`nemesis exited with ${code}:\n${stderr}`);
