@@ -15,7 +15,7 @@ export const mayStop = command({
   operands: "[machine..]",
   shape: "[MACHINE...]",
   describe: "Ask whether all files stay available if machines or a zone stop now",
-  details: `Name a machine by its name, its address or a DataNode's id. Without any, it asks whether any one machine may stop.
+  details: `Name a machine by its name or address; an id means that one DataNode only. Without any, it asks whether any one machine may stop.
 DataNodes that are down or not in sync count as stopped. The SuperNodes must keep their majority too. With --wait, it fails
 at once if the answer would be no in a healthy cluster too.
 Exit codes: 0 yes, 4 no, 5 not known, because no SuperNode answers.`,

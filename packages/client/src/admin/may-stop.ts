@@ -36,6 +36,8 @@ export interface Sighting {
   readonly answering: readonly number[];
   /** For how long the places of shards are known to have stayed the same; undefined while they change. */
   readonly settledForMs: number | undefined;
+  /** The places of shards have only just changed, so the DataNodes' reports may be about the old ones. */
+  readonly hasNewPlaces: boolean;
 }
 
 export function mayStopOf(parts: {
@@ -44,9 +46,12 @@ export function mayStopOf(parts: {
   readonly clock: Clock;
 }): (options?: MayStopOptions) => Promise<StopVerdict> {
   const { control, nodes, clock } = parts;
-  let settled: { readonly layout: number | undefined; readonly sinceMs: number } | undefined;
+  let settled: { readonly layout: number; readonly places: string; readonly sinceMs: number } | undefined;
   return async ({ machines, zone, ...call } = {}) => {
-    const answers = await checkNodes(nodes, { ...call, timeoutMs: probeTimeoutMs });
+    const [answers, earlier] = await Promise.all([
+      checkNodes(nodes, { ...call, timeoutMs: probeTimeoutMs }),
+      control.ask(AdminServiceService.getStatus, {}, call),
+    ]);
     await pause(clock, heartbeatsWaitMs, call.signal);
     const [status, superNodes] = await Promise.all([
       control.ask(AdminServiceService.getStatus, {}, call),
@@ -54,16 +59,23 @@ export function mayStopOf(parts: {
     ]);
     const cluster = required(status.cluster, "cluster");
     if (status.outdated || !cluster.layout) throw new QuorumError({ code: "unavailable", message: status.condition });
-    const layout = cluster.layout.number;
+    const [layout, places] = [cluster.layout.number, shardPlacesOf(cluster)];
     const isScanning = cluster.nodes.some(
       ({ state, load }) => state === NodeState.NODE_STATE_UP && load?.coding?.scanning,
     );
     if (status.change || isScanning) settled = undefined;
-    else if (settled?.layout !== layout) settled = { layout, sinceMs: clock.nowMs() };
+    else if (settled?.layout !== layout || settled.places !== places)
+      settled = { layout, places, sinceMs: clock.nowMs() };
     const answering = answers.flatMap(({ node, error, fault }) => ((error ?? fault) ? [] : node));
     const settledForMs = settled && clock.nowMs() - settled.sinceMs;
-    return judgeStop({ cluster, superNodes, answering, settledForMs }, { machines, zone });
+    const hasNewPlaces = places !== shardPlacesOf(required(earlier.cluster, "cluster"));
+    return judgeStop({ cluster, superNodes, answering, settledForMs, hasNewPlaces }, { machines, zone });
   };
+}
+
+/** All that decides where shards belong, for comparing. It changes without the layout too, as with a bucket's scheme. */
+function shardPlacesOf({ shardTables, buckets }: Cluster): string {
+  return JSON.stringify([shardTables, buckets.flatMap(({ id, store }) => (store ? { id, store } : []))]);
 }
 
 /** @throws QuorumError `not_found` */
@@ -103,7 +115,7 @@ function absenceOf({ id, state, load }: Node, seen: Sighting): StopVerdict["abse
 }
 
 function fileRisks(seen: Sighting, stopping: readonly Node[], absent: StopVerdict["absent"]): readonly StopRisk[] {
-  const { cluster, settledForMs } = seen;
+  const { cluster, settledForMs, hasNewPlaces } = seen;
   const ids = stopping.map(({ id }) => id);
   const down = absent.flatMap(({ node, state }) => (state === "down" ? node : []));
   // A node that runs but is behind counts as stopping too, so that its report of missing shards is still heard.
@@ -121,7 +133,7 @@ function fileRisks(seen: Sighting, stopping: readonly Node[], absent: StopVerdic
     return !scanning && (convertingBytes === 0 || backlogMs + reportAgeMsMax <= (settledForMs ?? 0));
   };
   const running = cluster.nodes.filter(({ state }) => state === NodeState.NODE_STATE_UP);
-  const mayBeMoving = cluster.buckets.some(({ store }) => store) && !running.every(hasShardsInPlace);
+  const mayBeMoving = cluster.buckets.some(({ store }) => store) && (hasNewPlaces || !running.every(hasShardsInPlace));
   const moving: StopRisk = { to: "reads", what: "shards that may not be in their places yet", isLasting: false };
   return mayBeMoving ? [...risks, moving] : risks;
 }

@@ -106,6 +106,25 @@ test("shards count as moving until the conversions from before the present layou
   expect(await isYes()).toBe(false);
 });
 
+test("shards that get new places without a new layout count as moving, also before any node reports that", async () => {
+  const clock = new VirtualClock();
+  const reversed = { ...coded, shardTables: { tables: [{ scheme, nodes: groups.flat().reverse() }] } };
+  const busy = { 5: coding({ convertingBytes: 1, backlogMs: 500 }) };
+  let views = [clusterWith({}, coded)];
+  const ask = async (method: unknown) =>
+    method === SuperNodeServiceService.listSuperNodes
+      ? { superNodes: [] }
+      : { cluster: views.length > 1 ? views.shift() : views[0] };
+  const mayStop = mayStopOf({ control: { ask }, nodes: nodesAnswering(ids), clock });
+  const isYes = async () => (await clock.settle(mayStop({ zone: "a" }))).risks.length === 0;
+  expect(await isYes()).toBe(true);
+  await clock.advance(60_000);
+  views = [clusterWith(busy, reversed)];
+  expect(await isYes()).toBe(false);
+  views = [clusterWith({}, reversed), clusterWith({}, coded)];
+  expect([await isYes(), await isYes()]).toEqual([false, true]);
+});
+
 test("a client tells the quorums that only it misses from those that nobody has", async () => {
   const writesOf = async (nodes: Record<number, object>) => {
     const view = () => new ClusterView(clusterWith(nodes));
