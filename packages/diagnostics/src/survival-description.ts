@@ -1,20 +1,30 @@
-import type { Placement } from "@quorumfs/client";
-import { assignmentsOf, countText, membersOf, type Survival, type Tolerance } from "@quorumfs/core";
+import type { ClusterStatus, Placement } from "@quorumfs/client";
+import { assignmentsOf, countText, formatBytes, membersOf, type Survival, type Tolerance } from "@quorumfs/core";
 
 /** What may fail now with every file still readable and writable, such as `survives the loss of any 2 machines or 1 zone`. */
-export function survivalText(placement: Placement, { files, superNodes }: Survival): string {
+export function survivalText(
+  status: Pick<ClusterStatus, "coding">,
+  placement: Placement,
+  { files, superNodes }: Survival,
+): string {
   const holders = new Set(assignmentsOf(placement.layout).flatMap(membersOf));
   const more = placement.down.some((id) => holders.has(id)) ? "more " : "";
   if (files.disks === 0) return `survives no ${more && "further "}failure`;
   if (files.machines === 0)
-    return `survives the loss of any ${countText(files.disks, `${more}DataNode`)}, but not of a machine`;
+    return `survives the loss of any ${countText(files.disks, `${more}DataNode`)}${shardsProviso(status)}, but not of a machine`;
   const hasZones = new Set(placement.nodes.flatMap(({ id, zone }) => (holders.has(id) ? zone : []))).size > 1;
   const lossOf = ({ machines, zones }: Tolerance): string => {
     const orZones = zones > 0 ? ` or ${countText(zones, "zone")}` : hasZones ? ", but not of a zone" : "";
     return `the loss of any ${countText(machines, `${more}machine`)}${orZones}`;
   };
-  const text = `survives ${lossOf(files)}`;
+  const text = `survives ${lossOf(files)}${shardsProviso(status)}`;
   if (!superNodes || (superNodes.machines >= files.machines && superNodes.zones >= files.zones)) return text;
   const weaker = superNodes.machines === 0 ? "depend on one machine" : `survive ${lossOf(superNodes)}`;
   return `${text}; the SuperNodes ${weaker}`;
+}
+
+/** Ends a promise that rests on the shard tables, which say only where shards belong. Empty if all are there. */
+export function shardsProviso({ coding }: Pick<ClusterStatus, "coding">): string {
+  if (coding?.scanning) return ", once the DataNodes have checked their shards";
+  return coding?.convertingBytes ? `, once ${formatBytes(coding.convertingBytes)} are coded or moved` : "";
 }

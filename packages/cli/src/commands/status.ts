@@ -77,7 +77,7 @@ export const status = command({
     const facts = `cluster ${clusterId}  N = ${replicas}  layout ${layout ?? "none yet"}`;
     const superNode = `SuperNode ${version} since ${timeText(startedAt)}`;
     const survives = layout === undefined || state.outdated ? undefined : survivalOf(placement, placement);
-    const survival = survives && (diskToleranceText(state, placement) ?? survivalText(placement, survives));
+    const survival = survives && (diskToleranceText(state, placement) ?? survivalText(state, placement, survives));
     const changeLine = change ? `\n${changeText(change)}` : "";
     const quarantineLines = nodes.map(({ id, load }) =>
       load?.quarantine ? `\nnode ${id} has ${quarantineText(load.quarantine)} in quarantine` : "",

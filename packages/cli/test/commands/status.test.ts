@@ -55,6 +55,25 @@ describe("status", () => {
     expect((await bench.run(["status"])).out.split("\n")[1]).toBe(line);
   });
 
+  it.each([
+    [{ convertingBytes: 2048 }, "once 2 KiB are coded or moved"],
+    [{ scanning: true }, "once the DataNodes have checked their shards"],
+  ])("promises nothing yet while shards may not be in their places: %j", async (report, proviso) => {
+    const status = await cluster.status();
+    const coding = { degraded: [], shardBytes: 0, waitingBytes: 0, convertingBytes: 0, leavingBytes: 0, ...report };
+    cluster.status = async () => ({ ...status, coding });
+    cluster.layout.placement = async () => ({
+      replicas: 3,
+      nodes: Array.from("abc", (zone, index) => ({ id: index + 1, address: `m${index + 1}:7001`, zone })),
+      layout: { partitions: [{ nodes: [1, 2, 3], joining: [] }] },
+      buckets: [],
+      down: [],
+      downSuperNodes: [],
+    });
+    const line = (await bench.run(["status"])).out.split("\n")[1];
+    expect(line).toBe(`survives the loss of any 1 machine or 1 zone, ${proviso}`);
+  });
+
   it("names the command that gets lost records back from the second of two copies", async () => {
     const status = await cluster.status();
     const nodes = status.nodes.map((node) => ({ ...node, load: node.load && { ...node.load, damage: { lost: 1 } } }));

@@ -19,6 +19,7 @@ import {
   vitalZones,
 } from "@quorumfs/core";
 import { namesText } from "../many-machines.js";
+import { shardsProviso } from "../survival-description.js";
 import { activeNodes, type Facts } from "./facts.js";
 import { type CheckResult, error, faultsOrOk, ok, warning } from "./finding.js";
 
@@ -26,7 +27,7 @@ import { type CheckResult, error, faultsOrOk, ok, warning } from "./finding.js";
 const samplePartitions = 16;
 
 export function checkZones(facts: Facts): readonly CheckResult[] {
-  const { replicas, coding } = facts.status;
+  const { replicas } = facts.status;
   const zones = groupBy(activeNodes(facts), ({ zone }) => [zone]);
   if (zones.size <= 1) {
     return [
@@ -38,10 +39,9 @@ export function checkZones(facts: Facts): readonly CheckResult[] {
   if (replicas < 3) return [ok(summary)];
   const buckets = facts.placement.buckets.filter((one) => Math.max(one.readQuorum, one.writeQuorum) < replicas);
   const cluster = { ...facts.placement, buckets };
-  const moving = coding?.convertingBytes ? `, once ${formatBytes(coding.convertingBytes)} are coded or moved` : "";
   return faultsOrOk(
     [...fileFaults(facts, cluster), ...superNodeFaults(facts, zones), ...sizeFaults(zones, replicas)],
-    `${summary}; any one may fail${moving}`,
+    `${summary}; any one may fail${shardsProviso(facts.status)}`,
   );
 }
 
