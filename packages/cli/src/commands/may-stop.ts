@@ -8,6 +8,9 @@ const pollEveryMs = 1000;
 /** Long enough for a busy SuperNode, and short enough to notice a new leader quickly. */
 const pollTimeoutMs = 5000;
 
+/** Under constant writes, one look cannot tell new files that are being coded from shards that move. A few can. */
+const watchMs = 8000;
+
 const absences = { down: "down", silent: "not answering", behind: "not in sync" } as const;
 
 export const mayStop = command({
@@ -35,7 +38,7 @@ Exit codes: 0 yes, 4 no, 5 not known, because no SuperNode answers.`,
   ],
   async run({ operands: machines, values }, context) {
     const { clock, config, printer, stopping } = context;
-    const untilMs = clock.nowMs() + (values.wait ? config.timeoutMs : 0);
+    const startMs = clock.nowMs();
     for (let lastReported = ""; !stopping.aborted; await pause(clock, pollEveryMs, stopping)) {
       const verdict = await ask(context, { machines, zone: values.zone });
       let refusal: QuorumError;
@@ -48,8 +51,9 @@ Exit codes: 0 yes, 4 no, 5 not known, because no SuperNode answers.`,
         refusal = new QuorumError({ code: "precondition_failed", message: refusalText(verdict, risks) });
         if (risks.some(({ isLasting }) => isLasting)) throw refusal;
       }
-      if (clock.nowMs() >= untilMs) throw refusal;
-      if (refusal.message !== lastReported) printer.note(`quorumfs: waiting: ${refusal.message}`);
+      const isAllUp = "absent" in verdict && verdict.absent.length + verdict.downSuperNodes.length === 0;
+      if (clock.nowMs() - startMs >= (values.wait ? config.timeoutMs : isAllUp ? watchMs : 0)) throw refusal;
+      if (values.wait && refusal.message !== lastReported) printer.note(`quorumfs: waiting: ${refusal.message}`);
       lastReported = refusal.message;
     }
   },

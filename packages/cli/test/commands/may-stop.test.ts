@@ -10,6 +10,7 @@ const notYet = {
   risks: [{ to: "reads", what: "the quorum of 9 partitions", isLasting: false }],
   absent: [{ node: 5, state: "behind" }],
 };
+const coding = { ...yes, risks: [{ to: "reads", what: "shards that may not be in their places yet" }] };
 const never = { ...yes, risks: [{ to: "superNodes", what: "the majority of the SuperNodes", isLasting: true }] };
 const unknown = new QuorumError({ code: "unavailable", message: "no SuperNode answers" });
 
@@ -29,6 +30,8 @@ async function mayStop(flags: string, ...answers: object[]) {
 test.each([
   ["--zone a", [yes], 0],
   ["--zone a", [notYet, yes], 4],
+  ["--zone a", [coding, coding, yes], 0],
+  ["--zone a", [coding], 4],
   ["--zone a", [unknown, yes], 5],
   ["--zone a --wait --timeout 5s", [notYet], 4],
   ["--zone a --wait --timeout 5s", [notYet, unknown], 5],
