@@ -23,7 +23,7 @@ import {
 import { open, rm } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { invalidArgument, noop } from "@quorumfs/core";
-import { isInTheWay, isNodeError, localError } from "@quorumfs/platform";
+import { FileSink, isInTheWay, isNodeError, localError } from "@quorumfs/platform";
 import { syncDirectory } from "@quorumfs/storage";
 import { contains } from "../../machine/disks.js";
 import type { Finding } from "../finding.js";
@@ -73,11 +73,12 @@ export class OutputDirectory {
     const path = join(this.#root, draftsFolder, String((this.#draftCount += 1)));
     const fail = (error: unknown) => Promise.reject(localError(`cannot write to ${this.#root}`, error));
     const file = await open(path, "wx", 0o600).catch(fail);
+    const sink = new FileSink(file);
     let isEmpty = true;
     const keep = async (destination: Destination): Promise<string> => {
       const { modifiedAtMs } = destination;
       if (modifiedAtMs !== undefined) await file.utimes(modifiedAtMs / 1000, modifiedAtMs / 1000);
-      await file.sync();
+      await sink.sync();
       await file.close();
       const { place, renamed } = this.#place(path, destination, isEmpty);
       for (const finding of renamed) await this.#onRenamed(finding);
@@ -86,7 +87,7 @@ export class OutputDirectory {
     return {
       append(bytes) {
         isEmpty &&= bytes.length === 0;
-        return file.appendFile(bytes).catch(fail);
+        return sink.write(bytes).catch(fail);
       },
       keep: (destination) => keep(destination).catch(fail),
       async discard() {
