@@ -1,4 +1,4 @@
-import { type Channel, parseFileName, QuorumError } from "@quorumfs/core";
+import { CancelScope, type Channel, parseFileName, QuorumError } from "@quorumfs/core";
 import { RecoveryServiceService } from "@quorumfs/proto";
 import { wallDate } from "../adapters/wall-date.js";
 import type { Conflict, Conflicts } from "../model/conflicts.js";
@@ -54,7 +54,8 @@ export class ClusterConflicts implements Conflicts {
 
   async drop({ name, id }: Pick<Conflict, "name" | "id">, options: OperationOptions = {}): Promise<void> {
     const request = { ...parseFileName(name), id };
-    const call = toCallOptions({ timeoutMs: dropTimeoutMs, ...options });
+    using signal = new CancelScope(options.signal);
+    const call = toCallOptions({ timeoutMs: dropTimeoutMs, ...options, signal });
     const channels = await this.#channels(options);
     await Promise.all(channels.map((channel) => channel.unary(RecoveryServiceService.dropConflict, request, call)));
   }

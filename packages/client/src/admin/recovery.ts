@@ -1,5 +1,6 @@
 import {
   assignmentsOf,
+  CancelScope,
   type Channel,
   firstQuorumsOf,
   ignore,
@@ -150,7 +151,8 @@ export class ClusterRecovery implements Recovery {
 
   async settleEncryptedWrites(options: OperationOptions = {}): Promise<void> {
     const { followKeyRecord, settleBucket } = RecoveryServiceService;
-    const call = toCallOptions({ ...options, timeoutMs: settleTimeoutMs });
+    using signal = new CancelScope(options.signal);
+    const call = toCallOptions({ signal, timeoutMs: settleTimeoutMs });
     await this.#askEveryNode(await this.#fetchCluster(options), (node) => node.unary(followKeyRecord, {}, call));
     // Until now, a write under an old version could still go to a new bucket or node.
     const cluster = await this.#fetchCluster(options);

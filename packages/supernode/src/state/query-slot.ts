@@ -1,4 +1,12 @@
-import { type CancelSignal, type CancelTimer, type Clock, QuorumError, Semaphore, type Sharer } from "@quorumfs/core";
+import {
+  type CancelSignal,
+  CancelSource,
+  type CancelTimer,
+  type Clock,
+  QuorumError,
+  Semaphore,
+  type Sharer,
+} from "@quorumfs/core";
 
 // Each query occupies every DataNode's disk; more at a time would only make all of them slower.
 const queriesMax = 4;
@@ -46,7 +54,8 @@ export class QuerySlot {
   readonly #clock: Clock;
   readonly #caller: CancelSignal;
   readonly #release: () => void;
-  readonly #abort = new AbortController();
+  /** The call to each DataNode listens to it, and an AbortSignal warns of a leak at the eleventh listener. */
+  readonly #abort = new CancelSource();
   readonly #onDisconnect = (): void => this.#giveUp();
   #cancelTimer: CancelTimer | undefined;
   #isOver = false;
@@ -61,8 +70,8 @@ export class QuerySlot {
   }
 
   /** Aborted if the query loses its slot before it has finished. */
-  get signal(): AbortSignal {
-    return this.#abort.signal;
+  get signal(): CancelSignal {
+    return this.#abort;
   }
 
   /** Starts the time limit for the caller to take a message. */

@@ -10,6 +10,7 @@ import {
   assignmentsOf,
   type BucketId,
   type CancelSignal,
+  CancelSource,
   type Channel,
   type Clock,
   type Electorate,
@@ -123,7 +124,7 @@ class RangeRound {
   readonly #pages = new Map<NodeId, RangePage>();
   readonly #failures: NodeFailure[] = [];
   readonly #askedNodes = new Set<NodeId>();
-  #abort: AbortController | undefined;
+  #abort: CancelSource | undefined;
   /** This node's rows; undefined if the local read fails or is late, in which case the others must send the values. */
   readonly #localRows: Promise<RangeRows | undefined>;
   #resolveLocalRows: (rows: RangeRows | undefined) => void = noop;
@@ -242,7 +243,7 @@ class RangeRound {
   /** A short range goes over the vote lane, since a call of its own costs several times as much as reading it. */
   #call(peer: RangePeer, request: RangeReadRequest, timeoutMs: number): Promise<RangeReadResponse> {
     if (request.limit > laneRangeLimitMax || !peer.votes.up) {
-      const { signal } = (this.#abort ??= new AbortController());
+      const signal = (this.#abort ??= new CancelSource());
       return peer.bulk.unary(ReplicaServiceService.rangeRead, request, { timeoutMs, signal });
     }
     return new Promise((resolve, reject) => {
