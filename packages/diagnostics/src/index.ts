@@ -15,7 +15,7 @@ export {
   type SpaceLine,
   volumeTitle,
 } from "./space-description.js";
-export { behindText, emptyDownNodes, lacksOnlyCopies, type Obstacle, obstacleOf } from "./sync-obstacles.js";
+export { behindText, emptyDownNodes, lacksOnlyCopies, type Obstacle, obstaclesOf } from "./sync-obstacles.js";
 export {
   afterText,
   costText,

@@ -1,6 +1,7 @@
 /** Finds out why DataNodes are not yet up and in sync. A rolling restart waits for this before each machine. */
 import type { ClusterStatus, NodeInfo, OperationOptions, QuorumFs, SyncInfo } from "@quorumfs/client";
-import { countText, formatBytes } from "@quorumfs/core";
+import { countText, formatBytes, groupBy } from "@quorumfs/core";
+import { namesText } from "./many-machines.js";
 
 /** A reason to keep waiting. `what` stays the same while the figures in `detail` change. */
 export interface Obstacle {
@@ -23,22 +24,50 @@ export async function emptyDownNodes(
   return down.filter(({ id }) => shares.find(({ node }) => node === id)?.partitions === 0);
 }
 
-/** Returns the reason to keep waiting for a node, or undefined if it is up and in sync. */
-export function obstacleOf({ id, state, fault, load }: NodeInfo): Obstacle | undefined {
-  if (state === "down") return { what: `DataNode ${id} is down`, ...(fault !== undefined && { detail: fault }) };
-  if (state === "suspect") return { what: `DataNode ${id} is missing heartbeats` };
+const phrases = {
+  down: { one: "is down", many: "are down" },
+  suspect: { one: "is missing heartbeats", many: "are missing heartbeats" },
+  started: { one: "has just started", many: "have just started" },
+  comparing: { one: "is comparing its files with the others'", many: "are comparing their files with the others'" },
+  catching_up: { one: "is catching up", many: "are catching up" },
+  joining: { one: "is taking over files", many: "are taking over files" },
+} as const;
+
+/** The reasons to keep waiting for these nodes. Those with the same reason share one, with the detail of the first. */
+export function obstaclesOf(nodes: readonly NodeInfo[]): readonly Obstacle[] {
+  const waits = nodes.flatMap((node) => {
+    const reason = reasonOf(node);
+    return reason ? { id: node.id, ...reason } : [];
+  });
+  return [...groupBy(waits, ({ kind }) => [kind])].map(([kind, alike]) => {
+    const { one, many } = phrases[kind];
+    const [{ id, detail }] = alike;
+    if (alike.length === 1) return { what: `DataNode ${id} ${one}`, ...(detail && { detail }) };
+    const example = alike.find((wait) => wait.detail);
+    return {
+      what: `DataNodes ${namesText(alike.map((wait) => String(wait.id)))} ${many}`,
+      ...(example && { detail: `DataNode ${example.id}: ${example.detail}` }),
+    };
+  });
+}
+
+/** Undefined if the node is up and in sync. */
+function reasonOf({
+  state,
+  fault,
+  load,
+}: NodeInfo): { kind: keyof typeof phrases; detail?: string | undefined } | undefined {
+  if (state === "down") return { kind: state, detail: fault };
+  if (state === "suspect") return { kind: state };
   const sync = load?.sync;
-  if (!sync) return { what: `DataNode ${id} has just started` };
+  if (!sync) return { kind: "started" };
   switch (sync.state) {
     case "comparing":
-      return {
-        what: `DataNode ${id} is comparing its files with the others'`,
-        ...(sync.obstacle && { detail: sync.obstacle }),
-      };
+      return { kind: sync.state, detail: sync.obstacle };
     case "catching_up":
-      return { what: `DataNode ${id} is catching up`, detail: `${behindText(sync)} to fetch` };
+      return { kind: sync.state, detail: `${behindText(sync)} to fetch` };
     case "in_sync":
-      return sync.joiningPartitions > 0 ? { what: `DataNode ${id} is taking over files` } : undefined;
+      return sync.joiningPartitions > 0 ? { kind: "joining" } : undefined;
   }
 }
 

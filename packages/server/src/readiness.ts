@@ -1,7 +1,7 @@
 /** Decides whether this machine has caught up, so that the next one may be restarted, and whether it still works. */
 import type { ClusterStatus, NodeInfo, OperationOptions, QuorumFs } from "@quorumfs/client";
 import { hostOf, isDisplaced, witnessAdvice } from "@quorumfs/core";
-import { emptyDownNodes, lacksOnlyCopies, obstacleOf, waitingNodes, waitingText } from "@quorumfs/diagnostics";
+import { emptyDownNodes, lacksOnlyCopies, obstaclesOf, waitingNodes, waitingText } from "@quorumfs/diagnostics";
 import { isContainerId } from "@quorumfs/security";
 import { addressAt, type Peer, portOffsets } from "./config.js";
 
@@ -51,10 +51,10 @@ export async function readinessObstacle(
   const emptyDown = await emptyDownNodes(cluster, status, shortTimeout);
   const countedNodes = status.nodes.filter((node) => !emptyDown.includes(node));
   const isAnotherDown = countedNodes.some((node) => node.state === "down" && !isDisplaced(node));
-  const obstacles = countedNodes
+  const awaited = countedNodes
     .filter((node) => runsOnMachine(self, node) && !lacksOnlyCopies(status, node) && !hasLostOnlyCopies(status, node))
-    .filter((node) => !(isAnotherDown && cannotFetchChunks(node)))
-    .flatMap((node) => obstacleOf(node)?.what ?? []);
+    .filter((node) => !(isAnotherDown && cannotFetchChunks(node)));
+  const obstacles = obstaclesOf(awaited).map(({ what }) => what);
   if (obstacles.length > 0) return `its DataNodes: ${obstacles.join("; ")}`;
   // The machine that has lost the store waits for the rebuild. If all did, each would stay out of use after a restart.
   const otherHosts = status.nodes.filter((node) => !isDisplaced(node) && !runsOnMachine(self, node)).map(hostOf);
@@ -79,9 +79,10 @@ export function peerObstacle({ nodes }: ClusterStatus, self: Peer, wallMs: numbe
   const running = nodes.filter(({ state }) => state === "up");
   const own = running.filter((node) => runsOnMachine(self, node));
   if (!own.some(({ stateSince }) => Math.abs(wallMs - stateSince.getTime()) < peersWaitMs)) return undefined;
-  const obstacles = running
-    .filter((node) => !own.includes(node) && node.load?.sync?.state !== "in_sync" && !node.load?.sync?.obstacle)
-    .flatMap((node) => obstacleOf(node)?.what ?? []);
+  const awaited = running.filter(
+    (node) => !own.includes(node) && node.load?.sync?.state !== "in_sync" && !node.load?.sync?.obstacle,
+  );
+  const obstacles = obstaclesOf(awaited).map(({ what }) => what);
   return obstacles.length > 0 ? `its peers: ${obstacles.join("; ")}` : undefined;
 }
 

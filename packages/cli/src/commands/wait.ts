@@ -1,6 +1,6 @@
 import { invalidArgument, pause, QuorumError } from "@quorumfs/core";
 import type { ClusterStatus } from "@quorumfs/client";
-import { emptyDownNodes, type Obstacle, obstacleOf } from "@quorumfs/diagnostics";
+import { emptyDownNodes, type Obstacle, obstaclesOf } from "@quorumfs/diagnostics";
 import { describeCoding } from "@quorumfs/diagnostics";
 import { command } from "../command.js";
 import type { Context } from "../context.js";
@@ -73,7 +73,7 @@ async function poll(context: Context, conversions: { sinceMs: number }, timeoutM
     const countedNodes = status.nodes.filter((node) => !goneList.includes(node));
     if (status.change || status.coding?.scanning) conversions.sinceMs = context.clock.nowMs();
     const obstacles = [
-      ...countedNodes.flatMap((node) => obstacleOf(node) ?? []),
+      ...obstaclesOf(countedNodes),
       ...changeObstacle(status),
       ...codingObstacle(status, context.clock.nowMs() - conversions.sinceMs),
     ];

@@ -96,6 +96,14 @@ describe("wait --in-sync", () => {
     });
   });
 
+  it("names nodes that wait for the same thing together", async () => {
+    cluster.looks = [{ nodes: [{ up: false }, { up: false }, ...Array(48).fill(behind)] }, { nodes: [{}] }];
+    expect((await wait()).err).toBe(
+      "quorumfs: waiting: DataNodes 1, 2 are down; " +
+        "DataNodes 3, 4, 5 and 45 more are catching up (DataNode 3: 120 records, 1 chunk (4 KiB) to fetch)\n",
+    );
+  });
+
   it("does not trust the state that a node reported before its restart", async () => {
     cluster.looks = [{ nodes: [{}] }, { nodes: [{ state: "comparing" }] }, { nodes: [{}] }];
     expect(await wait()).toMatchObject({ code: 0, err: expect.stringContaining("DataNode 1 is comparing") });
