@@ -1,5 +1,6 @@
 /** One machine that has failed is one problem, however many processes ran on it. */
-import { countText, deadHosts, listensOn } from "@quorumfs/core";
+import type { NodeInfo, Placement } from "@quorumfs/client";
+import { countText, deadHosts, groupBy, hostsOf, listensOn } from "@quorumfs/core";
 
 interface Process {
   readonly address: string;
@@ -35,4 +36,24 @@ export function deadMachines<Node extends Process, SuperNode extends Process, Ga
       .map(([name, { length }]) => `its ${length === 1 ? name : countText(length, name)}`);
     return { host, nodes, superNodes, gateways, partsText: `${parts.slice(0, -1).join(", ")} and ${parts.at(-1)}` };
   });
+}
+
+/** Whether a server is on a machine whose DataNodes are all down, so that its silence is no news. */
+export function isOnDeadMachine(server: Parameters<typeof listensOn>[1], nodes: readonly Process[]): boolean {
+  const hosts = deadHosts(nodes.map(({ address, state }) => ({ address, isUp: state !== "down" })));
+  return hosts.some((host) => listensOn(host, server));
+}
+
+/** The zones of several machines whose DataNodes are all down. None if that goes for the whole cluster. */
+export function deadZones(nodes: readonly NodeInfo[]): ReadonlyMap<string, readonly NodeInfo[]> {
+  const zones = [...groupBy(nodes, ({ zone }) => [zone])];
+  const dead = zones.filter(([, own]) => hostsOf(own).length > 1 && own.every(({ state }) => state === "down"));
+  return new Map(dead.length < zones.length ? dead : []);
+}
+
+/** Undefined if no SuperNode with a vote is down. */
+export function superNodesLeftText({ superNodes, downSuperNodes }: Placement): string | undefined {
+  if (!superNodes || downSuperNodes.length === 0) return undefined;
+  const { length } = superNodes.addresses;
+  return `${length - downSuperNodes.length} of ${length} SuperNodes are up, and ${Math.floor(length / 2) + 1} are needed`;
 }

@@ -1,11 +1,11 @@
 export { authorityFileName, clientCommands } from "./client-commands.js";
-export { deadMachines } from "./dead-machines.js";
+export { deadMachines, deadZones, isOnDeadMachine, superNodesLeftText } from "./dead-machines.js";
 export { diskToleranceText } from "./disk-tolerance.js";
 export { examine } from "./doctor/checks.js";
 export { type Facts, gatewaysOf, gatherFacts, linksOf } from "./doctor/facts.js";
 export { type Finding, type FindingLevel, summaryOf, summaryText } from "./doctor/finding.js";
 export { examineWithoutLeader } from "./doctor/without-leader.js";
-export { hasManyMachines, namesText } from "./many-machines.js";
+export { hasManyMachines, namesText, sortedNamesText } from "./many-machines.js";
 export { describePlan, evennessText, percentText } from "./plan-description.js";
 export {
   bucketTitle,

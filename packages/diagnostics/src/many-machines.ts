@@ -11,3 +11,8 @@ export function hasManyMachines(nodes: Parameters<typeof hostsOf>[0]): boolean {
 export function namesText(names: readonly string[]): string {
   return names.length <= listedMax ? names.join(", ") : `${names.slice(0, 3).join(", ")} and ${names.length - 3} more`;
 }
+
+/** As {@link namesText}, but sorted, with `n2` before `n10`. */
+export function sortedNamesText(names: readonly string[]): string {
+  return namesText(names.toSorted((a, b) => a.localeCompare(b, "en", { numeric: true })));
+}

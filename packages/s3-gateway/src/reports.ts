@@ -156,6 +156,7 @@ export function gatewayIdentity(
   const listText = (items: readonly string[] = []) => [...items].sort().join(",");
   const settings = {
     "allow-http": config.allowsHttp || !hasTls ? "true" : "",
+    "trusted-proxy": config.trustedProxies?.length ? "true" : "",
     domain: listText(config.domains.filter((domain) => domain !== "localhost")),
     "website-port": String(config.websitePort ?? ""),
     "website-domain": listText(config.websiteDomains),

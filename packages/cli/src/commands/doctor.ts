@@ -1,13 +1,16 @@
-import type { LinkInfo, NodeInfo } from "@quorumfs/client";
+import type { GatewayInfo, LinkInfo, NodeInfo } from "@quorumfs/client";
 import { groupBy, hostsOf, QuorumError } from "@quorumfs/core";
 import {
+  deadZones,
   examine,
   examineWithoutLeader,
   type Finding,
   type FindingLevel,
   gatherFacts,
   hasManyMachines,
+  isOnDeadMachine,
   linksOf,
+  sortedNamesText,
   summaryOf,
   summaryText,
 } from "@quorumfs/diagnostics";
@@ -49,11 +52,12 @@ export const doctor = command({
     ["$0 doctor -o json | jq '.findings[] | select(.level != \"ok\")'", "In a script"],
   ],
   async run({ values: { disk, quiet, all } }, context) {
-    const { findings, nodes, hasMany } = await diagnose(context, disk);
+    const diagnosis = await diagnose(context, disk);
+    const { findings, hasMany } = diagnosis;
     const isBrief = hasMany && !all && context.printer.format === "table";
     const paint = paintWith(context.terminal.hasColours);
     const rows = context.printer.rows<Finding>({ line: (finding) => findingText(finding, paint), under: "findings" });
-    for (const finding of isBrief ? inBrief(findings, nodes) : findings)
+    for (const finding of isBrief ? inBrief(diagnosis) : findings)
       if (!quiet || finding.level !== "ok") await rows.add(finding);
     const summary = summaryOf(findings);
     await rows.end({ value: { summary }, text: summaryText(summary) });
@@ -67,6 +71,7 @@ interface Diagnosis {
   readonly findings: readonly Finding[];
   /** None if no SuperNode answers. */
   readonly nodes: readonly NodeInfo[];
+  readonly gateways: readonly GatewayInfo[];
   readonly hasMany: boolean;
 }
 
@@ -81,14 +86,14 @@ async function diagnose(context: Context, withDisks: boolean): Promise<Diagnosis
     const onWaiting = (checks: readonly string[]) => (pendingChecks = checks);
     const facts = await gatherFacts({ cluster, here, clock, withDisks, call: callOf(context), onWaiting });
     const { nodes } = facts.status;
-    return { findings: examine(facts), nodes, hasMany: hasManyMachines(nodes) };
+    return { findings: examine(facts), nodes, gateways: facts.gateways ?? [], hasMany: hasManyMachines(nodes) };
   } catch (thrown) {
     const failure = QuorumError.from(thrown);
     if (failure.code !== "unavailable") throw thrown;
     pendingChecks = ["links"];
     const links = await linksFromCache(context);
     const hasMany = hasManyMachines(links.map(({ to }) => ({ address: to })));
-    return { findings: examineWithoutLeader(failure, links), nodes: [], hasMany };
+    return { findings: examineWithoutLeader(failure, links), nodes: [], gateways: [], hasMany };
   } finally {
     endDisplay();
   }
@@ -111,8 +116,10 @@ async function linksFromCache(context: Context): Promise<readonly LinkInfo[]> {
 }
 
 /** The errors, the warnings, and the machines that are up. The last line counts the checks that have passed. */
-function inBrief(all: readonly Finding[], nodes: readonly NodeInfo[]): readonly Finding[] {
-  const findings = withZonesThatAreDown(all, nodes);
+function inBrief(diagnosis: Diagnosis): readonly Finding[] {
+  const { nodes } = diagnosis;
+  const news = diagnosis.findings.filter((finding) => !followsFromDeadMachine(finding, diagnosis));
+  const findings = withZonesThatAreDown(news, nodes);
   const problems = (["error", "warning"] as const).flatMap((level) =>
     [...groupBy(findings, (finding) => (finding.level === level ? [finding.check] : []))].flatMap(([check, alike]) => {
       if (alike.length <= alikeShown + 1) return alike;
@@ -124,17 +131,21 @@ function inBrief(all: readonly Finding[], nodes: readonly NodeInfo[]): readonly 
   return [...problems, { check: "machines", level: "ok", message: healthyMachinesText(nodes) }];
 }
 
+/** A link to a server that runs has an error, which stays: it tells why the machine only seems to be down. */
+function followsFromDeadMachine({ level, links, gateway }: Finding, { nodes, gateways }: Diagnosis): boolean {
+  const servers = links?.map(({ to }) => ({ address: to })) ?? gateways.filter(({ address }) => address === gateway);
+  return level === "warning" && servers.length > 0 && servers.every((server) => isOnDeadMachine(server, nodes));
+}
+
 /** A zone of which all machines are down is one problem, and comes first. */
 function withZonesThatAreDown(findings: readonly Finding[], nodes: readonly NodeInfo[]): readonly Finding[] {
-  const zones = [...groupBy(nodes, ({ zone }) => [zone])];
-  const down = zones.filter(([, own]) => hostsOf(own).length > 1 && own.every(({ state }) => state === "down"));
-  if (down.length === zones.length) return findings;
+  const down = [...deadZones(nodes)];
   const ids = new Set(down.flatMap(([, own]) => own.map(({ id }) => id)));
   return [
     ...down.map(([zone, own]): Finding => ({
       check: "nodes",
       level: "error",
-      message: `zone ${zone} is down, with its ${hostsOf(own).length} machines`,
+      message: `zone ${zone} is down, with its ${hostsOf(own).length} machines: ${sortedNamesText(hostsOf(own))}`,
       advice: "check its power and its network; quorumfs doctor --all shows each machine",
     })),
     ...findings.filter(({ check, node }) => check !== "nodes" || node === undefined || !ids.has(node)),

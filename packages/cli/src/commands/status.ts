@@ -7,11 +7,14 @@ import {
   failuresText,
   gatewaysOf,
   hasManyMachines,
+  isOnDeadMachine,
   namesText,
   quarantineText,
   schemeText,
   siteBucketsOf,
   siteBucketText,
+  sortedNamesText,
+  superNodesLeftText,
   survivalText,
   waitingNodes,
   waitingText,
@@ -49,25 +52,28 @@ export const status = command({
     const isBrief = hasManyMachines(state.nodes);
     const gateways = await gatewaysOf(cluster, operationOptions(context));
     const waiting = await waitingNodes(cluster, state.nodes, operationOptions(context));
-    const faults = [
-      ...state.nodes.flatMap(({ id, fault }) => {
-        // To the SuperNode, a node that waits looks like one that hangs.
-        const awaited = waiting.get(id);
-        if (awaited) return `DataNode ${id} ${waitingText(awaited)}; ${witnessAdvice(id)}`;
-        return fault === undefined ? [] : `DataNode ${id} is down: ${fault}`;
-      }),
-      ...gateways.flatMap(({ address, fault }) =>
-        fault === undefined ? [] : `the S3 gateway at ${address} cannot serve: ${fault}`,
-      ),
-    ];
-    const downAddresses = gateways.flatMap(({ address, state }) => (state === "down" ? address : []));
+    const waits = [...waiting].map(([id, awaited]) => `DataNode ${id} ${waitingText(awaited)}; ${witnessAdvice(id)}`);
+    // To the SuperNode, a node that waits looks like one that hangs.
+    const hangs = state.nodes.flatMap(({ id, fault }) =>
+      fault === undefined || waiting.has(id) ? [] : `DataNode ${id} is down: ${fault}`,
+    );
+    const gatewayFaults = gateways.flatMap(({ address, fault }) =>
+      fault === undefined ? [] : `the S3 gateway at ${address} cannot serve: ${fault}`,
+    );
+    const faults = [...waits, ...hangs, ...gatewayFaults];
+    // In brief, the table of problems stands for the DataNodes that are down, and for the rest of their machines.
+    const downAddresses = gateways
+      .filter((gateway) => gateway.state === "down" && !(isBrief && isOnDeadMachine(gateway, state.nodes)))
+      .map(({ address }) => address);
     const downGateways =
       isBrief && downAddresses.length > 1
-        ? [`the S3 gateways at ${namesText(downAddresses)} are down`]
+        ? [`the S3 gateways at ${sortedNamesText(downAddresses)} are down`]
         : downAddresses.map((address) => `the S3 gateway at ${address} is down`);
     const sites = await siteBucketsOf(cluster, state, operationOptions(context));
+    const superNodesLeft = superNodesLeftText(placement);
     const problems = [
-      ...(isBrief ? firstFew(faults, "quorumfs doctor") : faults),
+      ...(superNodesLeft ? [superNodesLeft] : []),
+      ...(isBrief ? firstFew([...waits, ...gatewayFaults], "quorumfs doctor") : faults),
       ...downGateways,
       ...sites.map(siteBucketText),
     ]

@@ -1,7 +1,7 @@
 /** The DataNodes of a cluster with many machines: those with a problem by machine, then all by zone. */
 import type { NodeInfo } from "@quorumfs/client";
 import { formatBytes, groupBy, hostsOf, isDisplaced, unrepairedCount } from "@quorumfs/core";
-import { behindText, namesText } from "@quorumfs/diagnostics";
+import { behindText, namesText, sortedNamesText } from "@quorumfs/diagnostics";
 import { loadOf, summary } from "./node-table.js";
 import { tableText } from "./table.js";
 import { timeText } from "./wording.js";
@@ -38,7 +38,7 @@ function problemTable(nodes: readonly NodeInfo[]): readonly string[] {
       const [{ node, problem }] = alike;
       const own = alike.map((one) => one.node);
       const ids = namesText(own.map(({ id }) => String(id)));
-      return [problem, node.zone, namesText(hostsOf(own)), ids, detailOf(own)];
+      return [problem, node.zone, sortedNamesText(hostsOf(own)), ids, detailOf(own)];
     });
   if (rows.length === 0) return [];
   const table = tableText(["PROBLEM", "ZONE", "MACHINES", "NODES", "DETAIL"], rows.slice(0, rowsMax));

@@ -220,11 +220,52 @@ describe("doctor: checks", () => {
     ]);
   });
 
-  it("does not advise giving up a new node that has failed before any partition has moved to it", () => {
-    const nodes = [nodeOf(1), ...others, nodeOf(4, { state: "down" })];
-    const change = { state: "moving", reason: "node 4 joins", obstacles: [], startedAt: new Date(nowMs) };
-    const { advice } = examine(factsOf({ nodes, layout: { change } })).find(({ check }) => check === "nodes");
-    expect(advice).toMatch(/^it holds no partition: .* quorumfs node drain 4$/);
+  describe("when the new nodes 4 and 5 have failed in mid-move, long ago", () => {
+    function adviceFor(partitions: object[], { role = "active", ready = true } = {}): string {
+      const nodes = [nodeOf(1), ...others, ...[4, 5].map((id) => nodeOf(id, { state: "down", role }))];
+      const superNodes = [{ address: "n5:7000", state: "down" }];
+      const changes = { nodes, status: { ready }, layout: { change }, placement: { layout: { partitions } } };
+      return examine(factsOf({ ...changes, facts: { superNodes } }))
+        .map(({ advice }) => advice)
+        .join("\n");
+    }
+    const moving = { nodes: [1, 2, 3], joining: [1, 4, 5] };
+    const moved = placed([1, 2, 4], [5, 2, 3]).layout.partitions;
+
+    it.each([
+      ["they hold nothing", [moving], true],
+      ["the moves to them are not called off yet", [moving], false],
+      ["they hold partitions whose other copies are fine", [moving, ...moved], true],
+    ])("advises draining them, and giving up nothing, if %s", (_what, partitions, ready) => {
+      const advice = adviceFor(partitions, { ready });
+      expect(advice).toMatch(/quorumfs node drain 4\n.*quorumfs node drain 5\n/);
+      expect(advice).not.toMatch(/--lost|recover/);
+    });
+
+    it("advises waiting while they are drained", () => {
+      expect(adviceFor(moved, { role: "draining" })).not.toMatch(/--lost|recover|node drain/);
+    });
+
+    it("names recovery if a partition has lost its quorum with them", () => {
+      const advice = adviceFor([{ nodes: [1, 4, 5], joining: [] }], { ready: false });
+      expect(advice).toContain("quorumfs recover");
+      expect(advice).not.toContain("node drain");
+    });
+  });
+
+  it("warns of plain HTTP only at the gateways that name no proxy", () => {
+    const tlsWith = (...proxies: string[]) => {
+      const gateways = proxies.map((proxy, index) => ({
+        address: `n${10 - index}:9000`,
+        state: "up",
+        settings: { "allow-http": "true", "trusted-proxy": proxy },
+      }));
+      return examine(factsOf({ facts: { gateways } })).filter(({ check }) => check === "tls");
+    };
+    expect(tlsWith("true", "true")).toMatchObject([{ level: "ok", message: expect.stringContaining("plain HTTP") }]);
+    expect(tlsWith("", "", "true")).toMatchObject([
+      { level: "warning", message: expect.stringMatching(/ at n9:9000, n10:9000$/) },
+    ]);
   });
 
   it("does not advise spreading single copies over three nodes", () => {
@@ -816,9 +857,10 @@ describe("links between machines", () => {
 describe("quorumfs doctor", () => {
   class Patient extends MemoryCluster {
     readonly asked: unknown[] = [];
+    links: readonly object[] = [];
     override get checkup(): Checkup {
       return {
-        links: async () => [],
+        links: async () => this.links,
         superNode: async () => processInfo,
         processes: async () => [1, 2, 3].map((node) => ({ node, process: processInfo })),
         disks: async (options) => {
@@ -861,7 +903,17 @@ describe("quorumfs doctor", () => {
     function fifty(): CliBench {
       const cluster = new Patient();
       const down = nodes.flatMap(({ id, state }) => (state === "down" ? id : []));
-      const { status, placement } = factsOf({ nodes, status: { tls: "off" }, placement: { down } });
+      const superNodes = { addresses: [1, 2, 3, 4, 5].map((id) => `n${id}:7000`) };
+      const { status, placement } = factsOf({
+        // Ids go by the order of joining, not by name.
+        nodes: [...nodes.slice(2), ...nodes.slice(0, 2)],
+        status: { tls: "off" },
+        placement: { down, superNodes, downSuperNodes: ["n2:7000", "n5:7000"] },
+      });
+      const gateways = [1, 2, 5].map((id) => ({ address: `n${id}:9000`, state: "down" }));
+      const links = [2, 3, 5].map((id) => ({ from: "n1", to: `n${id}:7001`, state: "timed_out" }));
+      Object.assign(cluster.gateways, { list: async () => gateways, keys: async () => [] });
+      cluster.links = [...links, { from: "n1", to: "n4:7001", state: "ok" }];
       jest.spyOn(cluster, "status").mockResolvedValue(status);
       jest.spyOn(cluster.layout, "placement").mockResolvedValue(placement);
       return new CliBench(cluster);
@@ -877,6 +929,26 @@ describe("quorumfs doctor", () => {
       for (const args of [["--all"], ["-o", "json"]]) {
         expect((await linesOf("doctor", ...args)).filter((line) => line.includes("it hangs"))).toHaveLength(17);
       }
+    });
+
+    it("reports only the links and gateways of machines that are not down, and blames no disks", async () => {
+      const brief = (await linesOf("doctor")).join("\n");
+      expect(brief).toContain("machines: n2, n5, n8 and 14 more");
+      expect(brief.match(/cannot reach \w+|gateway at \w+/g)).toEqual(["cannot reach n3", "gateway at n1"]);
+      const all = (await linesOf("doctor", "--all")).join("\n");
+      expect(all.match(/cannot reach \w+|gateway at \w+/g)).toHaveLength(6);
+      expect(all).toContain("check the power and the network of zone b");
+      expect(all).not.toContain("its disks");
+    });
+
+    it.each(["doctor", "status"])("%s says how many SuperNodes are left", async (name) => {
+      expect((await linesOf(name)).join("\n")).toContain("3 of 5 SuperNodes are up, and 3 are needed");
+    });
+
+    it("status does not repeat its table, and still fails", async () => {
+      const { out, code } = await fifty().run(["status"]);
+      expect(out.match(/^.* (is|are) down.*$/gm)).toEqual(["the S3 gateway at n1:9000 is down"]);
+      expect(code).toBe(1);
     });
 
     it("so does status, which says what the cluster still survives", async () => {

@@ -1,7 +1,7 @@
 /** Names the broken links between machines, and their likely cause. */
 import type { LinkInfo } from "@quorumfs/client";
 import { countText, groupBy, type LinkState, splitAddress } from "@quorumfs/core";
-import { namesText } from "../many-machines.js";
+import { sortedNamesText } from "../many-machines.js";
 import { type CheckResult, error, ok, warning } from "./finding.js";
 import { hostIn, isBroken, type LinkFacts, Reach } from "./reach.js";
 
@@ -42,7 +42,7 @@ function byFault(broken: readonly LinkInfo[], reach: Reach): readonly (readonly 
 
 function isolatedMachine(links: readonly LinkInfo[], reach: Reach): CheckResult {
   const sender = sendersText(links);
-  const message = `${sender} reaches no other machine (${namesText(targetsOf(links))}) on ${portsText(links)}: ${symptomsText(links)}`;
+  const message = `${sender} reaches no other machine (${sortedNamesText(targetsOf(links))}) on ${portsText(links)}: ${symptomsText(links)}`;
   const advice = links.some(({ to }) => reach.runs(to))
     ? `the others are running: check the routes of ${sender}, and its firewall's rules for outgoing connections`
     : `either ${sender} is cut off or all others are down: check its network and its firewall, and run quorumfs doctor on another machine`;
@@ -88,7 +88,7 @@ function workingLinks({ between, hosts }: Reach): readonly CheckResult[] {
         links,
       },
     ];
-  const rest = unasked.length > 0 ? `; none was tried from ${namesText(unasked)}` : "";
+  const rest = unasked.length > 0 ? `; none was tried from ${sortedNamesText(unasked)}` : "";
   return [
     {
       ...ok(`${links.length} of ${between.length} connections between machines work, also with large packets${rest}`),
@@ -98,7 +98,7 @@ function workingLinks({ between, hosts }: Reach): readonly CheckResult[] {
 }
 
 function sendersText(links: readonly LinkInfo[]): string {
-  return namesText(distinct(links.map(({ from = "this command" }) => from)));
+  return sortedNamesText(distinct(links.map(({ from = "this command" }) => from)));
 }
 
 function targetsOf(links: readonly LinkInfo[]): readonly string[] {

@@ -1,7 +1,15 @@
 /** Checks of the cluster's members: SuperNodes, DataNodes, gateways, reachability, versions and runtimes. */
 import type { NodeInfo } from "@quorumfs/client";
-import { assignmentsOf, countText, durationText, formatBytes, isDisplaced, witnessAdvice } from "@quorumfs/core";
-import { deadMachines } from "../dead-machines.js";
+import {
+  assignmentsOf,
+  countText,
+  durationText,
+  formatBytes,
+  isDisplaced,
+  lossesIf,
+  witnessAdvice,
+} from "@quorumfs/core";
+import { deadMachines, deadZones, superNodesLeftText } from "../dead-machines.js";
 import { ownDisksOf } from "../disk-tolerance.js";
 import { namesText } from "../many-machines.js";
 import { waitingText } from "../waiting-nodes.js";
@@ -27,16 +35,24 @@ export function checkSuperNode(facts: Facts): readonly CheckResult[] {
         ? warning(`the SuperNode at ${address} is running, but cut off from the leader`, cutOffAdvice)
         : warning(`the SuperNode at ${address} is down`, reach.isMinority ? minorityAdvice : advice),
     );
-  if (ready) return [ok(okMessage), ...downWarnings];
-  return [ok(okMessage), ...downWarnings, error(`the cluster is not ready: ${condition}`, unreadyAdvice(facts, reach))];
+  const left = superNodesLeftText(facts.placement);
+  return [
+    ok(okMessage),
+    ...(left ? [warning(left, "keep them running: with fewer, buckets, keys and the layout cannot change")] : []),
+    ...downWarnings,
+    ...(ready ? [] : [error(`the cluster is not ready: ${condition}`, unreadyAdvice(facts, reach))]),
+  ];
 }
 
-function unreadyAdvice({ status, processes }: Facts, reach: Reach): string {
+function unreadyAdvice(facts: Facts, reach: Reach): string {
+  const { status, processes } = facts;
   if (status.outdated) return "start all DataNodes, then run quorumfs supernode reseed";
   if (processes.some(({ process }) => process?.awaited))
     return 'some DataNodes wait for others; the check "nodes" says for which';
   if (status.nodes.some(({ state, address }) => state === "down" && reach.isCutOff(address))) return cutOffAdvice;
   if (reach.isMinority) return minorityAdvice;
+  if (status.nodes.every((node) => canChangeWithout(node, facts)))
+    return 'start the missing DataNodes, or let the layout change go on without them; the check "nodes" says how';
   return "start the missing DataNodes; quorumfs status lists those that have joined. If they are gone for good, see quorumfs recover";
 }
 
@@ -83,47 +99,63 @@ export function checkNodes(facts: Facts): readonly CheckResult[] {
           return [error(`${nodeName(node)} has been down or cut off ${since}`, minorityAdvice, node.id)];
         // A machine that loses power closes no connection, so its nodes seem to hang.
         const machine = machines.find(({ nodes }) => nodes.includes(node));
-        const mayBeLost = secondsInState >= lostAdviceAfterSeconds;
+        if (machine && machine.nodes[0] !== node) return [];
+        const message = machine
+          ? `machine ${machine.host} has been down ${since}, with ${machine.partsText}`
+          : `${nodeName(node)} has been down ${since}`;
         const why = node.fault === undefined ? "" : `: ${node.fault}`;
-        if (isAwaitedNewcomer(node, facts)) {
-          const advice = `it holds no partition: start it again, or let the layout change go on without it: quorumfs node drain ${node.id}`;
-          return [error(`${nodeName(node)} has been down ${since}${why}`, advice, node.id)];
-        }
-        if (!machine && why) {
-          const advice =
-            "check its machine and its disks, and the kernel's log there; it returns by itself once they work";
-          const lostAdvice =
-            mayBeLost && status.replicas > 1 ? `; if they never will: quorumfs node remove ${node.id} --lost` : "";
-          return [error(`${nodeName(node)} has been down ${since}${why}`, advice + lostAdvice, node.id)];
-        }
-        if (!machine) {
-          const advice = mayBeLost ? downAdvice(node, status.nodes) : earlyAdvice;
-          return [error(`${nodeName(node)} has been down ${since}`, advice, node.id)];
-        }
-        if (machine.nodes[0] !== node) return [];
-        const ids = machine.nodes.map(({ id }) => id).join(" ");
-        const advice = mayBeLost
-          ? `start it again; if it will never come back: quorumfs node remove ${ids} --lost, and quorumfs supernode replace`
-          : earlyAdvice;
-        return [
-          error(`machine ${machine.host} has been down ${since}, with ${machine.partsText}${why}`, advice, node.id),
-        ];
+        const advice = downAdvice(node, machine?.nodes, secondsInState >= lostAdviceAfterSeconds, facts);
+        return [error(message + why, advice, node.id)];
       }
     }
   });
   return faultsOrOk(faults, `${countText(status.nodes.length, "DataNode")}, all up`);
 }
 
-/** Such a node need not be given up: the old holders serve the partitions that were moving to it. */
-function isAwaitedNewcomer({ id, role }: NodeInfo, { layout, placement }: Facts): boolean {
-  const holdsNone = assignmentsOf(placement.layout).every(({ nodes }) => !nodes.includes(id));
-  return role === "active" && layout.change !== undefined && holdsNone;
+/** @param machine the DataNodes of its machine, if that is down together with a SuperNode */
+function downAdvice(
+  node: NodeInfo,
+  machine: readonly NodeInfo[] | undefined,
+  mayBeLost: boolean,
+  facts: Facts,
+): string {
+  const { nodes, replicas } = facts.status;
+  const own = machine ?? [node];
+  const ids = own.map(({ id }) => id).join(" ");
+  if (own.every((one) => one.role !== "lost" && canChangeWithout(one, facts))) {
+    return node.role === "active"
+      ? `start it again, or let the layout change go on without it: quorumfs node drain ${ids}`
+      : "start it again, or wait for the layout change, which goes on without it";
+  }
+  if (!machine && node.fault !== undefined) {
+    const advice = deadZones(nodes).has(node.zone)
+      ? `check the power and the network of zone ${node.zone}; it returns by itself once they work`
+      : "check its machine and its disks, and the kernel's log there; it returns by itself once they work";
+    return mayBeLost && replicas > 1 ? `${advice}; if they never will: quorumfs node remove ${ids} --lost` : advice;
+  }
+  if (!mayBeLost) return earlyAdvice;
+  return machine
+    ? `start it again; if it will never come back: quorumfs node remove ${ids} --lost, and quorumfs supernode replace`
+    : stoppedAdvice(node, nodes);
+}
+
+/**
+ * Whether the layout is changing, and every partition that the node holds has a quorum of holders that are not down.
+ * Nothing need be given up then: the leader calls off the moves that lack a quorum, and the holders serve alone.
+ */
+function canChangeWithout({ id }: NodeInfo, { layout, placement, status }: Facts): boolean {
+  if (!layout.change) return false;
+  const partitions = assignmentsOf(placement.layout)
+    .filter(({ nodes }) => nodes.includes(id))
+    .map((partition) => ({ ...partition, joining: [] }));
+  const down = status.nodes.filter(({ state }) => state === "down").map((node) => node.id);
+  return lossesIf({ ...placement, layout: { partitions } }, { down }).every(({ kind }) => kind !== "quorum");
 }
 
 /**
  * If the node has a `disk` (it runs with `--disks`) and others on its machine are up, the advice is about that disk.
  */
-function downAdvice({ id, machine, disk }: NodeInfo, nodes: readonly NodeInfo[]): string {
+function stoppedAdvice({ id, machine, disk }: NodeInfo, nodes: readonly NodeInfo[]): string {
   const lostAdvice = `if it will never come back: quorumfs node remove ${id} --lost`;
   const siblings = nodes.filter((node) => node.machine === machine && node.state === "up");
   if (disk === undefined || siblings.length === 0)
@@ -145,7 +177,7 @@ export function checkGateways({ gateways = [] }: Facts): readonly CheckResult[] 
     }
     const advice =
       "check its log: it has crashed, hangs, or is cut off or locked out; one that is gone is forgotten after an hour";
-    return state === "down" ? [warning(`${name} does not report`, advice)] : [];
+    return state === "down" ? [{ ...warning(`${name} does not report`, advice), gateway: address }] : [];
   });
   const summary = `${countText(gateways.length, "S3 gateway")}, all serving`;
   return [...faultsOrOk([...faults, ...differingSettings(gateways)], summary), ...idleCoresOf(gateways)];

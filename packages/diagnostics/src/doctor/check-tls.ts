@@ -1,5 +1,6 @@
 /** Warns if anyone who can reach the cluster may use it without authenticating, or if its authority ends soon. */
 import { authorityEnding, isLoopback } from "@quorumfs/core";
+import { sortedNamesText } from "../many-machines.js";
 import { activeNodes, type Facts } from "./facts.js";
 import { type CheckResult, error, faultsOrOk, ok, warning } from "./finding.js";
 
@@ -18,8 +19,15 @@ export function checkTls(facts: Facts): readonly CheckResult[] {
     }
     case "optional":
       return [...endingAuthority(facts), ...plaintextUse(facts)];
-    case "required":
-      return faultsOrOk([...endingAuthority(facts), ...plainGateways(facts)], "required");
+    case "required": {
+      const plain = plainGateways(facts);
+      // Who names a proxy has chosen this way in. Only the operator can tell who else reaches the port.
+      const withoutProxy = plain.filter(({ settings }) => !settings?.["trusted-proxy"]).map(({ address }) => address);
+      return faultsOrOk(
+        [...endingAuthority(facts), ...plainHttpWarning(withoutProxy)],
+        plain.length === 0 ? "required" : "required between the nodes; S3 takes plain HTTP, behind a proxy",
+      );
+    }
   }
 }
 
@@ -37,16 +45,19 @@ function plaintextUse({ plaintextCallers }: Facts): readonly CheckResult[] {
   return callers.map((caller) => warning(`${caller} does not use TLS yet`, advice));
 }
 
-function plainGateways({ gateways = [] }: Facts): readonly CheckResult[] {
-  const open = gateways.filter(
+function plainGateways({ gateways = [] }: Facts) {
+  return gateways.filter(
     ({ address, settings, listensEverywhere }) =>
       settings?.["allow-http"] && (listensEverywhere || !isOnThisMachine(address)),
   );
-  if (open.length === 0) return [];
+}
+
+function plainHttpWarning(addresses: readonly string[]): readonly CheckResult[] {
+  if (addresses.length === 0) return [];
   return [
     warning(
-      `required between the nodes, but S3 takes plain HTTP from other machines at ${open.map(({ address }) => address).join(", ")}`,
-      "unless only a proxy or a trusted network reaches it, leave out --allow-http, or give `server DIRECTORY` a --certs-dir",
+      `required between the nodes, but S3 takes plain HTTP from other machines at ${sortedNamesText(addresses)}`,
+      "if only a proxy reaches it, name that with --trusted-proxy; else, unless the network is trusted, leave out --allow-http, or give `server DIRECTORY` a --certs-dir",
     ),
   ];
 }

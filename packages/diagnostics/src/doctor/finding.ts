@@ -10,6 +10,8 @@ export interface Finding {
   readonly level: FindingLevel;
   /** The DataNode that the finding concerns. */
   readonly node?: number;
+  /** The address of the S3 gateway that does not report. */
+  readonly gateway?: string;
   /** A sentence without a final period. May contain names from the cluster. */
   readonly message: string;
   /** What to do. */
