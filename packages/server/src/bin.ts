@@ -128,7 +128,7 @@ async function start(given: ServerConfig): Promise<Running> {
     },
     log,
   });
-  const mayGetSuperNode = directory.isEmpty && !config.isSuperNode;
+  const mayGetSuperNode = directory.clusterId === "" && !config.isSuperNode;
   leaveHealthCheckNote(listen, http.port, log);
   return {
     ended: server.run(),

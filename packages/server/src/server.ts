@@ -16,7 +16,7 @@ import { foundingObstacle, type PeerAnswer, type PeerState } from "./founding.js
 import { type CheckOptions, clusterObstacle, MachineCheck, type Obstacle, obstacleOfFailure } from "./machine-check.js";
 import { shortTimeout } from "./readiness.js";
 import { type Places, Roles } from "./roles.js";
-import { charterOf } from "./super-node-choice.js";
+import { charterOf, usualSuperNodes } from "./super-node-choice.js";
 
 export interface ServerOptions extends CheckOptions, Omit<DutyOptions, "signal"> {
   readonly places: Places;
@@ -69,6 +69,7 @@ export class Server {
     const { config, directory, access, onReady, signal, clock } = this.#options;
     try {
       if (directory.isEmpty) await this.#waitFor(() => this.#findCluster());
+      else if (this.#mayHaveLostCharter) await this.#waitFor(() => this.#regainCharter());
       const isNewCluster = directory.isFounding;
 
       this.#roles.start();
@@ -140,6 +141,17 @@ export class Server {
     }
     directory.beginFounding();
     return void log.info("server.founding", { peers: this.state.peers.join(",") });
+  }
+
+  /** The disks have outlived the data directory. Without the charter, the wrong machines would run SuperNodes. */
+  get #mayHaveLostCharter(): boolean {
+    const { config, directory } = this.#options;
+    return directory.clusterId === "" && !directory.charter && config.peers.length > usualSuperNodes;
+  }
+
+  async #regainCharter(): Promise<Obstacle> {
+    const answers = await this.#askPeers();
+    return answers.every((answer) => "failure" in answer) ? "a peer, to learn where the SuperNodes are" : undefined;
   }
 
   /** Also adopts the charter of a member, which says where the SuperNodes are. */

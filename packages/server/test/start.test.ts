@@ -63,7 +63,7 @@ function machine(values = {}, { isNew = true } = {}) {
     random: systemRandom(),
     log: silentLog,
   });
-  return { server, clock, steps, world, roles };
+  return { server, clock, steps, world, roles, directory };
 }
 
 async function readyMachine() {
@@ -138,6 +138,21 @@ test("the founder notes the zones of its peers, and an empty machine learns them
   void joiner.server.run();
   await joiner.clock.quiet();
   expect(joiner.server.state.charter).toEqual(charter);
+});
+
+test("a machine whose disks have outlived its data directory gets the charter back before its roles start", async () => {
+  const values = { peers: ["n1,n2,n3,n4"], "secret-file": "s" };
+  const { server, clock, steps, world, directory } = machine(values, { isNew: false });
+  directory.clusterId = "";
+  world.peers = [{ address: "n2:7000", failure: "does not answer" }];
+  void server.run();
+  await clock.advance(5000);
+  expect(steps).toEqual([]);
+  const charter = { peers: [], superNodes: 3 };
+  world.peers = [{ ...server.state, address: "n2:7000", clusterId: "known", charter }];
+  await clock.advance(5000);
+  expect(server.state.charter).toEqual(charter);
+  expect(steps).toContain("ready");
 });
 
 test("a used machine serves without a leader, and enrolls its gateway again if the cluster then refuses it", async () => {

@@ -28,7 +28,7 @@ const authorityDirectory = join("supernode", "authority");
 
 /** By directory, the files that are copied, each with the second copy that lies beside it. */
 const copiedFiles = {
-  "": /^(secret|cluster-id|mirror)(\.copy)?$/,
+  "": /^(secret|cluster-id|charter|mirror)(\.copy)?$/,
   datanode: /^(machine|disk-roster)(\.copy)?$/,
   [authorityDirectory]: /(?<!\.new|\.damaged)$/,
   webhooks: /(?<!\.new|\.damaged)$/,
