@@ -1,9 +1,7 @@
 /** The routes behind `quorumfs protect`. */
 import {
-  clusterVersionOf,
   countText,
   describePrincipal,
-  knowsDefaultScheme,
   maySee,
   refused,
   replicasToSurvive,
@@ -24,7 +22,7 @@ import type { LayoutChanges } from "../layout/layout-changes.js";
 import type { LayoutDriver } from "../layout/layout-driver.js";
 import { planToWire } from "../layout/planning.js";
 import { withTables } from "../layout/shard-tables.js";
-import { defaultStoreWith } from "./default-store.js";
+import { defaultStoreWith, mayHaveDefault } from "./default-store.js";
 import { goalText, type Proposal, propose } from "./proposal.js";
 
 export interface ProtectionRoutesOptions {
@@ -40,7 +38,7 @@ export interface ProtectionRoutesOptions {
 export function protectionRoutes(options: ProtectionRoutesOptions): readonly Route[] {
   const { state, changes, layoutChanges, driver } = options;
   const proposalFor = (goal: ProtectionGoal = {}): Proposal => {
-    if (!knowsDefaultScheme(clusterVersionOf(state.members.filter(({ role }) => role !== "lost")))) {
+    if (!mayHaveDefault(state.members)) {
       throw refused("some servers still run 0.7.0, which has no default scheme; finish the upgrade first");
     }
     return propose(state, layoutChanges, goal);

@@ -113,6 +113,11 @@ const rules = [
     holds: ({ clusterVersionOf }) => clusterVersionOf([{ fileRules: 10 }, { fileRules: 9 }]) === 9,
   },
   {
+    name: "no default scheme is set beside a DataNode of 0.7.0",
+    without: { file: "supernode/src/protection/default-store.ts", find: "knowsDefaultScheme(", replace: "Boolean(" },
+    holds: ({ mayHaveDefault }) => !mayHaveDefault([10, 9].map((fileRules) => ({ role: "active", fileRules }))),
+  },
+  {
     name: "a leader of 0.7.0 makes no change that has a revision",
     without: { file: "client/src/admin/revisions.ts", find: "ifRevision === undefined", replace: "true" },
     async holds({ changeAtLeader }) {

@@ -16,6 +16,7 @@ import { mutants as lostRecords } from "./lost-records.js";
 import { mutants as moves } from "./moves.js";
 import { mutants as outages } from "./outages.js";
 import { blackouts } from "./plans.js";
+import { mutants as protection } from "./protection.js";
 import { mutants as quarantine } from "./quarantine.js";
 import { mutants as receipts } from "./receipts.js";
 import { mutants as reconcile } from "./reconcile.js";
@@ -32,7 +33,7 @@ import { mutants as witness } from "./witness.js";
 
 const topics = {
   ...{ copies, fullDisk, keyRights, keys, lineage, lostRecords, outages, quarantine, receipts, reconcile, recovery },
-  ...{ moves, replication, singleRules, sites, snapshots, time, uploads, witness },
+  ...{ moves, protection, replication, singleRules, sites, snapshots, time, uploads, witness },
 };
 const mutants = Object.entries(topics).flatMap(([topic, rows]) =>
   rows.map((row) => ({ ...row, topic, patches: row.secondPatch ? [row, row.secondPatch] : [row] })),

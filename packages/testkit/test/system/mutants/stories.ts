@@ -9,6 +9,7 @@ export { stories as keys } from "../keys/stories.js";
 export { stories as lostRecords } from "../lost-records/stories.js";
 export { stories as moves } from "../moves/stories.js";
 export { stories as outages } from "../outages/stories.js";
+export { stories as protection } from "../protection/stories.js";
 export { stories as quarantine } from "../quarantine/stories.js";
 export { stories as receipts } from "../receipts/stories.js";
 export { stories as reconcile } from "../reconcile/stories.js";
