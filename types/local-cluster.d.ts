@@ -932,6 +932,8 @@ interface SuperNodeConfig {
    * and the N unless `replicas` is given. Default: 0, which means N copies.
    */
   readonly survives?: number;
+  /** Whether nobody has asked for `survives`, so that an existing cluster need not meet it. */
+  readonly isSurvivesImplied?: boolean;
   /** The number of partitions; fixed at creation. Fewer are cheaper, but spread the files less evenly. */
   readonly partitions: number;
   /** How many DataNodes must have joined before files are spread over them; 0 means as many as there are replicas. */

@@ -2519,7 +2519,7 @@ interface CreateBucketOptions extends OperationOptions {
   readonly objectLock?: ObjectLockSettings;
   /** Writes are refused once all versions of the bucket's files have this total size. It can be changed later. */
   readonly quotaBytes?: number;
-  /** How its large files are stored; default: N copies. It can be changed later. */
+  /** How its large files are stored; default: as the cluster's default. It can be changed later. */
   readonly store?: BucketStoreChange;
 }
 /** Filters audit log entries. Omitted fields match everything. */
@@ -4271,6 +4271,8 @@ interface ClusterStatus {
   readonly replicas: number;
   /** The scheme that new buckets get, such as `6+3`. Absent if they get N copies. */
   readonly defaultScheme?: string;
+  /** How many failures the leading SuperNode's `--survive` asks for, which an existing cluster may not meet. */
+  readonly askedToSurvive?: number;
   /** `off`: anyone who can reach a port has full access. `optional`: callers without TLS have full access. */
   readonly tls: "off" | "optional" | "required";
   /** When the cluster's certificate authority ends. Absent without TLS. */
@@ -5579,7 +5581,7 @@ interface ConnectOptions {
    * copies. Default: false.
    */
   readonly writeShards?: boolean;
-  /** Hashes large content of a known size on up to four other threads. Default: true, unless `clock` is given. */
+  /** Hashes large content on up to four other threads. Default: true, unless `clock` is given. */
   readonly hashOnThreads?: boolean;
   /**
    * For gateways: after the start and after each change of the cluster, reads the versions of the first 32 files before

@@ -454,7 +454,7 @@ export interface CreateBucketOptions extends OperationOptions {
   readonly objectLock?: ObjectLockSettings;
   /** Writes are refused once all versions of the bucket's files have this total size. It can be changed later. */
   readonly quotaBytes?: number;
-  /** How its large files are stored; default: N copies. It can be changed later. */
+  /** How its large files are stored; default: as the cluster's default. It can be changed later. */
   readonly store?: BucketStoreChange;
 }
 

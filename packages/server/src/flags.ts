@@ -91,7 +91,7 @@ const managedFlags: ReadonlySet<string> = new Set([
   ...["advertise", "join", "supernode", "endpoint", "metrics-host", "metrics-port", "node-id", "initial-nodes"],
   ...["tls", "insecure", "authority-dir", "spare", "count-operations", "socket-dir", "copy-dir"],
   ...["console-host", "console-port", "console-token", "console-token-file", "console-login"],
-  ...["console-url", "console-join-command", "beside"],
+  ...["console-url", "console-join-command", "beside", "survive-implied"],
 ]);
 
 function withoutManagedFlags(all: Settings, ...alsoExcluded: readonly string[]): Settings {

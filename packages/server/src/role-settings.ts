@@ -33,6 +33,7 @@ export function superNodeSettings(
     ...(isFounding && { replicas: config.firstProtection.replicas }),
     // Any SuperNode may be leading when the last machine joins.
     survive: config.firstProtection.survives,
+    "survive-implied": config.firstProtection.command === undefined,
     "initial-nodes": config.peers.length,
     "copy-dir": config.keepsCopiesOnDisks ? disks.map((disk) => join(disk, copyDirectoryName)).join(",") : "",
     "console-host": minio?.console.host ?? listen,

@@ -282,10 +282,10 @@ test("other settings are named, unless they are turned off or mean nothing", asy
 
 test.each([
   ["http://minio{1...5}~/data", "", { replicas: 3, survive: 0 }],
-  ["http://minio{1...6}~/data", "", { replicas: 5, survive: 2 }],
+  ["http://minio{1...6}~/data", "", { replicas: 5, survive: 2, "survive-implied": true }],
   ["http://minio{1...6}~/data --replicas 3", "", { replicas: 3, survive: 0 }],
   ["http://minio{1...6}~/data", "STORAGE_CLASS_STANDARD=EC:1", { replicas: 3, survive: 1 }],
-  ["http://minio{1...12}~/data", "STORAGE_CLASS_STANDARD=EC:4", { replicas: 9, survive: 4 }],
+  ["http://minio{1...12}~/data", "STORAGE_CLASS_STANDARD=EC:4", { replicas: 9, survive: 4, "survive-implied": false }],
   ["~/disk{1...6}", "", { replicas: 3, survive: 0 }],
   ["~/disk{1...6}", "STORAGE_CLASS_STANDARD=EC:2", { replicas: 5, survive: 2 }],
 ])("server %s with %j founds a cluster with %j", async (line, variables, expected) => {

@@ -29,6 +29,7 @@ export interface AdminServiceOptions {
   readonly version: string;
   readonly startedAtMs: number;
   readonly authorityExpiresAtMs: number | undefined;
+  readonly askedToSurvive: number | undefined;
   /** Facts about this process and its host, including its wall clock. */
   readonly process: () => ProcessFacts;
 }
@@ -90,6 +91,7 @@ function statusFor(principal: Principal | undefined, options: AdminServiceOption
     caller: callerKeyOf(principal, state.buckets),
     schemes: schemesFor(principal, state),
     authorityExpiresAtMs: options.authorityExpiresAtMs,
+    askedToSurvive: options.askedToSurvive,
     failingSchedules: problems.size > 0 ? { problems } : undefined,
   };
 }

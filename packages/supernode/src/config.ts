@@ -47,6 +47,8 @@ export interface SuperNodeConfig {
    * and the N unless `replicas` is given. Default: 0, which means N copies.
    */
   readonly survives?: number;
+  /** Whether nobody has asked for `survives`, so that an existing cluster need not meet it. */
+  readonly isSurvivesImplied?: boolean;
   /** The number of partitions; fixed at creation. Fewer are cheaper, but spread the files less evenly. */
   readonly partitions: number;
   /** How many DataNodes must have joined before files are spread over them; 0 means as many as there are replicas. */
@@ -191,6 +193,11 @@ export const flags = {
     describe:
       "Give a new cluster the N and default scheme that survive losing this many machines; quorumfs protect changes them later",
   },
+  "survive-implied": {
+    type: "boolean",
+    default: false,
+    describe: "Keep doctor from holding an existing cluster to --survive; quorumfs-server sets it for its default",
+  },
   "initial-nodes": {
     type: "number",
     default: 0,
@@ -299,6 +306,7 @@ export function binaryConfigOf(values: SuperNodeFlags): BinaryConfig {
       generation: values.generation,
       replicas: values.replicas,
       survives: values.survive,
+      isSurvivesImplied: values["survive-implied"],
       initialNodes: values["initial-nodes"],
       hasMinioRules: values["minio-rules"],
       hasFirstBucket: values["first-bucket"],

@@ -350,6 +350,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       version,
       startedAtMs: clock.wallMs(),
       authorityExpiresAtMs,
+      askedToSurvive: config.isSurvivesImplied || !config.survives ? undefined : config.survives,
       process: () => ({ wallMs: clock.machine.wallMs(), ...(options.processFacts?.() ?? noProcessFacts) }),
     }),
     ...settingsRoutes(settings),

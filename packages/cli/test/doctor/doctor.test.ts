@@ -408,6 +408,18 @@ describe("doctor: checks", () => {
       "error",
       /2 active/,
     ],
+    ["EC:2 with N = 3", { status: { askedToSurvive: 2 } }, "replicas", "error", /EC:2.* 2 machines, but .* N = 3$/],
+    [
+      "EC:2 with one parity shard",
+      {
+        status: { askedToSurvive: 2, replicas: 5, defaultScheme: "4+1" },
+        nodes: [1, 2, 3, 4, 5].map((id) => nodeOf(id)),
+      },
+      "replicas",
+      "error",
+      /N = 5 and 4\+1/,
+    ],
+    ["EC:1 that is met", { status: { askedToSurvive: 1, defaultScheme: "2+1" } }, "replicas", "ok", /N = 3/],
     ["N = 1", { status: { replicas: 1 } }, "replicas", "warning", /one copy/],
     ["N = 2", { status: { replicas: 2 } }, "replicas", "warning", /one node that is down stops them/],
     ["as many nodes as N", {}, "replicas", "ok", /with one more, the cluster could rebuild/],

@@ -24,6 +24,8 @@ export interface ClusterStatus {
   readonly replicas: number;
   /** The scheme that new buckets get, such as `6+3`. Absent if they get N copies. */
   readonly defaultScheme?: string;
+  /** How many failures the leading SuperNode's `--survive` asks for, which an existing cluster may not meet. */
+  readonly askedToSurvive?: number;
   /** `off`: anyone who can reach a port has full access. `optional`: callers without TLS have full access. */
   readonly tls: "off" | "optional" | "required";
   /** When the cluster's certificate authority ends. Absent without TLS. */
@@ -69,6 +71,7 @@ export function toClusterStatus(response: GetStatusResponse): ClusterStatus {
     }),
     replicas: cluster.replicas,
     ...(cluster.defaultStore?.scheme && { defaultScheme: schemeName(cluster.defaultStore.scheme) }),
+    ...(response.askedToSurvive !== undefined && { askedToSurvive: response.askedToSurvive }),
     tls: tlsModes[cluster.tls] ?? "required",
     ...(response.authorityExpiresAtMs !== undefined && { authorityExpiresAt: wallDate(response.authorityExpiresAtMs) }),
     layout: cluster.layout?.number,

@@ -7,6 +7,8 @@ import {
   formatBytes,
   isDisplaced,
   lossesIf,
+  parseScheme,
+  replicasToSurvive,
   witnessAdvice,
 } from "@quorumfs/core";
 import { deadMachines, deadZones, superNodesLeftText } from "../dead-machines.js";
@@ -246,6 +248,22 @@ export function checkReplicas(facts: Facts): readonly CheckResult[] {
       active.length === replicas
         ? `${summary}; with one more, the cluster could rebuild the copies of a lost node`
         : summary,
+    ),
+  ];
+}
+
+/** The setting applies to a new cluster. One that exists still starts with it, since only a running one can change. */
+export function checkAskedProtection({ status }: Facts): readonly CheckResult[] {
+  const { askedToSurvive: asked, replicas, defaultScheme, change } = status;
+  if (asked === undefined || change) return [];
+  const parity = defaultScheme === undefined ? Infinity : parseScheme(defaultScheme).parity;
+  if (replicas >= replicasToSurvive(asked) && parity >= asked) return [];
+  const unit = ownDisksOf(status).length > 0 ? "disk" : "machine";
+  return [
+    error(
+      `--survive ${asked} (MINIO_STORAGE_CLASS_STANDARD=EC:${asked}) asks to survive losing ${countText(asked, unit)}, ` +
+        `but the cluster has N = ${replicas}${defaultScheme === undefined ? "" : ` and ${defaultScheme}`}`,
+      `run quorumfs protect --${unit}s ${asked}, or remove the setting`,
     ),
   ];
 }

@@ -10,6 +10,7 @@ import {
   checkSchedules,
 } from "./check-files.js";
 import {
+  checkAskedProtection,
   checkFileDescriptors,
   checkGateways,
   checkLoad,
@@ -40,7 +41,7 @@ const checks: Readonly<Record<string, (facts: Facts) => readonly CheckResult[]>>
   ports: checkPorts,
   gateways: checkGateways,
   kms: (facts) => [...checkNamedKeys(facts), ...checkAutoEncryption(facts)],
-  replicas: checkReplicas,
+  replicas: (facts) => [...checkAskedProtection(facts), ...checkReplicas(facts)],
   layout: checkLayout,
   copies: checkCopies,
   shards: checkShards,

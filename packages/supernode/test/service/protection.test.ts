@@ -50,6 +50,10 @@ test("the setting does not change a cluster that exists", async () => {
   await fixture.restart({ survives: 2 });
   await fixture.reconnect();
   expect(await fixture.createBucket("more")).toMatchObject({ store: undefined, writeQuorum: 2 });
+  const asked = async () => (await fixture.channel.unary(admin.getStatus, {}, {})).askedToSurvive;
+  expect(await asked()).toBe(2);
+  await fixture.restart({ survives: 2, isSurvivesImplied: true });
+  expect(await asked()).toBeUndefined();
 });
 
 test("the default survives a restart and the loss of the store, and so does its removal", async () => {
@@ -123,7 +127,8 @@ test.each([
   expect(await fixture.cluster()).toMatchObject({ revision });
 });
 
-test("a goal is refused until the upgrade from 0.7.0 is complete", async () => {
-  await begin("abc", {}, { fileRules: oldestClusterVersion, version: "0.7.0" });
+test("a cluster gets no default scheme until the upgrade from 0.7.0 is complete", async () => {
+  await begin("abc", { survives: 1 }, { fileRules: oldestClusterVersion, version: "0.7.0" });
+  expect((await fixture.cluster()).defaultStore).toBeUndefined();
   await expect(protect({ machines: 1 })).rejects.toThrow("finish the upgrade first");
 });

@@ -511,7 +511,11 @@ export interface GetStatusResponse {
     | FailingSchedules
     | undefined;
   /** When the certificate of the cluster's authority ends. Absent while TLS is off. */
-  authorityExpiresAtMs?: number | undefined;
+  authorityExpiresAtMs?:
+    | number
+    | undefined;
+  /** How many failures the leader's settings ask the cluster to survive. Absent if they do not say. */
+  askedToSurvive?: number | undefined;
 }
 
 /** The snapshot schedules whose last attempt has failed. */
@@ -5053,6 +5057,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     outdated: undefined,
     failingSchedules: undefined,
     authorityExpiresAtMs: undefined,
+    askedToSurvive: undefined,
   };
 }
 
@@ -5096,6 +5101,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.authorityExpiresAtMs !== undefined) {
       writer.uint32(480).uint64(message.authorityExpiresAtMs);
+    }
+    if (message.askedToSurvive !== undefined) {
+      writer.uint32(488).uint32(message.askedToSurvive);
     }
     return writer;
   },
@@ -5217,6 +5225,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             message.authorityExpiresAtMs = reader.safeUint64();
             continue;
           }
+          case 61: {
+            if (tag !== 488) {
+              break;
+            }
+
+            message.askedToSurvive = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5259,6 +5275,7 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
       ? FailingSchedules.fromPartial(object.failingSchedules)
       : undefined;
     message.authorityExpiresAtMs = object.authorityExpiresAtMs ?? undefined;
+    message.askedToSurvive = object.askedToSurvive ?? undefined;
     return message;
   },
 };
