@@ -438,6 +438,7 @@ export { CancelSource } from "./flow/cancel-source.js";
 export { GenerationCache } from "./flow/generation-cache.js";
 export { KeyedQueue, type Turn } from "./flow/keyed-queue.js";
 export { LatencyEstimate } from "./flow/latency-estimate.js";
+export { type Computation, computeAtOnce, computeInTurns } from "./flow/computation.js";
 export { noop } from "./flow/noop.js";
 export { alignedMs, Pace, restAfterMs, restTickMs, routineOf } from "./flow/pace.js";
 export { Notifier } from "./flow/notifier.js";
@@ -476,9 +477,9 @@ export {
 } from "./layout/machine.js";
 export { partitionCount, partitionOf, partitionOfUtf8 } from "./layout/partition.js";
 export type { PlacementNode } from "./layout/placement.js";
-export { planLayout, type PlanOptions, type Targets } from "./layout/plan.js";
+export { planLayout, planningLayout, type PlanOptions, type Targets } from "./layout/plan.js";
 export { type GroupLoss, isRecovering, partitionsAtRisk, type Recovery } from "./layout/recovery.js";
-export { planShardTable } from "./layout/shard-plan.js";
+export { planningShardTable, planShardTable } from "./layout/shard-plan.js";
 export { shardSpread } from "./layout/shard-spread.js";
 export { idealShares, unevenness } from "./layout/shares.js";
 export {

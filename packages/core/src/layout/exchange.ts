@@ -3,6 +3,7 @@
  * moves from a node with too many to one with too few, like an augmenting path in a flow network. A chain is usually
  * one move, and two or three if zones or existing replicas rule out a direct one. So nothing moves needlessly.
  */
+import type { Computation } from "../flow/computation.js";
 
 /** The nodes, by index, and the moves that are possible between them. */
 export interface Exchange {
@@ -29,11 +30,12 @@ export interface Step {
 const noPartitions: ReadonlySet<number> = new Set();
 
 /** Moves replicas until every node is within its bounds, or no move helps. */
-export function balanceCounts(exchange: Exchange): void {
+export function* balanceCounts(exchange: Exchange): Computation<void> {
   for (;;) {
     const steps = nextSteps(exchange);
     if (!steps) return;
     for (const step of steps) exchange.give(step);
+    yield;
   }
 }
 

@@ -8,6 +8,7 @@
  * rebuild it if it is lost. The same input gives the same plan.
  */
 import { assert } from "../assert.js";
+import { type Computation, computeAtOnce } from "../flow/computation.js";
 import type { NodeId } from "../ids.js";
 import { type Exchange, balanceCounts } from "./exchange.js";
 import { mix32 } from "./hash.js";
@@ -42,16 +43,21 @@ export interface PlanOptions {
  *   first replicas are spread evenly too.
  */
 export function planLayout(options: PlanOptions): Targets {
+  return computeAtOnce(planningLayout(options));
+}
+
+/** {@link planLayout}, for a caller that must stay responsive. */
+export function* planningLayout(options: PlanOptions): Computation<Targets> {
   const { nodes, replicas, rebalance = true } = options;
   assert(byMachine(nodes).length >= replicas, "a layout needs as many machines as replicas");
   const draft = new Draft(options);
-  for (const siblings of emptySuccessors(options)) draft.balanceWithin(siblings);
-  draft.fill();
+  for (const siblings of emptySuccessors(options)) yield* draft.balanceWithin(siblings);
+  yield* draft.fill();
   if (rebalance) {
-    draft.spreadOverZones();
-    draft.balance();
+    yield* draft.spreadOverZones();
+    yield* draft.balance();
   }
-  return draft.ordered(rebalance);
+  return yield* draft.ordered(rebalance);
 }
 
 /** Finds the empty machines that replace another machine, which may have had more or fewer nodes. */
@@ -119,7 +125,7 @@ class Draft {
   }
 
   /** Assigns the replicas of departed nodes to the nodes that are furthest below their shares. */
-  fill(): void {
+  *fill(): Computation<void> {
     for (const [partition, members] of this.#members.entries()) {
       while (members.length < this.#replicas) {
         const best = this.#furthestBelowShare(partition, this.#leastCrowdedZones(partition));
@@ -128,20 +134,21 @@ class Draft {
         assert(node >= 0, "fewer machines than replicas");
         members.push(node);
         this.#assign(node, partition);
+        yield;
       }
     }
   }
 
   /** After a zone was added or removed, or a node changed its zone, partitions may span fewer zones than they could. */
-  spreadOverZones(): void {
+  *spreadOverZones(): Computation<void> {
     for (const partition of this.#members.keys()) {
-      while (this.#moveBetweenZones(partition));
+      while (this.#moveBetweenZones(partition)) yield;
     }
   }
 
   /** Brings every node within one partition of its share. */
-  balance(ideals = this.#ideals): void {
-    balanceCounts({
+  balance(ideals = this.#ideals): Computation<void> {
+    return balanceCounts({
       counts: this.#counts,
       ideals,
       low: ideals.map((ideal, node) => (this.#mayGain[node] ? Math.floor(ideal + tolerance) : 0)),
@@ -152,17 +159,17 @@ class Draft {
   }
 
   /** Evens out the nodes of one machine; all others keep what they have. */
-  balanceWithin(siblings: readonly PlacementNode[]): void {
+  balanceWithin(siblings: readonly PlacementNode[]): Computation<void> {
     const ids = new Set(siblings.map(({ id }) => id));
     const held = this.#counts.reduce((sum, count, node) => sum + (ids.has(this.#idOf(node)) ? count : 0), 0);
     const shares = new Map(splitByWeight(held, siblings));
-    this.balance(this.#counts.map((count, node) => shares.get(this.#idOf(node)) ?? count));
+    return this.balance(this.#counts.map((count, node) => shares.get(this.#idOf(node)) ?? count));
   }
 
   /**
    * Orders each partition's nodes: first replicas stay first where they can, and are spread as evenly as replicas are.
    */
-  ordered(rebalance: boolean): Targets {
+  *ordered(rebalance: boolean): Computation<Targets> {
     const firstReplicas = new FirstReplicas({
       members: this.#members.map((members, partition) => this.#inOrder(partition, members)),
       counts: this.#counts,
@@ -173,7 +180,7 @@ class Draft {
       const stays = first !== undefined && this.#firstStays[partition] && members.includes(first);
       if (!stays) firstReplicas.choose(partition);
     }
-    if (rebalance) firstReplicas.balance();
+    if (rebalance) yield* firstReplicas.balance();
     return firstReplicas.members.map((members) => members.map((node) => this.#idOf(node)));
   }
 
@@ -346,7 +353,7 @@ class FirstReplicas {
     this.#swap(partition, best);
   }
 
-  balance(): void {
+  balance(): Computation<void> {
     const exchange: Exchange = {
       counts: this.#counts,
       ideals: this.#ideals,
@@ -359,7 +366,7 @@ class FirstReplicas {
         this.#swap(partition, to);
       },
     };
-    balanceCounts(exchange);
+    return balanceCounts(exchange);
   }
 
   #find(from: number, to: number, taken: ReadonlySet<number>): number | undefined {

@@ -10,6 +10,7 @@
 import { assert } from "../assert.js";
 import type { ShardTable } from "../coding/bucket-store.js";
 import { type Scheme, widthOf } from "../coding/scheme.js";
+import { type Computation, computeAtOnce } from "../flow/computation.js";
 import type { NodeId } from "../ids.js";
 import { balanceCounts } from "./exchange.js";
 import { mix32 } from "./hash.js";
@@ -23,13 +24,20 @@ export interface ShardPlanOptions extends Omit<PlanOptions, "current"> {
   readonly current?: readonly number[] | undefined;
 }
 
-export function planShardTable(options: ShardPlanOptions): ShardTable<NodeId> & { readonly scheme: Scheme } {
+type PlannedTable = ShardTable<NodeId> & { readonly scheme: Scheme };
+
+export function planShardTable(options: ShardPlanOptions): PlannedTable {
+  return computeAtOnce(planningShardTable(options));
+}
+
+/** {@link planShardTable}, for a caller that must stay responsive. */
+export function* planningShardTable(options: ShardPlanOptions): Computation<PlannedTable> {
   const { nodes, scheme, replicas, rebalance = true } = options;
   assert(nodes.length > 0, "a shard table needs a node");
   const { root, crowded } = shardSpread(nodes, scheme, replicas);
   const draft = new Draft(root, options);
-  draft.fill();
-  if (rebalance) draft.balance();
+  yield* draft.fill();
+  if (rebalance) yield* draft.balance();
   return { scheme, nodes: draft.nodes(), crowded };
 }
 
@@ -90,7 +98,7 @@ class Draft {
     });
   }
 
-  fill(): void {
+  *fill(): Computation<void> {
     const width = this.#width;
     for (let index = 0; index < this.#slots.length; index += 1) {
       const partition = this.#partitionOf(index);
@@ -98,10 +106,11 @@ class Draft {
       // reads.
       const slot = partition * width + ((index + partition) % width);
       if (!this.#slots[slot]) this.#place(slot, this.#furthestBelowShare(partition));
+      if (index % width === 0) yield;
     }
   }
 
-  balance(): void {
+  balance(): Computation<void> {
     const holders = this.#holders;
     const counts = holders.map(({ slots }) => slots.size);
     const holderAt = (index: number): Holder => {
@@ -109,7 +118,7 @@ class Draft {
       assert(holder !== undefined, "a slot was given to an unknown node");
       return holder;
     };
-    balanceCounts({
+    return balanceCounts({
       counts,
       ideals: holders.map(({ ideal }) => ideal),
       low: holders.map(({ ideal, mayGain }) => (mayGain ? Math.floor(ideal + tolerance) : 0)),

@@ -4,6 +4,7 @@ import {
   assignmentsOf,
   type Clock,
   completeQuorum,
+  computeInTurns,
   isMoving,
   type Layout,
   type Log,
@@ -70,8 +71,12 @@ export class LayoutChanges {
   /**
    * @throws QuorumError `invalid_argument`, `not_found`, `precondition_failed`, `unavailable` while the cluster forms
    */
-  plan(changes: readonly RoleChange[], replicas?: number): Plan {
-    return makePlan(this.view(), this.#requestFor(changes, replicas));
+  plan(changes: readonly RoleChange[], replicas?: number): Promise<Plan> {
+    return this.planFor(this.#requestFor(changes, replicas));
+  }
+
+  planFor(request: PlanRequest): Promise<Plan> {
+    return computeInTurns(makePlan(this.view(), request), this.#options.clock);
   }
 
   /**
@@ -96,7 +101,7 @@ export class LayoutChanges {
       });
     }
     const request = this.#requestFor(changes, replicas);
-    const plan = makePlan(this.view(), request);
+    const plan = await this.planFor(request);
     const isResize = plan.replicas !== plan.base.replicas;
     // A partition that a recovery gave to its survivors must be taken over, even if its nodes stay the same.
     const hasMoves = plan.moves.length > 0 || assignmentsOf(plan.base).some((one) => one.survivors && !isMoving(one));
@@ -207,10 +212,10 @@ export class LayoutChanges {
 
   /** Replans the shard tables in use, over the nodes that hold files now. `rebalance` is as in `PlanRequest`. */
   async replanTables(rebalance: boolean): Promise<void> {
-    const { state, log } = this.#options;
+    const { state, clock, log } = this.#options;
     const tableOptions = { ...currentTableOptions(state, this.requireLayout()), rebalance };
     if (tableOptions.nodes.length === 0) return;
-    const change = this.#tablesIfChanged(replanTables(tablesInUse(state), tableOptions));
+    const change = this.#tablesIfChanged(await computeInTurns(replanTables(tablesInUse(state), tableOptions), clock));
     if (!change.shardTables) return;
     await state.apply(change);
     log.info("layout.tables-replanned", { nodes: tableOptions.nodes.length });

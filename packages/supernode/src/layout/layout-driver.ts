@@ -31,7 +31,7 @@ import type { LayoutChanges } from "./layout-changes.js";
 import { nextStep, type Step } from "./next-step.js";
 import { Obstruction } from "./obstruction.js";
 import { Eta } from "./eta.js";
-import { bytesPerPartition, makePlan } from "./planning.js";
+import { bytesPerPartition } from "./planning.js";
 import { changeToWire } from "./progress.js";
 import { replacementDue } from "./replacement.js";
 
@@ -175,7 +175,7 @@ export class LayoutDriver {
         const { reason, without, replacements, lost } = decision;
         const changes = lost.map((node) => ({ node, role: "lost" as const, replacedBy: undefined }));
         const request = { changes, without, replacements, from: undefined, rebalance: true, holdersOnly: true };
-        const plan = makePlan(layoutChanges.view(), request);
+        const plan = await layoutChanges.planFor(request);
         // Without this check, a new disk that can take no partitions would restart the running change again and again.
         const isUsed = [...replacements.values()].some((id) => plan.targets.some((nodes) => nodes.includes(id)));
         if (isUsed || lost.length > 0) await layoutChanges.begin(plan, { reason, automatic: true, without });
@@ -184,7 +184,7 @@ export class LayoutDriver {
       case "replan": {
         const { reason, without, replacements, from, automatic } = decision;
         const request = { changes: [], without, replacements, from, rebalance: false, holdersOnly: true };
-        const change = await layoutChanges.begin(makePlan(layoutChanges.view(), request), {
+        const change = await layoutChanges.begin(await layoutChanges.planFor(request), {
           reason,
           automatic,
           without,

@@ -36,7 +36,7 @@ export function layoutRoutes({ state, layoutChanges, driver, clock, stopping }: 
       return { number: layout?.number ?? 0, shares, change: change && driver.describe(change) };
     }),
     unaryRoute(planLayout, async ({ changes, replicas }) => {
-      const plan = layoutChanges.plan(changes.map(roleChange), replicas);
+      const plan = await layoutChanges.plan(changes.map(roleChange), replicas);
       return { plan: planToWire(plan, estimateMs(plan, state.changes)) };
     }),
     unaryRoute(applyLayout, async ({ changes, baseLayout, replicas }, call) => {

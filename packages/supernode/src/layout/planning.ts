@@ -2,6 +2,7 @@
 import {
   assignmentsOf,
   byMachine,
+  type Computation,
   destinations,
   holdings,
   hostsOf,
@@ -11,7 +12,7 @@ import {
   membersOf,
   type NodeId,
   type PlacementNode,
-  planLayout,
+  planningLayout,
   QuorumError,
   refused,
   type Targets,
@@ -28,8 +29,12 @@ import { warningsOf } from "./warnings.js";
 /** The disk space that a record takes apart from its content. */
 const recordBytes = 1024;
 
-/** @throws QuorumError `invalid_argument`, `not_found`, `precondition_failed` */
-export function makePlan(view: PlanView, request: PlanRequest): Plan {
+/**
+ * Takes about a second if a large cluster grows by half. A leader that was silent for so long would be replaced.
+ *
+ * @throws QuorumError `invalid_argument`, `not_found`, `precondition_failed`
+ */
+export function* makePlan(view: PlanView, request: PlanRequest): Computation<Plan> {
   const { layout, tables: currentTables = [] } = view;
   const { replicas = layout.replicas } = request;
   const members = view.members.map((member) => withRole(member, request.changes));
@@ -62,8 +67,8 @@ export function makePlan(view: PlanView, request: PlanRequest): Plan {
     replacements,
     rebalance: request.rebalance,
   };
-  const targets = planLayout({ ...planOptions, current: request.from ?? current });
-  const tables = replanTables(currentTables, { ...planOptions, partitions: current.length });
+  const targets = yield* planningLayout({ ...planOptions, current: request.from ?? current });
+  const tables = yield* replanTables(currentTables, { ...planOptions, partitions: current.length });
   const shardMoves = slotMoves(currentTables, tables);
   const moves = movesBetween(current, targets);
   const partitionBytes = bytesPerPartition(view);
@@ -89,6 +94,7 @@ export function makePlan(view: PlanView, request: PlanRequest): Plan {
     bytesTotal: transfers.reduce((sum, { bytesIn }) => sum + bytesIn, 0),
     unevenness: { before, after: unevennessOf(holdings(targets), nodes, replicas) },
   };
+  yield;
   return { ...plan, warnings: warningsOf(view, plan, chosen) };
 }
 

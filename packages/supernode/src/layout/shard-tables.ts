@@ -5,10 +5,12 @@
  */
 import {
   assignmentsOf,
+  type Computation,
   destinations,
   type Layout,
   type NodeId,
   type PlanOptions,
+  planningShardTable,
   planShardTable,
   sameScheme,
   type Scheme,
@@ -27,8 +29,14 @@ export function planTable(scheme: Scheme, current: ShardTable | undefined, optio
   return { scheme, nodes: [...nodes], crowded };
 }
 
-export function replanTables(tables: readonly ShardTable[], options: TableOptions): readonly ShardTable[] {
-  return tables.flatMap((table) => (table.scheme ? [planTable(table.scheme, table, options)] : []));
+export function* replanTables(tables: readonly ShardTable[], options: TableOptions): Computation<ShardTable[]> {
+  const planned: ShardTable[] = [];
+  for (const { scheme, nodes: current } of tables) {
+    if (!scheme) continue;
+    const { nodes, crowded } = yield* planningShardTable({ ...options, scheme, current });
+    planned.push({ scheme, nodes: [...nodes], crowded });
+  }
+  return planned;
 }
 
 /** Adds tables, or replaces those of the same schemes. */

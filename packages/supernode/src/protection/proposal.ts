@@ -48,13 +48,17 @@ export interface Proposal {
 }
 
 /** @throws QuorumError `invalid_argument`; `precondition_failed` with what the goal would need */
-export function propose(state: ClusterState, layoutChanges: LayoutChanges, wanted: ProtectionGoal): Proposal {
+export async function propose(
+  state: ClusterState,
+  layoutChanges: LayoutChanges,
+  wanted: ProtectionGoal,
+): Promise<Proposal> {
   const layout = layoutChanges.requireLayout();
   const before = currentProtection(state, layout);
   const survived = survivedWith(before);
   // The shards of a cluster that has shrunk survive less than it was meant to, which its N still tells.
   const goal = completeGoal(wanted, { ...survived, ...before.records, zones: survived.zones });
-  const plan = planRecords(layoutChanges, goal);
+  const plan = await planRecords(layoutChanges, goal);
   const { targets, tables } = plan;
   const prospect = { members: state.members, targets, tables, tableOptions: tableOptionsFor(state, layout, plan) };
   requireRecordsMeet(prospect, goal);
@@ -100,10 +104,10 @@ function completeGoal(wanted: ProtectionGoal, now: Failures): Failures {
   return goal;
 }
 
-function planRecords(layoutChanges: LayoutChanges, goal: Failures): Plan {
+async function planRecords(layoutChanges: LayoutChanges, goal: Failures): Promise<Plan> {
   const replicas = replicasToSurvive(mostOf(goal));
   try {
-    return layoutChanges.plan([], replicas);
+    return await layoutChanges.plan([], replicas);
   } catch (cause) {
     const { code, message } = QuorumError.from(cause);
     if (code !== "precondition_failed") throw cause;

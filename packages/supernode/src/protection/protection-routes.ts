@@ -37,7 +37,7 @@ export interface ProtectionRoutesOptions {
 
 export function protectionRoutes(options: ProtectionRoutesOptions): readonly Route[] {
   const { state, changes, layoutChanges, driver } = options;
-  const proposalFor = (goal: ProtectionGoal = {}): Proposal => {
+  const proposalFor = (goal: ProtectionGoal = {}): Promise<Proposal> => {
     if (!mayHaveDefault(state.members)) {
       throw refused("some servers still run 0.7.0, which has no default scheme; finish the upgrade first");
     }
@@ -45,7 +45,7 @@ export function protectionRoutes(options: ProtectionRoutesOptions): readonly Rou
   };
   return [
     unaryRoute(AdminServiceService.planProtection, async (request, { principal }) => {
-      const { goal, before, after, plan, converted, weaker } = proposalFor(request.goal);
+      const { goal, before, after, plan, converted, weaker } = await proposalFor(request.goal);
       const isVisible = (bucket: string) => maySee(principal, bucket);
       return {
         before,
@@ -63,7 +63,7 @@ export function protectionRoutes(options: ProtectionRoutesOptions): readonly Rou
       const by = describePrincipal(principal);
       // Two commits, each of which is safe alone. If the leader fails between them, the same call completes the work.
       const change = await changes.run(async () => {
-        const proposal = proposalFor(goal);
+        const proposal = await proposalFor(goal);
         const started = await layoutChanges.start([], { baseLayout, replicas: proposal.plan.replicas, by });
         await setDefault(proposal, by, options);
         return started;

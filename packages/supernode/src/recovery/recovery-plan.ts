@@ -9,6 +9,7 @@
 import {
   assignmentsOf,
   byMachine,
+  computeAtOnce,
   destinations,
   type GroupLoss,
   holderGroup,
@@ -111,7 +112,12 @@ export function planRecovery(view: RecoveryView, newlyLost: readonly NodeId[]): 
     rebalance: true,
     holdersOnly: false,
   };
-  return { lost, losses: [...losses.values()], withoutSurvivor, change: makePlan({ ...view, layout: base }, request) };
+  return {
+    lost,
+    losses: [...losses.values()],
+    withoutSurvivor,
+    change: computeAtOnce(makePlan({ ...view, layout: base }, request)),
+  };
 }
 
 /** Whether an ordinary layout change can take the partition over from the nodes that are left. */

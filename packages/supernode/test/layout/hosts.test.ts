@@ -1,5 +1,6 @@
 import { expect, test } from "@jest/globals";
 import {
+  computeAtOnce,
   completeQuorum,
   destinations,
   firstLayout,
@@ -52,17 +53,19 @@ function clusterOf(members: readonly Member[], layout: Layout, down: readonly nu
   const view = { layout, members, healthOf: (id: number) => (down.includes(id) ? ("down" as const) : ("up" as const)) };
   const dead = down.map((id) => nodeId(id));
   const plan = (wish: Partial<PlanRequest> = {}) =>
-    makePlan(
-      { ...view, tables, quorumsAt: () => [], loadOf: () => undefined },
-      {
-        changes: [],
-        without: [],
-        replacements: new Map(),
-        from: undefined,
-        rebalance: true,
-        holdersOnly: false,
-        ...wish,
-      },
+    computeAtOnce(
+      makePlan(
+        { ...view, tables, quorumsAt: () => [], loadOf: () => undefined },
+        {
+          changes: [],
+          without: [],
+          replacements: new Map(),
+          from: undefined,
+          rebalance: true,
+          holdersOnly: false,
+          ...wish,
+        },
+      ),
     );
   return {
     plan,

@@ -1,6 +1,6 @@
 /** On a single machine, disks stand in for machines. */
 import { expect, test } from "@jest/globals";
-import { destinations, firstLayout, type Layout, nodeId, type Targets } from "@quorumfs/core";
+import { computeAtOnce, destinations, firstLayout, type Layout, nodeId, type Targets } from "@quorumfs/core";
 import { placementNodes } from "../../src/cluster/machines.js";
 import type { Member } from "../../src/cluster/member.js";
 import { makePlan } from "../../src/layout/planning.js";
@@ -22,7 +22,7 @@ function layoutOn(members: readonly Member[], replicas = 3): Layout {
 function plan(layout: Layout, members: readonly Member[], without: readonly number[] = []): Targets {
   const view = { layout, members, quorumsAt: () => [], healthOf: () => "up" as const, loadOf: () => undefined };
   const request = { changes: [], replacements: new Map(), from: undefined, rebalance: true, holdersOnly: false };
-  return makePlan(view, { ...request, replicas: 3, without: without.map((id) => nodeId(id)) }).targets;
+  return computeAtOnce(makePlan(view, { ...request, replicas: 3, without: without.map((id) => nodeId(id)) })).targets;
 }
 
 /** The numbers of different disks and machines that partitions are on. */

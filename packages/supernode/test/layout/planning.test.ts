@@ -1,8 +1,9 @@
 import { describe, expect, test } from "@jest/globals";
-import { firstLayout, type NodeId, nodeId } from "@quorumfs/core";
+import { computeAtOnce, firstLayout, type NodeId, nodeId } from "@quorumfs/core";
 import { Load } from "@quorumfs/proto";
 import type { Member } from "../../src/cluster/member.js";
 import { estimateMs, Eta } from "../../src/layout/eta.js";
+import { LayoutChanges } from "../../src/layout/layout-changes.js";
 import type { Plan, PlanRequest, PlanView } from "../../src/layout/plan.js";
 import { bytesPerPartition, makePlan, sharesOf } from "../../src/layout/planning.js";
 import { reasonOf } from "../../src/layout/reason.js";
@@ -54,7 +55,7 @@ function plan(given: Given = {}, overrides: Partial<PlanRequest> = {}): Plan {
     rebalance: true,
     holdersOnly: false,
   };
-  return makePlan(view(given), { ...complete, ...overrides });
+  return computeAtOnce(makePlan(view(given), { ...complete, ...overrides }));
 }
 
 function after({ transfers }: Plan): string {
@@ -62,6 +63,21 @@ function after({ transfers }: Plan): string {
 }
 
 const spare = [1, 2, 3, 4, 5].map((id) => member(id));
+
+test("the leader goes on sending heartbeats while it plans", async () => {
+  const members = Array.from({ length: 18 }, (_, index) => member(index + 1));
+  const given = { members, holders: members.slice(0, 12).map(({ id }) => id) };
+  let [nowMs, turns] = [0, 0];
+  const endOfTurn = (action) => {
+    turns += 1;
+    action();
+  };
+  const state = { ...view(given), buckets: [], shardTables: undefined };
+  const changes = new LayoutChanges({ state, clock: { nowMs: () => (nowMs += 1), endOfTurn } });
+  const { targets, moves } = await changes.plan([]);
+  expect(targets).toEqual(plan(given).targets);
+  expect(turns).toBeGreaterThan(moves.length / 20);
+});
 
 describe("the shares of the nodes", () => {
   test("are proportional to capacity", () => {
@@ -175,9 +191,11 @@ test("a node that is already taking over from a lost one can be named as its rep
     joining: partition.nodes.map((id) => (id === 1 ? nodeId(4) : id)),
   }));
   const changes = [{ node: nodeId(1), role: "lost" as const, replacedBy: nodeId(4) }];
-  const made = makePlan(
-    { ...known, layout: { ...known.layout, partitions } },
-    { changes, without: [], replacements: new Map(), from: undefined, rebalance: false, holdersOnly: false },
+  const made = computeAtOnce(
+    makePlan(
+      { ...known, layout: { ...known.layout, partitions } },
+      { changes, without: [], replacements: new Map(), from: undefined, rebalance: false, holdersOnly: false },
+    ),
   );
   expect(made.moves).toEqual([]);
 });
