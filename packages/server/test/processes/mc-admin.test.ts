@@ -316,7 +316,7 @@ describeWith("minio", "mc")("mc", () => {
       { user: root.accessKey, svcaccs: [{ accessKey: "deputy" }, { accessKey: "narrow" }] },
     ]);
     expect(others.map(({ code, output }) => [code, /`quorumfs \w+/.exec(JSON.stringify(output))?.[0]])).toEqual(
-      ["notify", "wait", "node", "site", "doctor"].map((command) => [1, `\`quorumfs ${command}`]),
+      ["notify", "node", "node", "site", "doctor"].map((command) => [1, `\`quorumfs ${command}`]),
     );
   });
 
