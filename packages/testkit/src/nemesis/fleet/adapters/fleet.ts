@@ -13,6 +13,7 @@ import { commandScript } from "@quorumfs/platform";
 import { writeSecret } from "../../adapters/node-files.js";
 import { expectThat } from "../../daily/expect.js";
 import type { S3Target } from "../../load/messages.js";
+import { clockEnvironment } from "../../network/adapters/isolate.js";
 import { appKey, Host, Lan, nameOf, ownAddress, run } from "../../network/adapters/lan.js";
 
 const zones = ["a", "b", "c"];
@@ -81,7 +82,7 @@ export class Fleet {
   async type(script: string, onRestart: (host: Host) => void = noop): Promise<string> {
     const shell = spawn("bash", ["-ec", `exec 2>&1${shellFunctions}\n${script}`], {
       cwd: this.#directory,
-      env: { PATH: process.env["PATH"], HOME: this.#directory, cli: commandScript("quorumfs") },
+      env: { PATH: process.env["PATH"], HOME: this.#directory, cli: commandScript("quorumfs"), ...clockEnvironment() },
       stdio: ["ignore", "pipe", "ignore", "pipe"],
       timeout: hangMs,
     });

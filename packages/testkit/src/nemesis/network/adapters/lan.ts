@@ -13,6 +13,7 @@ import { writeSecret } from "../../adapters/node-files.js";
 import { signalTree } from "../../adapters/process-tree.js";
 import { expectThat, failureText } from "../../daily/expect.js";
 import type { NetworkConfig } from "../run.js";
+import { clockEnvironment } from "./isolate.js";
 
 export const bucket = "app";
 /** That of this process. */
@@ -152,7 +153,7 @@ export class Host {
 
   get #environment(): NodeJS.ProcessEnv {
     const { PATH, NODE_OPTIONS, NODE_COMPILE_CACHE } = process.env;
-    return { HOME: this.#home, PATH, NODE_OPTIONS, NODE_COMPILE_CACHE };
+    return { HOME: this.#home, PATH, NODE_OPTIONS, NODE_COMPILE_CACHE, ...clockEnvironment() };
   }
 }
 
