@@ -1,7 +1,6 @@
 /** Hand-written accidents with a DataNode's directories (PROTOCOL.md, "Setting aside"). */
 import assert from "node:assert/strict";
 import { entryPath, partitionOf, twinBucketId } from "@quorumfs/core";
-import { untilInSync } from "../../../src/system/check/in-sync.js";
 import { large, play } from "../recovery/disaster.js";
 
 const quarantineMs = 20_000;
@@ -46,11 +45,6 @@ async function accident(disaster, machine: number, change: (volume) => void): Pr
   }
 }
 
-function inSync({ world, fs, cluster }): Promise<void> {
-  const idsInUse = () => cluster.dataNodes.map(({ latest }) => latest.nodeId);
-  return untilInSync({ world, admin: fs, withinMs: 60_000, idsInUse });
-}
-
 async function quarantined({ fs }): Promise<number> {
   return (await fs.status()).nodes.reduce((sum, { load }) => sum + (load?.quarantine?.chunks ?? 0), 0);
 }
@@ -60,11 +54,11 @@ async function strandOneChunk(disaster) {
   const { fs } = disaster;
   await fs.buckets.create("box");
   await fs.put("box/gone", large("gone"));
-  await disaster.world.sleep(500);
+  await disaster.untilInSync();
   await disaster.node(3).stop();
   await fs.delete("box/gone");
   await accident(disaster, 3, (volume) => volume.loseRecords());
-  await inSync(disaster);
+  await disaster.untilInSync();
   assert.equal(await quarantined(disaster), 1, "the chunk is not in quarantine");
   return disaster.node(3).volume;
 }
@@ -113,7 +107,7 @@ export const stories = {
       await disaster.world.sleep(500);
       const places = [...volume.files.keys()];
       await accident(disaster, 3, () => volume.loseRecords());
-      await inSync(disaster);
+      await disaster.untilInSync();
       assert.deepEqual([...volume.files.keys()], places, "the chunks were fetched again");
       assert.equal(volume.rows("chunks").size, names.length);
       assert.equal(await quarantined(disaster), 0);
@@ -138,7 +132,7 @@ export const stories = {
         [1, 2].map((machine) => disaster.node(machine).latest.nodeId),
         [4, 5],
       );
-      await inSync(disaster);
+      await disaster.untilInSync();
       await disaster.kill(3);
       await assertAllReadable(disaster);
     }),
@@ -153,7 +147,7 @@ export const stories = {
       }
       await disaster.recover(1, 2);
       assert(!Object.values(await disaster.report()).includes("unreadable"), "a file is unreadable");
-      await inSync(disaster);
+      await disaster.untilInSync();
       await disaster.kill(3);
       await assertAllReadable(disaster);
     }),
@@ -164,7 +158,7 @@ export const stories = {
       await disaster.fs.put("files/copied", large("copied"));
       for (const machine of [1, 2]) {
         await accident(disaster, machine, (volume) => volume.loseChunks());
-        await inSync(disaster);
+        await disaster.untilInSync();
         assert.equal(disaster.node(machine).volume.files.size, names.length + 1, "copies are missing");
       }
       await disaster.kill(3);
@@ -175,7 +169,7 @@ export const stories = {
     play(three, async (disaster) => {
       await fillCoded(disaster);
       await swapChunks(disaster);
-      await inSync(disaster);
+      await disaster.untilInSync();
       await disaster.kill(3);
       await assertAllReadable(disaster);
     }),

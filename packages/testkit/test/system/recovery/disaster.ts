@@ -1,5 +1,6 @@
 /** A simulated cluster, with the steps that the recovery scenarios share. */
 import assert from "node:assert/strict";
+import { untilInSync } from "../../../src/system/check/in-sync.js";
 import { SimulatedCluster } from "../../../src/system/cluster/simulated-cluster.js";
 import { World } from "../../../src/system/world/world.js";
 
@@ -85,6 +86,11 @@ export class Disaster {
     const plan = await this.fs.recovery.plan(lost);
     await this.fs.recovery.start(plan);
     return plan;
+  }
+
+  untilInSync(): Promise<void> {
+    const idsInUse = () => this.cluster.dataNodes.map(({ latest }) => latest.nodeId);
+    return untilInSync({ world: this.world, admin: this.fs, withinMs: 60_000, idsInUse });
   }
 
   async untilLayoutSettled(): Promise<void> {

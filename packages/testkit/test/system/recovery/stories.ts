@@ -11,6 +11,8 @@ async function loseTwoMachines(disaster) {
   await fs.buckets.create("box");
   await fs.put("box/kept", large("kept"));
   await fs.put("box/stale", "first");
+  // A put returns after two copies, and the survivor needs the third.
+  await disaster.untilInSync();
   await disaster.kill(3);
   let lostVersion = 0;
   for (const text of ["second", "third"]) lostVersion = (await fs.put("box/stale", text)).file.version;
