@@ -21,7 +21,7 @@ export function checkTls(facts: Facts): readonly CheckResult[] {
       return [...endingAuthority(facts), ...plaintextUse(facts)];
     case "required": {
       const plain = plainGateways(facts);
-      // Who names a proxy has chosen this way in. Only the operator can tell who else reaches the port.
+      // An operator who names a proxy has chosen plain HTTP, and only they can tell who else reaches the port.
       const withoutProxy = plain.filter(({ settings }) => !settings?.["trusted-proxy"]).map(({ address }) => address);
       return faultsOrOk(
         [...endingAuthority(facts), ...plainHttpWarning(withoutProxy)],
