@@ -128,9 +128,9 @@ export class ClientDuplex<Out, In> implements Duplex<Out, In> {
     this.#hasReportedEnd = true;
     this.#closed = true;
     this.#endError = this.#status === "ok" ? undefined : this.#failure(this.#status);
-    // The server has finished, so further writes are pointless. If both sides have finished, the stream closes itself.
-    const { closed, writableFinished, readableEnded } = this.#stream;
-    if (!closed && !(writableFinished && readableEnded)) this.#stream.close(constants.NGHTTP2_NO_ERROR);
+    // The server has finished, so further writes are pointless. A stream that has ended closes itself, and must be left
+    // to that: `close` would destroy it before its end is sent, and Node.js 26 then sends empty frames without end.
+    if (!this.#stream.writableEnded) this.#stream.close(constants.NGHTTP2_NO_ERROR);
     this.#onEnd?.(this.#endError);
   }
 
