@@ -136,6 +136,19 @@ test("ranges, streams and handles read what S3 has written", async () => {
   }
 });
 
+test("what a handle has returned stays the caller's, while other reads reuse the handle's memory", async () => {
+  await fs.put("kms/kept", large);
+  using handle = await fs.open("kms/kept");
+  const readAll = async (length: number) => {
+    const pieces = [];
+    for (let offset = 0; offset < large.length; offset += length) pieces.push(await handle.read({ offset, length }));
+    return pieces;
+  };
+  // More readers than segments are kept, so that they evict each other's.
+  const results = await Promise.all([20_000, 100_001, 262_144, 600_000, mib, 3 * mib].map(readAll));
+  expect(results.map((pieces) => sha(...pieces))).toEqual(results.map(() => sha(large)));
+});
+
 test("appends of any size continue a file, also after a restore has stored it in one piece", async () => {
   const pieces = [];
   for (const size of [3, 100_000, 100_000, 10, 10, 5 * mib, 600_000, 1, "restore", 1, 400_000]) {

@@ -1,6 +1,7 @@
 /** Reads an encrypted file, with a key from the caller or from the SuperNode. */
 import { TransformStream } from "node:stream/web";
 import {
+  assert,
   envelopeOf,
   hasEnvelope,
   keyNeededError,
@@ -8,7 +9,15 @@ import {
   s3EnvelopeAttribute,
   withPlaintextSize,
 } from "@quorumfs/core";
-import { lendOnce, openSealedAttribute, RangeDecryption, segmentAt, unwrapForCustomer } from "@quorumfs/platform";
+import {
+  free,
+  lendOnce,
+  openSealedAttribute,
+  plainBuffers,
+  RangeDecryption,
+  segmentAt,
+  unwrapForCustomer,
+} from "@quorumfs/platform";
 import type { FoundFile, ReadCall } from "../../files/file-calls.js";
 import type { FileKey } from "../../keys/data-keys.js";
 import type { FileInfo, ReadResult } from "../../model/file.js";
@@ -90,14 +99,28 @@ export function decryptingReader(file: FileInfo, { dataKey }: FileKey, readStore
   return async ({ offset, length }, signal) => {
     const known = kept.find((one) => one.offset <= offset && offset < one.offset + one.bytes.length);
     const head = known?.bytes.subarray(offset - known.offset) ?? new Uint8Array(0);
-    if (head.length >= length) return Buffer.concat([head], length);
+    const bytes = plainBuffers.take(length);
+    bytes.set(head.subarray(0, length));
+    let start = offset + head.length;
+    if (start >= offset + length) return bytes;
     const last = segmentAt(object.parts, offset + length - 1);
-    const [start, end] = [offset + head.length, last.offset + last.length];
+    const end = last.offset + last.length;
     const decryption = new RangeDecryption(object, { offset: start, length: end - start });
-    const pieces = [...decryption.push(await readStored(decryption.stored, signal))];
-    const bytes = pieces.at(-1);
-    if (bytes && kept.push({ offset: end - bytes.length, bytes }) > keptSegmentsMax) kept.shift();
-    return Buffer.concat([head, ...pieces], length);
+    const stored = await readStored(decryption.stored, signal);
+    for (const piece of decryption.push(stored)) {
+      bytes.set(piece.subarray(0, offset + length - start), start - offset);
+      if (start + piece.length < end) {
+        start += piece.length;
+        free(piece);
+      } else {
+        kept.push({ offset: start, bytes: piece });
+        start = end;
+      }
+    }
+    assert(start === end, "the stored bytes cover the range");
+    for (const oldest of kept.splice(0, kept.length - keptSegmentsMax)) free(oldest.bytes);
+    plainBuffers.giveBack(stored);
+    return bytes;
   };
 }
 
