@@ -56,6 +56,15 @@ test("no content passes through the client, and the copy is independent of its s
   await expectContent("files/source");
 });
 
+test("copies that run at once stay apart, although the DataNodes reuse their memory", async () => {
+  await using client = await clientWithout(readChunk, writeChunk);
+  const contents = ["a", "bc", "def"].map((text, index) => Buffer.alloc(4_300_000 - index * 1_500_000, text));
+  for (const [index, bytes] of contents.entries()) await fs.put(`files/apart-${index}`, bytes);
+  const copies = Array.from({ length: 9 }, (_, at) => ({ name: `files/apart-copy-${at}`, index: at % 3 }));
+  await Promise.all(copies.map(({ name, index }) => client.copy(`files/apart-${index}`, name)));
+  for (const { name, index } of copies) await expectContent(name, contents[index]);
+});
+
 test("chunks pass through the client if the DataNodes cannot copy", async () => {
   await using client = await clientWithout(copyChunk);
   await client.copy("files/source", "files/relayed");

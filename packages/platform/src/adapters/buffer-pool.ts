@@ -5,7 +5,7 @@ import { withinMemoryLimit } from "./memory-limit.js";
 export const pageBytes = 4096;
 
 /** Common content sizes, plus one page before and one after for the rest of the message. */
-const capacities = [64, 256, 1024, 2048].map((kib) => kib * 1024 + 2 * pageBytes);
+const capacities = [64, 256, 1024, 2048, 4096].map((kib) => kib * 1024 + 2 * pageBytes);
 /** Smaller buffers are cheap to allocate, and would waste most of a pooled one. */
 const pooledBytesMin = 16 * 1024;
 /** As much as a client reads ahead. With less, concurrent downloads keep dropping buffers and allocating new ones. */

@@ -28,6 +28,8 @@ export const directMethods: ReadonlyMap<string, DirectStreams> = new Map<string,
   // Large writes make these calls to several nodes when no lane (see `lane.ts`) carries them.
   [ChunkServiceService.statChunks.path, "single"],
   [ChunkServiceService.keepChunks.path, "single"],
+  // A copy makes this call for each chunk and replica.
+  [ChunkServiceService.copyChunk.path, "single"],
   // A read that has to assemble a chunk waits for this call.
   [ChunkServiceService.findPieces.path, "single"],
   // Leader elections wait for this call.

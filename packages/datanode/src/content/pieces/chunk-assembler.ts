@@ -10,7 +10,6 @@ import {
   dataShardSpan,
   invalidArgument,
   type NodeId,
-  noop,
   type PiecePlace,
   QuorumError,
   sameScheme,
@@ -290,10 +289,12 @@ export function buildPieces(chunk: WholeChunk, shardIds: readonly (ShardId | und
   });
 }
 
+/** @param read returns bytes that nothing else uses, so that their memory can be reused */
 async function complete(write: "held" | ChunkWrite, read: () => Promise<Uint8Array>): Promise<void> {
   if (write === "held") return;
   try {
-    write.gather(await read(), noop);
+    const bytes = await read();
+    write.gather(bytes, () => plainBuffers.giveBack(bytes));
     await write.commit();
   } finally {
     await write.discard();
