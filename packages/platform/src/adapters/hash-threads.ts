@@ -77,14 +77,18 @@ function leastBusyThread(algorithm: HashAlgorithm, bytes: number): HashThread | 
   eligibleBytes += bytes;
   if (eligibleBytes < startBytes || !hasAddressSpace) return undefined;
   try {
-    if (!hasFailed && threads.size < threadsMax && [...threads].every((one) => one.openCount > 0)) {
-      threads.add(new HashThread());
-    }
+    if (!hasFailed && isShortOfThreads(algorithm)) threads.add(new HashThread());
   } catch {
     hasFailed = true;
   }
   const ready = [...threads].filter((one) => one.isReady || bytes >= startBytes);
   return ready.sort((a, b) => a.counts[algorithm] - b.counts[algorithm] || a.openCount - b.openCount)[0];
+}
+
+/** The last core is this thread's, unless two algorithms would have to take turns. */
+function isShortOfThreads(algorithm: HashAlgorithm): boolean {
+  if (threads.size >= threadsMax || [...threads].some((one) => one.openCount === 0)) return false;
+  return threads.size < cores - 1 || [...threads].every((one) => one.counts[algorithm] === 0);
 }
 
 interface Job {

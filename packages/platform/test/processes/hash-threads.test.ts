@@ -30,3 +30,20 @@ testOnLinux("content is hashed although its thread cannot start", () => {
 testOnLinux("no thread is started under ulimit -v, where it could end the process", () => {
   expect(hashWithin("-v 16000000")).toEqual({ digest: expected, threads: 0 });
 });
+
+testOnLinux("on two cores, a second thread starts only for a second algorithm", () => {
+  const threadsFor = (...algorithms: string[]) => {
+    const program = `
+      import os from "node:os";
+      import { syncBuiltinESMExports } from "node:module";
+      os.availableParallelism = () => 2;
+      syncBuiltinESMExports();
+      const { streamingHash } = await import("${clone}/packages/platform/dist/index.js");
+      let threads = 0;
+      process.on("worker", () => (threads += 1));
+      await Promise.all(${JSON.stringify(algorithms)}.map((name) => streamingHash(name, ${bytes})).map((hash) => hash.digest()));
+      process.stdout.write(String(threads));`;
+    return Number(execFileSync(process.execPath, ["--input-type=module", "-e", program], { encoding: "utf8" }));
+  };
+  expect([threadsFor("sha256", "sha256", "sha256"), threadsFor("sha256", "md5", "md5")]).toEqual([1, 2]);
+});
