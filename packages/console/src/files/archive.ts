@@ -13,11 +13,8 @@ interface Reading {
 
 /** ZIP counts entries in 16 bits, and ZIP64 is used only for size. */
 export const archiveFilesMax = 65_000;
-/**
- * A small file's content arrives with the first response, so reading ahead hides the round trips. Large files are
- * opened one at a time.
- */
-const readAhead = { files: 16, bytesMax: 128 * 1024 };
+/** Files are opened in batches, which hides their round trips. A batch ends at either limit. */
+const batchMax = { files: 16, bytes: 8 * 2 ** 20 };
 
 /**
  * Checks in advance for errors that would make the download fail, because by then a browser could not show the reason.
@@ -67,13 +64,13 @@ export async function writeArchive(
       await downloading(read, (content) => zip.add({ name, size, modifiedAt: file.modifiedAt }, content));
     }
   };
-  const smallFiles: FileInfo[] = [];
+  const batch: FileInfo[] = [];
   for await (const file of selectedFiles(client, request, signal)) {
-    if (file.size > readAhead.bytesMax) await addAll([file]);
-    else smallFiles.push(file);
-    if (smallFiles.length === readAhead.files) await addAll(smallFiles.splice(0));
+    batch.push(file);
+    const bytes = batch.reduce((sum, { size }) => sum + size, 0);
+    if (batch.length === batchMax.files || bytes >= batchMax.bytes) await addAll(batch.splice(0));
   }
-  await addAll(smallFiles);
+  await addAll(batch);
   await zip.end();
 }
 

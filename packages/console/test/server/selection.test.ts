@@ -51,6 +51,15 @@ test("delivers a large file whole, even after more cancelled downloads than the 
   expect(large.equals((await unpack(await archiveUrl("large")))["large"] ?? new Uint8Array())).toBe(true);
 });
 
+test("packs files of all sizes in their order, across the batches that are opened together", async () => {
+  const sizes = [300_000, 1, 5 * 2 ** 20, 4 * 2 ** 20, ...Array(20).fill(140_000), 0];
+  const files = sizes.map((size, at) => [`mixed/${100 + at}`, Buffer.alloc(size, `${at} `)] as const);
+  await Promise.all(files.map(([path, bytes]) => client.put(`files/${path}`, bytes)));
+  const unpacked = await unpack(await archiveUrl("mixed/"));
+  expect(Object.keys(unpacked)).toEqual(files.map(([path]) => path));
+  expect(files.every(([path, bytes]) => bytes.equals(unpacked[path]))).toBe(true);
+});
+
 test("an archive that is read slowly has nothing of those that are sent or cancelled meanwhile", async () => {
   await client.put("files/other", Buffer.alloc(6 * 2 ** 20, "other"));
   const slow = await fetch(await archiveUrl("large"));
