@@ -34,12 +34,12 @@ export {
 export { type OpenFile, quickFs } from "./adapters/quick-fs.js";
 export { NameGuard } from "./adapters/name-guard.js";
 export {
-  afterParsing,
   canTransferSockets,
   compactHeap,
   deviceSocket,
   garbageCollector,
   keepDescriptorsFromChildren,
+  lendingReads,
   setOnRead,
   setV8Flag,
 } from "./adapters/node-internals.js";

@@ -11,9 +11,8 @@
  * For `quorumfs`, compile-cache.ts sets `--no-lazy`; cli/test/processes/start-cost.test.ts checks that.
  */
 import { existsSync, readdirSync } from "node:fs";
-import type { IncomingMessage } from "node:http";
-import { Socket, type SocketConstructorOpts } from "node:net";
-import { noop } from "@quorumfs/core";
+import { type OnReadOpts, Socket, type SocketConstructorOpts } from "node:net";
+import { bulkPieceBytesMax, noop } from "@quorumfs/core";
 
 /** The flags that V8 still reads after its start. */
 type V8Flag =
@@ -110,15 +109,19 @@ function supportsUserBuffer(handle: unknown): handle is { useUserBuffer(buffer: 
   return typeof handle === "object" && handle !== null && "useUserBuffer" in handle;
 }
 
+let lentBuffer: Buffer | undefined;
+
 /**
- * Node.js reads a response into new buffers, and its parser copies the body out of them. This passes them to `onParsed`
- * once nothing needs them any more.
+ * Options for an HTTP agent, whose sockets then read into one large buffer. The parser copies a body out of it at once.
+ * By itself, Node.js allocates 64 KiB for each read, and so many pieces cost more than the bytes in them.
  */
-export function afterParsing(response: IncomingMessage, onParsed: (bytes: Buffer) => void): void {
-  const { socket } = response;
-  // The socket's next response has its parser behind this listener.
-  const onData = (bytes: Buffer): void => (response.complete ? void socket.off("data", onData) : onParsed(bytes));
-  if (!response.complete) socket.on("data", onData);
+export function lendingReads(): { readonly onread: OnReadOpts } {
+  const buffer = (lentBuffer ??= Buffer.allocUnsafeSlow(bulkPieceBytesMax));
+  function callback(this: Socket, bytes: number): boolean {
+    this.emit("data", buffer.subarray(0, bytes));
+    return true;
+  }
+  return { onread: { buffer, callback } };
 }
 
 /** The number of a socket's file descriptor. Negative if the socket is closed, and on Windows. */

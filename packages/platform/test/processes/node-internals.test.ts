@@ -43,25 +43,25 @@ function testInternalsOf(node: string): void {
     expect(printedBy(body)).toBe(true);
   });
 
-  test("bodies outlive the buffers that they were parsed from, also for a slow reader on a reused socket", () => {
+  test("responses that share a read buffer stay apart, and wait for slow readers, also on reused sockets", () => {
     const body = `
-      const [http, content] = [process.getBuiltinModule("http"), Buffer.alloc(2 ** 20, "0123456")];
-      const server = http.createServer((_, response) => response.end(content));
+      const [http, contentOf] = [process.getBuiltinModule("http"), (path) => Buffer.alloc(2 ** 23, path)];
+      const server = http.createServer(({ url }, response) => response.end(contentOf(url)));
       await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
-      const results = [];
-      for (let round = 0; round < 2; round += 1) {
-        const response = await new Promise((resolve) => http.get("http://127.0.0.1:" + server.address().port, resolve));
-        let [pieces, parsed] = [[], 0];
-        internals.afterParsing(response, (bytes) => (parsed += bytes.fill(0).length));
-        for await (const piece of response) await new Promise((resolve) => setImmediate(resolve, pieces.push(piece)));
-        results.push([response.req.reusedSocket, parsed > 0, Buffer.concat(pieces).equals(content)]);
+      const agent = new http.Agent({ keepAlive: true, ...internals.lendingReads() });
+      async function get(path) {
+        const options = { agent, path, host: "127.0.0.1", port: server.address().port };
+        const [response, pieces] = [await new Promise((resolve) => http.get(options, resolve)), []];
+        for await (const piece of response) await new Promise((resolve) => setTimeout(resolve, 2, pieces.push(piece)));
+        const largest = Math.max(...pieces.map(({ length }) => length));
+        const isWhole = Buffer.concat(pieces).equals(contentOf(path));
+        return { isReused: response.req.reusedSocket, isWhole, hasFewButBoundedPieces: largest > 2 ** 17 && largest < 2 ** 22 };
       }
-      print(results);
+      print([...(await Promise.all(["/a", "/bc"].map(get))), ...(await Promise.all(["/def", "/ghij"].map(get)))]);
     `;
-    expect(printedBy(body)).toEqual([
-      [false, true, true],
-      [true, true, true],
-    ]);
+    expect(printedBy(body)).toEqual(
+      [false, false, true, true].map((isReused) => ({ isReused, isWhole: true, hasFewButBoundedPieces: true })),
+    );
   });
 
   test("--semi-space-growth-factor stops and resumes the young generation's growth, up to a server's maximum", () => {

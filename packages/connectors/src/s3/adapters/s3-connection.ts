@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import http, { type IncomingMessage } from "node:http";
 import https from "node:https";
 import { assert, invalidArgument, noop, QuorumError } from "@quorumfs/core";
-import { afterParsing, free, proxyAgent } from "@quorumfs/platform";
+import { lendingReads, proxyAgent } from "@quorumfs/platform";
 import { parseXml, XmlElement } from "@rgrove/parse-xml";
 import aws4 from "aws4";
 import { percentEncoded } from "../percent-encoded.js";
@@ -140,7 +140,7 @@ export class S3Connection {
     const { endpoint, proxy, isInsecure, timeoutMs } = this.#options;
     const [pool, tls] = [{ keepAlive: true }, isInsecure ? { rejectUnauthorized: false } : {}];
     if (proxy) return proxyAgent(endpoint, proxy, { pool, tls, tunnelTimeoutMs: timeoutMs });
-    return new (transportOf(endpoint).Agent)({ ...pool, ...tls });
+    return new (transportOf(endpoint).Agent)({ ...pool, ...tls, ...lendingReads() });
   }
 
   async #send({ endpoint, region }: S3Store, what: S3Request, encoding: "identity" | "gzip"): Promise<IncomingMessage> {
@@ -178,8 +178,6 @@ export class S3Connection {
   }
 
   async *#bodyOf(response: IncomingMessage): AsyncGenerator<Uint8Array> {
-    // Collecting those buffers would cost as much as the rest of the download.
-    afterParsing(response, free);
     try {
       yield* response;
     } catch (error) {
