@@ -123,6 +123,7 @@ export {
   lendOnce,
   writeAll,
 } from "./adapters/bulk-content.js";
+export { readUncached } from "./adapters/direct-io.js";
 export { FileSink } from "./adapters/file-sink.js";
 export { type StreamingHash, streamingHash } from "./adapters/hash-threads.js";
 export { revisionOf } from "./adapters/revisions.js";

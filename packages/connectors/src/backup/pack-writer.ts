@@ -7,7 +7,7 @@
  * Packs fill in shared memory, where the hash threads read them.
  */
 import { assert, type ByteSource, noop, Semaphore } from "@quorumfs/core";
-import { bytesOf, copyInto, digestOf, iteratedSource, sharedBuffers, streamingHash } from "@quorumfs/platform";
+import { bytesOf, copyInto, digestOf, free, iteratedSource, sharedBuffers, streamingHash } from "@quorumfs/platform";
 import { type Entry, type Extent, packBytesMax } from "./format.js";
 import { packName, sha256 } from "./repository.js";
 import type { BackupRun } from "./run.js";
@@ -52,8 +52,9 @@ export class PackWriter {
     const bytes = await bytesOf(source);
     const content: Extent[] = [];
     this.#run.progress.bytes += bytes.length;
+    const digest = expected.sha256 ?? sha256(bytes);
     if (bytes.length > 0) await this.#sharedPackWriters.run(() => this.#addToSharedPack(bytes, content));
-    return { sha256: expected.sha256 ?? sha256(bytes), content };
+    return { sha256: digest, content };
   }
 
   async flush(): Promise<void> {
@@ -67,7 +68,8 @@ export class PackWriter {
       const offset = end;
       copyInto(buffer, bytes, offset);
       end += bytes.length;
-      return { content, offset, length: bytes.length };
+      free(bytes);
+      return { content, offset, length: end - offset };
     });
     const { pack } = await this.#write(buffer);
     for (const { content, offset, length } of placed) content.push({ pack, offset, length });

@@ -84,7 +84,7 @@ export function iteratedSource(pieces: AsyncIterable<Uint8Array> | Iterable<Uint
 export async function bytesOf(source: ByteSource): Promise<Buffer> {
   const pieces: Buffer[] = [];
   await source.writeTo((piece) => void pieces.push(Buffer.from(piece)));
-  return Buffer.concat(pieces);
+  return pieces.length === 1 && pieces[0] ? pieces[0] : Buffer.concat(pieces);
 }
 
 /** What a {@link streamSink} throws once its stream has closed. */

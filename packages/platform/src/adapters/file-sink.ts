@@ -1,21 +1,13 @@
-/**
- * The last step of a download or a backup. The file is flushed anyway, so a flood of bytes bypasses the page cache:
- * filling it costs several times the CPU time of a direct write, in a virtual machine up to twenty times, and pushes
- * out what the machine's other programs use.
- */
-import { closeSync, constants, fstatSync, openSync, statfsSync, write } from "node:fs";
+/** The last step of a download or a backup. The file is flushed anyway, so a flood of bytes bypasses the page cache. */
+import { closeSync, fstatSync, write } from "node:fs";
 import { promisify } from "node:util";
 import { noop } from "@quorumfs/core";
 import { alignedBuffers, pageBytes } from "./buffer-pool.js";
-import { isNodeError } from "./local-error.js";
+import { directBytes, isDirectRefusal, openDirectly } from "./direct-io.js";
 import type { OpenFile } from "./quick-fs.js";
 
 /** Leaves the last fsync of a file little to do. More often would keep the file system's journal busy. */
 const flushEveryBytes = 16 * 2 ** 20;
-/** A direct write waits for the disk, which only a large one makes up for. */
-const directBytes = { min: 256 * 1024, max: 2 * 2 ** 20 };
-/** ext4, XFS and overlayfs. On a share, each direct write would wait for a round trip. */
-const directFileSystems = new Set([0xef53, 0x58465342, 0x794c7630]);
 
 /** What a process may still write through the cache. A small download is often used at once. */
 let burstBytes = 32 * 2 ** 20;
@@ -29,7 +21,7 @@ export class FileSink {
   readonly #handle: WritableFile;
   /** The file's size, from the first direct write on: those do not move the handle's position. */
   #end: number | undefined;
-  #mayWriteDirectly = process.platform === "linux";
+  #mayWriteDirectly = true;
   #unflushedBytes = 0;
   /** The flush that is running or has failed. The kernel reports a lost write only once, so its failure is kept. */
   #flushing: Promise<void> | undefined;
@@ -69,7 +61,7 @@ export class FileSink {
 
   /** @returns how many of the first bytes were written; none if the file turns out not to take direct writes */
   async #writeDirectly(bytes: Uint8Array): Promise<number> {
-    const direct = this.#openDirectly();
+    const direct = openDirectly(this.#handle, "O_WRONLY");
     if (direct === undefined) return this.#giveUpDirect();
     try {
       const end = (this.#end ??= fstatSync(direct).size);
@@ -80,21 +72,10 @@ export class FileSink {
       alignedBuffers.giveBack(pages);
       return bytesWritten;
     } catch (error) {
-      if (isNodeError(error) && error.code === "EINVAL") return this.#giveUpDirect();
+      if (isDirectRefusal(error)) return this.#giveUpDirect();
       throw error;
     } finally {
       closeSync(direct);
-    }
-  }
-
-  /** Opens the same file again, whatever has become of its name. That takes microseconds, so it is not kept open. */
-  #openDirectly(): number | undefined {
-    const path = `/proc/self/fd/${this.#handle.fd}`;
-    try {
-      const isLocal = this.#end !== undefined || directFileSystems.has(statfsSync(path).type);
-      return isLocal ? openSync(path, constants.O_WRONLY | constants.O_DIRECT) : undefined;
-    } catch {
-      return undefined;
     }
   }
 

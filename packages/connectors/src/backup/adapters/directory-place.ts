@@ -2,7 +2,15 @@ import { randomBytes } from "node:crypto";
 import { type FileHandle, mkdir, open, readlink, realpath, rm, stat } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { noop, QuorumError } from "@quorumfs/core";
-import { closeDirectory, FileSink, isMissing, isNodeError, localError, quickFs } from "@quorumfs/platform";
+import {
+  closeDirectory,
+  FileSink,
+  isMissing,
+  isNodeError,
+  localError,
+  quickFs,
+  readUncached,
+} from "@quorumfs/platform";
 import { markerName } from "../format.js";
 import type { Place } from "../place.js";
 
@@ -73,7 +81,7 @@ export function directoryPlace(directory: string): Place {
 
   return {
     url: directory,
-    read: (name) => withOpen(open(join(root, name)), readWhole).catch(throwUnlessMissing("read", name)),
+    read: (name) => withOpen(open(join(root, name)), readUncached).catch(throwUnlessMissing("read", name)),
     write: (name, bytes) => write(name, bytes).catch(throwLocalError("write", name)),
     // The removal is fsynced too: a snapshot that reappeared after a power loss would lack its packs.
     remove: (name) =>
@@ -132,17 +140,6 @@ async function sync(handle: FileHandle): Promise<void> {
     // Some network file systems cannot fsync a directory.
     if (!isNodeError(error) || !["EINVAL", "ENOTSUP"].includes(error.code ?? "")) throw error;
   });
-}
-
-/** `readFile` would return to the main thread 32 times for one pack. */
-async function readWhole(file: FileHandle): Promise<Buffer> {
-  const bytes = Buffer.allocUnsafeSlow((await file.stat()).size);
-  for (let at = 0; at < bytes.length;) {
-    const { bytesRead } = await file.read(bytes, at, bytes.length - at, at);
-    if (bytesRead === 0) return bytes.subarray(0, at);
-    at += bytesRead;
-  }
-  return bytes;
 }
 
 async function withOpen<Result>(
