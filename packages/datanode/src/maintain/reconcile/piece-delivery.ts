@@ -1,6 +1,6 @@
 /** Stores copies and shards on the nodes that lack them. */
 import { compareBallots, includesPiece, type NodeId, type PiecePlace, sameShard, Semaphore } from "@quorumfs/core";
-import { withinMemoryLimit, plainBuffers } from "@quorumfs/platform";
+import { plainBuffers, withinMemoryLimit } from "@quorumfs/platform";
 import type { NeededChunks } from "../../content/files/needed-chunks.js";
 import type { OwnerWalks } from "../../content/files/owner-walks.js";
 import { buildPieces, type ChunkAssembler } from "../../content/pieces/chunk-assembler.js";
