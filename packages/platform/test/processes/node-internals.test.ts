@@ -52,15 +52,17 @@ function testInternalsOf(node: string): void {
       async function get(path) {
         const options = { agent, path, host: "127.0.0.1", port: server.address().port };
         const [response, pieces] = [await new Promise((resolve) => http.get(options, resolve)), []];
+        const reads = new Set();
+        response.socket.on("data", ({ buffer }) => reads.add(buffer));
         for await (const piece of response) await new Promise((resolve) => setTimeout(resolve, 2, pieces.push(piece)));
         const largest = Math.max(...pieces.map(({ length }) => length));
         const isWhole = Buffer.concat(pieces).equals(contentOf(path));
-        return { isReused: response.req.reusedSocket, isWhole, hasFewButBoundedPieces: largest > 2 ** 17 && largest < 2 ** 22 };
+        return { isReused: response.req.reusedSocket, isWhole, isBounded: largest < 2 ** 22, buffers: reads.size };
       }
       print([...(await Promise.all(["/a", "/bc"].map(get))), ...(await Promise.all(["/def", "/ghij"].map(get)))]);
     `;
     expect(printedBy(body)).toEqual(
-      [false, false, true, true].map((isReused) => ({ isReused, isWhole: true, hasFewButBoundedPieces: true })),
+      [false, false, true, true].map((isReused) => ({ isReused, isWhole: true, isBounded: true, buffers: 1 })),
     );
   });
 
