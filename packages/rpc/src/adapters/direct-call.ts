@@ -1,6 +1,7 @@
 /**
- * Small unary calls that must not queue behind pages of listings. They have a connection of their own, and both ends do
- * without grpc-js, which takes less CPU. Each travels on a duplex stream that carries one call at a time.
+ * Small unary calls that are frequent, or must not queue behind pages of listings. They have a connection of their own,
+ * and both ends do without grpc-js, which takes less CPU. Each travels on a duplex stream that carries one call at a
+ * time.
  *
  * A stream that ends after its first call is a unary call on the wire, so the other side may be any gRPC
  * implementation. But for a poll, which is repeated day and night, a new stream costs far more than the answer. So once
