@@ -36,7 +36,7 @@ describe("documents", () => {
     expect(anchorsOf(read(path))).toContain(anchor);
   });
 
-  test("the links in the alerts, messages and settings files of 0.7.0 still work", () => {
+  test("the links in the alerts, messages and settings files of 0.8.0 still work", () => {
     for (const link of read("compat/manual-links.txt").trim().split("\n")) {
       const [path = "", anchor] = link.split("#");
       const anchors = anchorsOf(read(path));

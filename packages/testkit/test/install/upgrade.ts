@@ -20,7 +20,7 @@ import { repository } from "./manual/blocks.js";
 import { ServerMachine } from "./server-machine.js";
 import { commandTimeoutMs, timeoutMs } from "./shell.js";
 
-const release = "5b8ea27ff";
+const release = "3dc833722";
 const hosts = ["127.0.0.11", "127.0.0.12", "127.0.0.13"];
 const objectLock = { defaultRetention: { mode: "compliance", days: 30 } };
 const ready = /^ready /m;
