@@ -5,6 +5,9 @@ import { join } from "node:path";
 import vm from "node:vm";
 import type { Config } from "jest";
 
+// Buffer pools overwrite what is given back, also in the programs that tests start.
+process.env["OVERWRITE_RETURNED_QUORUMFS_BUFFERS"] = "1";
+
 /** Test files share their modules, which Node.js loads behind Jest's back; see scripts/test-runtime.cjs. */
 const fast = {
   // Jest names its caches after this. All projects share them, so that the files are indexed once.

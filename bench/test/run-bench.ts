@@ -18,8 +18,9 @@ export async function runBench<Results>(args: readonly string[]): Promise<{ outp
   const name = `test-${randomUUID()}`;
   const file = pathOf(`../results/${name}.json`);
   const command = ["run", "--silent", "bench", "--", ...args, "--name", name];
+  const env = { ...process.env, OVERWRITE_RETURNED_QUORUMFS_BUFFERS: undefined };
   try {
-    const { stdout } = await promisify(execFile)("npm", command, { cwd: pathOf("../.."), timeout: timeoutMs });
+    const { stdout } = await promisify(execFile)("npm", command, { cwd: pathOf("../.."), env, timeout: timeoutMs });
     return { output: stdout, results: JSON.parse(await readFile(file, "utf8")) as Results };
   } finally {
     await rm(file, { force: true });

@@ -126,6 +126,7 @@ export {
 export { readUncached } from "./adapters/direct-io.js";
 export { FileSink } from "./adapters/file-sink.js";
 export { type StreamingHash, streamingHash } from "./adapters/hash-threads.js";
+export { markReturned } from "./adapters/returned-bytes.js";
 export { revisionOf } from "./adapters/revisions.js";
 export { copyInto, sharedBuffers } from "./adapters/shared-buffers.js";
 export { threadPool } from "./adapters/thread-pool.js";

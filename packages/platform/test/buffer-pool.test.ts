@@ -17,6 +17,13 @@ test("a buffer can be returned through any view, and is not lent twice if it is 
   expect(pool.take(bytes).buffer === first.buffer).toBe(false);
 });
 
+test("in tests, a use after the return finds other bytes, through every view", () => {
+  const pool = newPool();
+  const buffer = pool.take(bytes).fill(0);
+  pool.giveBack(buffer.subarray(9, 99));
+  expect(buffer.includes(0)).toBe(false);
+});
+
 test("never hands out memory from outside the pool", () => {
   const pool = newPool();
   const foreign = newPool().take(bytes);

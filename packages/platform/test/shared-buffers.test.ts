@@ -23,6 +23,13 @@ test("buffers in use never overlap, also when the arena is full, and its lowest 
   expect([first.buffer instanceof SharedArrayBuffer, first.byteOffset]).toEqual([true, 0]);
 });
 
+test("in tests, a use after the return finds other bytes, and the neighbor keeps its own", () => {
+  const sharedBuffers = new SharedBuffers();
+  const [first, second] = [sharedBuffers.take(4096), sharedBuffers.take(4096)];
+  sharedBuffers.giveBack(first);
+  expect([first.includes(0), second.some(Boolean)]).toEqual([false, false]);
+});
+
 test("what has been used of the arena counts as garbage once it is idle and all of it is back", () => {
   jest.useFakeTimers();
   const sharedBuffers = new SharedBuffers();

@@ -3,7 +3,7 @@ import { writev, writevSync } from "node:fs";
 import type { Socket } from "node:net";
 import { promisify } from "node:util";
 import { type Log, noop, QuorumError } from "@quorumfs/core";
-import { deviceSocket, isNodeError } from "@quorumfs/platform";
+import { deviceSocket, isNodeError, markReturned } from "@quorumfs/platform";
 import { requestBytesMax } from "../fuse/messages.js";
 import type { Channel } from "../fuse/session.js";
 
@@ -34,7 +34,11 @@ export class Device implements Channel {
    */
   serve(receive: (request: Uint8Array) => void): Promise<void> {
     const buffer = Buffer.allocUnsafeSlow(requestBytesMax);
-    const socket = deviceSocket(this.#fd, { buffer, callback: (length) => void receive(buffer.subarray(0, length)) });
+    const callback = (length: number): void => {
+      receive(buffer.subarray(0, length));
+      markReturned(buffer.buffer, 0, length);
+    };
+    const socket = deviceSocket(this.#fd, { buffer, callback });
     if (!socket) throw new QuorumError({ code: "internal", message: "cannot poll /dev/fuse" });
     this.#socket = socket;
     socket.on("error", (error) => {

@@ -1,5 +1,6 @@
 import { Buffer } from "node:buffer";
 import { withinMemoryLimit } from "./memory-limit.js";
+import { markReturned } from "./returned-bytes.js";
 
 /** Direct I/O needs addresses, positions and lengths that are multiples of this. */
 export const pageBytes = 4096;
@@ -59,8 +60,10 @@ export class BufferPool {
    */
   giveBack({ buffer }: Uint8Array): void {
     const lender = BufferPool.#lenders.get(buffer);
+    if (!lender) return;
     BufferPool.#lenders.delete(buffer);
-    lender?.keep(buffer);
+    markReturned(buffer);
+    lender.keep(buffer);
   }
 
   hasLent({ buffer }: Uint8Array): boolean {

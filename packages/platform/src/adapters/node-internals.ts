@@ -13,6 +13,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { type OnReadOpts, Socket, type SocketConstructorOpts } from "node:net";
 import { bulkPieceBytesMax, noop } from "@quorumfs/core";
+import { markReturned } from "./returned-bytes.js";
 
 /** The flags that V8 still reads after its start. */
 type V8Flag =
@@ -119,6 +120,7 @@ export function lendingReads(): { readonly onread: OnReadOpts } {
   const buffer = (lentBuffer ??= Buffer.allocUnsafeSlow(bulkPieceBytesMax));
   function callback(this: Socket, bytes: number): boolean {
     this.emit("data", buffer.subarray(0, bytes));
+    markReturned(buffer.buffer, 0, bytes);
     return true;
   }
   return { onread: { buffer, callback } };

@@ -7,6 +7,7 @@
 import { assert } from "@quorumfs/core";
 import { pageBytes } from "./buffer-pool.js";
 import { withinMemoryLimit } from "./memory-limit.js";
+import { markReturned } from "./returned-bytes.js";
 
 /** What one client fills and sends at once, and room for the gaps between. */
 const arenaBytes = withinMemoryLimit(96 * 2 ** 20);
@@ -41,11 +42,12 @@ export class SharedBuffers {
   }
 
   /** To be called once for a buffer, when no thread reads it any more. */
-  giveBack({ buffer, byteOffset }: Uint8Array): void {
+  giveBack({ buffer, byteOffset, length }: Uint8Array): void {
     if (!(buffer instanceof SharedArrayBuffer)) return;
     const index = this.#ranges.findIndex(({ start }) => start === byteOffset);
     assert(index >= 0, "a buffer was given back that was not taken");
     this.#ranges.splice(index, 1);
+    markReturned(buffer, byteOffset, length);
   }
 
   #activate() {

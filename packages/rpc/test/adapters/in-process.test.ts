@@ -174,6 +174,8 @@ describe("between threads", () => {
     const got = await new Promise((resolve) => caller.onMessage(resolve));
     expect([data.length, caller.isHandedOver, got.offset, content.equals(got.data)]).toEqual([0, true, 7, true]);
     plainBuffers.giveBack(got.data);
+    // A mark, by which the memory is known again.
+    got.data.set(content);
     await once(port, "message");
     expect(got.data).toHaveLength(0);
     expect(content.equals(plainBuffers.take(content.length))).toBe(true);
@@ -183,9 +185,10 @@ describe("between threads", () => {
     linkThreads();
     const { caller, served } = await open(readChunk);
     for (const data of [alignedBuffers.take(100_000).fill(3), Buffer.from("small")]) {
+      const content = Buffer.from(data);
       served.handOver(pieceOf(data), noop);
       const got = await new Promise((resolve) => caller.onMessage(resolve));
-      expect(data.length > 0 && data.equals(got.data)).toBe(true);
+      expect(data.length > 0 && content.equals(got.data)).toBe(true);
     }
   });
 

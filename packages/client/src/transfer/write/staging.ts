@@ -12,7 +12,7 @@
  * Sending short chunks would need no disk. But a repeated or resumed upload must cut its content at the same places.
  */
 import { type CancelTimer, chunkBytesMax, type Clock, type Log, QuorumError, noop } from "@quorumfs/core";
-import { copyInto, sharedBuffers, withinMemoryLimit } from "@quorumfs/platform";
+import { copyInto, markReturned, sharedBuffers, withinMemoryLimit } from "@quorumfs/platform";
 import type { TransferScope } from "../context.js";
 import type { ChunkBuffer } from "./buffers.js";
 
@@ -170,6 +170,7 @@ export class Staging {
 
   giveBack(pages: readonly Uint8Array[]): void {
     this.#takenBytes -= pages.length * pageBytes;
+    for (const page of pages) markReturned(page.buffer);
     this.#freePages.push(...pages);
     for (const leader of this.#leaders()) this.#waiters.get(leader)?.admit();
     for (const waiter of this.#waiters.values()) {

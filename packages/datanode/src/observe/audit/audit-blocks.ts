@@ -2,6 +2,7 @@
  * Buffers entries in bounded blocks until they are written. Entries are encoded immediately: if they were kept as
  * strings, garbage collection would be the largest cost of auditing.
  */
+import { markReturned } from "@quorumfs/platform";
 
 // A few thousand entries, written with one write and one fsync.
 const blockBytesMax = 512 * 1024;
@@ -55,7 +56,9 @@ export class AuditBlocks {
   done(): void {
     const text = this.#finishedBlocks.shift()?.text;
     this.#finishedBytes -= text?.length ?? 0;
-    if (text?.buffer.byteLength === blockBytesMax) this.#spareBuffer = Buffer.from(text.buffer);
+    if (text?.buffer.byteLength !== blockBytesMax) return;
+    markReturned(text.buffer);
+    this.#spareBuffer = Buffer.from(text.buffer);
   }
 
   #newBuffer(bytesMin: number): Buffer {
