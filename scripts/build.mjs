@@ -32,7 +32,7 @@ function manifestOf(folder) {
 }
 
 /** Options shared by both module formats. Node.js 20 supports all the syntax that we use except `using`. */
-const common = { platform: "node", target: "node20", write: false, logLevel: "warning", sourcemap: true };
+const common = { platform: "node", target: "node26", write: false, logLevel: "warning", sourcemap: true };
 
 // The time and memory that esbuild needs grow with the square of its entry points.
 const sourcesPerBuild = 64;

@@ -5,16 +5,6 @@ import { join, posix } from "node:path";
 import { build, transform } from "esbuild";
 import { sourceLines } from "./source-lines.mjs";
 
-// yargs lays out help with cliui, whose ES module breaks lines in the middle of words. Its CommonJS build does not.
-const wrapAtWords = {
-  name: "wrap-at-words",
-  setup({ onResolve, resolve }) {
-    onResolve({ filter: /^cliui$/ }, ({ path, kind, resolveDir }) =>
-      kind === "require-call" ? undefined : resolve(path, { kind: "require-call", resolveDir }),
-    );
-  },
-};
-
 // Our use of OpenTelemetry is optional. prom-client has its own copy of the API, which is bundled with it.
 const optionalTracing = {
   name: "optional-tracing",
@@ -103,7 +93,7 @@ async function bundleCommand(root, { name, home, isServer = false, isCommonJs = 
     bundle: true,
     splitting: true,
     platform: "node",
-    target: "node20",
+    target: "node26",
     format: "esm",
     external: unbundled,
     // The CommonJS libraries require Node's own modules.
@@ -111,7 +101,7 @@ async function bundleCommand(root, { name, home, isServer = false, isCommonJs = 
     ...compact,
     sourcemap: isServer && "external",
     sourcesContent: false,
-    plugins: [wrapAtWords, optionalTracing, required],
+    plugins: [optionalTracing, required],
     legalComments: "none",
     logLevel: "warning",
     metafile: true,
@@ -149,7 +139,7 @@ async function asCommonJs({ path, contents }) {
   const { code } = await transform(contents, {
     ...compact,
     format: "cjs",
-    target: "node20",
+    target: "node26",
     supported: { "dynamic-import": false },
     define: { "import.meta.url": "importMetaUrl" },
     banner: `"use strict"; const importMetaUrl = require("node:url").pathToFileURL(__filename).href; ${requireOnUse}`,

@@ -9,7 +9,7 @@ const require = createRequire(import.meta.url);
 const root = new URL("..", import.meta.url);
 const cache = fileURLToPath(new URL("node_modules/.cache/test-loader", root));
 
-const swcOptions = { jsc: { parser: { syntax: "typescript" }, target: "es2022" }, sourceMaps: true, swcrc: false };
+const swcOptions = { jsc: { parser: { syntax: "typescript" }, target: "esnext" }, sourceMaps: true, swcrc: false };
 const compiler = JSON.stringify([require("@swc/core/package.json").version, swcOptions]);
 
 const replaced = new Map([

@@ -1,10 +1,11 @@
 /// <reference types="node" />
 import {
-  BinaryReader,
-  BinaryWriter,
   CancelSignal,
   Clock,
   ConnectOptions,
+  ContentFiles,
+  Disk,
+  JobStatus,
   Log,
   Network,
   PortProbe,
@@ -14,238 +15,6 @@ import {
   Tracer,
 } from "./shared.js";
 import { Buffer as Buffer$1 } from "node:buffer";
-
-/** A file that is being written. It is listed only once it is published. */
-interface ContentDraft {
-  /** Appends; resolves when the bytes may be reused by the caller. One write at a time. */
-  write(bytes: Uint8Array): Promise<void>;
-  /** Appends several pieces as one write. If it is absent, the caller joins them first. */
-  writev?(pieces: readonly Uint8Array[]): Promise<void>;
-  /**
-   * Makes the file durable: fsync of the file, then of its directory; drafts that are published at
-   * the same time share fsyncs where possible. Nothing is ever replaced or truncated.
-   *
-   * @returns its place, for {@link ContentFiles.read} and {@link ContentFiles.remove}
-   * @throws QuorumError `internal` if an fsync failed: the state of the disk is then unknown, and the process must exit
-   */
-  publish(): Promise<string>;
-  /** Drops what was written. Does nothing after `publish`. Never throws. */
-  discard(): Promise<void>;
-}
-/** Numbered groups of a few thousand files. A place is `shelf/name`, and new files go into the highest shelf. */
-interface ContentShelves {
-  /** In ascending order, both as numbers and as text. */
-  names(): Promise<readonly string[]>;
-  /** The places of a shelf's files, in no order. */
-  list(shelf: string): Promise<readonly string[]>;
-}
-/**
- * Immutable files on one disk, for content that does not fit into records. The caller names each file (by a hash), and
- * later refers to it by the place that `publish` returned.
- */
-interface ContentFiles {
-  /**
-   * @param name lower-case hexadecimal, 1 to 64 digits; unique per published file
-   * @param options.cached the file may be read soon, so it should stay in the page cache
-   * @throws QuorumError `resource_exhausted` from `write` or `publish` when the disk is full
-   */
-  create(
-    name: string,
-    options?: {
-      readonly cached?: boolean;
-    },
-  ): ContentDraft;
-  /**
-   * Reads from `offset` into `target`, until that is full or the file ends.
-   *
-   * @param options.bypassCache reads the disk itself and leaves the page cache alone, where that is possible
-   * @param options.enoughBytes a read that has got this many need not look for more
-   * @returns the number of bytes read; undefined if there is no such file
-   */
-  read(
-    place: string,
-    offset: number,
-    target: Uint8Array,
-    options?: {
-      readonly bypassCache?: boolean;
-      readonly enoughBytes?: number;
-    },
-  ): Promise<number | undefined>;
-  /** Allocates memory that a read with `bypassCache` can fill without a copy. Absent if any memory will do. */
-  readonly allocate?: (bytes: number) => Uint8Array;
-  /** The file's size in bytes; undefined if there is no such file. */
-  size(place: string): Promise<number | undefined>;
-  /**
-   * Makes a listed file durable, if it still exists: what a killed process has left of a draft may be complete, and yet
-   * only in the page cache. Absent if all listed files are durable.
-   *
-   * @throws QuorumError `internal` as {@link ContentDraft.publish}
-   */
-  sync?(place: string): Promise<void>;
-  /** Removes files; missing ones are ignored. Not durable at once: they may reappear after a crash. */
-  remove(places: readonly string[]): Promise<void>;
-  /**
-   * Moves a damaged file to `quarantine/` for inspection. That folder is bounded: its oldest files are deleted first.
-   */
-  quarantine(place: string): Promise<void>;
-  /** Every published file, in no order; also what a crash has left of a draft, which may be incomplete. */
-  list(): AsyncIterable<string>;
-  /** Absent if the files can only be listed all at once; a DataNode then does that at each start. */
-  readonly shelves?: ContentShelves | undefined;
-  /** How many files have been published since the start, which shows that a slow disk is still working. */
-  readonly published?: number;
-  /** Free and total bytes of the volume, and its inodes if their number is limited. */
-  space(): {
-    readonly freeBytes: number;
-    readonly totalBytes: number;
-    readonly inodes?: {
-      readonly free: number;
-      readonly total: number;
-    };
-  };
-  /** Waits for running operations. Idempotent. */
-  close(): Promise<void>;
-}
-/** One change within a commit. `value: undefined` removes the key. */
-interface TableWrite {
-  readonly table: Table;
-  readonly key: Uint8Array;
-  readonly value: Uint8Array | undefined;
-}
-/** The bounds of a scan, in byte order of keys. */
-interface TableRange {
-  /** First key, inclusive. */
-  readonly start: Uint8Array;
-  /** End key, exclusive. Default: the end of the table. */
-  readonly end?: Uint8Array;
-  /** Walks from the highest key down instead. */
-  readonly reverse?: boolean;
-  /** Allows the table to put every value into the same buffer, which makes long scans cheaper. */
-  readonly reuseBuffer?: boolean;
-}
-/**
- * Brings rows into memory without blocking, so that the reads which follow do not wait for the disk. It is only a hint:
- * reads give the same results without it. Each method returns undefined if there is nothing to wait for, and never fails.
- */
-interface Prefetcher {
-  keys(keys: readonly Uint8Array[]): Promise<void> | undefined;
-  /** The first `rowsMax` rows of a scan, or fewer if their values are large. */
-  range(range: TableRange, rowsMax: number): Promise<void> | undefined;
-}
-/**
- * An ordered map of byte keys (1 to 1,978 bytes) to byte values. Reads see a commit once its promise has resolved. They
- * may also see it earlier, even before it is durable.
- */
-interface Table {
-  readonly name: string;
-  /** A copy of the value that the caller may keep. */
-  get(key: Uint8Array): Uint8Array | undefined;
-  /**
-   * Entries in key order, read lazily: stop iterating to stop reading. The scan may see concurrent writes. A value is
-   * only valid until the next step, so copy it to keep it.
-   */
-  range(range: TableRange): Iterable<{
-    readonly key: Uint8Array;
-    readonly value: Uint8Array;
-  }>;
-  /**
-   * Number of keys. It may cost a read for each write of the last seconds.
-   *
-   * @param options.mayLag lets a large table leave those writes out, so that a gauge does not wait for the disk
-   */
-  count(options?: { readonly mayLag: boolean }): number;
-  /** Present only while reads are likely to wait for the disk. That can change with any read. */
-  readonly prefetcher?: Prefetcher | undefined;
-}
-/**
- * A transactional store on one disk.
- *
- * `commit` is atomic, and its promise resolves when everything in it is **durable** (fsynced): commits that are
- * concurrent share an fsync. It rejects on a disk error. The store is then unusable, because the disk's contents are
- * unknown after a failed fsync (Rebello et al., USENIX ATC 2020), and the process must stop acknowledging.
- */
-interface Disk {
-  table(name: string): Table;
-  commit(writes: readonly TableWrite[]): Promise<void>;
-  /**
-   * The number of group commits that have become durable since the store was created. It grows with every commit and
-   * never decreases, even across crashes, so a store that reports a lower number than before is an old copy.
-   */
-  readonly commits: number;
-  /**
-   * Free and total bytes of the volume that holds the store. `reusableBytes` (default 0) are free inside the store: the
-   * volume counts them as used, and only commits can use them.
-   */
-  space(): {
-    readonly freeBytes: number;
-    readonly totalBytes: number;
-    readonly reusableBytes?: number;
-  };
-  /**
-   * Whether the store has put off all that it can for lack of room. Its owner should then refuse every change that it
-   * can do without, even a delete. Default: false.
-   */
-  readonly isBacklogged?: boolean;
-  /** Waits for running commits, then releases the store. Idempotent. */
-  close(): Promise<void>;
-}
-declare const JobState: {
-  readonly JOB_STATE_UNSPECIFIED: 0;
-  readonly JOB_STATE_RUNNING: 1 /** JOB_STATE_WAITING - Work is left, but is not due yet or will be retried. */;
-  readonly JOB_STATE_WAITING: 2 /** JOB_STATE_PAUSED - Stopped by the operator. */;
-  readonly JOB_STATE_PAUSED: 3;
-  readonly JOB_STATE_IDLE: 4;
-  readonly UNRECOGNIZED: -1;
-};
-type JobState = (typeof JobState)[keyof typeof JobState];
-declare namespace JobState {
-  type JOB_STATE_UNSPECIFIED = typeof JobState.JOB_STATE_UNSPECIFIED;
-  type JOB_STATE_RUNNING = typeof JobState.JOB_STATE_RUNNING;
-  type JOB_STATE_WAITING = typeof JobState.JOB_STATE_WAITING;
-  type JOB_STATE_PAUSED = typeof JobState.JOB_STATE_PAUSED;
-  type JOB_STATE_IDLE = typeof JobState.JOB_STATE_IDLE;
-  type UNRECOGNIZED = typeof JobState.UNRECOGNIZED;
-}
-interface JobStatus {
-  name: string;
-  state: JobState;
-  /** What is known to be left. Either is 0 if the job does not count it. */
-  backlogItems: number;
-  backlogBytes: number;
-  /** Over about the last ten seconds. */
-  itemsPerSecond: number;
-  bytesPerSecond: number;
-  /** At that rate; 0 means unknown, or nothing to do. */
-  remainingMs: number;
-  /** Empty if there has been none since the node started. */
-  lastError: string;
-  lastErrorAtMs: number;
-}
-declare const JobStatus: MessageFns<JobStatus>;
-type Builtin = Date | Function | Uint8Array | string | number | boolean | undefined;
-type DeepPartial<T> = T extends Builtin
-  ? T
-  : T extends globalThis.Array<infer U>
-    ? globalThis.Array<DeepPartial<U>>
-    : T extends ReadonlyArray<infer U>
-      ? ReadonlyArray<DeepPartial<U>>
-      : T extends {
-            $case: string;
-            value: unknown;
-          }
-        ? {
-            $case: T["$case"];
-            value?: DeepPartial<T["value"]>;
-          }
-        : T extends {}
-          ? { [K in keyof T]?: DeepPartial<T[K]> }
-          : Partial<T>;
-interface MessageFns<T> {
-  encode(message: T, writer?: BinaryWriter): BinaryWriter;
-  decode(input: BinaryReader | Uint8Array, length?: number): T;
-  create(base?: DeepPartial<T>): T;
-  fromPartial(object: DeepPartial<T>): T;
-}
 interface Exit {
   readonly code: number | null;
   readonly signal: string | null;
@@ -253,7 +22,7 @@ interface Exit {
   readonly lastLine: string | undefined;
 }
 /** For example `code 2: the reason`. */
-declare function describeExit(exit: Exit): string;
+export declare function describeExit(exit: Exit): string;
 /** What this process runs on. */
 interface ProcessFacts {
   /** The Node.js version: `v22.11.0`. */
@@ -834,7 +603,9 @@ interface NodeVolumes {
 /** Samples the resource usage of this process. */
 interface Probe {
   sample(): {
-    /** 99th percentile since the previous sample. */ readonly eventLoopDelayMs: number /** Fraction of one core. */;
+    /** 99th percentile since the previous sample. */
+    readonly eventLoopDelayMs: number;
+    /** Fraction of one core. */
     readonly cpuFraction: number;
     readonly residentBytes: number;
   };
@@ -978,8 +749,8 @@ type SuperNodeParty = "supernode" | `supernode-${number}`;
 /** A member of a local cluster: DataNode 1 to N by its number, a SuperNode, the S3 gateway, or all clients together. */
 type Party = number | SuperNodeParty | "gateway" | "client";
 /** @param index counts from 0 */
-declare function superNodeParty(index: number): SuperNodeParty;
-declare function partyName(party: Party): string;
+export declare function superNodeParty(index: number): SuperNodeParty;
+export declare function partyName(party: Party): string;
 /** Which messages a fault applies to. An omitted side matches every party. */
 interface Direction {
   readonly from?: Party | readonly Party[];
@@ -1011,10 +782,12 @@ interface Fault {
 type Verdict =
   | {
       readonly kind: "pass";
-    } /** Only this message is lost. */
+    }
+  /** Only this message is lost. */
   | {
       readonly kind: "lose";
-    } /** The link is down: nothing arrives until the fault ends, and the connection breaks. */
+    }
+  /** The link is down: nothing arrives until the fault ends, and the connection breaks. */
   | {
       readonly kind: "cut";
     }
@@ -1299,9 +1072,9 @@ interface ClusterConsoleOptions {
  *
  * @throws QuorumError `invalid_argument`; `unavailable` if it is not ready in time
  */
-declare function startCluster(options?: StartClusterOptions): Promise<LocalCluster>;
+export declare function startCluster(options?: StartClusterOptions): Promise<LocalCluster>;
 /** Finds `count` consecutive free ports and returns the first. */
-declare function freePorts(options: { host: string; count: number; random: Random }): Promise<number>;
+export declare function freePorts(options: { host: string; count: number; random: Random }): Promise<number>;
 interface TemporaryDirectory {
   readonly path: string;
   /** Removes the directory and its contents. Idempotent. */
@@ -1316,10 +1089,10 @@ interface TemporaryDirectory {
  *
  * @throws QuorumError `unavailable`
  */
-declare function temporaryDirectory(prefix: string, parent?: string): Promise<TemporaryDirectory>;
+export declare function temporaryDirectory(prefix: string, parent?: string): Promise<TemporaryDirectory>;
 /** Copies a directory to `to`, replacing anything already there. */
-declare function copyDirectory(from: string, to: string): Promise<void>;
-declare function removeDirectory(path: string): Promise<void>;
+export declare function copyDirectory(from: string, to: string): Promise<void>;
+export declare function removeDirectory(path: string): Promise<void>;
 /**
  * Polls `condition` until it holds. A condition that throws counts as false.
  *
@@ -1327,14 +1100,14 @@ declare function removeDirectory(path: string): Promise<void>;
  *
  * @throws QuorumError `unavailable` after `timeoutMs`, with the last error from `condition` as its cause
  */
-declare function waitUntil(options: {
+export declare function waitUntil(options: {
   readonly what: string;
   readonly condition: () => boolean | Promise<boolean>;
   readonly timeoutMs: number;
   readonly clock: Clock;
 }): Promise<void>;
 /** The script of one of our binaries, whether installed or in a clone. */
-declare function binaryScript(component: "supernode" | "datanode" | "s3" | "client"): string;
+export declare function binaryScript(component: "supernode" | "datanode" | "s3" | "client"): string;
 interface ProcessMemberOptions {
   readonly party: Party;
   readonly address: string;
@@ -1349,7 +1122,7 @@ interface ProcessMemberOptions {
   readonly onUnexpectedExit: (member: ProcessMember, exit: Exit, wasReady: boolean) => void;
 }
 /** A cluster member that runs as a child process. Each restart creates a new process. */
-declare class ProcessMember {
+export declare class ProcessMember {
   #private;
   readonly party: Party;
   /** `host:port`. */
@@ -1376,34 +1149,23 @@ declare class ProcessMember {
   /** Sends SIGKILL. The process is not restarted automatically. */
   kill(): Promise<void>;
 }
-export {
-  type AddNodeOptions,
-  type ClusterConsoleOptions,
-  type ClusterS3,
-  type DelayOptions,
-  type Direction,
-  type DiskSnapshot,
-  type DropOptions,
-  type Exit,
-  type Fault,
-  type LocalCluster,
-  type LocalNode,
-  type LocalSuperNode,
-  type PartitionOptions,
-  type Party,
-  ProcessMember,
-  type ReplacedDisk,
-  type StartClusterOptions,
-  type SuperNodeParty,
-  type TemporaryDirectory,
-  binaryScript,
-  copyDirectory,
-  describeExit,
-  freePorts,
-  partyName,
-  removeDirectory,
-  startCluster,
-  superNodeParty,
-  temporaryDirectory,
-  waitUntil,
+export type {
+  AddNodeOptions,
+  ClusterConsoleOptions,
+  ClusterS3,
+  DelayOptions,
+  Direction,
+  DiskSnapshot,
+  DropOptions,
+  Exit,
+  Fault,
+  LocalCluster,
+  LocalNode,
+  LocalSuperNode,
+  PartitionOptions,
+  Party,
+  ReplacedDisk,
+  StartClusterOptions,
+  SuperNodeParty,
+  TemporaryDirectory,
 };

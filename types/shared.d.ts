@@ -1,7 +1,6 @@
 /// <reference types="node" />
-import { ReadableStream } from "node:stream/web";
 import { BinaryReader as BinaryReader$1, BinaryWriter as BinaryWriter$1 } from "@bufbuild/protobuf/wire";
-
+import { ReadableStream as ReadableStream$1 } from "node:stream/web";
 /**
  * - `attempt`: the client asks a coordinator.
  * - `hedged`: another coordinator or replica is asked as well, because the first is slow.
@@ -15,7 +14,7 @@ import { BinaryReader as BinaryReader$1, BinaryWriter as BinaryWriter$1 } from "
  * - `transfer`: chunks were sent to or received from DataNodes.
  * - `decided`: the coordinator or the client has reached an outcome.
  */
-type TraceStepKind =
+export type TraceStepKind =
   | "admitted"
   | "queued"
   | "round"
@@ -28,7 +27,7 @@ type TraceStepKind =
   | "decided"
   | "attempt"
   | "transfer";
-interface TraceStep {
+export interface TraceStep {
   /**
    * Time since the operation began. A coordinator has its own clock, so its steps are counted from when it was asked.
    */
@@ -51,7 +50,7 @@ interface TraceStep {
   readonly detail: string;
 }
 /** The steps of one operation. */
-interface OperationTrace {
+export interface OperationTrace {
   /** The id, in hexadecimal, under which client, coordinator and replicas log the operation. */
   readonly operationId: string;
   readonly steps: readonly TraceStep[];
@@ -76,7 +75,7 @@ declare const errorCodes: readonly [
   "internal",
   "unimplemented",
 ];
-type ErrorCode = (typeof errorCodes)[number];
+export type ErrorCode = (typeof errorCodes)[number];
 /** Why one node failed. `reason` is human-readable, e.g. `connection refused`. */
 interface NodeFailure {
   readonly node: number;
@@ -93,7 +92,7 @@ interface NodeFailure {
  * `in_use` comes with `unavailable`: another process is running with the store, or with a copy of it.
  */
 type StoreFault = "rolled_back" | "retired" | "number_taken" | "foreign" | "in_use";
-interface ErrorDetails {
+export interface ErrorDetails {
   /** Acknowledgements needed and received, for `quorum_unavailable`. */
   readonly needed?: number;
   readonly got?: number;
@@ -149,7 +148,7 @@ interface QuorumErrorOptions {
   readonly cause?: unknown;
 }
 /** The only error type that our code throws to callers. Branch on `code`, never on the message. */
-declare class QuorumError extends Error {
+export declare class QuorumError extends Error {
   readonly name = "QuorumError";
   readonly code: ErrorCode;
   readonly details: ErrorDetails;
@@ -166,7 +165,7 @@ declare class QuorumError extends Error {
  */
 declare const rights: readonly ["read", "write", "delete", "list", "admin", "purge"];
 /** `bypass` overrides a retention in governance mode. It must be given by name. */
-type Right = (typeof rights)[number] | "bypass";
+export type Right = (typeof rights)[number] | "bypass";
 /**
  * Rights on the cluster itself, always written `observe:*` or `operate:*`. `observe`: see nodes, events, load and the
  * state of files, which reveals their names. `operate`: also change nodes, layout and access keys, which amounts to
@@ -174,7 +173,7 @@ type Right = (typeof rights)[number] | "bypass";
  */
 declare const clusterRights: readonly ["observe", "operate"];
 type ClusterRight = (typeof clusterRights)[number];
-interface AccessRule {
+export interface AccessRule {
   /** In the order of {@link rights}, `bypass` and {@link clusterRights}; no duplicates. */
   readonly rights: readonly (Right | ClusterRight)[];
   /**
@@ -500,8 +499,8 @@ type Branded<T, Name> = T & {
 /** A DataNode: 1 to 2^32 - 1, assigned by the SuperNode at the first Join, and never reused. */
 type NodeId = Branded<number, "NodeId">;
 /** The kinds of cluster events, each with its severity and meaning. */
-type EventSeverity = "info" | "warning" | "error";
-declare const eventKinds: {
+export type EventSeverity = "info" | "warning" | "error";
+export declare const eventKinds: {
   readonly "cluster.formed": {
     readonly severity: "info";
     readonly meaning: "Enough DataNodes have joined for the cluster to store files.";
@@ -823,11 +822,11 @@ declare const eventKinds: {
     readonly meaning: "A DataNode is no longer overloaded.";
   };
 };
-type EventKind = keyof typeof eventKinds;
+export type EventKind = keyof typeof eventKinds;
 /** Named values that belong to a log event. Never payload bytes, never secrets. */
 type LogFields = Readonly<Record<string, unknown>>;
 /** A structured log: `event` is a stable dotted name (`layout.installed`), the fields carry what varies. */
-interface Log {
+export interface Log {
   debug(event: string, fields?: LogFields): void;
   info(event: string, fields?: LogFields): void;
   warn(event: string, fields?: LogFields): void;
@@ -862,7 +861,7 @@ interface Span {
   /** Call once. @param error why it failed */
   end(error?: { readonly code: string; readonly message: string }): void;
 }
-interface Tracer {
+export interface Tracer {
   /** False if all spans are discarded. Check it first on hot paths. */
   readonly enabled: boolean;
   start(name: string, options?: RootSpanOptions): Span;
@@ -889,7 +888,7 @@ type CancelTimer = () => void;
  *
  * The register's safety does not depend on the clock: time only decides when an operation gives up.
  */
-interface Clock {
+export interface Clock {
   /** Milliseconds since an arbitrary start; never goes back. Fractions are meaningful. */
   nowMs(): number;
   /** Milliseconds since 1970 for display (modification times, logs); may jump. */
@@ -906,6 +905,180 @@ interface Clock {
    * Runs `action` at the end of the current event loop turn, so that work queued in one turn can be sent as one batch.
    */
   endOfTurn(action: () => void): void;
+}
+/** A file that is being written. It is listed only once it is published. */
+interface ContentDraft {
+  /** Appends; resolves when the bytes may be reused by the caller. One write at a time. */
+  write(bytes: Uint8Array): Promise<void>;
+  /** Appends several pieces as one write. If it is absent, the caller joins them first. */
+  writev?(pieces: readonly Uint8Array[]): Promise<void>;
+  /**
+   * Makes the file durable: fsync of the file, then of its directory; drafts that are published at
+   * the same time share fsyncs where possible. Nothing is ever replaced or truncated.
+   *
+   * @returns its place, for {@link ContentFiles.read} and {@link ContentFiles.remove}
+   * @throws QuorumError `internal` if an fsync failed: the state of the disk is then unknown, and the process must exit
+   */
+  publish(): Promise<string>;
+  /** Drops what was written. Does nothing after `publish`. Never throws. */
+  discard(): Promise<void>;
+}
+/** Numbered groups of a few thousand files. A place is `shelf/name`, and new files go into the highest shelf. */
+interface ContentShelves {
+  /** In ascending order, both as numbers and as text. */
+  names(): Promise<readonly string[]>;
+  /** The places of a shelf's files, in no order. */
+  list(shelf: string): Promise<readonly string[]>;
+}
+/**
+ * Immutable files on one disk, for content that does not fit into records. The caller names each file (by a hash), and
+ * later refers to it by the place that `publish` returned.
+ */
+export interface ContentFiles {
+  /**
+   * @param name lower-case hexadecimal, 1 to 64 digits; unique per published file
+   * @param options.cached the file may be read soon, so it should stay in the page cache
+   * @throws QuorumError `resource_exhausted` from `write` or `publish` when the disk is full
+   */
+  create(
+    name: string,
+    options?: {
+      readonly cached?: boolean;
+    },
+  ): ContentDraft;
+  /**
+   * Reads from `offset` into `target`, until that is full or the file ends.
+   *
+   * @param options.bypassCache reads the disk itself and leaves the page cache alone, where that is possible
+   * @param options.enoughBytes a read that has got this many need not look for more
+   * @returns the number of bytes read; undefined if there is no such file
+   */
+  read(
+    place: string,
+    offset: number,
+    target: Uint8Array,
+    options?: {
+      readonly bypassCache?: boolean;
+      readonly enoughBytes?: number;
+    },
+  ): Promise<number | undefined>;
+  /** Allocates memory that a read with `bypassCache` can fill without a copy. Absent if any memory will do. */
+  readonly allocate?: (bytes: number) => Uint8Array;
+  /** The file's size in bytes; undefined if there is no such file. */
+  size(place: string): Promise<number | undefined>;
+  /**
+   * Makes a listed file durable, if it still exists: what a killed process has left of a draft may be complete, and yet
+   * only in the page cache. Absent if all listed files are durable.
+   *
+   * @throws QuorumError `internal` as {@link ContentDraft.publish}
+   */
+  sync?(place: string): Promise<void>;
+  /** Removes files; missing ones are ignored. Not durable at once: they may reappear after a crash. */
+  remove(places: readonly string[]): Promise<void>;
+  /**
+   * Moves a damaged file to `quarantine/` for inspection. That folder is bounded: its oldest files are deleted first.
+   */
+  quarantine(place: string): Promise<void>;
+  /** Every published file, in no order; also what a crash has left of a draft, which may be incomplete. */
+  list(): AsyncIterable<string>;
+  /** Absent if the files can only be listed all at once; a DataNode then does that at each start. */
+  readonly shelves?: ContentShelves | undefined;
+  /** How many files have been published since the start, which shows that a slow disk is still working. */
+  readonly published?: number;
+  /** Free and total bytes of the volume, and its inodes if their number is limited. */
+  space(): {
+    readonly freeBytes: number;
+    readonly totalBytes: number;
+    readonly inodes?: {
+      readonly free: number;
+      readonly total: number;
+    };
+  };
+  /** Waits for running operations. Idempotent. */
+  close(): Promise<void>;
+}
+/** One change within a commit. `value: undefined` removes the key. */
+interface TableWrite {
+  readonly table: Table;
+  readonly key: Uint8Array;
+  readonly value: Uint8Array | undefined;
+}
+/** The bounds of a scan, in byte order of keys. */
+interface TableRange {
+  /** First key, inclusive. */
+  readonly start: Uint8Array;
+  /** End key, exclusive. Default: the end of the table. */
+  readonly end?: Uint8Array;
+  /** Walks from the highest key down instead. */
+  readonly reverse?: boolean;
+  /** Allows the table to put every value into the same buffer, which makes long scans cheaper. */
+  readonly reuseBuffer?: boolean;
+}
+/**
+ * Brings rows into memory without blocking, so that the reads which follow do not wait for the disk. It is only a hint:
+ * reads give the same results without it. Each method returns undefined if there is nothing to wait for, and never fails.
+ */
+interface Prefetcher {
+  keys(keys: readonly Uint8Array[]): Promise<void> | undefined;
+  /** The first `rowsMax` rows of a scan, or fewer if their values are large. */
+  range(range: TableRange, rowsMax: number): Promise<void> | undefined;
+}
+/**
+ * An ordered map of byte keys (1 to 1,978 bytes) to byte values. Reads see a commit once its promise has resolved. They
+ * may also see it earlier, even before it is durable.
+ */
+interface Table {
+  readonly name: string;
+  /** A copy of the value that the caller may keep. */
+  get(key: Uint8Array): Uint8Array | undefined;
+  /**
+   * Entries in key order, read lazily: stop iterating to stop reading. The scan may see concurrent writes. A value is
+   * only valid until the next step, so copy it to keep it.
+   */
+  range(range: TableRange): Iterable<{
+    readonly key: Uint8Array;
+    readonly value: Uint8Array;
+  }>;
+  /**
+   * Number of keys. It may cost a read for each write of the last seconds.
+   *
+   * @param options.mayLag lets a large table leave those writes out, so that a gauge does not wait for the disk
+   */
+  count(options?: { readonly mayLag: boolean }): number;
+  /** Present only while reads are likely to wait for the disk. That can change with any read. */
+  readonly prefetcher?: Prefetcher | undefined;
+}
+/**
+ * A transactional store on one disk.
+ *
+ * `commit` is atomic, and its promise resolves when everything in it is **durable** (fsynced): commits that are
+ * concurrent share an fsync. It rejects on a disk error. The store is then unusable, because the disk's contents are
+ * unknown after a failed fsync (Rebello et al., USENIX ATC 2020), and the process must stop acknowledging.
+ */
+export interface Disk {
+  table(name: string): Table;
+  commit(writes: readonly TableWrite[]): Promise<void>;
+  /**
+   * The number of group commits that have become durable since the store was created. It grows with every commit and
+   * never decreases, even across crashes, so a store that reports a lower number than before is an old copy.
+   */
+  readonly commits: number;
+  /**
+   * Free and total bytes of the volume that holds the store. `reusableBytes` (default 0) are free inside the store: the
+   * volume counts them as used, and only commits can use them.
+   */
+  space(): {
+    readonly freeBytes: number;
+    readonly totalBytes: number;
+    readonly reusableBytes?: number;
+  };
+  /**
+   * Whether the store has put off all that it can for lack of room. Its owner should then refuse every change that it
+   * can do without, even a delete. Default: false.
+   */
+  readonly isBacklogged?: boolean;
+  /** Waits for running commits, then releases the store. Idempotent. */
+  close(): Promise<void>;
 }
 /**
  * `supernode`: keeps members, layout and keys. `datanode`: stores and votes. `gateway`: serves clients of other
@@ -949,7 +1122,7 @@ interface UntimelyCertificate extends Pick<ProvedCaller, "name" | "issuedAtMs"> 
   readonly toMs: number;
 }
 /** The part of `AbortSignal` that the core needs; every `AbortSignal` is one. */
-interface CancelSignal {
+export interface CancelSignal {
   readonly aborted: boolean;
   readonly reason: unknown;
   addEventListener(
@@ -1124,14 +1297,14 @@ declare const linkStates: readonly [
 /** How far packets get to a server's port. A `silent` one accepts connections, but does not answer. */
 type LinkState = (typeof linkStates)[number];
 /** Tries `host:port` on a new connection, with small and with large packets. Never rejects. */
-type PortProbe = (address: string) => Promise<LinkState>;
+export type PortProbe = (address: string) => Promise<LinkState>;
 /** The network as the services see it: gRPC in production, a seeded one in the simulator. */
-interface Network {
+export interface Network {
   connect(options: ConnectOptions$1): Channel;
   listen(options: ListenOptions): Promise<Listener>;
 }
 /** Randomness as the services see it; seeded in the simulator. */
-interface Random {
+export interface Random {
   /** Uniform in [0, 1). For jitter and for choosing among equals. */
   fraction(): number;
   /** `length` unpredictable bytes, for request ids and cluster ids. */
@@ -1142,11 +1315,11 @@ interface KeyPair {
   readonly secretKey: string;
 }
 /** A pair, which may be that of a session. */
-interface SigningKey extends KeyPair {
+export interface SigningKey extends KeyPair {
   readonly sessionToken?: string | undefined;
 }
 /** One pair of an access key: its id (`accessKey`) and its secret, with the key's name and rules. */
-interface AccessCredential extends KeyPair {
+export interface AccessCredential extends KeyPair {
   /** The key's name. Two pairs share a name while the key is being rotated. */
   readonly name: string;
   readonly rules: readonly AccessRule[];
@@ -1188,7 +1361,7 @@ interface KeyIdentity {
   readonly trust?: RoleTrust | undefined;
 }
 /** Whose tokens can be exchanged for sessions of a role. */
-interface RoleTrust {
+export interface RoleTrust {
   readonly issuer: string;
   /** For a login, the client's id at the provider. */
   readonly audience: string;
@@ -1212,7 +1385,7 @@ interface AccessDocument {
   readonly text: string;
 }
 /** All access keys of a cluster, with their secrets. Only processes that verify signatures may get it. */
-interface AccessKeySet {
+export interface AccessKeySet {
   readonly clusterId: string;
   /** Grows with every change. */
   readonly revision: number;
@@ -1230,7 +1403,7 @@ interface KeyRights {
   readonly packed: Uint8Array;
 }
 /** A rule applies to what matches all of its filters, and needs at least one action. Days are whole numbers from 1. */
-interface LifecycleRule {
+export interface LifecycleRule {
   /** 1 to 255 characters, unique in the bucket. */
   readonly id: string;
   readonly disabled?: boolean;
@@ -1287,8 +1460,8 @@ declare const narrowTypes: {
 };
 /** Never sent. `mc event add` asks for it by default, so it is accepted beside all writes and all deletes. */
 declare const readEvents = "s3:ObjectAccessed:*";
-type NotificationEvent = keyof typeof changeTypes | keyof typeof narrowTypes | typeof readEvents;
-interface NotificationRule {
+export type NotificationEvent = keyof typeof changeTypes | keyof typeof narrowTypes | typeof readEvents;
+export interface NotificationRule {
   /** 1 to 255 characters, unique in the bucket. It is the `configurationId` in the S3 events that are sent. */
   readonly id: string;
   /** The name of a registered target. */
@@ -1301,7 +1474,7 @@ interface NotificationRule {
   readonly region?: string;
 }
 /** Durations are texts like `15m`, `6h` or `7d`, and at least a minute. */
-interface SnapshotSchedule {
+export interface SnapshotSchedule {
   /** The time between two snapshots. The first is taken at once. */
   readonly every: string;
   /** 1 to 200. After each new one, the scheduled snapshots beyond this number are deleted, unless they are locked. */
@@ -1310,7 +1483,7 @@ interface SnapshotSchedule {
   readonly lock?: string;
 }
 /** Has either `redirectAll` alone, or `index`. */
-interface WebsiteSettings {
+export interface WebsiteSettings {
   /** The file that stands for its folder, such as `index.html`. */
   readonly index?: string;
   /** The path of the file that is sent with the statuses 403 and 404. */
@@ -1324,7 +1497,7 @@ interface WebsiteSettings {
   };
 }
 /** What S3 calls a routing rule. The parts of the address that it does not name stay as they are. */
-interface WebsiteRedirect {
+export interface WebsiteRedirect {
   /** Only for paths that begin with this. */
   readonly prefix?: string;
   /** Only for requests that would fail with this status. */
@@ -1343,16 +1516,16 @@ interface WebsiteRedirect {
  * While versioning is `suspended`, existing versions stay, but a write replaces the file's null version instead of
  * adding one.
  */
-type BucketVersioning = "enabled" | "suspended";
+export type BucketVersioning = "enabled" | "suspended";
 /** The retention of new versions that do not name their own. It has either `days` or `years`, up to 100 years. */
-interface DefaultRetention {
+export interface DefaultRetention {
   /** `governance`: keys with the `bypass` right can shorten or remove it. `compliance`: nobody can. */
   readonly mode: "governance" | "compliance";
   readonly days?: number;
   readonly years?: number;
 }
 /** In a bucket with Object Lock, versions can have a retention and a legal hold. */
-interface ObjectLockSettings {
+export interface ObjectLockSettings {
   readonly defaultRetention?: DefaultRetention;
 }
 interface KeyVersion {
@@ -1362,12 +1535,12 @@ interface KeyVersion {
   readonly version: string;
 }
 /** SSE-S3, SSE-KMS with the gateways' default key, or SSE-KMS with the key of this name. */
-type BucketEncryption = "AES256" | "aws:kms" | `aws:kms:${string}`;
+export type BucketEncryption = "AES256" | "aws:kms" | `aws:kms:${string}`;
 /** The canned ACLs that grant something. Without one, a bucket or an object is `private`. */
 declare const publicAcls: readonly ["public-read", "public-read-write", "authenticated-read"];
-type PublicAcl = (typeof publicAcls)[number];
+export type PublicAcl = (typeof publicAcls)[number];
 /** Limits the access that ACLs, the policy and the key `anonymous` can grant. */
-interface PublicAccessBlock {
+export interface PublicAccessBlock {
   /** Requests that set a public ACL are refused. */
   readonly blockPublicAcls: boolean;
   /** The ACLs of the bucket and its objects are ignored. */
@@ -1378,7 +1551,7 @@ interface PublicAccessBlock {
   readonly restrictPublicBuckets: boolean;
 }
 /** Which web pages may use a bucket. An origin or a header may contain one `*`. */
-interface CorsRule {
+export interface CorsRule {
   readonly id?: string;
   readonly origins: readonly string[];
   /** GET, HEAD, PUT, POST or DELETE. */
@@ -1391,7 +1564,7 @@ interface CorsRule {
   readonly maxAgeSeconds?: number;
 }
 /** ACL and CORS apply to requests through S3 gateways. */
-interface BucketSettings {
+export interface BucketSettings {
   /** Absent if the bucket has never been versioned. Once set, it cannot be removed. */
   readonly versioning?: BucketVersioning;
   /** Needs versioning to be enabled. Once set, only its default retention can be changed or removed. */
@@ -1426,7 +1599,7 @@ interface BucketSettings {
   readonly snapshotSchedule?: SnapshotSchedule;
 }
 /** Each document that is named is replaced as a whole; `null` removes it. */
-type BucketSettingsChange = { readonly [Kind in keyof BucketSettings]?: BucketSettings[Kind] | null };
+export type BucketSettingsChange = { readonly [Kind in keyof BucketSettings]?: BucketSettings[Kind] | null };
 /** The calls of MinIO's admin API, as a gateway passes them to the SuperNode. */
 /**
  * `name` is what the task is about: the access key of a user or of a service account, or the name of a group, a policy
@@ -1508,7 +1681,8 @@ interface QuorumSettings {
 declare function firstQuorumsOf(
   bucket: {
     readonly readQuorum: number;
-    readonly writeQuorum: number /** Published only once N has changed. Until then, the two quorums above are the original ones. */;
+    readonly writeQuorum: number;
+    /** Published only once N has changed. Until then, the two quorums above are the original ones. */
     readonly firstQuorums?: QuorumSettings | undefined;
   },
   replicas: number,
@@ -1586,7 +1760,7 @@ interface Outage {
   readonly downSuperNodes?: readonly string[];
 }
 /** Paths among which a listing may lack files. Those that it does show there are intact. */
-interface ListingGap {
+export interface ListingGap {
   /** Inclusive; empty at the start of the bucket. */
   readonly from: string;
   /** Inclusive, and equal to `from` for a single file. Absent if the gap reaches the end of the listing. */
@@ -1622,7 +1796,7 @@ interface UserChanges {
   readonly revokedSessions: ReadonlyMap<string, number>;
 }
 /** A bucket's part in the replication between two sites. */
-interface BucketSite {
+export interface BucketSite {
   /** A `copy` and a `demoted` bucket are read-only. `off`: it is no longer replicated. */
   readonly role: "source" | "copy" | "demoted" | "off";
   /** The other site: its name here, and its cluster's id. */
@@ -1664,7 +1838,7 @@ interface BucketSite {
   readonly keepsAccess?: boolean | undefined;
 }
 /** How far the copy of a bucket is, whichever site has it. */
-interface SiteBucketStatus {
+export interface SiteBucketStatus {
   readonly name: string;
   readonly site: BucketSite;
   /** With `isComplete`, the copy has every change that is older than this. Otherwise, the time since it was set up. */
@@ -1734,9 +1908,9 @@ interface FollowPreview {
   readonly keepsAccess: boolean;
 }
 /** Takes the next bytes of a file. Their memory is reused once it has returned or resolved, so copy what you keep. */
-type ByteSink = (bytes: Uint8Array) => void | Promise<void>;
+export type ByteSink = (bytes: Uint8Array) => void | Promise<void>;
 /** Content that pushes its bytes, which costs less than iterating over them. The result of `read` is one. */
-interface ByteSource {
+export interface ByteSource {
   /**
    * Called once. Passes the bytes to `sink` in order, and resolves after the last. If `sink` returns a promise, the
    * source must wait for it. If `sink` throws or rejects, the source must stop and reject.
@@ -1793,9 +1967,68 @@ interface RecordRefusalsRequest {
   refused: RefusedRequest[];
   omitted: OmittedRefusals[];
 }
-declare const RefusedRequest: MessageFns<RefusedRequest>;
-declare const OmittedRefusals: MessageFns<OmittedRefusals>;
-declare const RecordRefusalsRequest: MessageFns<RecordRefusalsRequest>;
+declare const RefusedRequest: MessageFns$1<RefusedRequest>;
+declare const OmittedRefusals: MessageFns$1<OmittedRefusals>;
+declare const RecordRefusalsRequest: MessageFns$1<RecordRefusalsRequest>;
+type Builtin$1 = Date | Function | Uint8Array | string | number | boolean | undefined;
+type DeepPartial$1<T> = T extends Builtin$1
+  ? T
+  : T extends globalThis.Array<infer U>
+    ? globalThis.Array<DeepPartial$1<U>>
+    : T extends ReadonlyArray<infer U>
+      ? ReadonlyArray<DeepPartial$1<U>>
+      : T extends {
+            $case: string;
+            value: unknown;
+          }
+        ? {
+            $case: T["$case"];
+            value?: DeepPartial$1<T["value"]>;
+          }
+        : T extends {}
+          ? { [K in keyof T]?: DeepPartial$1<T[K]> }
+          : Partial<T>;
+interface MessageFns$1<T> {
+  encode(message: T, writer?: BinaryWriter): BinaryWriter;
+  decode(input: BinaryReader | Uint8Array, length?: number): T;
+  create(base?: DeepPartial$1<T>): T;
+  fromPartial(object: DeepPartial$1<T>): T;
+}
+declare const JobState: {
+  readonly JOB_STATE_UNSPECIFIED: 0;
+  readonly JOB_STATE_RUNNING: 1;
+  /** JOB_STATE_WAITING - Work is left, but is not due yet or will be retried. */
+  readonly JOB_STATE_WAITING: 2;
+  /** JOB_STATE_PAUSED - Stopped by the operator. */
+  readonly JOB_STATE_PAUSED: 3;
+  readonly JOB_STATE_IDLE: 4;
+  readonly UNRECOGNIZED: -1;
+};
+type JobState = (typeof JobState)[keyof typeof JobState];
+declare namespace JobState {
+  type JOB_STATE_UNSPECIFIED = typeof JobState.JOB_STATE_UNSPECIFIED;
+  type JOB_STATE_RUNNING = typeof JobState.JOB_STATE_RUNNING;
+  type JOB_STATE_WAITING = typeof JobState.JOB_STATE_WAITING;
+  type JOB_STATE_PAUSED = typeof JobState.JOB_STATE_PAUSED;
+  type JOB_STATE_IDLE = typeof JobState.JOB_STATE_IDLE;
+  type UNRECOGNIZED = typeof JobState.UNRECOGNIZED;
+}
+export interface JobStatus {
+  name: string;
+  state: JobState;
+  /** What is known to be left. Either is 0 if the job does not count it. */
+  backlogItems: number;
+  backlogBytes: number;
+  /** Over about the last ten seconds. */
+  itemsPerSecond: number;
+  bytesPerSecond: number;
+  /** At that rate; 0 means unknown, or nothing to do. */
+  remainingMs: number;
+  /** Empty if there has been none since the node started. */
+  lastError: string;
+  lastErrorAtMs: number;
+}
+export declare const JobStatus: MessageFns<JobStatus>;
 type Builtin = Date | Function | Uint8Array | string | number | boolean | undefined;
 type DeepPartial<T> = T extends Builtin
   ? T
@@ -1826,10 +2059,10 @@ type WallDate = Date;
  * What the audit log records for a bucket. `writes`: writes, deletes and all requests that were denied permission.
  * `all`: reads and listings too.
  */
-type AuditSetting = (typeof auditSettings)[number];
+export type AuditSetting = (typeof auditSettings)[number];
 declare const auditSettings: readonly ["off", "writes", "all"];
 /** One operation on a file, with its caller and its outcome. */
-interface AuditEntry {
+export interface AuditEntry {
   /** The DataNode that coordinated the operation and logged this entry. */
   readonly node: number;
   readonly at: WallDate;
@@ -1860,7 +2093,7 @@ interface AuditEntry {
   readonly note: string | undefined;
 }
 /** Evidence that a log was altered. */
-interface AuditFinding {
+export interface AuditFinding {
   /** `edited`: entries were changed, added or reordered; `removed`: entries are missing. */
   readonly kind: "edited" | "removed";
   /** The time range affected, as far as it is known. */
@@ -1870,7 +2103,7 @@ interface AuditFinding {
   readonly message: string;
 }
 /** A finding that an operator has accepted. */
-interface AcceptedAuditFinding {
+export interface AcceptedAuditFinding {
   /** The finding's message. */
   readonly message: string;
   readonly at: WallDate;
@@ -1879,15 +2112,18 @@ interface AcceptedAuditFinding {
   readonly reason: string;
 }
 /** The result of checking one DataNode's audit log. */
-type AuditCheck =
+export type AuditCheck =
   | {
-      readonly node: number /** The number of entries present. */;
-      readonly entries: number /** When the log's oldest file was started; undefined if it has no files. */;
-      readonly since:
-        | WallDate
-        | undefined /** The log is proven unchanged up to this time; undefined if the SuperNode has no hashes for it. */;
-      readonly provedUntil: WallDate | undefined /** Empty if the log is intact, apart from accepted findings. */;
-      readonly findings: readonly AuditFinding[] /** Oldest first; absent if there are none. */;
+      readonly node: number;
+      /** The number of entries present. */
+      readonly entries: number;
+      /** When the log's oldest file was started; undefined if it has no files. */
+      readonly since: WallDate | undefined;
+      /** The log is proven unchanged up to this time; undefined if the SuperNode has no hashes for it. */
+      readonly provedUntil: WallDate | undefined;
+      /** Empty if the log is intact, apart from accepted findings. */
+      readonly findings: readonly AuditFinding[];
+      /** Oldest first; absent if there are none. */
       readonly accepted?: readonly AcceptedAuditFinding[];
       readonly error?: undefined;
     }
@@ -1896,7 +2132,7 @@ type AuditCheck =
       readonly error: QuorumError;
     };
 /** How a bucket stores the content of its large files. Records and small files always have N copies. */
-interface BucketStoreInfo {
+export interface BucketStoreInfo {
   /** Data and parity shards, such as `4+2`; a number of copies, such as `2x`; or `default` for N copies. */
   readonly scheme: string;
   /** How long a new file remains N copies. Default: an hour. */
@@ -1905,7 +2141,7 @@ interface BucketStoreInfo {
   readonly classes: Readonly<Record<string, string>>;
 }
 /** Omitted fields are left unchanged. */
-interface BucketStoreChange {
+export interface BucketStoreChange {
   /** Here and in `classes`, `default` stands for the cluster's default scheme, or for N copies if it has none. */
   readonly scheme?: string;
   readonly afterMs?: number;
@@ -1913,13 +2149,13 @@ interface BucketStoreChange {
   readonly classes?: Readonly<Record<string, string | null>>;
 }
 /** How many disks, machines or zones may fail at the same time, in the worst case. */
-interface Failures {
+export interface Failures {
   readonly disks: number;
   readonly machines: number;
   readonly zones: number;
 }
 /** What a scheme costs on this cluster, and what it protects against. */
-interface Protection {
+export interface Protection {
   readonly scheme: string;
   /** Bytes of disk space used per byte of a large file. */
   readonly cost: number;
@@ -1934,7 +2170,7 @@ interface Protection {
   readonly crowded: boolean;
 }
 /** What a {@link BucketStoreChange} would do. */
-interface StorePlan {
+export interface StorePlan {
   /** The bucket's settings after the change. */
   readonly store: BucketStoreInfo;
   readonly before: Protection;
@@ -1945,20 +2181,20 @@ interface StorePlan {
   readonly warnings: readonly string[];
 }
 /** Where replicas must have a write before they acknowledge it: on disk or in memory. */
-type DurabilityClass = "fsync" | "memory";
+export type DurabilityClass = "fsync" | "memory";
 /**
  * What can be stored: bytes in memory (not to be changed until the put has ended), text as UTF-8, a Blob, a web stream,
  * or anything that yields bytes when iterated, such as a Node stream (`fs.createReadStream`, `process.stdin`).
  */
-type FileContent =
+export type FileContent =
   | Uint8Array
   | string
   | Blob
-  | ReadableStream<Uint8Array>
+  | ReadableStream$1<Uint8Array>
   | AsyncIterable<Uint8Array>
   | Iterable<Uint8Array>;
 /** The metadata of a version that was current at some instant during the call. */
-interface FileInfo {
+export interface FileInfo {
   /** `bucket/path`. */
   readonly name: string;
   readonly bucket: string;
@@ -1991,18 +2227,18 @@ interface FileInfo {
   readonly lock?: FileLock;
 }
 /** Prevents a version from being purged before `until`. */
-interface FileRetention {
+export interface FileRetention {
   /** `governance`: a key with the `bypass` right can shorten or override it. `compliance`: it can only be extended. */
   readonly mode: "governance" | "compliance";
   readonly until: WallDate;
 }
-interface FileLock {
+export interface FileLock {
   readonly retention?: FileRetention;
   /** The version cannot be purged until the hold is lifted, whatever its retention. */
   readonly legalHold: boolean;
 }
 /** The replicas that voted for an answer. */
-interface VoteInfo {
+export interface VoteInfo {
   /** Ids of the DataNodes that held this exact version when the answer was given; the others may get it later. */
   readonly acknowledged: readonly number[];
   /** Ids of the DataNodes that hold the file in a healthy cluster. */
@@ -2011,16 +2247,16 @@ interface VoteInfo {
   readonly durability: DurabilityClass;
 }
 /** Present for operations with `trace: true`. */
-interface Traced {
+export interface Traced {
   readonly trace?: OperationTrace;
 }
-interface PutResult extends VoteInfo, Traced {
+export interface PutResult extends VoteInfo, Traced {
   readonly file: FileInfo;
 }
-interface StatResult extends VoteInfo, Traced {
+export interface StatResult extends VoteInfo, Traced {
   readonly file: FileInfo;
 }
-interface GetResult extends VoteInfo, Traced {
+export interface GetResult extends VoteInfo, Traced {
   readonly file: FileInfo;
   /** The file, or the requested range. It is verified, and the caller may keep or modify it. */
   readonly content: Uint8Array;
@@ -2028,7 +2264,7 @@ interface GetResult extends VoteInfo, Traced {
   readonly offset: number;
 }
 /** `trace` keeps growing until `body` has ended; read it again then. */
-interface ReadResult extends VoteInfo, Traced {
+export interface ReadResult extends VoteInfo, Traced {
   /** The version that `body` delivers, regardless of concurrent writes. */
   readonly file: FileInfo;
   /** The byte offset of `body` in the file. */
@@ -2040,7 +2276,7 @@ interface ReadResult extends VoteInfo, Traced {
    * its end or cancel it. A web stream: iterate it with `for await`, or turn it into a Node stream with
    * `Readable.fromWeb`. Fails with a `QuorumError`: `unavailable`, `corrupt`, `cancelled`.
    */
-  readonly body: ReadableStream<Uint8Array>;
+  readonly body: ReadableStream$1<Uint8Array>;
   /**
    * The same bytes as `body`, if they came with the answer: those of a file of up to 128 KiB. Undefined for a larger
    * one. Cheaper than a stream; a caller that uses it can ignore `body`.
@@ -2062,7 +2298,7 @@ interface ReadResult extends VoteInfo, Traced {
   ): Promise<void>;
 }
 /** One version of a file. It stays readable until the handle is closed, even if the file is overwritten or deleted. */
-interface FileHandle extends Disposable {
+export interface FileHandle extends Disposable {
   readonly file: FileInfo;
   /**
    * Reads `length` bytes, or fewer if the file ends first. They are verified, and the caller may keep or modify them.
@@ -2078,7 +2314,7 @@ interface FileHandle extends Disposable {
   /** Cancels its reads. Idempotent. */
   close(): void;
 }
-interface DeleteResult extends VoteInfo, Traced {
+export interface DeleteResult extends VoteInfo, Traced {
   /**
    * The version number of the delete itself, which is higher than any that it deleted. For a purge, the number of the
    * purged version.
@@ -2092,7 +2328,7 @@ interface DeleteResult extends VoteInfo, Traced {
 /**
  * Describes a stored part, as plain JSON of at most 600 bytes. Keep it, and pass it unchanged to `uploads.complete`.
  */
-interface UploadedPart {
+export interface UploadedPart {
   /** 1 to 10,000. */
   readonly number: number;
   /** The upload that the part was stored for. Absent in parts that releases before 0.6.0 have stored. */
@@ -2114,7 +2350,7 @@ interface UploadedPart {
   readonly hash?: string;
 }
 /** What every operation takes. */
-interface OperationOptions {
+export interface OperationOptions {
   /**
    * Deadline of the whole operation, retries included. Default 30,000. For a transfer of content above 128 KiB, which
    * may take hours, it limits the time without progress instead. With a value above the default, it also waits for
@@ -2127,7 +2363,7 @@ interface OperationOptions {
    */
   readonly signal?: AbortSignal;
 }
-interface TraceOptions {
+export interface TraceOptions {
   /**
    * Records the operation's steps in the result's `trace`, or in that of `error.details` if it fails. Meant for
    * debugging a single operation; costs a few hundred bytes per step. Default: false.
@@ -2135,7 +2371,7 @@ interface TraceOptions {
   readonly trace?: boolean;
 }
 /** Selects a version of a file. Set at most one of these; the default is the current version. */
-interface VersionOptions {
+export interface VersionOptions {
   /** See `FileInfo`. */
   readonly versionId?: string | undefined;
   /**
@@ -2144,14 +2380,14 @@ interface VersionOptions {
    */
   readonly asOf?: WallDate | undefined;
 }
-interface ReadOptions extends OperationOptions, TraceOptions, VersionOptions {
+export interface ReadOptions extends OperationOptions, TraceOptions, VersionOptions {
   /**
    * `linearizable` (the default): the newest acknowledged version, decided by a read quorum. `relaxed`: one replica's
    * answer; faster and available while a single replica is, but perhaps stale.
    */
   readonly consistency?: "linearizable" | "relaxed";
 }
-interface StatOptions extends ReadOptions {
+export interface StatOptions extends ReadOptions {
   /**
    * Needs the right to write in place of that to read, and gives only the current version's number, and the kind and
    * the key's name in `s3:envelope`. Default: false.
@@ -2159,9 +2395,9 @@ interface StatOptions extends ReadOptions {
   readonly encryptionOnly?: boolean | undefined;
 }
 /** `timeoutMs` also applies to each read of the handle; `signal` does not. */
-type OpenOptions = Omit<ReadOptions, "trace">;
+export type OpenOptions = Omit<ReadOptions, "trace">;
 /** The progress of a transfer. */
-interface TransferProgress {
+export interface TransferProgress {
   /** Content bytes that are durable on W replicas (put, append), or delivered to the caller (get, read). */
   readonly bytes: number;
   /** Undefined for a stream of unknown length. */
@@ -2169,11 +2405,11 @@ interface TransferProgress {
   /** The part of `bytes` that an earlier, interrupted put had already stored. */
   readonly resumedBytes: number;
 }
-interface ProgressOptions {
+export interface ProgressOptions {
   /** Called about ten times a second while there is progress, and once at the end. */
   readonly onProgress?: (progress: TransferProgress) => void;
 }
-interface GetOptions extends ReadOptions, ProgressOptions {
+export interface GetOptions extends ReadOptions, ProgressOptions {
   /** First byte, from 0 to the file's size. Default 0. */
   readonly offset?: number;
   /** Maximum bytes to read; fewer if the file ends first. Default: to the end. */
@@ -2193,13 +2429,13 @@ interface GetOptions extends ReadOptions, ProgressOptions {
   readonly ciphertext?: boolean | undefined;
 }
 /** What must hold for a mutation to take effect; at most one of these. */
-interface ConditionOptions {
+export interface ConditionOptions {
   /** Requires that the file exists and has this version. */
   readonly ifVersion?: number;
   /** Requires that the file exists and has this etag, 64 hexadecimal digits. */
   readonly ifMatch?: string;
 }
-interface MutationOptions extends OperationOptions, TraceOptions, ConditionOptions {
+export interface MutationOptions extends OperationOptions, TraceOptions, ConditionOptions {
   /** For the servers' own replicator, which alone may write the copy at a second site. */
   readonly siteTurn?: number | undefined;
   /**
@@ -2215,21 +2451,21 @@ interface MutationOptions extends OperationOptions, TraceOptions, ConditionOptio
   readonly mayHaveRun?: boolean;
 }
 /** The size and hash of the content that a put has stored. */
-interface StoredContent {
+export interface StoredContent {
   /** Bytes. */
   readonly size: number;
   /** SHA-256, 64 lower-case hexadecimal digits. */
   readonly etag: string;
 }
 /** Attributes, or a function that computes them once the content is known. */
-type WantedAttributes =
+export type WantedAttributes =
   | Readonly<Record<string, string>>
   | ((content: StoredContent) => Readonly<Record<string, string>>);
 /**
  * What a version keeps from the store that it comes from. Only an operator may write one. It gets
  * exactly the `lock` that is given, and no default retention.
  */
-interface VersionOrigin {
+export interface VersionOrigin {
   /** Lifecycle rules and `asOf` go by this time. */
   readonly modifiedAt: WallDate;
   /**
@@ -2249,7 +2485,7 @@ interface VersionOrigin {
  * For calls that share a random `requestId` but may overlap or send other bytes, such as the retries of an S3 client.
  * Each stores its chunks apart from the others', and cannot be resumed.
  */
-interface OwnUpload {
+export interface OwnUpload {
   /** The S3 storage class of the chunks. Default: none. */
   readonly storageClass?: string | undefined;
   /**
@@ -2258,7 +2494,7 @@ interface OwnUpload {
    */
   readonly fingerprint?: (() => string) | undefined;
 }
-interface PutOptions extends MutationOptions, ProgressOptions {
+export interface PutOptions extends MutationOptions, ProgressOptions {
   readonly ownUpload?: OwnUpload | undefined;
   /**
    * The name of the file that this put changes or renames, and from which its `attributes` come. The new version keeps
@@ -2314,13 +2550,13 @@ interface PutOptions extends MutationOptions, ProgressOptions {
    */
   readonly onCommit?: () => void;
 }
-type CheckPutOptions = OperationOptions & Pick<PutOptions, "attributes" | "keepTagsOf" | "encryption">;
+export type CheckPutOptions = OperationOptions & Pick<PutOptions, "attributes" | "keepTagsOf" | "encryption">;
 /** Options for an upload in parts. */
-interface UploadOptions extends OperationOptions {
+export interface UploadOptions extends OperationOptions {
   /** 32 hexadecimal digits, chosen at random by the client that begins the upload; valid for one file only. */
   readonly uploadId: string;
 }
-interface UploadPartOptions extends UploadOptions {
+export interface UploadPartOptions extends UploadOptions {
   /** 1 to 10,000. */
   readonly number: number;
   /** Up to 5 GiB; may be empty. */
@@ -2338,7 +2574,7 @@ interface UploadPartOptions extends UploadOptions {
   /** False saves CPU time: a part that is known to be above 128 KiB then gets a random etag. Default: true. */
   readonly sha256?: boolean | undefined;
 }
-interface CompleteUploadOptions extends UploadOptions, ConditionOptions {
+export interface CompleteUploadOptions extends UploadOptions, ConditionOptions {
   /** The file's parts, in order. Parts that are left out are deleted later. */
   readonly parts: readonly UploadedPart[];
   /** See {@link UploadPartOptions}. The parts' numbers must then ascend. */
@@ -2359,27 +2595,27 @@ interface CompleteUploadOptions extends UploadOptions, ConditionOptions {
    */
   readonly mayHaveRun?: boolean;
 }
-interface ListUploadsOptions extends OperationOptions {
+export interface ListUploadsOptions extends OperationOptions {
   /** Only uploads whose path begins with this. */
   readonly prefix?: string;
 }
-interface RenewUploadOptions extends UploadOptions {
+export interface RenewUploadOptions extends UploadOptions {
   /** Needed only if the lease has expired after 24 hours, to rescue the parts that have not been deleted yet. */
   readonly parts?: readonly UploadedPart[];
 }
 /** Like the options of a put. The content comes from the source, and so do the attributes unless others are given. */
-interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepOnFailure" | "ciphertext"> {
+export interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepOnFailure" | "ciphertext"> {
   /** The version of the source. Default: the current one. */
   readonly fromVersionId?: string;
 }
-interface RevisionOptions extends OperationOptions {
+export interface RevisionOptions extends OperationOptions {
   /**
    * For the console: fails with `precondition_failed` unless what is to be changed still has this revision, and with
    * `unimplemented` while a SuperNode of 0.7.0 leads.
    */
   readonly ifRevision?: string | undefined;
 }
-interface SetAttributesOptions extends OperationOptions, ConditionOptions {
+export interface SetAttributesOptions extends OperationOptions, ConditionOptions {
   /**
    * In a versioned bucket, changes this version in place instead of making a new one. Conditions apply to the current
    * one. While the version is locked, only `s3:tags` and `s3:acl` can change.
@@ -2403,13 +2639,13 @@ interface SetAttributesOptions extends OperationOptions, ConditionOptions {
   readonly rewrap?: boolean | undefined;
 }
 /** Needs `versionId` or `asOf`. Conditions apply to the current version. */
-interface RestoreOptions extends Omit<MutationOptions, "trace">, VersionOptions {
+export interface RestoreOptions extends Omit<MutationOptions, "trace">, VersionOptions {
   /** Requires that the file is currently deleted. */
   readonly ifAbsent?: boolean;
   /** In place of a version: the file as this snapshot shows it. The bucket need not be versioned. */
   readonly snapshot?: string;
 }
-interface LockOptions extends OperationOptions {
+export interface LockOptions extends OperationOptions {
   /** Default: the current version. */
   readonly versionId?: string | undefined;
   /** `null` removes it. Default: it stays as it is. */
@@ -2419,7 +2655,7 @@ interface LockOptions extends OperationOptions {
   /** Overrides a retention in governance mode. Needs the `bypass` right. */
   readonly bypassGovernance?: boolean;
 }
-interface AppendOptions extends OperationOptions, ProgressOptions {
+export interface AppendOptions extends OperationOptions, ProgressOptions {
   /** The content's length in bytes, for streams. */
   readonly size?: number;
   /**
@@ -2433,27 +2669,27 @@ interface AppendOptions extends OperationOptions, ProgressOptions {
   readonly ownUpload?: Pick<OwnUpload, "storageClass"> | undefined;
 }
 /** Which DataNodes a maintenance call goes to. */
-interface MaintenanceOptions extends OperationOptions {
+export interface MaintenanceOptions extends OperationOptions {
   /** Ids; default: all. */
   readonly nodes?: readonly number[];
 }
 /** Which machines would stop together. Default: any one. */
-interface MayStopOptions extends OperationOptions {
+export interface MayStopOptions extends OperationOptions {
   /** Each by its name, by the host in its address, or as the id of a single DataNode. */
   readonly machines?: readonly string[] | undefined;
   readonly zone?: string | undefined;
 }
-interface StartScrubOptions extends MaintenanceOptions {
+export interface StartScrubOptions extends MaintenanceOptions {
   /** Default: the rate at which a pass takes the nodes' configured period (14 days). */
   readonly bytesPerSecond?: number;
   /** Starts over, even if a pass is in progress. */
   readonly restart?: boolean;
 }
-interface ProbeDisksOptions extends MaintenanceOptions {
+export interface ProbeDisksOptions extends MaintenanceOptions {
   /** Small files that each node writes, 1 to 100. Default 20. */
   readonly files?: number;
 }
-interface DeleteOptions extends MutationOptions, Pick<LockOptions, "bypassGovernance"> {
+export interface DeleteOptions extends MutationOptions, Pick<LockOptions, "bypassGovernance"> {
   /**
    * Purges this version or delete marker for good. Needs the `purge` right. Conditions apply to the current version.
    */
@@ -2465,7 +2701,7 @@ interface DeleteOptions extends MutationOptions, Pick<LockOptions, "bypassGovern
   /** In a versioned bucket: the time and the id of the delete marker. */
   readonly origin?: VersionOrigin | undefined;
 }
-interface ListOptions extends OperationOptions {
+export interface ListOptions extends OperationOptions {
   /** Only paths that begin with it; may end in the middle of a segment. */
   readonly prefix?: string;
   /**
@@ -2483,7 +2719,7 @@ interface ListOptions extends OperationOptions {
    */
   readonly onGap?: ((gap: ListingGap) => void) | undefined;
 }
-interface ListVersionsOptions extends ListOptions {
+export interface ListVersionsOptions extends ListOptions {
   /**
    * Begins with the versions of `after` that are older than this one, which may have been purged since. To continue
    * after a null version, or one with an `origin`, that may have been purged, pass `String(sequence)` instead of its id.
@@ -2492,11 +2728,11 @@ interface ListVersionsOptions extends ListOptions {
   /** Lists the files of this snapshot instead, each as its only version. */
   readonly snapshot?: string | undefined;
 }
-interface ListBucketsOptions extends OperationOptions {
+export interface ListBucketsOptions extends OperationOptions {
   /** Includes programs' internal buckets, whose names begin with a dot. Default: false. */
   readonly internal?: boolean;
 }
-interface CreateBucketOptions extends OperationOptions {
+export interface CreateBucketOptions extends OperationOptions {
   /** For gateways: the requesting access key's name, which is recorded in the event. */
   readonly actsFor?: string;
   /** For a copy of another bucket: it does not get the settings of the server's `--minio-rules`. */
@@ -2523,7 +2759,7 @@ interface CreateBucketOptions extends OperationOptions {
   readonly store?: BucketStoreChange;
 }
 /** Filters audit log entries. Omitted fields match everything. */
-interface AuditQuery extends OperationOptions {
+export interface AuditQuery extends OperationOptions {
   readonly bucket?: string;
   /** Paths that begin with it. */
   readonly prefix?: string;
@@ -2539,29 +2775,29 @@ interface AuditQuery extends OperationOptions {
   /** Only this many of the newest entries, at most 10,000. Default: all. */
   readonly newest?: number;
 }
-interface PlanLayoutOptions extends OperationOptions {
+export interface PlanLayoutOptions extends OperationOptions {
   /**
    * The new N, from 1 to 15. Each bucket's R and W are adjusted, as listed in the plan's warnings. Default: unchanged.
    */
   readonly replicas?: number | undefined;
 }
-interface ApplyLayoutOptions extends PlanLayoutOptions {
+export interface ApplyLayoutOptions extends PlanLayoutOptions {
   /** Apply only if this is still the current layout, as named by a plan. Default: no check. */
   readonly baseLayout?: number;
 }
-interface RemoveNodeOptions extends OperationOptions {
+export interface RemoveNodeOptions extends OperationOptions {
   /**
    * Asserts that the node's process and disk will never return, so the cluster need not wait for its votes. If the node
    * does return, writes that only it and other lost nodes had are still lost. Default: false.
    */
   readonly lost?: boolean;
 }
-interface ActivityOptions extends OperationOptions {
+export interface ActivityOptions extends OperationOptions {
   /** Seconds of history to send first, at most 900. Default 0. */
   readonly historySeconds?: number;
 }
 /** Filters events. Omitted fields match everything. */
-interface EventFilterOptions extends OperationOptions {
+export interface EventFilterOptions extends OperationOptions {
   /** Event kinds or their prefixes: `node` matches all of `node.*`. */
   readonly kinds?: readonly string[];
   /** Only events that concern this DataNode. */
@@ -2569,13 +2805,13 @@ interface EventFilterOptions extends OperationOptions {
   /** The minimum severity. */
   readonly severity?: EventSeverity;
 }
-interface ListEventsOptions extends EventFilterOptions {
+export interface ListEventsOptions extends EventFilterOptions {
   /** Only events older than the one with this id. */
   readonly before?: number;
   /** 1 to 1000; default 100. */
   readonly limit?: number;
 }
-interface WatchEventsOptions extends EventFilterOptions {
+export interface WatchEventsOptions extends EventFilterOptions {
   /**
    * Starts after the event with this id. 0 starts with the retained events, at most the newest 1000. Default: only new
    * events.
@@ -2583,7 +2819,7 @@ interface WatchEventsOptions extends EventFilterOptions {
   readonly after?: number;
 }
 /** Filters the files of a state query. Omitted fields match everything. */
-interface StateOptions extends OperationOptions {
+export interface StateOptions extends OperationOptions {
   /** Default: all buckets but internal ones. */
   readonly bucket?: string;
   /** Without `bucket`: also the internal buckets, whose names begin with a dot. */
@@ -2611,7 +2847,7 @@ interface StateOptions extends OperationOptions {
    */
   readonly totalsOnly?: boolean;
 }
-interface WatchCursorOptions extends OperationOptions {
+export interface WatchCursorOptions extends OperationOptions {
   /** Only paths that begin with this. Default: the whole bucket. */
   readonly prefix?: string | undefined;
   /**
@@ -2621,7 +2857,7 @@ interface WatchCursorOptions extends OperationOptions {
   readonly continues?: string | undefined;
 }
 /** `timeoutMs` limits how long an outage may last. By default there is no limit, or 30 s with `follow: false`. */
-interface WatchOptions extends Omit<WatchCursorOptions, "continues"> {
+export interface WatchOptions extends Omit<WatchCursorOptions, "continues"> {
   /** A cursor from `watchCursor`, a change or a batch. Default: the moment at which the loop begins. */
   readonly since?: string | undefined;
   /** If false, the loop ends once it has caught up. By default it waits for further changes. */
@@ -2634,7 +2870,7 @@ interface WatchOptions extends Omit<WatchCursorOptions, "continues"> {
   readonly onRetry?: ((error: QuorumError) => void) | undefined;
 }
 /** What a key has besides its rules. Each is absent if the key has none. */
-interface KeyGrants {
+export interface KeyGrants {
   readonly groups?: readonly string[];
   /** The names of its own policies. */
   readonly policies?: readonly string[];
@@ -2649,13 +2885,13 @@ interface KeyGrants {
   readonly description?: string | undefined;
 }
 /** Whose tokens a role accepts; see {@link RoleTrust}. */
-interface RoleTrustOptions
+export interface RoleTrustOptions
   extends Pick<RoleTrust, "issuer" | "audience">, Partial<Omit<RoleTrust, "issuer" | "audience">> {
   /** For a role with `login`, if its client is confidential. If absent, a role keeps the one that it has. */
   readonly clientSecret?: string | undefined;
 }
 /** A user, a service account or a role: a name, rights, and the pairs of access key and secret that clients sign with. */
-interface AccessKeyInfo extends KeyGrants {
+export interface AccessKeyInfo extends KeyGrants {
   readonly name: string;
   /** Like `read,write:BUCKET/PREFIX` or `all:*`; what no rule and no policy allows is refused. */
   readonly allow: readonly string[];
@@ -2674,7 +2910,7 @@ interface AccessKeyInfo extends KeyGrants {
   /** The key belongs to an S3 gateway, whose certificate depends on it. */
   readonly isGateway?: true;
 }
-interface AccessKeyPairInfo {
+export interface AccessKeyPairInfo {
   readonly accessKey: string;
   readonly createdAt: WallDate;
   /** After this time the pair is rejected; undefined if it never expires. */
@@ -2683,14 +2919,14 @@ interface AccessKeyPairInfo {
   readonly loopbackOnly?: boolean;
 }
 /** A key with its newest pair. Only an export reveals the secret again. */
-interface NewAccessKey extends AccessKeyInfo {
+export interface NewAccessKey extends AccessKeyInfo {
   /** What S3 clients call the access key id; empty for `anonymous`. */
   readonly accessKey: string;
   /** Empty for `anonymous` and for a role. */
   readonly secretKey: string;
 }
 /** A key with its secrets, as plain JSON. Times are in ms since 1970. */
-interface ExportedAccessKey extends Omit<KeyGrants, "trust"> {
+export interface ExportedAccessKey extends Omit<KeyGrants, "trust"> {
   readonly trust?: RoleTrustOptions;
   readonly name: string;
   readonly allow: readonly string[];
@@ -2703,13 +2939,14 @@ interface ExportedAccessKey extends Omit<KeyGrants, "trust"> {
   readonly pairs: readonly {
     readonly accessKey: string;
     readonly secretKey: string;
-    readonly createdAtMs: number /** 0 if the pair never expires. */;
+    readonly createdAtMs: number;
+    /** 0 if the pair never expires. */
     readonly expiresAtMs: number;
     readonly loopbackOnly?: boolean | undefined;
   }[];
 }
 /** The servers that may still go by earlier keys, groups and policies. */
-interface UnconfirmedServers {
+export interface UnconfirmedServers {
   /** The ids of DataNodes. */
   readonly nodes: readonly number[];
   /** The addresses of S3 gateways. */
@@ -2717,14 +2954,14 @@ interface UnconfirmedServers {
   /** Set if one of them is up, and so may still serve somebody by the earlier rights. */
   readonly isAnyUp?: true;
 }
-interface RevokeOptions extends OperationOptions {
+export interface RevokeOptions extends OperationOptions {
   /**
    * Keys that it made before this time are not disabled. Default: its previous revocation, if any; for the key of an
    * earlier cluster secret, now. The default also applies if no SuperNode answers.
    */
   readonly madeSince?: WallDate | undefined;
 }
-interface RevocationResult {
+export interface RevocationResult {
   /** The ids of the DataNodes that were not reached; 0 stands for the SuperNode. */
   readonly unreached: readonly number[];
   /**
@@ -2732,12 +2969,14 @@ interface RevocationResult {
    * if there are none, or no SuperNode has answered.
    */
   readonly made?: {
-    /** Its service accounts. */ readonly revoked: readonly string[];
-    readonly disabled: readonly string[] /** Those that still work: the caller's, the machines', the last operator's, and those before `madeSince`. */;
+    /** Its service accounts. */
+    readonly revoked: readonly string[];
+    readonly disabled: readonly string[];
+    /** Those that still work: the caller's, the machines', the last operator's, and those before `madeSince`. */
     readonly kept: readonly string[];
   };
 }
-interface RevocationsOptions extends OperationOptions {
+export interface RevocationsOptions extends OperationOptions {
   /**
    * The previous result. The DataNode of an unused single machine then waits up to four seconds for news, on top of
    * `timeoutMs`.
@@ -2749,7 +2988,7 @@ interface RevocationsOptions extends OperationOptions {
     adopt(rights: KeyRights): Promise<void>;
   };
 }
-interface CreateAccessKeyOptions extends OperationOptions {
+export interface CreateAccessKeyOptions extends OperationOptions {
   /**
    * Rules like `RIGHTS:BUCKET`, `RIGHTS:BUCKET/PREFIX` and `RIGHTS:*`. Rights are `read`, `write`, `delete`, `list` and
    * `admin`, separated by commas, or `all`. A key needs one, unless one of the next five options is given.
@@ -2767,21 +3006,22 @@ interface CreateAccessKeyOptions extends OperationOptions {
   /** An existing pair to import, for clients that already use it with another store. Default: a new one. */
   readonly pair?: {
     readonly accessKey: string;
-    readonly secretKey: string /** Only callers on a server's loopback address may use it. For MinIO's default password; ignored before 0.8.0. */;
+    readonly secretKey: string;
+    /** Only callers on a server's loopback address may use it. For MinIO's default password; ignored before 0.8.0. */
     readonly loopbackOnly?: boolean | undefined;
   };
   /** After this time the key is rejected, and calls in progress end within a second. Default: never. */
   readonly expiresAt?: WallDate | "never" | undefined;
 }
 /** All names, or those to add and to remove. */
-type NamesChange =
+export type NamesChange =
   | readonly string[]
   | {
       readonly add?: readonly string[];
       readonly remove?: readonly string[];
     };
 /** Omitted options are left unchanged. */
-interface SetAccessKeyOptions extends RevisionOptions {
+export interface SetAccessKeyOptions extends RevisionOptions {
   /** Replaces all rules, for calls in progress too. It can be empty only together with one of the next four. */
   readonly allow?: readonly string[] | undefined;
   readonly groups?: NamesChange | undefined;
@@ -2800,11 +3040,11 @@ interface SetAccessKeyOptions extends RevisionOptions {
   /** Only reports what would change. */
   readonly dryRun?: boolean;
 }
-interface ChangedAccessKey extends AccessKeyInfo {
+export interface ChangedAccessKey extends AccessKeyInfo {
   /** The options whose values changed. `grants` stands for groups, policies, limit and trust. */
   readonly changed: readonly ("allow" | "expiresAt" | "pair" | "grants")[];
 }
-interface RotateAccessKeyOptions extends RevisionOptions {
+export interface RotateAccessKeyOptions extends RevisionOptions {
   /**
    * How long the existing pairs keep working, in milliseconds; at most a year. Default: 24 hours. 0 means that they
    * stop at once.
@@ -2819,7 +3059,7 @@ interface RotateAccessKeyOptions extends RevisionOptions {
  * `unknown_outcome` from calls that change something (check with {@link AccessKeys.list}); `precondition_failed` for a
  * change that would lock the operator or the machines out of a cluster with TLS
  */
-interface AccessKeys {
+export interface AccessKeys {
   /**
    * Creates a key. Its secret is in the result; {@link list} does not return it. The key `anonymous` stands for
    * requests without a key; it can be allowed to `read` and `list` in explicitly named buckets.
@@ -2915,7 +3155,7 @@ interface AccessKeys {
  *
  * To create, lock, delete or restore a snapshot, the caller needs the bucket's `admin` right; at a copy, `operate`.
  */
-interface Snapshots {
+export interface Snapshots {
   /**
    * Takes a snapshot, which has every write that was acknowledged before the call. It copies nothing. `timeoutMs`
    * defaults to 90 s here.
@@ -2950,7 +3190,7 @@ interface Snapshots {
    */
   restore(where: string, name: string, options?: RestoreSnapshotOptions): Promise<SnapshotRestore>;
 }
-interface SnapshotInfo {
+export interface SnapshotInfo {
   readonly bucket: string;
   readonly name: string;
   /** The read-only bucket that shows it: `BUCKET--NAME`. */
@@ -2967,7 +3207,7 @@ interface SnapshotInfo {
   /** With `withSpace`: the part of `heldBytes` that no other snapshot shows. */
   readonly exclusiveBytes?: number;
 }
-interface CreateSnapshotOptions extends OperationOptions {
+export interface CreateSnapshotOptions extends OperationOptions {
   /** Lower-case letters and digits, with single hyphens between them. Default: the time in UTC, `20270131-235959`. */
   readonly name?: string | undefined;
   readonly lockedUntil?: WallDate | undefined;
@@ -2977,11 +3217,11 @@ interface CreateSnapshotOptions extends OperationOptions {
    */
   readonly temporary?: boolean | undefined;
 }
-interface ListSnapshotsOptions extends OperationOptions {
+export interface ListSnapshotsOptions extends OperationOptions {
   /** Also counts their space, which takes longer the more files have changed. `timeoutMs` applies to each part. */
   readonly withSpace?: boolean | undefined;
 }
-interface DiffSnapshotOptions extends OperationOptions {
+export interface DiffSnapshotOptions extends OperationOptions {
   /** Leaves out the changed and added files. */
   readonly onlyDeleted?: boolean | undefined;
   /** The name of another snapshot to compare with, instead of the current files. */
@@ -2992,7 +3232,7 @@ interface DiffSnapshotOptions extends OperationOptions {
    */
   readonly onGap?: ((gap: ListingGap) => void) | undefined;
 }
-type SnapshotDifference = {
+export type SnapshotDifference = {
   readonly path: string;
 } & (
   | {
@@ -3009,7 +3249,7 @@ type SnapshotDifference = {
       readonly before: FileInfo;
     }
 );
-interface RestoreSnapshotOptions extends OperationOptions {
+export interface RestoreSnapshotOptions extends OperationOptions {
   /** The name of the snapshot that is taken first. Default: `undo1-NAME`, then `undo2-NAME`, and so on. */
   readonly undoName?: string | undefined;
   /** Brings back only the files that were deleted since, and leaves the changed and added ones. */
@@ -3023,7 +3263,7 @@ interface RestoreSnapshotOptions extends OperationOptions {
    */
   readonly onGap?: ((gap: ListingGap) => void) | undefined;
 }
-interface SnapshotRestore {
+export interface SnapshotRestore {
   /** The bucket just before this call changed it. Absent if nothing differed. */
   readonly undo?: SnapshotInfo;
   /** The same for earlier attempts to restore this snapshot, oldest first, unless they had an `undoName`. */
@@ -3034,7 +3274,7 @@ interface SnapshotRestore {
   readonly skipped: number;
 }
 /** A namespace of files with its own quorums, which never change. */
-interface BucketInfo {
+export interface BucketInfo {
   readonly name: string;
   /** Never reused: a bucket recreated under an old name gets a new id. */
   readonly id: number;
@@ -3078,7 +3318,7 @@ interface BucketInfo {
   readonly site?: BucketSite | undefined;
 }
 /** A bucket's size at one time. Each file counts once, however many replicas it has. */
-interface BucketUsage {
+export interface BucketUsage {
   readonly at: WallDate;
   readonly files: number;
   readonly bytes: number;
@@ -3087,7 +3327,7 @@ interface BucketUsage {
   readonly olderBytes: number;
 }
 /** How far a copy of a bucket is behind. */
-interface ReplicationReport {
+export interface ReplicationReport {
   /** The part of the bucket that is replicated. */
   readonly prefix: string;
   /** The destination, for display. */
@@ -3098,12 +3338,12 @@ interface ReplicationReport {
   readonly pending: number;
   readonly failing: number;
 }
-interface ReplicationInfo extends ReplicationReport {
+export interface ReplicationInfo extends ReplicationReport {
   readonly reportedAt: WallDate;
   /** For a second site: what holds it up. */
   readonly problem?: string | undefined;
 }
-interface BucketSettingsInfo {
+export interface BucketSettingsInfo {
   /** The bucket's id. */
   readonly id: number;
   /** Grows with every change; 0 if the bucket has never had settings. */
@@ -3119,12 +3359,12 @@ interface BucketSettingsInfo {
   /** For each notification target that has rules: the change feed's cursor at the time its first rule was added. */
   readonly notificationCursors?: Readonly<Record<string, string>>;
 }
-interface NamedPolicy {
+export interface NamedPolicy {
   readonly name: string;
   /** JSON text, as it was saved. */
   readonly policy: string;
 }
-interface GroupInfo {
+export interface GroupInfo {
   readonly name: string;
   /** Rules, as a key has them. */
   readonly allow: readonly string[];
@@ -3132,11 +3372,11 @@ interface GroupInfo {
   /** Its members are refused everything. If {@link Access.setGroup} omits this, it stays as it is. */
   readonly disabled?: boolean | undefined;
 }
-interface SetDocumentOptions extends RevisionOptions {
+export interface SetDocumentOptions extends RevisionOptions {
   /** Only reports whether it would change. */
   readonly dryRun?: boolean | undefined;
 }
-interface AccessQuestion {
+export interface AccessQuestion {
   /** The name of a user, a service account or a role; `anonymous`; or `group/NAME`. */
   readonly who: string;
   /** Such as `s3:GetObject`, or just `GetObject`. */
@@ -3149,14 +3389,14 @@ interface AccessQuestion {
    */
   readonly context?: Readonly<Record<string, string>> | undefined;
 }
-interface AccessAnswer {
+export interface AccessAnswer {
   readonly allowed: boolean;
   /** Such as `denied by statement 2 of policy office-only`. */
   readonly reason: string;
   /** The statement as JSON, or the rules, that decide. Absent if nothing allows the request. */
   readonly statement?: string;
 }
-interface BucketAccessInfo {
+export interface BucketAccessInfo {
   /** As in {@link AccessQuestion}. What `anonymous` may do by the bucket's policy, everybody may. */
   readonly who: string;
   /** The most that it may do, written as rules. */
@@ -3172,7 +3412,7 @@ interface BucketAccessInfo {
  *
  * @throws QuorumError `unavailable` if no SuperNode answers
  */
-interface Access {
+export interface Access {
   /** Sorted by name. */
   policies(options?: OperationOptions): Promise<readonly NamedPolicy[]>;
   /**
@@ -3215,7 +3455,7 @@ interface Access {
   ): Promise<RevocationResult>;
 }
 /** An S3 gateway. */
-interface GatewayInfo {
+export interface GatewayInfo {
   /** `host:port`. A gateway that listens on all addresses gives its machine's name. */
   readonly address: string;
   /** The endpoint for S3 clients. Gateways behind a load balancer have the same one. */
@@ -3239,7 +3479,7 @@ interface GatewayInfo {
   /** If it has not reported to the present leader: when that took over. */
   readonly lastSeenAt: WallDate;
 }
-interface GatewayReport extends Pick<
+export interface GatewayReport extends Pick<
   GatewayInfo,
   "address" | "url" | "version" | "fault" | "keyServiceFault" | "settings" | "listensEverywhere" | "idleCores"
 > {
@@ -3254,7 +3494,7 @@ interface GatewayReport extends Pick<
   readonly processId?: number | undefined;
 }
 /** How a gateway's named keys compare with those that the cluster's objects need. */
-interface HeldKeys {
+export interface HeldKeys {
   /** The SuperNode's round after which the gateway has looked. */
   readonly round: number;
   /** `file`, `vault` or `none`. */
@@ -3265,7 +3505,7 @@ interface HeldKeys {
     readonly isNeeded: boolean;
   })[];
 }
-interface GatewayKeys {
+export interface GatewayKeys {
   readonly address: string;
   readonly isUp: boolean;
   /** It may be running, but has not reported since the last `refresh`. */
@@ -3274,7 +3514,7 @@ interface GatewayKeys {
   readonly keys?: HeldKeys | undefined;
 }
 /** A call of MinIO's admin API. What is absent stays as it is. */
-interface AdminRequest {
+export interface AdminRequest {
   readonly task: AdminTask;
   readonly name?: string | undefined;
   readonly names?: readonly string[] | undefined;
@@ -3291,11 +3531,11 @@ interface AdminRequest {
   /** 0 means none. */
   readonly quotaBytes?: number | undefined;
 }
-interface AdminCaller extends Omit<Origin, "authType"> {
+export interface AdminCaller extends Omit<Origin, "authType"> {
   readonly accessKey: string;
   readonly sessionToken?: string | undefined;
 }
-interface AdminResult {
+export interface AdminResult {
   /** Set if the task was not done. */
   readonly obstacle: AdminObstacle | undefined;
   readonly keys: readonly AccessKeyInfo[];
@@ -3308,7 +3548,7 @@ interface AdminResult {
   readonly revision: number;
 }
 /** The S3 gateways of the cluster. */
-interface Gateways {
+export interface Gateways {
   /**
    * Sorted by address. A gateway is left out once it has been stopped, or has been down for an hour, unless all
    * DataNodes of its machine are down too. After a SuperNode has started or taken over, the list takes up to 10 seconds
@@ -3344,7 +3584,7 @@ interface Gateways {
    */
   administer(caller: AdminCaller | undefined, request: AdminRequest, options?: OperationOptions): Promise<AdminResult>;
 }
-interface ShareOptions extends OperationOptions {
+export interface ShareOptions extends OperationOptions {
   /** How long the link works, in milliseconds: 1 second to 7 days. Default: 24 hours. */
   readonly validMs?: number;
   /** The link creates or overwrites the file with an HTTP PUT, as often as it is used. */
@@ -3359,7 +3599,7 @@ interface ShareOptions extends OperationOptions {
    */
   readonly prefersHttp?: boolean | undefined;
 }
-interface ShareLink {
+export interface ShareLink {
   /** Anyone with this URL can use it, without credentials. */
   readonly url: string;
   readonly method: "GET" | "PUT";
@@ -3373,7 +3613,7 @@ interface ShareLink {
  *
  * @throws QuorumError `permission_denied` without the `operate` right
  */
-interface Audit {
+export interface Audit {
   /**
    * The entries of all DataNodes, oldest first, including the logs' own notes.
    *
@@ -3418,7 +3658,7 @@ interface Audit {
  * Erasure coding and repair progress, for one DataNode or the whole cluster. Byte counts are chunk sizes, except that
  * `shardBytes` and `leavingBytes` count what is on disk.
  */
-interface CodingInfo {
+export interface CodingInfo {
   /** The chunks are still being checked after a start or a change, so the other figures are incomplete. */
   readonly scanning: boolean;
   /** Stored shards; they are part of a load's `chunks` and `chunkBytes`. */
@@ -3445,7 +3685,7 @@ interface CodingInfo {
   /** Why the last failed step failed; undefined if no chunk is waiting for a retry. */
   readonly obstacle: string | undefined;
 }
-interface DegradedChunks {
+export interface DegradedChunks {
   /** How many more shards or copies they can lose. -1 means that they cannot be read now. */
   readonly spare: number;
   readonly chunks: number;
@@ -3458,16 +3698,16 @@ interface DegradedChunks {
  * - `leaving`: hands over its share and leaves the cluster.
  * - `lost`: declared gone by the operator; a node that returns with its id does not vote.
  */
-type NodeRole = "active" | "draining" | "leaving" | "lost";
+export type NodeRole = "active" | "draining" | "leaving" | "lost";
 /** A role change for one DataNode. */
-interface NodeChange {
+export interface NodeChange {
   readonly node: number;
   readonly role: NodeRole;
   /** With `leaving` and `lost`: this DataNode takes over what the other one held, and nothing else moves. */
   readonly replacedBy?: number;
 }
 /** Which DataNodes hold how much, and the change that is under way. */
-interface LayoutInfo {
+export interface LayoutInfo {
   /** Undefined while the cluster is forming. */
   readonly number: number | undefined;
   /** Sorted by node. */
@@ -3481,7 +3721,7 @@ interface LayoutInfo {
   readonly change: LayoutChange | undefined;
 }
 /** The part of all partitions (1,024) that one DataNode holds; each partition is held by N of them. */
-interface NodeShare {
+export interface NodeShare {
   readonly node: number;
   /** Partitions that it holds or is taking over. */
   readonly partitions: number;
@@ -3491,16 +3731,16 @@ interface NodeShare {
   readonly idealPartitions: number;
 }
 /** The DataNodes that vote on one partition. */
-interface PartitionInfo {
+export interface PartitionInfo {
   /** Ids, in order of preference as coordinator. */
   readonly nodes: readonly number[];
   /** The nodes that will hold it after the move; empty if it is not moving. */
   readonly joining: readonly number[];
 }
 /** All that decides which failures the cluster survives. It has only the buckets that the caller may see. */
-interface Placement extends PlacedCluster, Required<Outage> {}
+export interface Placement extends PlacedCluster, Required<Outage> {}
 /** What a change would move. */
-interface LayoutPlan {
+export interface LayoutPlan {
   /** The layout that the plan starts from. Pass it to `apply` to make sure that exactly this plan is applied. */
   readonly baseLayout: number;
   /** Empty means that no partition has to move. */
@@ -3522,13 +3762,13 @@ interface LayoutPlan {
    */
   readonly shardMoves?: number | undefined;
 }
-interface PartitionMove {
+export interface PartitionMove {
   readonly partition: number;
   readonly from: readonly number[];
   readonly to: readonly number[];
 }
 /** What a plan means for one DataNode; bytes are estimated from what the nodes hold now. */
-interface NodeTransfer {
+export interface NodeTransfer {
   readonly node: number;
   readonly partitionsBefore: number;
   readonly partitionsAfter: number;
@@ -3539,9 +3779,9 @@ interface NodeTransfer {
  * `moving`: in progress. `stopping`: ends after the current moves. `stopped`: ended early; the rest did not move.
  * `superseded`: replaced by another change.
  */
-type LayoutChangeState = "moving" | "stopping" | "stopped" | "done" | "superseded";
+export type LayoutChangeState = "moving" | "stopping" | "stopped" | "done" | "superseded";
 /** A change of the layout, which goes on by itself until it is done or stopped. */
-interface LayoutChange {
+export interface LayoutChange {
   /** Sequence number of the change within this cluster. */
   readonly id: number;
   readonly state: LayoutChangeState;
@@ -3565,9 +3805,9 @@ interface LayoutChange {
   readonly obstacles: readonly string[];
 }
 /** Whether a change has reached a final state. */
-declare function hasEnded({ state }: LayoutChange): boolean;
+export declare function hasEnded({ state }: LayoutChange): boolean;
 /** What a DataNode cannot account for, and keeps in case it is needed. */
-interface QuarantineInfo {
+export interface QuarantineInfo {
   readonly chunks: number;
   /** Directories of records that were set aside. */
   readonly stores: number;
@@ -3575,7 +3815,7 @@ interface QuarantineInfo {
   readonly bytes: number;
 }
 /** A DataNode's quarantine before and after it was emptied, or why that failed. */
-type EmptiedQuarantine =
+export type EmptiedQuarantine =
   | {
       readonly node: number;
       readonly before: QuarantineInfo;
@@ -3587,7 +3827,7 @@ type EmptiedQuarantine =
       readonly error: QuorumError;
     };
 /** `nodes()` shows what each DataNode has set aside, as `load.quarantine`. */
-interface Quarantine {
+export interface Quarantine {
   /**
    * Deletes for good what the DataNodes have set aside. Chunks that a file needs are never deleted. Stores, and chunks
    * that cannot be checked against a file, stay unless the cluster is in sync. The default timeout is a day.
@@ -3597,7 +3837,7 @@ interface Quarantine {
   empty(options?: MaintenanceOptions): Promise<readonly EmptiedQuarantine[]>;
 }
 /** Damage found since the node's store was created, and how much of it was repaired and verified. */
-interface DamageInfo {
+export interface DamageInfo {
   readonly recordsDamaged: number;
   readonly recordsRepaired: number;
   readonly chunksDamaged: number;
@@ -3608,7 +3848,7 @@ interface DamageInfo {
   readonly gone?: number;
 }
 /** A pass over all records and chunks of one DataNode. */
-interface ScrubInfo {
+export interface ScrubInfo {
   /** `idle`: the last pass is complete, and the next one is not due yet. */
   readonly state: "running" | "paused" | "idle";
   /** Undefined if no pass has started yet. */
@@ -3625,7 +3865,7 @@ interface ScrubInfo {
   readonly damage: DamageInfo;
 }
 /** What one DataNode answered to a maintenance call. */
-type NodeScrub =
+export type NodeScrub =
   | {
       readonly node: number;
       readonly scrub: ScrubInfo;
@@ -3636,7 +3876,7 @@ type NodeScrub =
       readonly scrub?: undefined;
       readonly error: QuorumError;
     };
-interface NodeLoadInfo {
+export interface NodeLoadInfo {
   /** 99th percentile of the event loop delay over the last second. */
   readonly eventLoopDelayMs: number;
   readonly inFlight: number;
@@ -3670,7 +3910,7 @@ interface NodeLoadInfo {
   };
 }
 /** How far a DataNode is behind its fellow replicas, and its progress with moving partitions. */
-interface SyncInfo {
+export interface SyncInfo {
   /** `comparing`: still finding out what is missing. `catching_up`: fetching it. `in_sync`: nothing was missing. */
   readonly state: "comparing" | "catching_up" | "in_sync";
   /** Records known to be missing or outdated, and the total size of their files. */
@@ -3690,7 +3930,7 @@ interface SyncInfo {
   /** Human-readable reason why a partition is stuck; undefined if none is. */
   readonly obstacle: string | undefined;
 }
-interface NodeInfo {
+export interface NodeInfo {
   readonly id: number;
   /** `host:port`. */
   readonly address: string;
@@ -3725,10 +3965,10 @@ interface NodeInfo {
   readonly load: NodeLoadInfo | undefined;
 }
 /** The kinds of operations that DataNodes count. */
-declare const operationKinds: readonly ["get", "stat", "put", "delete", "list"];
-type OperationKind = (typeof operationKinds)[number];
+export declare const operationKinds: readonly ["get", "stat", "put", "delete", "list"];
+export type OperationKind = (typeof operationKinds)[number];
 /** A cluster's activity in one second, or over several seconds combined. */
-interface ActivitySample {
+export interface ActivitySample {
   /** The end of the interval, by the SuperNode's wall clock. */
   readonly at: WallDate;
   /** The length of the interval: normally 1, more in results of {@link summarizeActivity}. */
@@ -3745,7 +3985,7 @@ interface ActivitySample {
   readonly hotFiles: readonly HotFile[];
 }
 /** What one DataNode did. */
-interface NodeActivity extends ActivityFigures {
+export interface NodeActivity extends ActivityFigures {
   readonly node: number;
   readonly state: NodeInfo["state"];
   /** Whether the node reported; if not, all its figures are 0. */
@@ -3754,7 +3994,7 @@ interface NodeActivity extends ActivityFigures {
   readonly load: NodeLoadInfo | undefined;
 }
 /** Totals over all operations, and figures for each kind. */
-interface ActivityFigures extends OperationFigures {
+export interface ActivityFigures extends OperationFigures {
   readonly kinds: Readonly<Record<OperationKind, OperationFigures>>;
   /** File content, both inline and in chunks. */
   readonly bytesReadPerSecond: number;
@@ -3764,7 +4004,7 @@ interface ActivityFigures extends OperationFigures {
  * Operations that have ended, as DataNodes count them. Each attempt counts, unless the DataNode only asked for a
  * routine retry, as after write contention.
  */
-interface OperationFigures {
+export interface OperationFigures {
   /** Includes "no such file" and "condition failed" answers. */
   readonly answered: number;
   /** Failed because of a missing quorum, corruption or a node fault. */
@@ -3782,14 +4022,14 @@ interface OperationFigures {
   readonly latencyCounts: readonly number[];
 }
 /** Percentiles in ms, off by less than a tenth. */
-interface LatencyFigures {
+export interface LatencyFigures {
   readonly p50Ms: number;
   readonly p90Ms: number;
   readonly p99Ms: number;
   readonly p999Ms: number;
 }
 /** Requests to a bucket, summed over all DataNodes. */
-interface BucketActivity {
+export interface BucketActivity {
   readonly bucket: string;
   readonly reads: number;
   /** Puts, appends and deletes. */
@@ -3805,7 +4045,7 @@ interface BucketActivity {
   readonly bytesWrittenPerSecond: number;
 }
 /** A frequently accessed file, with rates over roughly the last half minute. */
-interface HotFile {
+export interface HotFile {
   /** `bucket/path`. */
   readonly name: string;
   readonly bucket: string;
@@ -3819,15 +4059,15 @@ interface HotFile {
  *
  * @param samples at least one, oldest first
  */
-declare function summarizeActivity(samples: readonly ActivitySample[]): ActivitySample;
+export declare function summarizeActivity(samples: readonly ActivitySample[]): ActivitySample;
 /** What a DataNode takes for the cluster's time. */
-interface TimeInfo {
+export interface TimeInfo {
   readonly state: TimeState;
   readonly at: WallDate;
   /** How far its machine's clock is ahead of the last agreed time; 0 within a second. */
   readonly machineAheadMs: number;
 }
-type NodeTime =
+export type NodeTime =
   | {
       readonly node: number;
       readonly time: TimeInfo;
@@ -3839,7 +4079,7 @@ type NodeTime =
       readonly error: QuorumError;
     };
 /** The environment of a cluster process, as seen from this client. */
-interface ProcessInfo {
+export interface ProcessInfo {
   /** How long the answer took. */
   readonly roundTripMs: number;
   /** How far its wall clock is ahead of this client's. Accurate to half of `roundTripMs`. */
@@ -3859,7 +4099,7 @@ interface ProcessInfo {
   readonly awaited?: string;
 }
 /** What one DataNode answered. */
-type NodeProcess =
+export type NodeProcess =
   | {
       readonly node: number;
       readonly process: ProcessInfo;
@@ -3871,7 +4111,7 @@ type NodeProcess =
       readonly error: QuorumError;
     };
 /** The time in ms that one DataNode took to write and fsync each of a series of small files. */
-type NodeDisk =
+export type NodeDisk =
   | {
       readonly node: number;
       readonly syncMs: readonly number[];
@@ -3883,14 +4123,14 @@ type NodeDisk =
       readonly error: QuorumError;
     };
 /** Whether one DataNode accepts this client and votes; if not, `error` says why. */
-interface NodeHealth {
+export interface NodeHealth {
   readonly node: number;
   readonly error?: QuorumError;
   /** It answers, but its disk hangs or fails. */
   readonly fault?: string;
 }
 /** Whether this client reaches a quorum of every partition, in at least one bucket. */
-interface QuorumHealth {
+export interface QuorumHealth {
   readonly canRead: boolean;
   /** A full DataNode counts, since it still deletes. */
   readonly canWrite: boolean;
@@ -3911,7 +4151,7 @@ interface QuorumHealth {
   >;
 }
 /** What stopping some machines now would cost. */
-interface StopVerdict {
+export interface StopVerdict {
   /** The DataNodes that were asked about; empty if the question was about any one machine. */
   readonly nodes: readonly number[];
   /** Empty if they may stop. */
@@ -3924,7 +4164,7 @@ interface StopVerdict {
   /** By address. */
   readonly downSuperNodes: readonly string[];
 }
-interface StopRisk {
+export interface StopRisk {
   /** What endangers reads endangers writes too. Without the SuperNodes, buckets and keys cannot change. */
   readonly to: "reads" | "writes" | "superNodes";
   /** For people. It completes "stopping would take ...". */
@@ -3933,7 +4173,7 @@ interface StopRisk {
   readonly isLasting: boolean;
 }
 /** Whether one machine reaches the port of a SuperNode or DataNode. */
-interface LinkInfo {
+export interface LinkInfo {
   /** The host of the machine that has tried; absent for this client. */
   readonly from?: string;
   /** `host:port`. */
@@ -3941,7 +4181,7 @@ interface LinkInfo {
   readonly state: LinkState;
 }
 /** One kind of background work, on one DataNode or on all together. */
-interface JobInfo {
+export interface JobInfo {
   /** Such as `chunks` or `scrub`. A later release may have others. */
   readonly name: string;
   /** `waiting`: work is left, but is not due yet or will be retried. */
@@ -3963,7 +4203,7 @@ interface JobInfo {
       }
     | undefined;
 }
-interface NodeJobs {
+export interface NodeJobs {
   readonly node: number;
   /** `failed`: see `error`; there are no jobs then. */
   readonly state: "reported" | "failed";
@@ -3972,7 +4212,7 @@ interface NodeJobs {
   readonly jobs: readonly JobInfo[];
   readonly error: QuorumError | undefined;
 }
-interface JobReport {
+export interface JobReport {
   /** For each DataNode, in bytes per second. With `auto`, the jobs take what clients leave. */
   readonly rate: number | "auto";
   /** Summed over the DataNodes that have reported. */
@@ -3981,7 +4221,7 @@ interface JobReport {
   readonly nodes: readonly NodeJobs[];
 }
 /** The DataNodes' background work: repair, rebalancing, scrubbing and cleaning up. */
-interface Jobs {
+export interface Jobs {
   /**
    * Asks the DataNodes, except those that were declared lost. One that does not answer is listed with its error.
    *
@@ -4001,7 +4241,7 @@ interface Jobs {
  * The targets to which buckets may send notifications. The cluster stores only their names; `quorumfs notify serve`
  * knows their URLs and sends the requests.
  */
-interface NotificationTargets {
+export interface NotificationTargets {
   /** Sorted. */
   list(options?: OperationOptions): Promise<readonly string[]>;
   /**
@@ -4018,7 +4258,7 @@ interface NotificationTargets {
   remove(name: string, options?: OperationOptions): Promise<void>;
 }
 /** What one pass over a bucket did, or in a dry run would do. */
-interface LifecyclePass {
+export interface LifecyclePass {
   readonly startedAt: WallDate;
   readonly endedAt: WallDate;
   /** Files, versions, delete markers and uploads that it looked at. */
@@ -4045,7 +4285,7 @@ interface LifecyclePass {
   /** Why the pass ended early, or else the last failure. */
   readonly error?: string;
 }
-interface LifecycleStatus {
+export interface LifecycleStatus {
   readonly rules: readonly LifecycleRule[];
   /** The length of a day for these rules: 24 hours, unless the SuperNode has `--lifecycle-day`. */
   readonly dayMs: number;
@@ -4053,7 +4293,7 @@ interface LifecycleStatus {
   readonly lastPass?: LifecyclePass;
 }
 /** Something that was due, and what became of it. */
-interface LifecycleAction {
+export interface LifecycleAction {
   readonly kind: "file" | "version" | "marker" | "upload";
   /** `bucket/path`. */
   readonly name: string;
@@ -4066,7 +4306,7 @@ interface LifecycleAction {
   readonly outcome: "due" | "removed" | "locked" | "changed" | "failed";
   readonly error?: QuorumError;
 }
-interface RunLifecycleOptions extends OperationOptions {
+export interface RunLifecycleOptions extends OperationOptions {
   /** Changes nothing, and reports what is due. */
   readonly dryRun?: boolean;
   /** Applies only this subset of the bucket's rules. A dry run accepts any rules, so they can be tested first. */
@@ -4075,7 +4315,7 @@ interface RunLifecycleOptions extends OperationOptions {
   readonly onAction?: (action: LifecycleAction) => void | Promise<void>;
 }
 /** Rules are stored with `buckets.setSettings(name, { lifecycle })`, and the cluster applies them by itself. */
-interface Lifecycle {
+export interface Lifecycle {
   /** @throws QuorumError the same errors as `buckets.settings` */
   status(bucket: string, options?: OperationOptions): Promise<LifecycleStatus>;
   /**
@@ -4088,7 +4328,7 @@ interface Lifecycle {
    */
   run(bucket: string, options?: RunLifecycleOptions): Promise<LifecyclePass>;
 }
-interface Login {
+export interface Login {
   /** HOST:PORT of SuperNodes. */
   readonly endpoints: readonly string[];
   readonly clusterId: string;
@@ -4102,7 +4342,7 @@ interface Login {
   /** The default of `forwardedFor` in `connect`, for a process that is started on behalf of somebody elsewhere. */
   readonly forwardedFor?: string | undefined;
 }
-interface LoginSession {
+export interface LoginSession {
   readonly role: string;
   readonly person: string;
   readonly expiresAtMs: number;
@@ -4111,7 +4351,7 @@ interface LoginSession {
   /** A file in which Kubernetes or a CI system keeps a fresh token, which gives the next session. */
   readonly tokenFile?: string | undefined;
 }
-declare function formatLogin({
+export declare function formatLogin({
   endpoints,
   clusterId,
   authority,
@@ -4124,18 +4364,18 @@ declare function formatLogin({
  * @param source where the text is from, for messages
  * @throws QuorumError `invalid_argument`, without secrets
  */
-declare function parseLogin(text: string, source: string): Login;
-interface JoinToken {
+export declare function parseLogin(text: string, source: string): Login;
+export interface JoinToken {
   /** A secret that lets DataNodes and gateways join with `--join TOKEN@HOST:PORT`. */
   readonly token: string;
   readonly expiresAt: WallDate;
 }
-interface ValidityOptions extends OperationOptions {
+export interface ValidityOptions extends OperationOptions {
   /** Milliseconds. */
   readonly validMs?: number;
 }
 /** A caller that does not use TLS. */
-interface PlaintextCallerInfo {
+export interface PlaintextCallerInfo {
   /** The node that was called: a DataNode's id, or 0 for the SuperNode. */
   readonly calledNode: number;
   /** IP address. */
@@ -4149,7 +4389,7 @@ interface PlaintextCallerInfo {
  *
  * @throws QuorumError `permission_denied` without the `operate` right; `precondition_failed` if the cluster has no TLS
  */
-interface Security {
+export interface Security {
   /** Valid for an hour unless `validMs` says otherwise; 7 days at most. */
   createJoinToken(options?: ValidityOptions): Promise<JoinToken>;
   /**
@@ -4162,7 +4402,7 @@ interface Security {
   /** The callers that recently connected without TLS. Nodes that do not answer are left out. */
   plaintextCallers(options?: OperationOptions): Promise<readonly PlaintextCallerInfo[]>;
 }
-interface SuperNodeInfo {
+export interface SuperNodeInfo {
   /** `host:port`. */
   readonly address: string;
   readonly leader: boolean;
@@ -4180,7 +4420,7 @@ interface SuperNodeInfo {
  * Changes throw QuorumError `not_found` for an unknown address, `precondition_failed` if they would leave no working
  * majority, and `unknown_outcome` if the leader fails meanwhile. With TLS they need the `operate` right.
  */
-interface SuperNodes {
+export interface SuperNodes {
   list(options?: OperationOptions): Promise<readonly SuperNodeInfo[]>;
   /** The configured and discovered SuperNode addresses. Makes no request. */
   known(): readonly string[];
@@ -4223,14 +4463,14 @@ interface SuperNodes {
  * Results of workloads, which the console keeps in the control state: the newest 100, up to 2 MiB in all. With TLS this
  * needs the `observe` right, and each access key sees only its own.
  */
-interface WorkloadReports {
+export interface WorkloadReports {
   /** @param report any text of up to 256 KiB */
   save(report: string, options?: OperationOptions): Promise<void>;
   /** Newest first. */
   list(options?: OperationOptions): Promise<readonly string[]>;
 }
 /** The failures to survive, each kind on its own. For a kind that is left out, the cluster keeps what it survives now. */
-interface ProtectionGoal {
+export interface ProtectionGoal {
   readonly disks?: number | undefined;
   readonly machines?: number | undefined;
   readonly zones?: number | undefined;
@@ -4238,7 +4478,7 @@ interface ProtectionGoal {
   readonly scheme?: string | undefined;
 }
 /** What meeting a {@link ProtectionGoal} would change. */
-interface ProtectionPlan {
+export interface ProtectionPlan {
   /** Of a bucket with the default scheme and quorums. */
   readonly before: Protection & {
     readonly replicas: number;
@@ -4252,7 +4492,7 @@ interface ProtectionPlan {
   /** Human-readable: what will still fall short of the goal. */
   readonly warnings: readonly string[];
 }
-interface ClusterStatus {
+export interface ClusterStatus {
   readonly clusterId: string;
   /** Version of the SuperNode's software. */
   readonly version: string;
@@ -4291,9 +4531,12 @@ interface ClusterStatus {
   readonly coding?: CodingInfo;
   /** This client's own access key. Absent without TLS. */
   readonly key?: {
-    readonly name: string /** Its rules. With policies: the most that it may do, written as rules. */;
-    readonly allow: readonly string[] /** Set for a service account: the user that it belongs to. */;
-    readonly parent?: string /** Set if the client has a session. */;
+    readonly name: string;
+    /** Its rules. With policies: the most that it may do, written as rules. */
+    readonly allow: readonly string[];
+    /** Set for a service account: the user that it belongs to. */
+    readonly parent?: string;
+    /** Set if the client has a session. */
     readonly session?: {
       readonly id: string;
       readonly person: string;
@@ -4304,7 +4547,7 @@ interface ClusterStatus {
  * The versions that lost because a DataNode voted with an old copy of its store; see docs/RECOVERY.md. Every call needs
  * the `operate` right, and fails with `unavailable` while a DataNode that holds files is down.
  */
-interface Conflicts {
+export interface Conflicts {
   /** Each kept version once, in no particular order. `timeoutMs` does not limit the listing. */
   list(options?: OperationOptions): AsyncIterable<Conflict>;
   /**
@@ -4321,7 +4564,7 @@ interface Conflicts {
   /** Deletes a kept version for good. The file stays as it is. Idempotent. */
   drop(conflict: Pick<Conflict, "name" | "id">, options?: OperationOptions): Promise<void>;
 }
-interface Conflict {
+export interface Conflict {
   /** `BUCKET/PATH`. */
   readonly name: string;
   /** Tells the kept versions of one file apart. */
@@ -4335,7 +4578,7 @@ interface Conflict {
  * Recovery after more DataNodes were lost than the quorums allow, or damage has hit the only copy; see docs/RECOVERY.md. Every call needs the `operate`
  * right.
  */
-interface Recovery {
+export interface Recovery {
   /** The versions that lost because a DataNode voted with an old copy of its store. */
   readonly conflicts: Conflicts;
   /**
@@ -4397,7 +4640,7 @@ interface Recovery {
    */
   settleEncryptedWrites(options?: OperationOptions): Promise<void>;
 }
-interface RecoveryRisk {
+export interface RecoveryRisk {
   readonly lostNodes: readonly number[];
   /** How many partitions there are. */
   readonly partitions: number;
@@ -4410,7 +4653,7 @@ interface RecoveryRisk {
     readonly partitions: number;
   }[];
 }
-interface RecoveryPlan extends RecoveryRisk {
+export interface RecoveryPlan extends RecoveryRisk {
   /** The layout that the plan was made for. */
   readonly baseLayout: number;
   /** N after the recovery: lower than before if too few machines are left. */
@@ -4420,7 +4663,7 @@ interface RecoveryPlan extends RecoveryRisk {
   /** The subset with no surviving replica; these start empty. */
   readonly partitionsWithoutSurvivor: number;
 }
-interface FileLoss {
+export interface FileLoss {
   /**
    * - `unreadable`: a part of its content is gone.
    * - `missing`: its record is gone. It may also have been deleted, or never been completed.
@@ -4456,7 +4699,7 @@ interface FileLoss {
  * Disk space in bytes, with all copies and shards. Content that several share counts once, under the first of `current`,
  * `versions` and `snapshots`.
  */
-interface BucketParts {
+export interface BucketParts {
   readonly current: number;
   readonly versions: number;
   readonly snapshots: number;
@@ -4465,7 +4708,7 @@ interface BucketParts {
   /** Content that nothing needs any more. */
   readonly waiting: number;
 }
-interface VolumeParts extends BucketParts {
+export interface VolumeParts extends BucketParts {
   /** The stores and their journals, without the content of small files. */
   readonly records: number;
   readonly logs: number;
@@ -4475,7 +4718,7 @@ interface VolumeParts extends BucketParts {
   /** A file that holds room for a start on a full volume. */
   readonly ballast: number;
 }
-interface UsedSpace<Parts> {
+export interface UsedSpace<Parts> {
   /** The sum of the parts. */
   readonly usedBytes: number;
   readonly parts: Parts;
@@ -4484,13 +4727,13 @@ interface UsedSpace<Parts> {
   /** When the last of `waiting` is due, unless it is being read. Undefined if none of it has a time yet. */
   readonly freedAt: WallDate | undefined;
 }
-interface BucketSpace extends UsedSpace<BucketParts> {
+export interface BucketSpace extends UsedSpace<BucketParts> {
   readonly id: number;
   /** Empty if the bucket was deleted. */
   readonly name: string;
 }
 /** One file system. Unless it compresses, the used, reserved, other and free bytes add up to its total. */
-interface VolumeSpace extends UsedSpace<VolumeParts> {
+export interface VolumeSpace extends UsedSpace<VolumeParts> {
   readonly host: string;
   /** The cluster's directories on it. */
   readonly paths: readonly string[];
@@ -4505,7 +4748,7 @@ interface VolumeSpace extends UsedSpace<VolumeParts> {
   /** Those that take space here, the largest first. */
   readonly buckets: readonly BucketSpace[];
 }
-interface SpaceReport {
+export interface SpaceReport {
   readonly volumes: readonly VolumeSpace[];
   /** Summed over the volumes. */
   readonly buckets: readonly BucketSpace[];
@@ -4519,7 +4762,7 @@ interface SpaceReport {
   }[];
 }
 /** What the DataNodes say about one file. */
-interface FileState {
+export interface FileState {
   /** `bucket/path`. */
   readonly name: string;
   readonly bucket: string;
@@ -4535,7 +4778,7 @@ interface FileState {
   readonly behind: readonly number[];
   readonly modifiedAt: WallDate;
 }
-interface StateSummary {
+export interface StateSummary {
   readonly files: number;
   readonly bytes: number;
   /** Files with fewer up-to-date copies than the layout asks for. */
@@ -4550,7 +4793,7 @@ interface StateSummary {
   readonly unreachable: readonly number[];
 }
 /** A running state query. Iterate it once; the summary is available when the iteration ends. */
-interface StateQuery extends AsyncIterable<FileState> {
+export interface StateQuery extends AsyncIterable<FileState> {
   /** Covers the matching files or, with a limit, those returned. */
   readonly summary: StateSummary | undefined;
   /** Set at the end if the limit was reached: the last file. Pass it as `after` to get the next page. */
@@ -4561,7 +4804,7 @@ interface StateQuery extends AsyncIterable<FileState> {
   totals(): Promise<StateSummary>;
 }
 /** A noteworthy event in the cluster. */
-interface ClusterEvent {
+export interface ClusterEvent {
   /** Increases with each event. */
   readonly id: number;
   /** By the wall clock of the node that noticed it. */
@@ -4576,13 +4819,13 @@ interface ClusterEvent {
   readonly fields: Readonly<Record<string, string>>;
 }
 /** Events, newest first. */
-interface EventPage {
+export interface EventPage {
   readonly events: readonly ClusterEvent[];
   /** Older events exist. To get them, pass the last event's id as `before`. */
   readonly more: boolean;
 }
 /** The number under which a coordinator proposes; compared by counter, then node, then incarnation. */
-interface BallotInfo {
+export interface BallotInfo {
   readonly counter: number;
   /** The DataNode that proposes. */
   readonly node: number;
@@ -4598,9 +4841,9 @@ interface BallotInfo {
  *   first.
  * - `no_quorum`: it fails, since too few replicas answer.
  */
-type ExplainVerdict = "found" | "absent" | "unsettled" | "no_quorum";
+export type ExplainVerdict = "found" | "absent" | "unsettled" | "no_quorum";
 /** The voting state of one file. */
-interface Explanation {
+export interface Explanation {
   /** The file's name, as `bucket/path`. */
   readonly name: string;
   readonly bucket: string;
@@ -4636,7 +4879,7 @@ interface Explanation {
    */
   readonly spareNodes?: number;
 }
-interface ExplainedVersion {
+export interface ExplainedVersion {
   readonly version: number;
   /** The ballot at which it was last accepted. */
   readonly ballot: BallotInfo;
@@ -4649,7 +4892,7 @@ interface ExplainedVersion {
   /** 0 means that the content is in the record. */
   readonly chunks: number;
 }
-interface ReplicaVote {
+export interface ReplicaVote {
   readonly node: number;
   readonly address: string;
   readonly zone: string;
@@ -4670,8 +4913,8 @@ interface ReplicaVote {
  * - `forgotten`: it abstains until it sees a ballot above any that it may have promised.
  * - `arriving`: it is taking over the file's partition and does not have all of it yet.
  */
-type CopyState = "good" | "content_damaged" | "damaged" | "forgotten" | "arriving";
-interface ReplicaCopy {
+export type CopyState = "good" | "content_damaged" | "damaged" | "forgotten" | "arriving";
+export interface ReplicaCopy {
   readonly state: CopyState;
   /** Undefined means that it has promised nothing above what it has accepted. */
   readonly promised: BallotInfo | undefined;
@@ -4691,7 +4934,7 @@ interface ReplicaCopy {
   readonly chunksWanted: number;
   readonly chunksHeld: number;
 }
-interface ChunkHolder {
+export interface ChunkHolder {
   readonly node: number;
   readonly address: string;
   readonly zone: string;
@@ -4705,7 +4948,7 @@ interface ChunkHolder {
   readonly failure: string | undefined;
 }
 /** A file was created or overwritten, or got other attributes. */
-interface PutChange extends FileInfo {
+export interface PutChange extends FileInfo {
   readonly type: "put";
   /** Only attributes were changed in place, as S3 tags are. The write of the content has a change of its own. */
   readonly attributesOnly?: true;
@@ -4713,11 +4956,14 @@ interface PutChange extends FileInfo {
   readonly cursor: string;
 }
 /** A file no longer exists. Version and time are those of the delete. */
-interface DeleteChange extends Pick<PutChange, "name" | "bucket" | "path" | "version" | "modifiedAt" | "cursor"> {
+export interface DeleteChange extends Pick<
+  PutChange,
+  "name" | "bucket" | "path" | "version" | "modifiedAt" | "cursor"
+> {
   readonly type: "delete";
 }
-type FileChange = PutChange | DeleteChange;
-interface ChangeBatch {
+export type FileChange = PutChange | DeleteChange;
+export interface ChangeBatch {
   /** At most one for each file, so they can be handled in parallel. May be empty. */
   readonly changes: readonly FileChange[];
   /** Once this batch and all before it are handled, a watch can resume here. */
@@ -4726,11 +4972,11 @@ interface ChangeBatch {
   readonly caughtUp: boolean;
 }
 /** Changes one by one, or in batches. Nothing happens until a loop begins; leaving the loop ends the watch. */
-interface Watch extends AsyncIterable<FileChange> {
+export interface Watch extends AsyncIterable<FileChange> {
   /** The first batch comes at once. While nothing changes, an empty one comes every two seconds. */
   batches(): AsyncIterable<ChangeBatch>;
 }
-interface ChunkInfo {
+export interface ChunkInfo {
   /** The chunk's byte offset in the file. */
   readonly offset: number;
   /** Bytes. */
@@ -4740,17 +4986,18 @@ interface ChunkInfo {
   readonly partition: number;
 }
 /** The chunks of one version of a file. A small file that is stored inline has none. */
-interface FileChunks {
+export interface FileChunks {
   readonly file: FileInfo;
   readonly count: number;
   /** The chunks in file order. They are computed lazily, since a file can have more than a million. */
   readonly chunks: Iterable<ChunkInfo>;
 }
 /** One line of a listing. */
-type ListEntry =
+export type ListEntry =
   | ({
       readonly kind: "file";
-    } & FileInfo) /** Stands for all paths that begin with `path`, which ends with the delimiter. */
+    } & FileInfo)
+  /** Stands for all paths that begin with `path`, which ends with the delimiter. */
   | {
       readonly kind: "prefix";
       readonly name: string;
@@ -4758,7 +5005,7 @@ type ListEntry =
       readonly path: string;
     };
 /** An upload that is still in progress, or was interrupted, and has not become a file. */
-interface UnfinishedUpload {
+export interface UnfinishedUpload {
   /** `bucket/path` of the file that it is to become. */
   readonly name: string;
   /** 32 hexadecimal digits: the `requestId` of a put, or the `uploadId` of an upload in parts. */
@@ -4775,13 +5022,13 @@ interface UnfinishedUpload {
   /** When it began; known only for S3 uploads. */
   readonly startedAt?: WallDate;
 }
-interface UnfinishedUploads {
+export interface UnfinishedUploads {
   /** In order of name, then of id. */
   readonly uploads: readonly UnfinishedUpload[];
   /** DataNodes that did not answer; what they hold is not counted. */
   readonly unreachable: readonly NodeFailure[];
 }
-interface AbortedUpload {
+export interface AbortedUpload {
   /** Summed over all DataNodes. */
   readonly freedBytes: number;
   /**
@@ -4795,7 +5042,7 @@ interface AbortedUpload {
   readonly unreachable: readonly NodeFailure[];
 }
 /** One version of a file, or a delete marker. A marker has size 0, and an empty etag. */
-interface VersionInfo extends FileInfo {
+export interface VersionInfo extends FileInfo {
   readonly versionId: string;
   /** Whether this is the current version, which a read without `versionId` finds. */
   readonly isLatest: boolean;
@@ -4804,7 +5051,7 @@ interface VersionInfo extends FileInfo {
   readonly sequence: number;
 }
 /** One line of a listing of versions. */
-type VersionEntry =
+export type VersionEntry =
   | ({
       readonly kind: "version";
     } & VersionInfo)
@@ -4815,7 +5062,7 @@ type VersionEntry =
       }
     >;
 /** Another cluster, as this one knows it. */
-interface SiteInfo {
+export interface SiteInfo {
   /** 1 to 32 letters, digits, `-` and `_`. */
   readonly name: string;
   readonly clusterId: string;
@@ -4824,7 +5071,7 @@ interface SiteInfo {
   /** Whether its users and policies may be copied to this cluster. */
   readonly sharesUsers?: boolean;
 }
-interface SitesStatus {
+export interface SitesStatus {
   /** This cluster's. */
   readonly clusterId: string;
   readonly sites: readonly SiteInfo[];
@@ -4833,7 +5080,7 @@ interface SitesStatus {
   readonly managesSiteKeys?: boolean | undefined;
 }
 /** What is omitted stays as it is. */
-interface ReplicateOptions extends OperationOptions {
+export interface ReplicateOptions extends OperationOptions {
   /** The other site. Default: the bucket's present one, or else the only one. */
   readonly peer?: string | undefined;
   /** Also copy the bucket's settings, except for its quota and notifications. */
@@ -4853,7 +5100,7 @@ interface ReplicateOptions extends OperationOptions {
  * @throws QuorumError `precondition_failed` if the bucket's role does not allow the change; `invalid_argument` for an
  *   unknown site
  */
-interface Sites {
+export interface Sites {
   /**
    * Registers another cluster, or replaces the one of this name. Each of the two must register the other.
    *
@@ -4948,7 +5195,7 @@ interface Sites {
  *
  * @see PROTOCOL.md
  */
-interface QuorumFs extends AsyncDisposable {
+export interface QuorumFs extends AsyncDisposable {
   readonly buckets: Buckets;
   readonly snapshots: Snapshots;
   readonly lifecycle: Lifecycle;
@@ -5178,7 +5425,7 @@ interface QuorumFs extends AsyncDisposable {
  *
  * @throws QuorumError `invalid_argument` if there is no such node
  */
-interface Scrub {
+export interface Scrub {
   /** Begins a pass, or resumes a paused one. */
   start(options?: StartScrubOptions): Promise<readonly NodeScrub[]>;
   /** Pauses the pass until the next {@link start}, even across restarts. */
@@ -5186,7 +5433,7 @@ interface Scrub {
   status(options?: MaintenanceOptions): Promise<readonly NodeScrub[]>;
 }
 /** Diagnostics of a cluster's machines. DataNode calls return one result per node, by id, since some may be down. */
-interface Checkup {
+export interface Checkup {
   /** @throws QuorumError `unavailable` */
   superNode(options?: OperationOptions): Promise<ProcessInfo>;
   /** Asks each DataNode directly, which also shows whether this client can reach it. */
@@ -5227,7 +5474,7 @@ interface Checkup {
  * few would be left for N replicas), `unknown_outcome` from calls that change something (check with {@link
  * Layout.show})
  */
-interface Layout {
+export interface Layout {
   show(options?: OperationOptions): Promise<LayoutInfo>;
   /** Whether the cluster has only one DataNode, according to this client's cached view. */
   hasSingleNode(): boolean;
@@ -5294,7 +5541,7 @@ interface Layout {
  *
  * @throws QuorumError the same errors as `put`
  */
-interface Uploads {
+export interface Uploads {
   /**
    * Stores a part, and resolves once it is as durable as the bucket promises. Sending the same number again creates a
    * separate part; the caller chooses which one to use.
@@ -5335,7 +5582,7 @@ interface Uploads {
   abort(name: string, options: UploadOptions): Promise<AbortedUpload>;
 }
 /** Buckets are created and deleted by the SuperNode, so these calls need it to be up. */
-interface Buckets {
+export interface Buckets {
   /**
    * @param name 3 to 63 of a-z, 0-9, `-` and `.`, with a letter or digit at both ends and next to each dot, and not an
    *   IPv4 address. A leading dot marks a program's internal bucket, which lists leave out.
@@ -5466,7 +5713,7 @@ interface Buckets {
   delete(name: string, options?: OperationOptions & Pick<CreateBucketOptions, "actsFor">): Promise<void>;
 }
 /** The time that most of the cluster's machines agree on. It stamps versions, and decides what has expired. */
-interface Time {
+export interface Time {
   /**
    * Asks the DataNodes for the time. It may be behind by as long as the call took. `timeoutMs` defaults to 3 seconds.
    *
@@ -5481,7 +5728,7 @@ interface Time {
    */
   accept(options?: OperationOptions): Promise<readonly NodeTime[]>;
 }
-interface ChunkCacheOptions {
+export interface ChunkCacheOptions {
   /** Created if it is missing. The content is stored unencrypted, in files that only their owner can read. */
   readonly directory: string;
   /** At least 64 MiB. Each additional process that shares the directory may exceed the limit by 10 %. */
@@ -5491,8 +5738,8 @@ interface ChunkCacheOptions {
  * Runs `renew` on the newest login that any process has, and keeps the result. Some providers end a login whose refresh
  * token is used twice, so only one process may do this at a time.
  */
-type LoginUpdate = (renew: (newest: Login | undefined) => Promise<Login>) => Promise<Login>;
-interface LoginRenewalOptions {
+export type LoginUpdate = (renew: (newest: Login | undefined) => Promise<Login>) => Promise<Login>;
+export interface LoginRenewalOptions {
   /** Default: the login is kept only in memory. */
   readonly update?: LoginUpdate | undefined;
   readonly network?: Network | undefined;
@@ -5500,7 +5747,7 @@ interface LoginRenewalOptions {
   readonly log: Log;
 }
 /** A login that several connections can share. */
-declare class RenewedLogin {
+export declare class RenewedLogin {
   #private;
   constructor(login: Login, options: LoginRenewalOptions);
   get current(): Login;
@@ -5513,7 +5760,7 @@ declare class RenewedLogin {
   /** Waits for a renewal in progress, whose result must not be lost. Idempotent. */
   close(): Promise<void>;
 }
-interface ConnectOptions {
+export interface ConnectOptions {
   /** `host:port` of SuperNodes. One that answers is enough: the client learns of the others and follows the leader. */
   readonly endpoints: readonly string[];
   /** How long to look for a SuperNode. Default 5,000. */
@@ -5604,7 +5851,7 @@ interface ConnectOptions {
  *
  * @throws QuorumError `unavailable` if no SuperNode answers in time, and there is no usable `cacheFile`
  */
-declare function connect(options: ConnectOptions): Promise<QuorumFs>;
+export declare function connect(options: ConnectOptions): Promise<QuorumFs>;
 /**
  * Creates a login from an access key, or from a session with its token. No CA certificate is needed: the server is trusted only after it proves that it
  * knows the key too.
@@ -5612,7 +5859,7 @@ declare function connect(options: ConnectOptions): Promise<QuorumFs>;
  * @param endpoint `host:port` of a SuperNode
  * @throws QuorumError `unavailable`; `permission_denied` if the key is wrong or the server is in another cluster
  */
-declare function logIn(
+export declare function logIn(
   endpoint: string,
   key: SigningKey,
   {
@@ -5621,7 +5868,7 @@ declare function logIn(
     readonly clock?: Clock;
   },
 ): Promise<Login>;
-interface SignOnOptions {
+export interface SignOnOptions {
   /** `host:port` of SuperNodes. */
   readonly endpoints: readonly string[];
   /** PEM: the cluster's authority. Whoever can pose as the cluster gets the session, so it must come from a safe place. */
@@ -5629,7 +5876,7 @@ interface SignOnOptions {
   /** Default: one without a client certificate. */
   readonly network?: Network | undefined;
 }
-interface BegunLogin {
+export interface BegunLogin {
   readonly role: string;
   /** Valid for ten minutes. Keep it secret. */
   readonly ticket: string;
@@ -5645,7 +5892,7 @@ interface BegunLogin {
  * @throws QuorumError `permission_denied` if the provider or the role refuses; `unavailable` if no SuperNode answers, or
  * the provider does not
  */
-interface SignOn {
+export interface SignOn {
   /** The roles that people can log in with. */
   roles(): Promise<readonly string[]>;
   /** @param redirectUri where the provider sends the browser back to. Without it, the login uses the device flow */
@@ -5660,25 +5907,25 @@ interface SignOn {
   /** @param token from the role's issuer, such as that of a Kubernetes service account or of a CI job */
   exchange(role: string, token: string): Promise<Login>;
 }
-declare function signOn({ endpoints, authority, network }: SignOnOptions): SignOn;
+export declare function signOn({ endpoints, authority, network }: SignOnOptions): SignOn;
 /**
  * The path of the login file for a SuperNode. Only this user can read it.
  *
  * @throws QuorumError `invalid_argument`: the user has no home directory
  */
-declare function loginPath(endpoint: string): string;
+export declare function loginPath(endpoint: string): string;
 /** Stores a login for each of its endpoints. @returns the paths written */
-declare function storeLogin(login: Login): Promise<readonly string[]>;
+export declare function storeLogin(login: Login): Promise<readonly string[]>;
 /** Keeps a renewed login in the file that it came from, and in those of the cluster's other SuperNodes. */
-declare function loginUpdateAt(path: string): LoginUpdate;
+export declare function loginUpdateAt(path: string): LoginUpdate;
 /** @returns whether there was a login to remove */
-declare function removeLogin(endpoint: string): Promise<boolean>;
+export declare function removeLogin(endpoint: string): Promise<boolean>;
 /**
  * Whether a watch failed because it cannot resume from its cursor, so that a full pass over the bucket is needed. Unless
  * the error's `details.wentBack` is false, the bucket may have lost files that a copy of it still has.
  */
-declare function isCursorExpired(error: unknown): boolean;
-type Json<Value> = Value extends undefined
+export declare function isCursorExpired(error: unknown): boolean;
+export type Json<Value> = Value extends undefined
   ? null
   : Value extends string | number | boolean
     ? Value
@@ -5693,303 +5940,5 @@ type JsonKey<Key, Field> = [Exclude<Field, undefined>] extends [WallDate]
     : never
   : Key;
 /** @param value objects, arrays, strings, numbers and times, like everything the SDK reports about a cluster */
-declare function toJson<Value>(value: Value): Json<Value>;
-export {
-  type AbortedUpload,
-  type AcceptedAuditFinding,
-  type Access,
-  type AccessAnswer,
-  type AccessCredential,
-  type AccessKeyInfo,
-  type AccessKeyPairInfo,
-  type AccessKeySet,
-  type AccessKeys,
-  type AccessQuestion,
-  type AccessRule,
-  type ActivityFigures,
-  type ActivityOptions,
-  type ActivitySample,
-  type AdminCaller,
-  type AdminRequest,
-  type AdminResult,
-  type AppendOptions,
-  type ApplyLayoutOptions,
-  type Audit,
-  type AuditCheck,
-  type AuditEntry,
-  type AuditFinding,
-  type AuditQuery,
-  type AuditSetting,
-  type BallotInfo,
-  type BegunLogin,
-  BinaryReader,
-  BinaryWriter,
-  type BucketAccessInfo,
-  type BucketActivity,
-  type BucketEncryption,
-  type BucketInfo,
-  type BucketParts,
-  type BucketSettings,
-  type BucketSettingsChange,
-  type BucketSettingsInfo,
-  type BucketSite,
-  type BucketSpace,
-  type BucketStoreChange,
-  type BucketStoreInfo,
-  type BucketUsage,
-  type BucketVersioning,
-  type Buckets,
-  type ByteSink,
-  type ByteSource,
-  CancelSignal,
-  type ChangeBatch,
-  type ChangedAccessKey,
-  type CheckPutOptions,
-  type Checkup,
-  type ChunkCacheOptions,
-  type ChunkHolder,
-  type ChunkInfo,
-  Clock,
-  type ClusterEvent,
-  type ClusterStatus,
-  type CodingInfo,
-  type CompleteUploadOptions,
-  type ConditionOptions,
-  type Conflict,
-  type Conflicts,
-  type ConnectOptions,
-  type CopyOptions,
-  type CopyState,
-  type CorsRule,
-  type CreateAccessKeyOptions,
-  type CreateBucketOptions,
-  type CreateSnapshotOptions,
-  type DamageInfo,
-  type DefaultRetention,
-  type DegradedChunks,
-  type DeleteChange,
-  type DeleteOptions,
-  type DeleteResult,
-  type DiffSnapshotOptions,
-  type DurabilityClass,
-  type EmptiedQuarantine,
-  type ErrorCode,
-  type ErrorDetails,
-  type EventFilterOptions,
-  type EventKind,
-  type EventPage,
-  type EventSeverity,
-  type ExplainVerdict,
-  type ExplainedVersion,
-  type Explanation,
-  type ExportedAccessKey,
-  type Failures,
-  type FileChange,
-  type FileChunks,
-  type FileContent,
-  type FileHandle,
-  type FileInfo,
-  type FileLock,
-  type FileLoss,
-  type FileRetention,
-  type FileState,
-  type GatewayInfo,
-  type GatewayKeys,
-  type GatewayReport,
-  type Gateways,
-  type GetOptions,
-  type GetResult,
-  type GroupInfo,
-  type HeldKeys,
-  type HotFile,
-  type JobInfo,
-  type JobReport,
-  type Jobs,
-  type JoinToken,
-  type Json,
-  type KeyGrants,
-  type LatencyFigures,
-  type Layout,
-  type LayoutChange,
-  type LayoutChangeState,
-  type LayoutInfo,
-  type LayoutPlan,
-  type Lifecycle,
-  type LifecycleAction,
-  type LifecyclePass,
-  type LifecycleRule,
-  type LifecycleStatus,
-  type LinkInfo,
-  type ListBucketsOptions,
-  type ListEntry,
-  type ListEventsOptions,
-  type ListOptions,
-  type ListSnapshotsOptions,
-  type ListUploadsOptions,
-  type ListVersionsOptions,
-  type ListingGap,
-  type LockOptions,
-  Log,
-  type Login,
-  type LoginRenewalOptions,
-  type LoginSession,
-  type LoginUpdate,
-  type MaintenanceOptions,
-  type MayStopOptions,
-  type MutationOptions,
-  type NamedPolicy,
-  type NamesChange,
-  Network,
-  type NewAccessKey,
-  type NodeActivity,
-  type NodeChange,
-  type NodeDisk,
-  type NodeHealth,
-  type NodeInfo,
-  type NodeJobs,
-  type NodeLoadInfo,
-  type NodeProcess,
-  type NodeRole,
-  type NodeScrub,
-  type NodeShare,
-  type NodeTime,
-  type NodeTransfer,
-  type NotificationEvent,
-  type NotificationRule,
-  type NotificationTargets,
-  type ObjectLockSettings,
-  type OpenOptions,
-  type OperationFigures,
-  type OperationKind,
-  type OperationOptions,
-  type OperationTrace,
-  type OwnUpload,
-  type PartitionInfo,
-  type PartitionMove,
-  type Placement,
-  type PlaintextCallerInfo,
-  type PlanLayoutOptions,
-  PortProbe,
-  type ProbeDisksOptions,
-  type ProcessInfo,
-  type ProgressOptions,
-  type Protection,
-  type ProtectionGoal,
-  type ProtectionPlan,
-  type PublicAccessBlock,
-  type PublicAcl,
-  type PutChange,
-  type PutOptions,
-  type PutResult,
-  type Quarantine,
-  type QuarantineInfo,
-  QuorumError,
-  type QuorumFs,
-  type QuorumHealth,
-  Random,
-  type ReadOptions,
-  type ReadResult,
-  type Recovery,
-  type RecoveryPlan,
-  type RecoveryRisk,
-  type RemoveNodeOptions,
-  type RenewUploadOptions,
-  RenewedLogin,
-  type ReplicaCopy,
-  type ReplicaVote,
-  type ReplicateOptions,
-  type ReplicationInfo,
-  type ReplicationReport,
-  type RestoreOptions,
-  type RestoreSnapshotOptions,
-  type RevisionOptions,
-  type RevocationResult,
-  type RevocationsOptions,
-  type RevokeOptions,
-  type Right,
-  type RoleTrust,
-  type RoleTrustOptions,
-  type RotateAccessKeyOptions,
-  type RunLifecycleOptions,
-  type Scrub,
-  type ScrubInfo,
-  type Security,
-  type SetAccessKeyOptions,
-  type SetAttributesOptions,
-  type SetDocumentOptions,
-  type ShareLink,
-  type ShareOptions,
-  type SignOn,
-  type SignOnOptions,
-  type SigningKey,
-  type SiteBucketStatus,
-  type SiteInfo,
-  type Sites,
-  type SitesStatus,
-  type SnapshotDifference,
-  type SnapshotInfo,
-  type SnapshotRestore,
-  type SnapshotSchedule,
-  type Snapshots,
-  type SpaceReport,
-  type StartScrubOptions,
-  type StatOptions,
-  type StatResult,
-  type StateOptions,
-  type StateQuery,
-  type StateSummary,
-  type StopRisk,
-  type StopVerdict,
-  type StorePlan,
-  type StoredContent,
-  type SuperNodeInfo,
-  type SuperNodes,
-  type SyncInfo,
-  type Time,
-  type TimeInfo,
-  type TraceOptions,
-  type TraceStep,
-  type TraceStepKind,
-  type Traced,
-  Tracer,
-  type TransferProgress,
-  type UnconfirmedServers,
-  type UnfinishedUpload,
-  type UnfinishedUploads,
-  type UploadOptions,
-  type UploadPartOptions,
-  type UploadedPart,
-  type Uploads,
-  type UsedSpace,
-  type ValidityOptions,
-  type VersionEntry,
-  type VersionInfo,
-  type VersionOptions,
-  type VersionOrigin,
-  type VolumeParts,
-  type VolumeSpace,
-  type VoteInfo,
-  type WantedAttributes,
-  type Watch,
-  type WatchCursorOptions,
-  type WatchEventsOptions,
-  type WatchOptions,
-  type WebsiteRedirect,
-  type WebsiteSettings,
-  type WorkloadReports,
-  connect,
-  eventKinds,
-  formatLogin,
-  hasEnded,
-  isCursorExpired,
-  logIn,
-  loginPath,
-  loginUpdateAt,
-  operationKinds,
-  parseLogin,
-  removeLogin,
-  signOn,
-  storeLogin,
-  summarizeActivity,
-  toJson,
-};
+export declare function toJson<Value>(value: Value): Json<Value>;
+export {};

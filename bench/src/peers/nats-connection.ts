@@ -23,7 +23,7 @@ export class NatsConnection {
   private constructor(socket: Socket) {
     this.#socket = socket;
     this.#inbox = `_INBOX.${socket.localPort}`;
-    socket.on("data", (bytes) => this.#read(bytes));
+    socket.on("data", (bytes: Buffer) => this.#read(bytes));
     socket.on("error", () => undefined).on("close", () => this.#abandon());
     socket.setTimeout(silenceMaxMs).on("timeout", () => this.#abandon());
     this.#send(

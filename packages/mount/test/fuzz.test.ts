@@ -3,7 +3,7 @@ import { expect, test } from "@jest/globals";
 import { QuorumError, silentLog } from "@quorumfs/core";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { anyEdit, edited, fuzz } from "@quorumfs/test-support/fuzz";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { errnos } from "../src/errno.js";
 import { opcodes, readBytesMax, struct } from "../src/fuse/messages.js";
 import { Session } from "../src/fuse/session.js";

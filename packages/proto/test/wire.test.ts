@@ -1,14 +1,14 @@
 import { BinaryReader as LibraryReader, BinaryWriter as LibraryWriter } from "@bufbuild/protobuf/wire";
 import { describe, expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { BinaryReader, BinaryWriter } from "../src/wire.js";
 import { Ballot, ChunkServiceService, PutRequest, ReadChunkResponse, WriteChunkRequest } from "../src/index.js";
 
 const safe = fc.oneof(fc.maxSafeNat(), fc.nat(), fc.constantFrom(0, 127, 128, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1));
 
 describe("our reader and writer, which replace those of the protobuf library", () => {
-  test("64-bit numbers are written as the library writes them", () => {
-    fc.assert(
+  test("64-bit numbers are written as the library writes them", async () => {
+    await fc.assert(
       fc.property(fc.array(safe), (numbers) => {
         const ours = new BinaryWriter();
         const library = new LibraryWriter();
@@ -21,8 +21,8 @@ describe("our reader and writer, which replace those of the protobuf library", (
     );
   });
 
-  test("64-bit numbers are read as the library reads them, or refused from 2^53 on", () => {
-    fc.assert(
+  test("64-bit numbers are read as the library reads them, or refused from 2^53 on", async () => {
+    await fc.assert(
       fc.property(fc.bigInt(0n, 2n ** 64n - 1n), (number) => {
         const bytes = new LibraryWriter().uint64(number).finish();
         const reader = new BinaryReader(bytes);
@@ -44,12 +44,12 @@ describe("our reader and writer, which replace those of the protobuf library", (
     expect(() => new BinaryReader(Uint8Array.from(bytes)).safeUint64()).toThrow(RangeError);
   });
 
-  test("text is read as the library reads it, but invalid UTF-8 stays distinct from U+FFFD", () => {
+  test("text is read as the library reads it, but invalid UTF-8 stays distinct from U+FFFD", async () => {
     const read = (...bytes: number[]) => new BinaryReader(Uint8Array.of(bytes.length, ...bytes)).string();
     expect(read(0x61, 0xef, 0xbf, 0xbd, 0x62)).toBe("a\ufffdb");
     expect(read(0x61, 0xff)).toBe("a\udfff");
     expect(read(0x61, 0xe2, 0x82)).toBe("a\udfff");
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit: "binary" }), (text) => {
         const bytes = new LibraryWriter().string(text).finish();
         expect(new BinaryReader(bytes).string()).toBe(new LibraryReader(bytes).string());
@@ -87,8 +87,8 @@ describe("our reader and writer, which replace those of the protobuf library", (
 describe("encoding in pieces", () => {
   const sizes = fc.constantFrom(0, 1, 16 * 1024, 32 * 1024 - 1, 32 * 1024, 256 * 1024);
 
-  test("the pieces add up to the encoded message, and a large field is not copied", () => {
-    fc.assert(
+  test("the pieces add up to the encoded message, and a large field is not copied", async () => {
+    await fc.assert(
       fc.property(sizes, fc.array(fc.nat()), fc.nat(), (size, blockCrc32c, offset) => {
         const data = Buffer.alloc(size, 7);
         const response = { data, blockCrc32c, offset, chunkCrc32c: blockCrc32c };

@@ -100,13 +100,13 @@ function withoutManagedFlags(all: Settings, ...alsoExcluded: readonly string[]):
   );
 }
 
+export type Role = "supernode" | "datanode" | "s3";
+
 /** The flags that are passed unchanged to each process. */
-export const passedFlags = {
+export const passedFlags: Readonly<Record<Role, Settings>> = {
   supernode: withoutManagedFlags({ ...superNodeFlags, ...consoleFlags }),
   datanode: withoutManagedFlags(dataNodeFlags),
   s3: withoutManagedFlags(gatewayFlags, "processes"),
 };
-
-export type Role = keyof typeof passedFlags;
 
 export const flags = { ...ownFlags, ...passedFlags.datanode, ...passedFlags.s3, ...passedFlags.supernode };

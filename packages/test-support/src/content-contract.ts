@@ -1,7 +1,7 @@
 /** What every implementation of the ContentFiles port must do; each one's tests call {@link contentContract}. */
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import type { ContentFiles } from "@quorumfs/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 /** A storage location that outlives the stores opened on it. */
 export interface ContentPlace {
@@ -116,7 +116,7 @@ export function contentContract(name: string, makePlace: () => Promise<ContentPl
       const content = Buffer.from(Array.from({ length: 1000 }, (_, index) => index % 251));
       const at = await publish(files, "b0", content);
       await fc.assert(
-        fc.asyncProperty(fc.nat(1100), fc.nat(1100), async (offset, length) => {
+        fc.property(fc.nat(1100), fc.nat(1100), async (offset, length) => {
           const target = Buffer.alloc(length + 2, 0xff);
           const taken = await files.read(at, offset, target.subarray(1, length + 1));
           const wanted = content.subarray(offset, offset + length);

@@ -3,7 +3,7 @@
  * with a few changes.
  */
 import { expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isSoak } from "./suite.js";
 
 const timeoutMs = 30 * 60_000;
@@ -20,7 +20,7 @@ export interface Fuzzer<Input> {
 /** Declares a test. */
 export function fuzz<Input>(name: string, { input, runs, outcomes, run }: Fuzzer<Input>): void {
   const seen = new Set<string>();
-  const property = fc.asyncProperty(input, async (value) => {
+  const property = fc.property(input, async (value) => {
     const outcome = await run(value);
     if (!outcomes.includes(outcome)) throw new Error(`the outcome is ${outcome}, not one of ${outcomes.join(", ")}`);
     seen.add(outcome);
@@ -28,7 +28,7 @@ export function fuzz<Input>(name: string, { input, runs, outcomes, run }: Fuzzer
   test(
     name,
     async () => {
-      await fc.assert(property, { numRuns: isSoak ? 100 * runs : runs, includeErrorInReport: true });
+      await fc.assert(property, { numRuns: isSoak ? 100 * runs : runs });
       expect(seen).toEqual(new Set(outcomes));
     },
     timeoutMs,

@@ -3,7 +3,7 @@ import { chmod, mkdir, readdir, symlink, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { CliBench, type Outcome } from "@quorumfs/test-support/cli";
 import { pairsOf } from "../../src/sync/pairs.js";
 import { placeOf } from "../../src/sync/place.js";
@@ -409,7 +409,7 @@ describe("sync of arbitrary trees", () => {
 
   it("--delete makes the target equal to the source in both directions, and is idempotent", async () => {
     await fc.assert(
-      fc.asyncProperty(tree, tree, async (source, target) => {
+      fc.property(tree, tree, async (source, target) => {
         const round = new MemoryCluster();
         const own = new CliBench(round);
         try {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isBucketVisible } from "../../src/access/access-rule.js";
 import {
   type AccessRequest,
@@ -73,7 +73,7 @@ describe("parsing an access rule", () => {
     expect(refusal(() => parseAccessRule(text))).toContain(said);
   });
 
-  test("a formatted rule parses back to the same rule", () => {
+  test("a formatted rule parses back to the same rule", async () => {
     const rule = fc.record({
       rights: fc.subarray(
         [...rights].filter((right) => right !== "admin"),
@@ -84,7 +84,7 @@ describe("parsing an access rule", () => {
         .string({ unit: "grapheme", maxLength: 20 })
         .filter((text) => !text.includes("\0") && !text.endsWith("*")),
     });
-    fc.assert(fc.property(rule, (one) => expect(parseAccessRule(formatAccessRule(one))).toEqual(one)));
+    await fc.assert(fc.property(rule, (one) => expect(parseAccessRule(formatAccessRule(one))).toEqual(one)));
   });
 });
 

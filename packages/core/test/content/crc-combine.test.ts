@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { combineCrc32c } from "../../src/index.js";
 
 /** Bit by bit, straight from the definition. */
@@ -26,8 +26,8 @@ describe("combining two CRC-32Cs", () => {
     }
   });
 
-  test("equals the CRC of the concatenation for random pieces", () => {
-    fc.assert(
+  test("equals the CRC of the concatenation for random pieces", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), fc.uint8Array({ maxLength: 3000 }), (first, second) => {
         const whole = Uint8Array.from([...first, ...second]);
         return combineCrc32c(crc32c(first), crc32c(second), second.length) === crc32c(whole);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   type Ballot,
   fateOf,
@@ -183,8 +183,8 @@ function play(history: readonly Step[]): string | undefined {
 }
 
 describe("retention over random histories", () => {
-  test("never deletes a chunk of the newest version, despite late, lost and repeated notices", () => {
-    fc.assert(
+  test("never deletes a chunk of the newest version, despite late, lost and repeated notices", async () => {
+    await fc.assert(
       fc.property(steps, (history) => {
         expect(play(history)).toBeUndefined();
       }),
@@ -192,8 +192,8 @@ describe("retention over random histories", () => {
     );
   });
 
-  test("eventually deletes all other chunks", () => {
-    fc.assert(
+  test("eventually deletes all other chunks", async () => {
+    await fc.assert(
       fc.property(fc.nat(4), fc.nat(4), (before, abandoned) => {
         const node = new Node();
         for (let index = 0; index < before; index += 1) node.store("old", index, 0);

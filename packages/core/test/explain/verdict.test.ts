@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ballot, live, state, tombstone } from "@quorumfs/test-support/register-values";
 import {
   answer,
@@ -257,19 +257,23 @@ const groups = fc.constantFrom<Electorate>(
   ]),
 );
 
-test("the verdict matches a real read, whichever earlier messages were lost", () => {
+test("the verdict matches a real read, whichever earlier messages were lost", async () => {
   const seen = new Set<string>();
-  fc.assert(
+  await fc.assert(
     fc.property(
       groups,
       fc.array(
-        fc.tuple(fc.integer({ min: 0, max: 2 }), fc.integer({ min: 0, max: 9 }), fc.infiniteStream(fc.boolean())),
+        fc.tuple(
+          fc.integer({ min: 0, max: 2 }),
+          fc.integer({ min: 0, max: 9 }),
+          fc.iterator(fc.boolean(), { minLength: Infinity }),
+        ),
         {
           maxLength: 4,
         },
       ),
       fc.uniqueArray(fc.integer({ min: 0, max: 4 }), { maxLength: 3 }),
-      fc.infiniteStream(fc.nat()),
+      fc.iterator(fc.nat(), { minLength: Infinity }),
       (voters, puts, downs, draws) => {
         const lossy = new LossyReplicas(voters);
         for (const [by, request, lucky] of puts) {

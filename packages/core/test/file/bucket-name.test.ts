@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { checkBucketName, isInternalBucket } from "../../src/index.js";
 import { refusal } from "./refusal.js";
 
@@ -44,10 +44,10 @@ describe("bucket name", () => {
     expect(refusal(() => checkBucketName(name))).toMatch(/^bucket name /);
   });
 
-  test("is allowed exactly when S3 allows it", () => {
+  test("is allowed exactly when S3 allows it", async () => {
     const piece = fc.constantFrom("a", "b", "z", "0", "9", "-", ".", "1.2", "A", "_", "é");
     const name = fc.array(piece, { maxLength: 12 }).map((pieces) => pieces.join(""));
-    fc.assert(
+    await fc.assert(
       fc.property(name, (text) => {
         fc.pre(!isInternalBucket(text));
         expect(isAllowed(text)).toBe(isNameInS3(text));

@@ -1,10 +1,10 @@
 import { expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { joinPaths, splitPaths } from "../../src/index.js";
 
-test("joined paths split back into the same paths, even if they contain line feeds", () => {
+test("joined paths split back into the same paths, even if they contain line feeds", async () => {
   const path = fc.string({ unit: fc.constantFrom("\n", "a", "/", "\r", "é"), minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(path, { minLength: 1 }), (paths) => {
       expect(splitPaths(joinPaths(paths))).toEqual(paths);
     }),

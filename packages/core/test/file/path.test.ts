@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   QuorumError,
   checkPath,
@@ -73,8 +73,8 @@ describe("path", () => {
     expect(refusal(() => checkPath(`${"x".repeat(1_000)}\0`)).length).toBeLessThan(200);
   });
 
-  test("any string is either rejected as invalid_argument or can be stored", () => {
-    fc.assert(
+  test("any string is either rejected as invalid_argument or can be stored", async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: "binary" }), (text) => {
         try {
           checkPath(text);
@@ -118,8 +118,8 @@ describe("order of paths", () => {
     fc.string({ unit: fc.constantFrom("a", "b", "é", "\ud7ff", "\ue000", "\uffff", "😀", "\u{10000}") }),
   );
 
-  test("is the byte order of UTF-8", () => {
-    fc.assert(
+  test("is the byte order of UTF-8", async () => {
+    await fc.assert(
       fc.property(anyText, anyText, (a, b) => {
         expect(Math.sign(comparePaths(a, b))).toBe(Buffer.compare(Buffer.from(a), Buffer.from(b)));
       }),

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { eachUtf8Byte, utf8Length } from "../../src/file/utf8.js";
 
 const anyText = fc.string({ unit: "binary" });
@@ -7,7 +7,7 @@ const anyText = fc.string({ unit: "binary" });
 const edges = ["\0", "\u007f", "\u0080", "\u07ff", "\u0800", "\uffff", "\u{10000}", "\u{10ffff}"];
 
 describe("UTF-8", () => {
-  test("length and bytes match Node's encoder", () => {
+  test("length and bytes match Node's encoder", async () => {
     const check = (text: string) => {
       const bytes: number[] = [];
       eachUtf8Byte(text, (byte) => bytes.push(byte));
@@ -15,7 +15,7 @@ describe("UTF-8", () => {
       expect(utf8Length(text)).toBe(Buffer.byteLength(text));
     };
     for (const edge of edges) check(edge);
-    fc.assert(fc.property(anyText, (text) => check(text)));
+    await fc.assert(fc.property(anyText, (text) => check(text)));
   });
 
   test("a lone surrogate takes three bytes, as its replacement does", () => {

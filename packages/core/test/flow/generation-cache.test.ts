@@ -1,13 +1,13 @@
 import { expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { GenerationCache } from "../../src/flow/generation-cache.js";
 
-test("stays within its limit, never returns a stale value, and keeps the newest half", () => {
+test("stays within its limit, never returns a stale value, and keeps the newest half", async () => {
   const operations = fc.array(
     fc.record({ kind: fc.constantFrom("get", "set", "set", "delete"), key: fc.nat({ max: 30 }) }),
     { maxLength: 300 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 2, max: 20 }), operations, (entriesMax, sequence) => {
       const cache = new GenerationCache<number, { n: number }>({ entriesMax });
       const newest = new Map<number, { n: number }>();

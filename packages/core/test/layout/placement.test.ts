@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { partitionId } from "../../src/ids.js";
 import {
   type NodeId,
@@ -50,8 +50,8 @@ describe("placement", () => {
     expect(placeAll(nodes(5), 3)[partition]).toEqual(expected);
   });
 
-  test("picks N distinct nodes, or all nodes if there are fewer", () => {
-    fc.assert(
+  test("picks N distinct nodes, or all nodes if there are fewer", async () => {
+    await fc.assert(
       fc.property(anyCluster, ({ count, replicas }) => {
         const [first] = firstLayout(nodes(Math.max(count, replicas)), replicas).partitions;
         expect(new Set(first?.nodes).size).toBe(replicas);
@@ -62,9 +62,9 @@ describe("placement", () => {
     expect(placePartition({ partition: anyPartition(), nodes: [], replicas: 3 })).toEqual([]);
   });
 
-  test("does not depend on the order in which nodes are given", () => {
+  test("does not depend on the order in which nodes are given", async () => {
     const given = nodes(9, (id) => ({ zone: `z${id % 3}`, weight: 1 + (id % 2) }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.shuffledSubarray(given, { minLength: given.length }), (shuffled) => {
         expect(placeAll(shuffled, 3)).toEqual(placeAll(given, 3));
       }),
@@ -86,8 +86,8 @@ describe("placement", () => {
     }
   });
 
-  test("only the partitions of a node that joins or leaves move", () => {
-    fc.assert(
+  test("only the partitions of a node that joins or leaves move", async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 4, max: 12 }), fc.nat(), (count, pick) => {
         const all = nodes(count, (id) => ({ weight: 1 + (id % 3) }));
         const gone = nodeId(1 + (pick % count));
@@ -120,8 +120,8 @@ describe("placement", () => {
     }
   });
 
-  test("no zone gets a second replica before every zone has one", () => {
-    fc.assert(
+  test("no zone gets a second replica before every zone has one", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.constantFrom("a", "b", "c", "d"), { minLength: 3, maxLength: 9 }),
         fc.integer({ min: 1, max: 5 }),

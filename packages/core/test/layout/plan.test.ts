@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   destinations,
   firstLayout,
@@ -109,8 +109,8 @@ describe("shares", () => {
     expect([...sharesOf(among, 3).values()].map(Math.round)).toEqual([512, 512, 512, 512, 512, 512]);
   });
 
-  test("add up to the total number of replicas", () => {
-    fc.assert(
+  test("add up to the total number of replicas", async () => {
+    await fc.assert(
       fc.property(anyNodes, fc.integer({ min: 1, max: 5 }), (among, replicas) => {
         const sum = [...sharesOf(among, replicas).values()].reduce((total, share) => total + share, 0);
         expect(sum).toBeCloseTo(replicas * partitionCount, 3);
@@ -152,8 +152,8 @@ describe("plan", () => {
     expect(moves(before, after)).toBe(before.filter((list) => list.includes(nodeId(2))).length);
   });
 
-  test("any change of nodes gives a balanced, well-spread layout that needs no further moves", () => {
-    fc.assert(
+  test("any change of nodes gives a balanced, well-spread layout that needs no further moves", async () => {
+    await fc.assert(
       fc.property(anyNodes, anyNodes, fc.integer({ min: 1, max: 5 }), (some, others, replicas) => {
         const before = first(some, replicas);
         const after = planLayout({ current: before, nodes: others, replicas });
@@ -237,7 +237,7 @@ describe("machines with several nodes", () => {
   /** One node for each letter, which names its machine. */
   const on = (machines: string) => nodes(machines.length, (id) => ({ machine: machines.charAt(id - 1) }));
 
-  test("no machine holds two replicas, in the first layout or after a machine joins or leaves", () => {
+  test("no machine holds two replicas, in the first layout or after a machine joins or leaves", async () => {
     const anyMachine = fc.record({
       zone: fc.constantFrom("a", "b", "c"),
       weight: fc.integer({ min: 1, max: 9 }),
@@ -255,7 +255,7 @@ describe("machines with several nodes", () => {
         expectEven(current, among, 3);
       }
     });
-    fc.assert(property, { numRuns: 4, seed: 1 });
+    await fc.assert(property, { numRuns: 4, seed: 1 });
   });
 
   test("a new process takes partitions only from its own machine when there are N machines", () => {

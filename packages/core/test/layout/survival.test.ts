@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { firstLayout, lossesIf, nodeId, type PlacedCluster, survivalOf } from "../../src/index.js";
 
 const majority = { name: "photos", readQuorum: 2, writeQuorum: 2 };
@@ -88,7 +88,7 @@ describe("what a cluster survives", () => {
     expect(survivalOf(cluster, { down: [1] }).files).toEqual({ disks: 1, machines: 1, zones: 0 });
   });
 
-  test("is the largest number of machines or zones of which every choice loses nothing", () => {
+  test("is the largest number of machines or zones of which every choice loses nothing", async () => {
     const ids = [1, 2, 3, 4, 5, 6, 7];
     const group = fc.shuffledSubarray(ids, { minLength: 5, maxLength: 5 });
     const partition = fc.record({ nodes: group, joining: fc.oneof(fc.constant([]), group) });
@@ -96,7 +96,7 @@ describe("what a cluster survives", () => {
     const partitions = fc.array(partition, { minLength: 1, maxLength: 3 });
     const choices = (domains: readonly number[][]): number[][][] =>
       domains.reduce<number[][][]>((all, domain) => [...all, ...all.map((one) => [...one, domain])], [[]]);
-    fc.assert(
+    await fc.assert(
       fc.property(zones, partitions, fc.subarray(ids, { maxLength: 2 }), (letters, partitions, down) => {
         const cluster = { replicas: 5, nodes: nodesIn(letters.join("")), layout: { partitions }, buckets: [] };
         const survived = (domains: readonly number[][]): number => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { checkPath, commonPrefixOf, comparePaths, ListAssembly, type ListQuery } from "../../src/index.js";
 import { behindPrefix } from "../../src/listing/list-assembly.js";
 import { value } from "./support.js";
@@ -110,8 +110,8 @@ describe("list assembly, page after page", () => {
     rangeLimit: fc.integer({ min: 1, max: 7 }),
   });
 
-  it("shows everything once and in order, whatever the page and range sizes", () => {
-    fc.assert(
+  it("shows everything once and in order, whatever the page and range sizes", async () => {
+    await fc.assert(
       fc.property(scenario, ({ paths, prefix, delimiter, limit, rangeLimit }) => {
         const sorted = [...paths].sort(comparePaths);
         const seen = { files: [] as string[], commonPrefixes: [] as string[] };

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   comparePaths,
   type Electorate,
@@ -134,8 +134,8 @@ describe("range merge compared with single reads", () => {
     tombstones: fc.array(fc.boolean(), { minLength: 4, maxLength: 4 }),
   });
 
-  it("lists a file as live exactly when a read of it would know that it is live", () => {
-    fc.assert(
+  it("lists a file as live exactly when a read of it would know that it is live", async () => {
+    await fc.assert(
       fc.property(scenario, ({ quorum, cells, limits, answering, floors, tombstones }) => {
         const held = new Map<NodeId, readonly RangeEntry[]>();
         for (const node of quorum.members) {

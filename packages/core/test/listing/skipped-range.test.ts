@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   commonPrefixOf,
   comparePaths,
@@ -64,8 +64,8 @@ describe("listing directories when replicas skip common prefixes", () => {
     silent: fc.integer({ min: 1, max: 4 }),
   });
 
-  it("lists exactly the existing files and prefixes, whatever the nodes have missed and skipped", () => {
-    fc.assert(
+  it("lists exactly the existing files and prefixes, whatever the nodes have missed and skipped", async () => {
+    await fc.assert(
       fc.property(scenario, ({ cells, prefix, rangeLimit, silent }) => {
         const query: ListQuery = { ...directories, prefix };
         const heldBy = (node: number) =>

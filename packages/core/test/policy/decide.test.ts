@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { allow, anonymous, arn, ask, bucketPolicy, deny, policy, textOf, user } from "@quorumfs/test-support/policies";
 import {
   bucketAccessOf,
@@ -120,9 +120,9 @@ describe("a resource", () => {
     outcome(user({ ...identity, policies: [policy(allow("s3:GetObject", arn(resource)))] }), "s3:GetObject", target) ===
     "allowed";
 
-  test("matches what the regular expression of its pattern matches", () => {
+  test("matches what the regular expression of its pattern matches", async () => {
     const text = (letters) => fc.array(fc.constantFrom(...letters), { maxLength: 7 }).map((list) => list.join(""));
-    fc.assert(
+    await fc.assert(
       fc.property(text(["a", "b", "/", "*", "?", "😀"]), text(["a", "b", "/", "😀", "\n"]), (pattern, path) => {
         const expression = new RegExp(`^${pattern.replaceAll("?", ".").replaceAll("*", ".*")}$`, "su");
         expect(allows(`box/${pattern}`, `box/${path}`)).toBe(expression.test(path));
@@ -226,7 +226,7 @@ describe("a condition", () => {
 });
 
 describe("what an earlier release has stored", () => {
-  test("rules allow what they allowed, also with wildcards in their prefixes", () => {
+  test("rules allow what they allowed, also with wildcards in their prefixes", async () => {
     const path = fc
       .array(fc.constantFrom("a", "*", "?", "/", "${aws:username}", "app"), { maxLength: 3 })
       .map((list) => list.join(""));
@@ -237,7 +237,7 @@ describe("what an earlier release has stored", () => {
       bucket: fc.constantFrom("box", ".s3-uploads"),
       path,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(rule, { maxLength: 3 }), request, (rules, asked) => {
         const decided = outcome({ ...user(), rules }, actionOfRight[asked.right], `${asked.bucket}/${asked.path}`);
         expect(decided === "allowed").toBe(isAllowed(rules, asked));

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   type Electorate,
   type NodeId,
@@ -42,8 +42,8 @@ function* subsetsOf(nodes: readonly NodeId[]): Generator<ReadonlySet<NodeId>> {
 }
 
 describe("electorate", () => {
-  test("lists every voter once, starting with the first group in its order", () => {
-    fc.assert(
+  test("lists every voter once, starting with the first group in its order", async () => {
+    await fc.assert(
       fc.property(anyVoters, ({ groups, members }) => {
         expect(new Set(members)).toEqual(new Set(groups.flatMap((group) => group.members)));
         expect(new Set(members).size).toBe(members.length);
@@ -52,8 +52,8 @@ describe("electorate", () => {
     );
   });
 
-  test("promise quorums intersect write quorums and each other, and read quorums intersect write quorums", () => {
-    fc.assert(
+  test("promise quorums intersect write quorums and each other, and read quorums intersect write quorums", async () => {
+    await fc.assert(
       fc.property(anyGroup, (group) => {
         const voters = electorate([group]);
         const quorums = (kind: QuorumKind) =>
@@ -76,8 +76,8 @@ describe("electorate", () => {
 });
 
 describe("tally", () => {
-  test("agrees with a naive count, for one group and for two", () => {
-    fc.assert(
+  test("agrees with a naive count, for one group and for two", async () => {
+    await fc.assert(
       fc.property(anyVoters, anyKind, anyAnswers, (voters, kind, answers) => {
         const tally = new Tally(voters, kind);
         const ayes = new Set<NodeId>();

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Ballot, compareBallots, isZeroBallot, maxBallot, sameBallot, zeroBallot } from "../../src/index.js";
 
 // Few different numbers, so that equal parts are common.
@@ -15,8 +15,8 @@ function sortKey({ counter, node, incarnation }: Ballot): string {
 }
 
 describe("ballot", () => {
-  test("orders by counter, then node, then incarnation", () => {
-    fc.assert(
+  test("orders by counter, then node, then incarnation", async () => {
+    await fc.assert(
       fc.property(anyBallot, anyBallot, (a, b) => {
         const expected = sortKey(a) < sortKey(b) ? -1 : sortKey(a) > sortKey(b) ? 1 : 0;
         expect(Math.sign(compareBallots(a, b))).toBe(expected);
@@ -26,8 +26,8 @@ describe("ballot", () => {
     );
   });
 
-  test("zero is below all others", () => {
-    fc.assert(
+  test("zero is below all others", async () => {
+    await fc.assert(
       fc.property(anyBallot, (ballot) => {
         fc.pre(ballot.counter > 0);
         expect(compareBallots(zeroBallot, ballot)).toBeLessThan(0);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ballot, live } from "@quorumfs/test-support/register-values";
 import { type RequestMark, type Value, findMark, isRefusal, mayBeForgotten, ringSizeMax } from "../../src/index.js";
 import { refusalOf, withMark } from "../../src/register/request-ring.js";
@@ -29,8 +29,8 @@ const anyMarks = fc
   });
 
 describe("request ring", () => {
-  test("holds the most recent mutations, oldest first", () => {
-    fc.assert(
+  test("holds the most recent mutations, oldest first", async () => {
+    await fc.assert(
       fc.property(anyMarks, (marks) => {
         expect(valueAfter(marks).ring).toEqual(marks.slice(-ringSizeMax));
       }),
@@ -45,8 +45,8 @@ describe("request ring", () => {
     expect(findMark(undefined, id(1))).toBeUndefined();
   });
 
-  test("never concludes that a mutation has not run when it has", () => {
-    fc.assert(
+  test("never concludes that a mutation has not run when it has", async () => {
+    await fc.assert(
       fc.property(anyMarks, (marks) => {
         const value = valueAfter(marks);
         for (const mark of marks.slice(0, -ringSizeMax).filter((one) => !isRefusal(one))) {
@@ -57,8 +57,8 @@ describe("request ring", () => {
     );
   });
 
-  test("treats a mutation as possibly run if its mark may have been erased with a collected tombstone", () => {
-    fc.assert(
+  test("treats a mutation as possibly run if its mark may have been erased with a collected tombstone", async () => {
+    await fc.assert(
       fc.property(anyMarks, fc.integer({ min: 1, max: 30 }), (marks, floor) => {
         const since = marks.map((mark) => (isRefusal(mark) ? mark : { ...mark, counter: mark.counter + floor }));
         // A re-created file gets a version above the floor.

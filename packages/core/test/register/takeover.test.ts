@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ballot } from "@quorumfs/test-support/register-values";
 import { type HeldState, type VoterGroup, nodeId, takeoverOf, zeroBallot } from "../../src/index.js";
 
@@ -70,8 +70,8 @@ const histories = fc.integer({ min: 1, max: 5 }).chain((replicas) =>
   ),
 );
 
-test("any R members detect a chosen value, and never copy an older or unchosen one", () => {
-  fc.assert(
+test("any R members detect a chosen value, and never copy an older or unchosen one", async () => {
+  await fc.assert(
     fc.property(histories, ({ replicas, read, write, votes, answering, damaged }) => {
       const members = Array.from({ length: replicas }, (_, index) => nodeId(index + 1));
       const answers = new Map<(typeof members)[number], HeldState>();

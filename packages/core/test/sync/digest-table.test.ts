@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   type Ballot,
   differingSubRanges,
@@ -43,8 +43,8 @@ function contents(table: DigestTable): readonly Uint8Array[] {
 }
 
 describe("the digests of a set of records", () => {
-  test("do not depend on the order in which records were added and removed", () => {
-    fc.assert(
+  test("do not depend on the order in which records were added and removed", async () => {
+    await fc.assert(
       fc.property(fc.array(records, { maxLength: 40 }), fc.array(records, { maxLength: 20 }), (kept, passing) => {
         const direct = new DigestTable(partitions);
         for (const row of kept) toggle(direct, row);
@@ -57,8 +57,8 @@ describe("the digests of a set of records", () => {
     );
   });
 
-  test("differ in exactly the sub-range of a record whose ballot differs", () => {
-    fc.assert(
+  test("differ in exactly the sub-range of a record whose ballot differs", async () => {
+    await fc.assert(
       fc.property(fc.array(records, { maxLength: 10 }), records, ballots, (others, row, ballot) => {
         fc.pre(JSON.stringify(ballot) !== JSON.stringify(row.ballot));
         const one = new DigestTable(partitions);
@@ -109,8 +109,8 @@ test("files spread evenly over the sub-ranges", () => {
 });
 
 describe("a set of sub-ranges", () => {
-  test("converts to a bitmap and back", () => {
-    fc.assert(
+  test("converts to a bitmap and back", async () => {
+    await fc.assert(
       fc.property(fc.uniqueArray(fc.integer({ min: 0, max: subRangeCount - 1 })), (subRanges) => {
         const set = SubRangeSet.fromBitmap(SubRangeSet.of(subRanges).toBitmap());
         expect([...set]).toEqual([...subRanges].sort((a, b) => a - b));

@@ -1,5 +1,5 @@
 import { type Ballot, checkPath, type Content, inlineBytesMax, type Value } from "@quorumfs/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 export const counters = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });
 export const nodeIds = fc.integer({ min: 1, max: 0xffff_ffff });

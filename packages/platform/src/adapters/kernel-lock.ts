@@ -1,8 +1,6 @@
 /**
  * The kernel's lock on an open file. It lasts until the file is closed, however the process ends, and holds across
  * containers. Node.js has no call for it.
- *
- * The library stays at 1.5 while we support Node.js 20, which crashes when it loads 1.6.
  */
 import { spawnSync } from "node:child_process";
 import { createRequire } from "node:module";

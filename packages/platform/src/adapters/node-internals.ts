@@ -10,6 +10,7 @@
  * The image also relies on the folders of Node.js's compile cache (deploy/docker/bytecode.cjs), which its own test checks.
  * For `quorumfs`, compile-cache.ts sets `--no-lazy`; cli/test/processes/start-cost.test.ts checks that.
  */
+import type * as Ffi from "node:ffi";
 import { existsSync, readdirSync } from "node:fs";
 import { type OnReadOpts, Socket, type SocketConstructorOpts } from "node:net";
 import { bulkPieceBytesMax, noop } from "@quorumfs/core";
@@ -52,13 +53,6 @@ export function canTransferSockets(): boolean {
   return Object.getOwnPropertySymbols(Socket.prototype).some((one) => one.description === "messaging_transfer_symbol");
 }
 
-interface Ffi {
-  dlopen(
-    library: null,
-    signatures: object,
-  ): Disposable & { readonly functions: { fcntl(fd: number, command: number, flags: number): number } };
-}
-
 /**
  * Call it just before starting a process that runs for long. A socket that moves to a thread is copied with `dup`, and
  * so loses close-on-exec. The child would inherit it, and the client would never see its connection close. On macOS, a
@@ -74,12 +68,12 @@ export function keepDescriptorsFromChildren(): void {
 }
 
 /** Without the warning that it is experimental, which would be a plain line in a JSON log. */
-function loadFfi(): Ffi | undefined {
+function loadFfi(): typeof Ffi | undefined {
   // oxlint-disable-next-line typescript/unbound-method -- it is only put back
   const { emitWarning } = process;
   process.emitWarning = noop;
   try {
-    return process.getBuiltinModule("node:ffi") as Ffi | undefined;
+    return process.getBuiltinModule("node:ffi");
   } finally {
     process.emitWarning = emitWarning;
   }
@@ -149,5 +143,5 @@ export function deviceSocket(
   const { Pipe, constants } = (process as unknown as { binding(name: string): PipeBinding }).binding("pipe_wrap");
   const handle = new Pipe(constants.SOCKET);
   if (handle.open(fd) !== 0) return undefined;
-  return new Socket({ handle, onread, readable: true, writable: false } as SocketConstructorOpts);
+  return new Socket({ handle, onread, readable: true, writable: false } as unknown as SocketConstructorOpts);
 }

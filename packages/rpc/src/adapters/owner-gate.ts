@@ -2,7 +2,7 @@
  * A server that asks callers for no credentials serves only its own user. That is decided for each connection before a
  * byte of it is read, so that no route, relay or other protocol on the port can forget it.
  */
-import { createServer } from "node:http2";
+import { createServer, type ServerHttp2Stream } from "node:http2";
 import type { Socket } from "node:net";
 import { status as Status } from "@grpc/grpc-js";
 import { type Log, noop } from "@quorumfs/core";
@@ -24,7 +24,7 @@ export class OwnerGate {
   /** The connections that came in while the gate was open. */
   readonly #unchecked = new Set<Socket>();
   /** Tells strangers why they are refused. A reset would look like an outage, which clients wait out. */
-  readonly #refuser = createServer().on("stream", (stream) => {
+  readonly #refuser = createServer().on("stream", (stream: ServerHttp2Stream) => {
     stream.on("error", noop);
     if (stream.closed) return;
     stream.respond({ ":status": 200, "content-type": "application/grpc", ...refusal }, { endStream: true });

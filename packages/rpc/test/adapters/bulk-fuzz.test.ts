@@ -4,7 +4,7 @@ import { expect } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
 import { pageBytes } from "@quorumfs/platform";
 import { anyEdit, codeOf, edited, fuzz, piecesOf, position } from "@quorumfs/test-support/fuzz";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { FramedSocket, frameKinds } from "../../src/adapters/bulk/framed-socket.js";
 import { bulkMessageBytesMax, headerBytesMax } from "../../src/adapters/limits.js";
 

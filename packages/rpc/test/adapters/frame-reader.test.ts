@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { FrameReader } from "../../src/adapters/frame-reader.js";
 import { messageBytesMax } from "../../src/adapters/limits.js";
 
@@ -9,8 +9,8 @@ function frame(message: Uint8Array): Buffer {
   return Buffer.concat([head, message]);
 }
 
-test("reassembles messages however the byte stream is split", () => {
-  fc.assert(
+test("reassembles messages however the byte stream is split", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 20 }),
       fc.array(fc.integer({ min: 1, max: 50 }), { minLength: 1 }),

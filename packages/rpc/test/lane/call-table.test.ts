@@ -1,11 +1,11 @@
 import { describe, expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { CallTable } from "../../src/lane/call-table.js";
 
 const ignore = (): void => {};
 
 describe("call table", () => {
-  test("behaves like a Map for any sequence of operations", () => {
+  test("behaves like a Map for any sequence of operations", async () => {
     const step = fc.oneof(
       // More calls begin than end, so that the table has to grow.
       { weight: 3, arbitrary: fc.record({ kind: fc.constant("add" as const), deadlineMs: fc.nat(100) }) },
@@ -13,7 +13,7 @@ describe("call table", () => {
       fc.record({ kind: fc.constant("send" as const), pick: fc.nat() }),
       fc.record({ kind: fc.constant("expire" as const), nowMs: fc.nat(100) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 400 }), (steps) => {
         const table = new CallTable<string>();
         const model = new Map<number, { readonly deadlineMs: number; readonly done: () => void; sent: boolean }>();

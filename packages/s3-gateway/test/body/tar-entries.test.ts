@@ -3,7 +3,7 @@ import { buffer, text } from "node:stream/consumers";
 import { gzipSync } from "node:zlib";
 import { expect, test } from "@jest/globals";
 import { anyEdit, codeOf, edited, fuzz, overwrite, piecesOf, position } from "@quorumfs/test-support/fuzz";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { pack } from "tar-stream";
 import { tarEntries } from "../../src/body/tar-entries.js";
 import { S3Error } from "../../src/s3-error.js";

@@ -1,5 +1,5 @@
 import { expect } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { anyEdit, codeOf, edited, fuzz, position } from "@quorumfs/test-support/fuzz";
 import { parseXml } from "../../src/http/xml-request.js";
 import { S3Error } from "../../src/s3-error.js";

@@ -51,7 +51,7 @@ import {
 import { forMinio, minioDifferences } from "../support/minio-differences.js";
 import { actionsOf, ifLevel, policyCases, storedTagsCase } from "../support/policy-cases.js";
 
-const generated = policyCases(isSoak ? 5 : 1, isSoak ? 30 : 16);
+const generated = await policyCases(isSoak ? 5 : 1, isSoak ? 30 : 16);
 const testOnMount = testIf(canMountIn(mountNamespaces), "/dev/fuse and the right to mount");
 let cluster, url, login, cli;
 let count = 0;

@@ -50,7 +50,7 @@ const run = (store: Store, line: string, ...more: (string | readonly object[])[]
   mc(store, ...line.split(" "), ...more);
 
 const hasNotAction = ({ statements }: MinioCase) => statements.some(({ NotAction }) => NotAction);
-const cases = [...knownCases, ...userCases(isSoak ? 12 : 3, isSoak ? 50 : 20)].toSorted(
+const cases = [...knownCases, ...(await userCases(isSoak ? 12 : 3, isSoak ? 50 : 20))].toSorted(
   (a, b) => Number(hasNotAction(a)) - Number(hasNotAction(b)),
 );
 /** Users are slow to create, so each gets one policy after the other. */
@@ -169,7 +169,7 @@ describeWith("minio", "mc")("beside a real MinIO", () => {
   }
 
   test("policies of buckets, imported or set with mc, allow nothing that it refuses", async () => {
-    const named = [knownBucketCase, ...bucketCases(isSoak ? 3 : 1, 20)].map((one, index): MinioCase =>
+    const named = [knownBucketCase, ...(await bucketCases(isSoak ? 3 : 1, 20))].map((one, index): MinioCase =>
       JSON.parse(JSON.stringify(one).replaceAll("BUCKET", `site-${index}`)),
     );
     const names = named.map((_, index) => `site-${index}`);

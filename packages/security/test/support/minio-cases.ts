@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import type { SigningKey } from "@quorumfs/core";
 import { s3At } from "@quorumfs/test-support/s3";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Statement } from "./policy-cases.js";
 
 /** Both have versions. */
@@ -236,17 +236,18 @@ export interface MinioCase {
   readonly requests: readonly Request[];
 }
 
-const sample = <Value>(values: fc.Arbitrary<Value>, numRuns: number) => fc.sample(values, { numRuns, unbiased: true });
+const sample = <Value>(values: fc.Arbitrary<Value>, numRuns: number) =>
+  fc.sample(values, { numRuns, plugins: [fc.unbiased()] });
 const listOf = <Item>(item: fc.Arbitrary<Item>, length: number) =>
   fc.array(item, { minLength: length, maxLength: length });
 
 /** Policies of users. The variable SEED chooses them. */
-export function userCases(count: number, requestsEach: number): MinioCase[] {
+export function userCases(count: number, requestsEach: number): Promise<MinioCase[]> {
   return sample(fc.record({ statements: policy, requests: listOf(request, requestsEach) }), count);
 }
 
 /** Policies of the bucket `BUCKET`, for callers without a key. MinIO cannot save NotAction in these. */
-export function bucketCases(count: number, requestsEach: number): MinioCase[] {
+export function bucketCases(count: number, requestsEach: number): Promise<MinioCase[]> {
   const Principal = { AWS: ["*"] };
   const Action = some("s3:*", "s3:GetObject", "s3:GetObjectVersion", "s3:PutObject", "s3:DeleteObject");
   const Resource = some(...paths.map((path) => arn(`BUCKET/${path}`)));

@@ -1,5 +1,5 @@
 /** Generates policies, and requests to try them with. `BUCKET` and `USER` stand for the names that a case gets. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 const folders = ["pub/", "pub/deep/", "home/USER/", "home/other/", "a+b c/"];
 /** A small file, and one that is stored in chunks. */
@@ -108,11 +108,11 @@ function sparingAdmin(given: Statement): Statement {
 }
 
 /** The variable SEED chooses them. */
-export function policyCases(count: number, requestsEach: number): PolicyCase[] {
+export function policyCases(count: number, requestsEach: number): Promise<PolicyCase[]> {
   const bucket = fc.array(merged(statement, fc.record({ Principal: principal })).map(sparingAdmin), { maxLength: 3 });
   const policies = fc.record({ user: policy, group: policy, session: policy, bucket });
   const requests = fc.array(request, { minLength: requestsEach, maxLength: requestsEach });
-  return fc.sample(fc.record({ policies, requests }), { numRuns: count, unbiased: true });
+  return fc.sample(fc.record({ policies, requests }), { numRuns: count, plugins: [fc.unbiased()] });
 }
 
 export const ifLevel = (Effect: string, level: string, Action: string | string[]): Statement => ({

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
 import { crc32c } from "@quorumfs/platform";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 describe("CRC-32C", () => {
   // RFC 3720, B.4.
@@ -15,8 +15,8 @@ describe("CRC-32C", () => {
     expect(crc32c(bytes)).toBe(value);
   });
 
-  test("gives the same result in pieces, and reads only a view's own bytes", () => {
-    fc.assert(
+  test("gives the same result in pieces, and reads only a view's own bytes", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 500 }), fc.nat(500), fc.nat(20), (bytes, cut, margin) => {
         const inPieces = crc32c(bytes.subarray(cut), crc32c(bytes.subarray(0, cut)));
         expect(inPieces).toBe(crc32c(bytes));
@@ -27,8 +27,8 @@ describe("CRC-32C", () => {
     );
   });
 
-  test("returns an unsigned number", () => {
-    fc.assert(
+  test("returns an unsigned number", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
         expect(crc32c(bytes)).toBeGreaterThanOrEqual(0);
         expect(crc32c(bytes)).toBeLessThan(2 ** 32);

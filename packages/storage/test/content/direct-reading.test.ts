@@ -5,7 +5,7 @@ import { type TemporaryDirectory, temporaryDirectory } from "@quorumfs/local-clu
 import { pageBytes } from "@quorumfs/platform";
 import { cachedBytes, testCache } from "@quorumfs/test-support/page-cache";
 import { testKeys } from "@quorumfs/test-support/test-keys";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { DirectReader } from "../../src/content/direct-reading.js";
 import type { OpenFile } from "../../src/content/file-system.js";
 import { openContentFiles } from "../../src/index.js";
@@ -71,7 +71,7 @@ describe.each([
       .map(([blocks, bytes]) => blocks * pageBytes + bytes);
     const lead = fc.constantFrom(0, 1, pageBytes);
     await fc.assert(
-      fc.asyncProperty(nearBlock, nearBlock, lead, fc.boolean(), async (offset, length, lead, isAligned) => {
+      fc.property(nearBlock, nearBlock, lead, fc.boolean(), async (offset, length, lead, isAligned) => {
         const bytes = lead + length + pageBytes;
         const memory = (isAligned ? files.allocate?.(bytes) : undefined) ?? new Uint8Array(bytes);
         const wanted = content.subarray(offset, offset + length);

@@ -9,7 +9,7 @@ import {
 } from "@quorumfs/core";
 import { crc32c } from "@quorumfs/platform";
 import { decodeManifest, encodeManifest } from "@quorumfs/rpc";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 const uint32 = fc.integer({ min: 0, max: 0xffff_ffff });
 
@@ -30,16 +30,16 @@ const manifests: fc.Arbitrary<Manifest> = fc
   .map(({ pages, ...others }) => (pages ? { ...others, pages } : others));
 
 describe("manifest codec", () => {
-  test("round-trips any manifest", () => {
-    fc.assert(
+  test("round-trips any manifest", async () => {
+    await fc.assert(
       fc.property(manifests, (manifest) => {
         expect(decodeManifest(encodeManifest(manifest))).toEqual(manifest);
       }),
     );
   });
 
-  test("a decoded manifest is unaffected by later changes to the buffer", () => {
-    fc.assert(
+  test("a decoded manifest is unaffected by later changes to the buffer", async () => {
+    await fc.assert(
       fc.property(manifests, (manifest) => {
         const bytes = encodeManifest(manifest);
         const decoded = decodeManifest(bytes);
@@ -49,8 +49,8 @@ describe("manifest codec", () => {
     );
   });
 
-  test("decodes from the middle of a larger buffer", () => {
-    fc.assert(
+  test("decodes from the middle of a larger buffer", async () => {
+    await fc.assert(
       fc.property(manifests, fc.nat(9), (manifest, margin) => {
         const bytes = encodeManifest(manifest);
         const within = new Uint8Array(bytes.length + 2 * margin).fill(3);
@@ -60,8 +60,8 @@ describe("manifest codec", () => {
     );
   });
 
-  test("reports any flipped bit as corrupt", () => {
-    fc.assert(
+  test("reports any flipped bit as corrupt", async () => {
+    await fc.assert(
       fc.property(manifests, fc.nat(), (manifest, at) => {
         const bytes = encodeManifest(manifest);
         const bit = at % (bytes.length * 8);
@@ -72,8 +72,8 @@ describe("manifest codec", () => {
     );
   });
 
-  test("reports any truncation as corrupt", () => {
-    fc.assert(
+  test("reports any truncation as corrupt", async () => {
+    await fc.assert(
       fc.property(manifests, fc.nat(), (manifest, at) => {
         const bytes = encodeManifest(manifest);
         expect(() => decodeManifest(bytes.subarray(0, at % bytes.length))).toThrow(

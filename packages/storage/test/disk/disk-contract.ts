@@ -1,7 +1,7 @@
 /** What every implementation of the Disk port must do; each one's tests call {@link diskContract}. */
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import type { Disk, Table, TableRange } from "@quorumfs/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 /** A storage location that outlives the disks opened on it. */
 export interface DiskPlace {
@@ -203,41 +203,37 @@ export function diskContract(name: string, makePlace: () => Promise<DiskPlace>):
       const range = fc.record({ start: keyBytes, end: fc.option(keyBytes, { nil: undefined }), reverse: fc.boolean() });
       let run = 0;
       await fc.assert(
-        fc.asyncProperty(
-          fc.array(step, { maxLength: 12 }),
-          fc.array(range, { maxLength: 4 }),
-          async (steps, ranges) => {
-            const name = `t${(run += 1) % 20}`;
-            const oracle = new Map<string, string>();
-            const table = (): Table => disk.table(name);
-            const stale = [...table().range({ start: lowest })].map(({ key }) => ({
-              table: table(),
-              key,
-              value: undefined,
-            }));
-            await disk.commit(stale);
-            for (const current of steps) {
-              if (current === "reopen") {
-                await disk.close();
-                disk = await place.open();
-                continue;
-              }
-              await disk.commit(current.map((one) => ({ table: table(), ...one })));
-              for (const { key, value } of current) {
-                if (value) oracle.set(hex(key), hex(value));
-                else oracle.delete(hex(key));
-              }
+        fc.property(fc.array(step, { maxLength: 12 }), fc.array(range, { maxLength: 4 }), async (steps, ranges) => {
+          const name = `t${(run += 1) % 20}`;
+          const oracle = new Map<string, string>();
+          const table = (): Table => disk.table(name);
+          const stale = [...table().range({ start: lowest })].map(({ key }) => ({
+            table: table(),
+            key,
+            value: undefined,
+          }));
+          await disk.commit(stale);
+          for (const current of steps) {
+            if (current === "reopen") {
+              await disk.close();
+              disk = await place.open();
+              continue;
             }
-            const sorted = [...oracle].sort(([a], [b]) => (a < b ? -1 : 1));
-            expect(table().count()).toBe(sorted.length);
-            for (const { start, end, reverse } of ranges) {
-              const wanted = sorted.filter(([key]) => key >= hex(start) && (end === undefined || key < hex(end)));
-              if (reverse) wanted.reverse();
-              const found = table().range({ start, reverse, ...(end && { end }) });
-              expect([...found].map(({ key, value }) => [hex(key), hex(value)])).toEqual(wanted);
+            await disk.commit(current.map((one) => ({ table: table(), ...one })));
+            for (const { key, value } of current) {
+              if (value) oracle.set(hex(key), hex(value));
+              else oracle.delete(hex(key));
             }
-          },
-        ),
+          }
+          const sorted = [...oracle].sort(([a], [b]) => (a < b ? -1 : 1));
+          expect(table().count()).toBe(sorted.length);
+          for (const { start, end, reverse } of ranges) {
+            const wanted = sorted.filter(([key]) => key >= hex(start) && (end === undefined || key < hex(end)));
+            if (reverse) wanted.reverse();
+            const found = table().range({ start, reverse, ...(end && { end }) });
+            expect([...found].map(({ key, value }) => [hex(key), hex(value)])).toEqual(wanted);
+          }
+        }),
         { numRuns: 10 },
       );
     });

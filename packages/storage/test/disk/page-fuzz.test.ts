@@ -12,7 +12,7 @@ import {
   writeStore,
 } from "@quorumfs/test-support/disks";
 import { codeOf, fuzz, overwrite, position } from "@quorumfs/test-support/fuzz";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { StoreReader } from "../../src/lmdb/store-reader.js";
 import { findTreeDamage, type PageFile } from "../../src/lmdb/tree-check.js";
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
 import type { Table, TableWrite } from "@quorumfs/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decodeFrame, decodeCorrectedFrame, encodeFrame, frameAlign, type Frame } from "../../src/journal/frame.js";
 import { framesToReplay } from "../../src/journal/recovery.js";
 
@@ -40,9 +40,9 @@ function replay(segments: readonly Buffer[], applied = 0): number[] {
 }
 
 describe("frame", () => {
-  test("round-trips any writes at any offset", () => {
+  test("round-trips any writes at any offset", async () => {
     const number = fc.integer({ min: 1, max: 2 ** 48 - 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(write, { maxLength: 12 }), number, fc.nat({ max: 3 }), (writes, id, pages) => {
         const encoded = encodeFrame({ salt, number: id, writes });
         expect(encoded.length % frameAlign).toBe(0);

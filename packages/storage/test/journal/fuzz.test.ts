@@ -3,7 +3,7 @@ import { expect } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
 import { MemoryDisk } from "@quorumfs/test-support/fakes";
 import { anyEdit, codeOf, edited, fuzz, overwrite, position } from "@quorumfs/test-support/fuzz";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { encodeFrame, type Frame } from "../../src/journal/frame.js";
 import { framesToReplay } from "../../src/journal/recovery.js";
 

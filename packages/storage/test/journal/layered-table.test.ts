@@ -1,7 +1,7 @@
 import { describe, expect, jest, test } from "@jest/globals";
 import type { Table, TableRange } from "@quorumfs/core";
 import { MemoryDisk } from "@quorumfs/test-support/fakes";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { encodeFrame, framedWrites } from "../../src/journal/frame.js";
 import { Layer } from "../../src/journal/layer.js";
 import { LayeredTable } from "../../src/journal/layered-table.js";
@@ -55,7 +55,7 @@ describe("layered table", () => {
   test("an on-disk table with in-memory layers on top behaves like one sorted map", async () => {
     const range = fc.record({ start: key, end: fc.option(key, { nil: undefined }), reverse: fc.boolean() });
     await fc.assert(
-      fc.asyncProperty(changes, groups, groups, range, async (base, older, newer, bounds) => {
+      fc.property(changes, groups, groups, range, async (base, older, newer, bounds) => {
         const disk = new MemoryDisk();
         const table = disk.table("t");
         await disk.commit(base.map((one) => ({ table, ...one })));

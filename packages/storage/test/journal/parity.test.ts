@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { encodeFrame, frameAlign } from "../../src/journal/frame.js";
 import { withParity } from "../../src/journal/parity.js";
 import { framesIn } from "../../src/journal/recovery.js";
@@ -23,9 +23,9 @@ const valuesIn = (segment: Buffer) =>
     value.frame.toString("hex", value.start, value.end),
   );
 
-test("every frame is read, once, whichever sector or block is zeroed or garbled", () => {
+test("every frame is read, once, whichever sector or block is zeroed or garbled", async () => {
   const sizes = fc.array(fc.nat({ max: 5 * frameAlign }), { minLength: 1, maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, fc.nat(), fc.constantFrom(512, frameAlign), fc.boolean(), (all, at, bytes, isZeroed) => {
       const values = all.map((size) => randomBytes(size));
       const segment = segmentOf(values);

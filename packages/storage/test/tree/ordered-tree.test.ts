@@ -1,6 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
 import { isSoak } from "@quorumfs/test-support/suite";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { emptyTree, OrderedTree, type TreeState } from "../../src/tree/ordered-tree.js";
 
 /** In-memory rows, and the state needed to reopen their tree. */
@@ -58,8 +58,8 @@ const valueArbitrary = fc.oneof(
 );
 
 describe("ordered tree", () => {
-  test("matches a plain map after any changes and after reopening", () => {
-    fc.assert(
+  test("matches a plain map after any changes and after reopening", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.array(fc.tuple(keyArbitrary, valueArbitrary), { maxLength: 150 }), { maxLength: 12 }),
         keyArbitrary,
@@ -88,7 +88,7 @@ describe("ordered tree", () => {
     );
   });
 
-  test("finds every key after whole ranges were deleted and written again", () => {
+  test("finds every key after whole ranges were deleted and written again", async () => {
     // Long keys give the tree three levels.
     const keys = Array.from({ length: 300 }, (_, index) => String(index).padStart(3, "0").padEnd(700, "-"));
     const ranges = fc.array(fc.tuple(fc.nat(300), fc.nat(150), fc.constantFrom("new", undefined)), { minLength: 4 });
@@ -111,7 +111,7 @@ describe("ordered tree", () => {
       expect(entriesOf(tree, "", "z")).toEqual(expected(model, "", "z"));
       expect(entriesOf(tree, "", "z", true)).toEqual(expected(model, "", "z").reverse());
     });
-    void fc.assert(holds, { numRuns: 3, examples: [[lowestTwice]], endOnFailure: true });
+    await fc.assert(holds, { numRuns: 3, examples: [[lowestTwice]], endOnFailure: true });
   });
 
   test("reads a leaf whose last key and values are only a few bytes long", () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
 import { type Layout, type NodeId, nodeId, type PartitionAssignment, type Targets } from "@quorumfs/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Role } from "../../src/cluster/member.js";
 import { batchPartitionsMax, nextStep, sameSet, type Step, type StepView } from "../../src/layout/next-step.js";
 import type { Health } from "../../src/membership/membership.js";
@@ -203,8 +203,8 @@ describe("any change, with random failures", () => {
     fc.record({ kind: fc.constant("wish" as const), targets: anyTargets }),
   );
 
-  test("every partition reaches its latest target, and every step keeps the quorums", () => {
-    fc.assert(
+  test("every partition reaches its latest target, and every step keeps the quorums", async () => {
+    await fc.assert(
       fc.property(anyTargets, fc.array(anyEvent, { maxLength: 60 }), anyQuorums, (first, events, quorums) => {
         let layout = layoutOf(first.map((set) => ({ nodes: set })));
         let targets: Targets = first;

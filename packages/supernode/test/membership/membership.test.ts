@@ -1,6 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
 import { nodeId } from "@quorumfs/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Health, Membership } from "../../src/membership/membership.js";
 
 const times = { suspectAfterMs: 1000, downAfterMs: 2500 };
@@ -78,9 +78,9 @@ describe("membership", () => {
     expect(membership.healthOf(b)).toBe("down");
   });
 
-  test("in any history, a node's health follows from its last heartbeat", () => {
+  test("in any history, a node's health follows from its last heartbeat", async () => {
     const event = fc.record({ waitMs: fc.nat({ max: 2000 }), kind: fc.constantFrom("beat", "lost") });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(event, { maxLength: 30 }), (events) => {
         const membership = new Membership(times);
         let nowMs = 0;

@@ -9,7 +9,7 @@ import {
   ListFilesOnNodeRequest,
   type StateSummary,
 } from "@quorumfs/proto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { layoutFromWire } from "../../src/cluster/layout-wire.js";
 import { fileMessages } from "../../src/state/state-queries.js";
 import type { FakeFile } from "../support/fake-data-node.js";
@@ -217,7 +217,7 @@ function play({ contents: some, windowRecords, keepsCount }: Scene, layout: Layo
 async function compare(up: readonly number[]): Promise<void> {
   const layout = await layoutNow();
   await fc.assert(
-    fc.asyncProperty(scene, async (given) => {
+    fc.property(scene, async (given) => {
       const copies = play(given, layout);
       const expected = expectedOf(copies, given.query, { layout, up });
       expect(await ask(given.query)).toEqual(expected);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { MutationOutcome, Operation, OperationCondition } from "../../src/index.js";
 
 const value = fc.constantFrom("a", "b", "c");

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Operation, checkLinearizable } from "../../src/index.js";
 import { anyHistory, perturbedHistory, possibleHistory } from "./arbitrary.js";
 import { isLinearizableByBruteForce } from "./oracle.js";
@@ -8,8 +8,8 @@ import { isLinearizableByBruteForce } from "./oracle.js";
 const runs = { numRuns: 1_500 };
 
 describe("the checker, compared with brute force", () => {
-  test("agrees on histories of random operations", () => {
-    fc.assert(
+  test("agrees on histories of random operations", async () => {
+    await fc.assert(
       fc.property(anyHistory, (history) => {
         expect(checkLinearizable(history).ok).toBe(isLinearizableByBruteForce(history));
       }),
@@ -17,8 +17,8 @@ describe("the checker, compared with brute force", () => {
     );
   });
 
-  test("agrees on valid histories with one operation changed", () => {
-    fc.assert(
+  test("agrees on valid histories with one operation changed", async () => {
+    await fc.assert(
       fc.property(perturbedHistory, (history) => {
         expect(checkLinearizable(history).ok).toBe(isLinearizableByBruteForce(history));
       }),
@@ -26,12 +26,12 @@ describe("the checker, compared with brute force", () => {
     );
   });
 
-  test("accepts long valid histories, with shared or unique values", () => {
+  test("accepts long valid histories, with shared or unique values", async () => {
     const validHistories = fc.oneof(
       possibleHistory({ maxLength: 40 }),
       possibleHistory({ maxLength: 200, unique: true }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(validHistories, (history) => {
         expect(checkLinearizable(history)).toEqual({ ok: true });
       }),
@@ -39,8 +39,8 @@ describe("the checker, compared with brute force", () => {
     );
   });
 
-  test("returns a counterexample that is non-linearizable and drawn from the input", () => {
-    fc.assert(
+  test("returns a counterexample that is non-linearizable and drawn from the input", async () => {
+    await fc.assert(
       fc.property(fc.oneof(anyHistory, perturbedHistory), (history) => {
         const verdict = checkLinearizable(history);
         if (verdict.ok) return;

@@ -3,7 +3,7 @@ import { blockBytes, bucketId } from "@quorumfs/core";
 import { crc32c } from "@quorumfs/platform";
 import { settle } from "@quorumfs/test-support/fakes";
 import { chunkKeyBytes } from "../../../src/store/chunks/chunk-key.js";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bytesOf, contentOf, keyOf, never, owner, range, TestStore } from "./fixture.js";
 
 const open: TestStore[] = [];
@@ -34,17 +34,13 @@ describe("store and read", () => {
 
   test("the stored file is the same however the bytes are split into writes", async () => {
     await fc.assert(
-      fc.asyncProperty(
-        fc.integer({ min: 1, max: 300_000 }),
-        fc.integer({ min: 1, max: 90_000 }),
-        async (size, step) => {
-          const node = await start();
-          const bytes = bytesOf(size, size);
-          await node.put(keyOf(1, 7), bytes, step);
-          expect((await node.bytes(keyOf(1, 7))).equals(bytes)).toBe(true);
-          expect(await node.store.verify(keyOf(1, 7))).toBe("intact");
-        },
-      ),
+      fc.property(fc.integer({ min: 1, max: 300_000 }), fc.integer({ min: 1, max: 90_000 }), async (size, step) => {
+        const node = await start();
+        const bytes = bytesOf(size, size);
+        await node.put(keyOf(1, 7), bytes, step);
+        expect((await node.bytes(keyOf(1, 7))).equals(bytes)).toBe(true);
+        expect(await node.store.verify(keyOf(1, 7))).toBe("intact");
+      }),
       { numRuns: 25 },
     );
   });
@@ -55,7 +51,7 @@ describe("store and read", () => {
     const bytes = bytesOf(1, size);
     await node.put(keyOf(1, 0), bytes);
     await fc.assert(
-      fc.asyncProperty(fc.nat(size - 1), fc.nat(size + 100), async (offset, length) => {
+      fc.property(fc.nat(size - 1), fc.nat(size + 100), async (offset, length) => {
         const pieces = await node.pieces(keyOf(1, 0), offset, length);
         const end = length === 0 ? size : Math.min(size, offset + length);
         const first = offset - (offset % blockBytes);

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { blockBytes } from "@quorumfs/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { chunkKeyBytes, ownerKeyBytes, uploadKeyBytes } from "../../../src/store/chunks/chunk-key.js";
 import { MemoryContentFiles } from "../../support/memory-content-files.js";
 import { bytesOf, contentOf, keyOf, never, owner, range, TestStore, uploadId } from "./fixture.js";
@@ -38,7 +38,7 @@ describe("damaged files", () => {
     const { node, place } = await startWithChunk();
     const file = node.files.bytesAt(place);
     await fc.assert(
-      fc.asyncProperty(fc.nat(file.length * 8 - 1), async (bit) => {
+      fc.property(fc.nat(file.length * 8 - 1), async (bit) => {
         const at = Math.floor(bit / 8);
         // A fresh store has nothing about the file cached.
         const fresh = await TestStore.open({ disk: node.disk, files: node.files, clock: node.clock });

@@ -1,7 +1,7 @@
 import { expect, test } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
 import { settle } from "@quorumfs/test-support/fakes";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { MemoryContentFiles } from "../../support/memory-content-files.js";
 import { bytesOf, contentOf, keyOf, never, owner, range, TestStore } from "./fixture.js";
 
@@ -69,7 +69,7 @@ async function unlessGone(action: Promise<unknown>): Promise<void> {
 
 test("concurrent operations serve no wrong byte, report no false damage, and keep rows and files in sync", async () => {
   await fc.assert(
-    fc.asyncProperty(steps, async (history) => {
+    fc.property(steps, async (history) => {
       const files = new SlowFiles();
       const node = await TestStore.open({ files, leaseMs: 3000, retireAfterMs: 0 });
       const running: Promise<unknown>[] = [];

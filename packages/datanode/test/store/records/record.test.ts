@@ -1,7 +1,7 @@
 import { crc32 } from "node:zlib";
 import { describe, expect, test } from "@jest/globals";
 import { type Ballot, bucketId, type Content, type Value } from "@quorumfs/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { encodePromise, openPromise } from "../../../src/store/records/promise-row.js";
 import { recordKey } from "../../../src/store/records/record-key.js";
 import {
@@ -23,8 +23,8 @@ function decodedContent(register: ValuedRegister): Content | undefined {
 }
 
 describe("record", () => {
-  test("survives a round trip through encoding", () => {
-    fc.assert(
+  test("survives a round trip through encoding", async () => {
+    await fc.assert(
       fc.property(registers, (register) => {
         const stored = openRecord(key, encodeRecord(key, register).record.bytes);
         const value: Value = { ...register.value, content: decodedContent(register) ?? { kind: "omitted" } };
@@ -35,8 +35,8 @@ describe("record", () => {
     );
   });
 
-  test("a flipped bit in the header damages the whole record, but one in the content only the content", () => {
-    fc.assert(
+  test("a flipped bit in the header damages the whole record, but one in the content only the content", async () => {
+    await fc.assert(
       fc.property(registers, fc.nat(), fc.integer({ min: 0, max: 7 }), (register, position, bit) => {
         const { record, tableContent } = encodeRecord(key, register);
         const headerBytes = record.bytes.length - (tableContent ? 0 : contentLength(register.value));
@@ -58,8 +58,8 @@ describe("record", () => {
     expect(openRecord(key, Buffer.concat([bytes, Buffer.of(0)]))).toBeUndefined();
   });
 
-  test("a record under another file's key is damaged, and so is its content", () => {
-    fc.assert(
+  test("a record under another file's key is damaged, and so is its content", async () => {
+    await fc.assert(
       fc.property(registers, paths, (register, path) => {
         fc.pre(path !== "dir/file");
         const other = recordKey(bucketId(7), path);
@@ -119,8 +119,8 @@ describe("record", () => {
 });
 
 describe("promise row", () => {
-  test("survives a round trip, and reads as damaged after a bit flip or under another key", () => {
-    fc.assert(
+  test("survives a round trip, and reads as damaged after a bit flip or under another key", async () => {
+    await fc.assert(
       fc.property(ballots, fc.nat({ max: 20 * 8 - 1 }), (promised, bit) => {
         const row = encodePromise(key, promised);
         expect(openPromise(key, row)).toEqual(promised);

@@ -8,7 +8,7 @@ import {
   type ReplicaRequest,
   zeroBallot,
 } from "@quorumfs/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { contentInRecordBytesMax } from "../../../src/store/records/record.js";
 import {
   accept,
@@ -254,7 +254,7 @@ describe("compared with core's answer() on an in-memory map", () => {
 
   test("any sequence of votes and restarts gets the same answers", async () => {
     await fc.assert(
-      fc.asyncProperty(steps, fc.boolean(), async (sequence, atOnce) => {
+      fc.property(steps, fc.boolean(), async (sequence, atOnce) => {
         let { replica } = openReplica(await store.fresh());
         const oracle = new Oracle();
         let waiting: Promise<void>[] = [];

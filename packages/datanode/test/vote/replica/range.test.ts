@@ -1,7 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
 import { bucketId, comparePaths, type RangeEntry, type RangePage } from "@quorumfs/core";
 import { MemoryDisk } from "@quorumfs/test-support/fakes";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { LocalReplica } from "../../../src/vote/replica/local-replica.js";
 import { paths } from "../../support/arbitraries.js";
 import {
@@ -47,7 +47,7 @@ function pathsOf(entries: readonly RangeEntry[]): string[] {
 describe("range read", () => {
   test("consecutive pages of any size return all stored files in byte order of path", async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.uniqueArray(paths, { maxLength: 30 }),
         fc.string({ unit: "grapheme", maxLength: 2 }),
         fc.integer({ min: 1, max: 12 }),

@@ -2,7 +2,7 @@ import { expect, test } from "@jest/globals";
 import { partitionOf, type RangeEntry, sameBallot } from "@quorumfs/core";
 import { RangeReadResponse } from "@quorumfs/proto";
 import { MemoryDisk } from "@quorumfs/test-support/fakes";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { rangePageFromWire, sharedPageToWire } from "../../../src/vote/replica/range-wire.js";
 import { paths } from "../../support/arbitraries.js";
 import { accept, ask, decoded, files, openReplica, plain, tombstoneOf, valueOf } from "./fixture.js";
@@ -24,7 +24,7 @@ test("omitted values come from the caller's records; the peer abstains where the
   const stores = fc.uniqueArray(fc.tuple(paths, counter, counter), { selector: ([path]) => path, maxLength: 80 });
   const delimiters = fc.constantFrom("", "/", "a");
   await fc.assert(
-    fc.asyncProperty(stores, delimiters, fc.constantFrom(1, 2, 5), async (stored, delimiter, everyNth) => {
+    fc.property(stores, delimiters, fc.constantFrom(1, 2, 5), async (stored, delimiter, everyNth) => {
       const own = await pageOf(
         stored.map(([path, here]) => [path, here]),
         delimiter,

@@ -2,7 +2,7 @@ import { describe, expect, test } from "@jest/globals";
 import { bucketId, comparePaths, fileHashOf, partitionOf, recordHashLow } from "@quorumfs/core";
 import { ScanPart } from "@quorumfs/proto";
 import { MemoryDisk } from "@quorumfs/test-support/fakes";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { LocalReplica } from "../../../src/vote/replica/local-replica.js";
 import { recordKey } from "../../../src/store/records/record-key.js";
 import type { Window, WindowRequest } from "../../../src/store/records/window.js";
@@ -90,7 +90,7 @@ describe("scanning a window of records for a state query", () => {
       parity: fc.constantFrom(0, 1),
     });
     await fc.assert(
-      fc.asyncProperty(scene, async ({ stored: some, prefix, after, until, sizeMin, sizeMax, parity }) => {
+      fc.property(scene, async ({ stored: some, prefix, after, until, sizeMin, sizeMax, parity }) => {
         const { replica } = openReplica(new MemoryDisk());
         for (const { path, size } of some) await put(replica, path, 1, "x".repeat(size));
         for (const { path, isDeleted } of some) if (isDeleted) await ask(replica, path, accept(2, tombstoneOf(2)));

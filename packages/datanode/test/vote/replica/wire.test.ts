@@ -15,7 +15,7 @@ import {
   ReplicaRequest as RequestMessage,
   ReplicaResponse as ResponseMessage,
 } from "@quorumfs/proto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { rangePageFromWire, rangePageToWire, rangeRequestFromWire } from "../../../src/vote/replica/range-wire.js";
 import { replyFromWire, replyToWire, requestFromWire, requestToWire } from "../../../src/vote/replica/wire.js";
 import { ballots, counters, paths, values } from "../../support/arbitraries.js";
@@ -64,7 +64,7 @@ const replies: fc.Arbitrary<ReplicaReply> = fc.oneof(
 );
 
 describe("round trips through bytes", () => {
-  test("requests survive encoding and decoding", () => {
+  test("requests survive encoding and decoding", async () => {
     const envelopes = fc.record({
       id: fc.nat(),
       target: fc.record({
@@ -75,7 +75,7 @@ describe("round trips through bytes", () => {
       request: requests,
       requestId: fc.oneof(fc.constant(new Uint8Array(0)), fc.uint8Array({ minLength: 16, maxLength: 16 })),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(envelopes, (envelope) => {
         const bytes = RequestMessage.encode(requestToWire(envelope)).finish();
         expect(plain(requestFromWire(RequestMessage.decode(bytes)))).toEqual(plain(envelope));
@@ -83,8 +83,8 @@ describe("round trips through bytes", () => {
     );
   });
 
-  test("replies survive encoding and decoding", () => {
-    fc.assert(
+  test("replies survive encoding and decoding", async () => {
+    await fc.assert(
       fc.property(fc.nat(), replies, (id, reply) => {
         const message = ResponseMessage.decode(ResponseMessage.encode(replyToWire(id, reply)).finish());
         expect(message.id).toBe(id);
@@ -93,7 +93,7 @@ describe("round trips through bytes", () => {
     );
   });
 
-  test("pages survive encoding and decoding", () => {
+  test("pages survive encoding and decoding", async () => {
     const entries: fc.Arbitrary<RangeEntry> = fc.oneof(
       fc.record(
         {
@@ -114,7 +114,7 @@ describe("round trips through bytes", () => {
       lastPath: paths,
       floor: fc.nat(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(pages, (page) => {
         const bytes = RangeReadResponse.encode(rangePageToWire(page)).finish();
         expect(plain(rangePageFromWire(RangeReadResponse.decode(bytes)))).toEqual(plain(page));

@@ -5,6 +5,7 @@
  * A directory may be the root of a disk that others use too, so only the names that we create are ours. Certificates
  * and other files of a few KiB are left out.
  */
+import type { Stats } from "node:fs";
 import { hash } from "node:crypto";
 import { lstat, readdir, readFile, stat } from "node:fs/promises";
 import { hostname } from "node:os";
@@ -88,7 +89,7 @@ async function volumeAt(path: string): Promise<VolumeMeasurement> {
   return { id: await volumeIdOf(path), host: hostname(), paths: [], totalBytes, freeBytes, entries: [] };
 }
 
-async function bytesIn(path: string, inspect = lstat): Promise<number> {
+async function bytesIn(path: string, inspect: (path: string) => Promise<Stats> = lstat): Promise<number> {
   const stats = await inspect(path).catch(unlessGone);
   if (!stats) return 0;
   if (!stats.isDirectory()) return stats.blocks * sectorBytes;

@@ -43,9 +43,9 @@ export async function openTracing(options: TracingOptions): Promise<Tracing> {
 /** The optional peer dependencies in package.json. */
 export const packages = [
   "@opentelemetry/api@1",
-  "@opentelemetry/exporter-trace-otlp-http@0.208",
-  "@opentelemetry/resources@2",
-  "@opentelemetry/sdk-trace-base@2",
+  "@opentelemetry/exporter-trace-otlp-http@0.303",
+  "@opentelemetry/resources@3",
+  "@opentelemetry/sdk-trace@3",
 ];
 
 function isNotInstalled(error: unknown): boolean {

@@ -14,12 +14,12 @@ import {
 import { OTLPTraceExporter } from "@opentelemetry/exporter-trace-otlp-http";
 import { resourceFromAttributes } from "@opentelemetry/resources";
 import {
-  BasicTracerProvider,
   BatchSpanProcessor,
   ParentBasedSampler,
   type Sampler,
   TraceIdRatioBasedSampler,
-} from "@opentelemetry/sdk-trace-base";
+  TracerProvider,
+} from "@opentelemetry/sdk-trace";
 import { systemClock } from "@quorumfs/platform";
 import type { Collector } from "../collector.js";
 import { parseTraceparent, traceparentOf } from "../traceparent.js";
@@ -39,13 +39,14 @@ const kinds = { internal: SpanKind.INTERNAL, client: SpanKind.CLIENT, server: Sp
 export function otlpTracing(collector: Collector, version: string): Tracing {
   const { url, headers, serviceName, resource } = collector;
   const exporter = new OTLPTraceExporter({ url, headers: { ...headers }, timeoutMillis: exportTimeoutMs });
-  const processor = new BatchSpanProcessor(exporter, {
+  const processor = new BatchSpanProcessor({
+    exporter,
     maxQueueSize: queuedMax,
     maxExportBatchSize: batchMax,
     scheduledDelayMillis: sendEveryMs,
     exportTimeoutMillis: exportTimeoutMs,
   });
-  const provider = new BasicTracerProvider({
+  const provider = new TracerProvider({
     sampler: samplerOf(collector),
     resource: resourceFromAttributes({ ...resource, "service.name": serviceName, "service.version": version }),
     spanProcessors: [processor],

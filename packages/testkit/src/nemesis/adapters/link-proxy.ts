@@ -158,7 +158,7 @@ class OneWayPipe {
     this.#source = source;
     this.#sink = sink;
     this.#state = state;
-    source.on("data", (bytes) => this.#enqueue(bytes));
+    source.on("data", (bytes: Buffer) => this.#enqueue(bytes));
     source.once("close", () => this.#enqueue(undefined));
     sink.on("drain", () => {
       this.#isSinkFull = false;

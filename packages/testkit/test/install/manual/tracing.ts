@@ -14,7 +14,7 @@ export function describeTracing(installation: Installation): void {
   test(
     "the manual's tracing packages install",
     async () => {
-      expect(existsSync(join((await tracing()).path, "lib/node_modules/@opentelemetry/sdk-trace-base"))).toBe(true);
+      expect(existsSync(join((await tracing()).path, "lib/node_modules/@opentelemetry/sdk-trace"))).toBe(true);
     },
     timeoutMs,
   );

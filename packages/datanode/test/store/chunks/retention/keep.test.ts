@@ -2,7 +2,7 @@ import { afterEach, describe, expect, test } from "@jest/globals";
 import { type Ballot, type ChunkRange } from "@quorumfs/core";
 import { settle } from "@quorumfs/test-support/fakes";
 import { isSoak } from "@quorumfs/test-support/suite";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bytesOf, keyOf, owner, range, retireAfterMs, TestStore } from "../fixture.js";
 
 const open: TestStore[] = [];
@@ -413,7 +413,7 @@ describe("random sequences of operations", () => {
 
   test("the store's durable contents and totals match a reference model", async () => {
     await fc.assert(
-      fc.asyncProperty(steps, namesOf, async (history, named) => {
+      fc.property(steps, namesOf, async (history, named) => {
         // No chunk is deleted within this time, so that the model need not predict deletions.
         let node = await TestStore.open({ leaseMs, retireAfterMs: 10_000_000 });
         const oracle = new Oracle();
