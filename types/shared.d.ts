@@ -158,340 +158,6 @@ export declare class QuorumError extends Error {
   /** Returns a QuorumError as it is, and wraps anything else as `internal`, with the original as its cause. */
   static from(thrown: unknown): QuorumError;
 }
-/**
- * The rights that `all` includes. `read`: get files and their attributes. `write`: create and overwrite files.
- * `delete`: delete files. `list`: see which files there are. `admin`: create and delete buckets. `purge`: delete
- * versions for good.
- */
-declare const rights: readonly ["read", "write", "delete", "list", "admin", "purge"];
-/** `bypass` overrides a retention in governance mode. It must be given by name. */
-export type Right = (typeof rights)[number] | "bypass";
-/**
- * Rights on the cluster itself, always written `observe:*` or `operate:*`. `observe`: see nodes, events, load and the
- * state of files, which reveals their names. `operate`: also change nodes, layout and access keys, which amounts to
- * full control. `all` includes neither.
- */
-declare const clusterRights: readonly ["observe", "operate"];
-type ClusterRight = (typeof clusterRights)[number];
-export interface AccessRule {
-  /** In the order of {@link rights}, `bypass` and {@link clusterRights}; no duplicates. */
-  readonly rights: readonly (Right | ClusterRight)[];
-  /**
-   * A bucket name, or `*` for every bucket, including those created later. `*` covers internal buckets only in a rule
-   * with `operate`.
-   */
-  readonly bucket: string;
-  /**
-   * The prefix of the paths that the rule covers, or empty for the whole bucket. It may end in the middle of a name.
-   */
-  readonly prefix: string;
-}
-/** Without `s3:ListAllMyBuckets`, a caller sees the buckets in which it has some right. */
-declare const actionNeeds: {
-  readonly "s3:GetObject": "read";
-  readonly "s3:GetObjectVersion": "read";
-  readonly "s3:GetObjectAcl": "read";
-  readonly "s3:GetObjectVersionAcl": "read";
-  readonly "s3:GetObjectTagging": "read";
-  readonly "s3:GetObjectVersionTagging": "read";
-  readonly "s3:GetObjectRetention": "read";
-  readonly "s3:GetObjectLegalHold": "read";
-  readonly "s3:PutObject": "write";
-  readonly "s3:PutObjectAcl": "write";
-  readonly "s3:PutObjectVersionAcl": "write";
-  readonly "s3:PutObjectTagging": "write";
-  readonly "s3:PutObjectVersionTagging": "write";
-  readonly "s3:DeleteObjectTagging": "write";
-  readonly "s3:DeleteObjectVersionTagging": "write";
-  readonly "s3:PutObjectRetention": "write";
-  readonly "s3:PutObjectLegalHold": "write";
-  readonly "s3:AbortMultipartUpload": "write";
-  readonly "s3:ListMultipartUploadParts": "write";
-  readonly "s3:DeleteObject": "delete";
-  readonly "s3:DeleteObjectVersion": "purge";
-  readonly "s3:BypassGovernanceRetention": "bypass";
-  readonly "s3:ListBucket": "list";
-  readonly "s3:ListBucketVersions": "list";
-  readonly "s3:ListBucketMultipartUploads": "list";
-  readonly "s3:ListenBucketNotification": "list";
-  readonly "s3:GetBucketLocation": "visible";
-  readonly "s3:GetBucketAcl": "visible";
-  readonly "s3:GetBucketVersioning": "visible";
-  readonly "s3:GetBucketObjectLockConfiguration": "visible";
-  readonly "s3:GetBucketRequestPayment": "visible";
-  readonly "s3:GetBucketOwnershipControls": "visible";
-  readonly "s3:GetReplicationConfiguration": "visible";
-  readonly "s3:GetBucketPolicy": "settings";
-  readonly "s3:GetBucketPolicyStatus": "settings";
-  readonly "s3:GetBucketPublicAccessBlock": "settings";
-  readonly "s3:GetBucketCORS": "settings";
-  readonly "s3:GetBucketTagging": "settings";
-  readonly "s3:GetEncryptionConfiguration": "settings";
-  readonly "s3:GetLifecycleConfiguration": "settings";
-  readonly "s3:GetBucketNotification": "settings";
-  readonly "s3:GetBucketWebsite": "settings";
-  readonly "s3:CreateBucket": "admin";
-  readonly "s3:DeleteBucket": "admin";
-  readonly "s3:PutBucketVersioning": "admin";
-  readonly "s3:PutBucketObjectLockConfiguration": "admin";
-  readonly "s3:PutBucketCORS": "admin";
-  readonly "s3:PutBucketTagging": "admin";
-  readonly "s3:PutEncryptionConfiguration": "admin";
-  readonly "s3:PutBucketWebsite": "admin";
-  readonly "s3:DeleteBucketWebsite": "admin";
-  readonly "s3:PutBucketOwnershipControls": "admin";
-  readonly "s3:PutReplicationConfiguration": "admin";
-  readonly "quorumfs:ConfigureBucket": "admin";
-  readonly "s3:PutBucketPolicy": "all";
-  readonly "s3:DeleteBucketPolicy": "all";
-  readonly "s3:PutBucketAcl": "all";
-  readonly "s3:PutBucketPublicAccessBlock": "all";
-  readonly "s3:PutLifecycleConfiguration": "all";
-  readonly "s3:PutBucketNotification": "all";
-  readonly "admin:ServerInfo": "observe";
-  readonly "admin:Prometheus": "observe";
-  readonly "admin:CreateUser": "operate";
-  readonly "admin:DeleteUser": "operate";
-  readonly "admin:ListUsers": "operate";
-  readonly "admin:GetUser": "operate";
-  readonly "admin:EnableUser": "operate";
-  readonly "admin:DisableUser": "operate";
-  readonly "admin:AddUserToGroup": "operate";
-  readonly "admin:RemoveUserFromGroup": "operate";
-  readonly "admin:GetGroup": "operate";
-  readonly "admin:ListGroups": "operate";
-  readonly "admin:EnableGroup": "operate";
-  readonly "admin:DisableGroup": "operate";
-  readonly "admin:CreatePolicy": "operate";
-  readonly "admin:DeletePolicy": "operate";
-  readonly "admin:GetPolicy": "operate";
-  readonly "admin:ListUserPolicies": "operate";
-  readonly "admin:AttachUserOrGroupPolicy": "operate";
-  readonly "admin:UpdatePolicyAssociation": "operate";
-  readonly "admin:CreateServiceAccount": "operate";
-  readonly "admin:UpdateServiceAccount": "operate";
-  readonly "admin:RemoveServiceAccount": "operate";
-  readonly "admin:ListServiceAccounts": "operate";
-  readonly "admin:GetBucketQuota": "operate";
-  readonly "admin:SetBucketQuota": "operate";
-  readonly "quorumfs:Observe": "observe";
-  readonly "quorumfs:Operate": "operate";
-  readonly "s3:ListAllMyBuckets": "never";
-};
-type Action = keyof typeof actionNeeds;
-/**
- * The actions that a grant can allow, each with the right that includes it. Those under `list` apply to the bucket,
- * and the others to its files.
- */
-declare const policyActions: {
-  readonly GetObject: "read";
-  readonly GetObjectAcl: "read";
-  readonly GetObjectTagging: "read";
-  readonly PutObject: "write";
-  readonly PutObjectAcl: "write";
-  readonly PutObjectTagging: "write";
-  readonly DeleteObjectTagging: "write";
-  readonly AbortMultipartUpload: "write";
-  readonly ListMultipartUploadParts: "write";
-  readonly DeleteObject: "delete";
-  readonly ListBucket: "list";
-  readonly ListBucketVersions: "list";
-  readonly ListBucketMultipartUploads: "list";
-  readonly GetBucketLocation: "list";
-};
-type PolicyAction = keyof typeof policyActions;
-/** A path, or all paths that begin with it. */
-interface PathPattern {
-  readonly text: string;
-  readonly isPrefix: boolean;
-}
-interface Grant {
-  /** Whom the grant applies to: `everybody` (even without a key), `any key`, or the named keys. */
-  readonly to: "everybody" | "any key" | readonly string[];
-  readonly action: PolicyAction;
-  /** The paths of files, or the prefixes that may be listed. */
-  readonly paths: readonly PathPattern[];
-}
-/** A caller with everything that it has been given. */
-interface Identity {
-  readonly kind: "key" | "anonymous";
-  /** The name of its key. */
-  readonly name?: string;
-  /** Its own rules, and those of its groups. */
-  readonly rules: readonly AccessRule[];
-  /** Its own policies, and those of its groups. */
-  readonly policies?: readonly Policy[] | undefined;
-  /** Policies of a service account or a session, each of which must allow a request as well. */
-  readonly limits?: readonly Policy[] | undefined;
-  /**
-   * Its names in bucket policies: `user/NAME` or `role/NAME` first, then others such as `group/NAME`. Default: the user
-   * with the key's name.
-   */
-  readonly principals?: readonly string[] | undefined;
-  /** Its `aws:username`, if its user has a name that no key can have. */
-  readonly userName?: string | undefined;
-  readonly session?: SessionFacts | undefined;
-}
-interface SessionFacts {
-  readonly id: string;
-  /** The name that the issuer has for the session's owner, or else the name that the owner gave to the session. */
-  readonly person: string;
-  /** The claims of the token that the session was exchanged for, by condition key, such as `jwt:sub`. */
-  readonly claims?: Readonly<Record<string, string>> | undefined;
-}
-interface ActionRequest {
-  readonly action: Action;
-  readonly bucket?: string | undefined;
-  /** The path of a file, or the prefix of a listing. */
-  readonly path?: string | undefined;
-  readonly facts?: RequestFacts | undefined;
-  /**
-   * This is one step of a request, whose other facts are checked when they are known, as for a part of an upload. A
-   * condition on a fact that is missing then neither denies, nor keeps a statement from allowing.
-   */
-  readonly isPartial?: boolean | undefined;
-  /**
-   * The tags of the stored version, in the format of `x-amz-tagging`; empty if it is new or missing. Without them, a
-   * condition on them counts against the caller. With `later`, it counts for the caller, so ask again with the version.
-   * The same holds for the named key that the version is encrypted with.
-   */
-  readonly existing?:
-    | {
-        readonly tags: string;
-        readonly namedKey?: string | undefined;
-      }
-    | "later"
-    | undefined;
-  /** This is S3's call that reads or sets the ACL of an object, and not a request that merely includes an ACL. */
-  readonly isAclCall?: boolean | undefined;
-  /** This is S3's HeadBucket, which MinIO decides as a listing without a prefix. */
-  readonly isHeadBucket?: boolean | undefined;
-  /** Statements with MinIO's meaning are asked about this in place of `action`. */
-  readonly partInMinio?: PartOfRead | undefined;
-  /** A right that rules must grant besides that of the action. */
-  readonly furtherRight?: Right | undefined;
-}
-/** To read an object includes these here. MinIO asks for each by its own name. */
-declare const partsOfRead: readonly [
-  "s3:GetObjectAttributes",
-  "s3:GetObjectVersionAttributes",
-  "s3:GetObjectVersion",
-  "s3:GetObjectRetention",
-  "s3:GetObjectLegalHold",
-];
-type PartOfRead = (typeof partsOfRead)[number];
-/** What conditions can know about a request. */
-interface RequestFacts {
-  readonly delimiter?: string | undefined;
-  readonly maxKeys?: string | undefined;
-  /** Empty for a request about versions that names none. */
-  readonly versionId?: string | undefined;
-  readonly acl?: string | undefined;
-  readonly copySource?: string | undefined;
-  readonly metadataDirective?: string | undefined;
-  readonly encryption?: string | undefined;
-  readonly kmsKeyId?: string | undefined;
-  /** The named key that is really used, whether or not the request has chosen it. */
-  readonly namedKey?: string | undefined;
-  readonly customerAlgorithm?: string | undefined;
-  readonly storageClass?: string | undefined;
-  /** In the format of the header `x-amz-tagging`. */
-  readonly tags?: string | undefined;
-  /** `GOVERNANCE` or `COMPLIANCE`. */
-  readonly lockMode?: string | undefined;
-  readonly retainUntilMs?: number | undefined;
-  /** `ON` or `OFF`. */
-  readonly legalHold?: string | undefined;
-}
-/** Where a request comes from. */
-interface Origin {
-  /** An IP address; undefined if the caller has none. */
-  readonly address: string | undefined;
-  /** It is on this machine, and uses no network. */
-  readonly isLocal?: boolean;
-  /** The clients that it says it forwards for, without being a trusted proxy. `""` is one that it does not name. */
-  readonly claimedAddresses?: readonly string[] | undefined;
-  readonly isEncrypted: boolean;
-  readonly referer?: string | undefined;
-  readonly userAgent?: string | undefined;
-  /** `REST-HEADER`, `REST-QUERY-STRING` or `POST`. */
-  readonly authType?: string | undefined;
-}
-interface Question {
-  readonly identity: Identity;
-  readonly request: ActionRequest;
-  readonly origin: Origin;
-  readonly wallMs: number;
-}
-type Policy = readonly Statement[];
-interface Statement {
-  readonly effect: "Allow" | "Deny";
-  /** Where it stands, for people: `statement 2 of policy readers`. */
-  readonly source: string;
-  /** As it was written. */
-  readonly text: string;
-  /** It allows anybody, with no condition that only certain callers can meet. */
-  readonly isPublic?: boolean;
-  /** It allows `quorumfs:Operate`, if its conditions hold. */
-  readonly makesOperator?: boolean;
-  /** It allows that or a part of it, such as `admin:CreateUser`. */
-  readonly administers?: boolean;
-  /** It has MinIO's meaning. */
-  readonly isOfMinio?: boolean;
-  /** What it says in AWS's meaning, if it is in a bucket's policy and grants can say all of that. */
-  readonly grants?: readonly Grant[] | undefined;
-  applies(question: Question): boolean;
-  /** What it says about this caller in a bucket, whatever the request; undefined if nothing. */
-  reach(identity: Identity, bucket: string): Reach | undefined;
-}
-interface Reach {
-  readonly actions: readonly Action[];
-  /** The paths that it is about begin with one of these. */
-  readonly prefixes: readonly string[];
-  /** The same for the prefixes of listings. */
-  readonly listPrefixes: readonly string[];
-  /** A condition or a pattern leaves out some of that. */
-  readonly isRestricted: boolean;
-}
-/**
- * - `datanode`, `supernode`, `gateway`: proved by a certificate.
- * - `key`: a caller with an access key, a session, or a client certificate for a key. It is replaced when the key or
- *   its policies change, also for streams that are open.
- * - `anonymous`: over TLS, but without a key; `rules` are what everybody may do.
- * - `trusted`: any caller of a cluster that has no TLS, or does not insist on it yet.
- */
-type Principal =
-  | {
-      readonly kind: "datanode";
-      readonly node: number | undefined;
-      readonly certificateId: string;
-    }
-  | {
-      readonly kind: "supernode" | "gateway";
-      readonly certificateId: string;
-    }
-  | (Client & {
-      readonly kind: "key";
-      readonly name: string;
-    })
-  | (Client & {
-      readonly kind: "anonymous";
-    })
-  | {
-      readonly kind: "trusted";
-    };
-interface Client extends Identity {
-  readonly surroundings?: Surroundings;
-}
-/** What a decision needs besides the caller and the request. */
-interface Surroundings {
-  /** A request must be allowed from each of them. The console's has two: its own, and that of the browser. */
-  readonly origins: readonly Origin[];
-  wallMs(): number;
-  /** @throws QuorumError `unavailable` if this node has not received it yet */
-  bucketPolicy(bucket: string): Policy;
-  hasPublicBucket(): boolean;
-}
 declare const brand: unique symbol;
 type Branded<T, Name> = T & {
   readonly [brand]: Name;
@@ -1079,6 +745,340 @@ export interface Disk {
   readonly isBacklogged?: boolean;
   /** Waits for running commits, then releases the store. Idempotent. */
   close(): Promise<void>;
+}
+/**
+ * The rights that `all` includes. `read`: get files and their attributes. `write`: create and overwrite files.
+ * `delete`: delete files. `list`: see which files there are. `admin`: create and delete buckets. `purge`: delete
+ * versions for good.
+ */
+declare const rights: readonly ["read", "write", "delete", "list", "admin", "purge"];
+/** `bypass` overrides a retention in governance mode. It must be given by name. */
+export type Right = (typeof rights)[number] | "bypass";
+/**
+ * Rights on the cluster itself, always written `observe:*` or `operate:*`. `observe`: see nodes, events, load and the
+ * state of files, which reveals their names. `operate`: also change nodes, layout and access keys, which amounts to
+ * full control. `all` includes neither.
+ */
+declare const clusterRights: readonly ["observe", "operate"];
+type ClusterRight = (typeof clusterRights)[number];
+export interface AccessRule {
+  /** In the order of {@link rights}, `bypass` and {@link clusterRights}; no duplicates. */
+  readonly rights: readonly (Right | ClusterRight)[];
+  /**
+   * A bucket name, or `*` for every bucket, including those created later. `*` covers internal buckets only in a rule
+   * with `operate`.
+   */
+  readonly bucket: string;
+  /**
+   * The prefix of the paths that the rule covers, or empty for the whole bucket. It may end in the middle of a name.
+   */
+  readonly prefix: string;
+}
+/** Without `s3:ListAllMyBuckets`, a caller sees the buckets in which it has some right. */
+declare const actionNeeds: {
+  readonly "s3:GetObject": "read";
+  readonly "s3:GetObjectVersion": "read";
+  readonly "s3:GetObjectAcl": "read";
+  readonly "s3:GetObjectVersionAcl": "read";
+  readonly "s3:GetObjectTagging": "read";
+  readonly "s3:GetObjectVersionTagging": "read";
+  readonly "s3:GetObjectRetention": "read";
+  readonly "s3:GetObjectLegalHold": "read";
+  readonly "s3:PutObject": "write";
+  readonly "s3:PutObjectAcl": "write";
+  readonly "s3:PutObjectVersionAcl": "write";
+  readonly "s3:PutObjectTagging": "write";
+  readonly "s3:PutObjectVersionTagging": "write";
+  readonly "s3:DeleteObjectTagging": "write";
+  readonly "s3:DeleteObjectVersionTagging": "write";
+  readonly "s3:PutObjectRetention": "write";
+  readonly "s3:PutObjectLegalHold": "write";
+  readonly "s3:AbortMultipartUpload": "write";
+  readonly "s3:ListMultipartUploadParts": "write";
+  readonly "s3:DeleteObject": "delete";
+  readonly "s3:DeleteObjectVersion": "purge";
+  readonly "s3:BypassGovernanceRetention": "bypass";
+  readonly "s3:ListBucket": "list";
+  readonly "s3:ListBucketVersions": "list";
+  readonly "s3:ListBucketMultipartUploads": "list";
+  readonly "s3:ListenBucketNotification": "list";
+  readonly "s3:GetBucketLocation": "visible";
+  readonly "s3:GetBucketAcl": "visible";
+  readonly "s3:GetBucketVersioning": "visible";
+  readonly "s3:GetBucketObjectLockConfiguration": "visible";
+  readonly "s3:GetBucketRequestPayment": "visible";
+  readonly "s3:GetBucketOwnershipControls": "visible";
+  readonly "s3:GetReplicationConfiguration": "visible";
+  readonly "s3:GetBucketPolicy": "settings";
+  readonly "s3:GetBucketPolicyStatus": "settings";
+  readonly "s3:GetBucketPublicAccessBlock": "settings";
+  readonly "s3:GetBucketCORS": "settings";
+  readonly "s3:GetBucketTagging": "settings";
+  readonly "s3:GetEncryptionConfiguration": "settings";
+  readonly "s3:GetLifecycleConfiguration": "settings";
+  readonly "s3:GetBucketNotification": "settings";
+  readonly "s3:GetBucketWebsite": "settings";
+  readonly "s3:CreateBucket": "admin";
+  readonly "s3:DeleteBucket": "admin";
+  readonly "s3:PutBucketVersioning": "admin";
+  readonly "s3:PutBucketObjectLockConfiguration": "admin";
+  readonly "s3:PutBucketCORS": "admin";
+  readonly "s3:PutBucketTagging": "admin";
+  readonly "s3:PutEncryptionConfiguration": "admin";
+  readonly "s3:PutBucketWebsite": "admin";
+  readonly "s3:DeleteBucketWebsite": "admin";
+  readonly "s3:PutBucketOwnershipControls": "admin";
+  readonly "s3:PutReplicationConfiguration": "admin";
+  readonly "quorumfs:ConfigureBucket": "admin";
+  readonly "s3:PutBucketPolicy": "all";
+  readonly "s3:DeleteBucketPolicy": "all";
+  readonly "s3:PutBucketAcl": "all";
+  readonly "s3:PutBucketPublicAccessBlock": "all";
+  readonly "s3:PutLifecycleConfiguration": "all";
+  readonly "s3:PutBucketNotification": "all";
+  readonly "admin:ServerInfo": "observe";
+  readonly "admin:Prometheus": "observe";
+  readonly "admin:CreateUser": "operate";
+  readonly "admin:DeleteUser": "operate";
+  readonly "admin:ListUsers": "operate";
+  readonly "admin:GetUser": "operate";
+  readonly "admin:EnableUser": "operate";
+  readonly "admin:DisableUser": "operate";
+  readonly "admin:AddUserToGroup": "operate";
+  readonly "admin:RemoveUserFromGroup": "operate";
+  readonly "admin:GetGroup": "operate";
+  readonly "admin:ListGroups": "operate";
+  readonly "admin:EnableGroup": "operate";
+  readonly "admin:DisableGroup": "operate";
+  readonly "admin:CreatePolicy": "operate";
+  readonly "admin:DeletePolicy": "operate";
+  readonly "admin:GetPolicy": "operate";
+  readonly "admin:ListUserPolicies": "operate";
+  readonly "admin:AttachUserOrGroupPolicy": "operate";
+  readonly "admin:UpdatePolicyAssociation": "operate";
+  readonly "admin:CreateServiceAccount": "operate";
+  readonly "admin:UpdateServiceAccount": "operate";
+  readonly "admin:RemoveServiceAccount": "operate";
+  readonly "admin:ListServiceAccounts": "operate";
+  readonly "admin:GetBucketQuota": "operate";
+  readonly "admin:SetBucketQuota": "operate";
+  readonly "quorumfs:Observe": "observe";
+  readonly "quorumfs:Operate": "operate";
+  readonly "s3:ListAllMyBuckets": "never";
+};
+type Action = keyof typeof actionNeeds;
+/**
+ * The actions that a grant can allow, each with the right that includes it. Those under `list` apply to the bucket,
+ * and the others to its files.
+ */
+declare const policyActions: {
+  readonly GetObject: "read";
+  readonly GetObjectAcl: "read";
+  readonly GetObjectTagging: "read";
+  readonly PutObject: "write";
+  readonly PutObjectAcl: "write";
+  readonly PutObjectTagging: "write";
+  readonly DeleteObjectTagging: "write";
+  readonly AbortMultipartUpload: "write";
+  readonly ListMultipartUploadParts: "write";
+  readonly DeleteObject: "delete";
+  readonly ListBucket: "list";
+  readonly ListBucketVersions: "list";
+  readonly ListBucketMultipartUploads: "list";
+  readonly GetBucketLocation: "list";
+};
+type PolicyAction = keyof typeof policyActions;
+/** A path, or all paths that begin with it. */
+interface PathPattern {
+  readonly text: string;
+  readonly isPrefix: boolean;
+}
+interface Grant {
+  /** Whom the grant applies to: `everybody` (even without a key), `any key`, or the named keys. */
+  readonly to: "everybody" | "any key" | readonly string[];
+  readonly action: PolicyAction;
+  /** The paths of files, or the prefixes that may be listed. */
+  readonly paths: readonly PathPattern[];
+}
+/** A caller with everything that it has been given. */
+interface Identity {
+  readonly kind: "key" | "anonymous";
+  /** The name of its key. */
+  readonly name?: string;
+  /** Its own rules, and those of its groups. */
+  readonly rules: readonly AccessRule[];
+  /** Its own policies, and those of its groups. */
+  readonly policies?: readonly Policy[] | undefined;
+  /** Policies of a service account or a session, each of which must allow a request as well. */
+  readonly limits?: readonly Policy[] | undefined;
+  /**
+   * Its names in bucket policies: `user/NAME` or `role/NAME` first, then others such as `group/NAME`. Default: the user
+   * with the key's name.
+   */
+  readonly principals?: readonly string[] | undefined;
+  /** Its `aws:username`, if its user has a name that no key can have. */
+  readonly userName?: string | undefined;
+  readonly session?: SessionFacts | undefined;
+}
+interface SessionFacts {
+  readonly id: string;
+  /** The name that the issuer has for the session's owner, or else the name that the owner gave to the session. */
+  readonly person: string;
+  /** The claims of the token that the session was exchanged for, by condition key, such as `jwt:sub`. */
+  readonly claims?: Readonly<Record<string, string>> | undefined;
+}
+interface ActionRequest {
+  readonly action: Action;
+  readonly bucket?: string | undefined;
+  /** The path of a file, or the prefix of a listing. */
+  readonly path?: string | undefined;
+  readonly facts?: RequestFacts | undefined;
+  /**
+   * This is one step of a request, whose other facts are checked when they are known, as for a part of an upload. A
+   * condition on a fact that is missing then neither denies, nor keeps a statement from allowing.
+   */
+  readonly isPartial?: boolean | undefined;
+  /**
+   * The tags of the stored version, in the format of `x-amz-tagging`; empty if it is new or missing. Without them, a
+   * condition on them counts against the caller. With `later`, it counts for the caller, so ask again with the version.
+   * The same holds for the named key that the version is encrypted with.
+   */
+  readonly existing?:
+    | {
+        readonly tags: string;
+        readonly namedKey?: string | undefined;
+      }
+    | "later"
+    | undefined;
+  /** This is S3's call that reads or sets the ACL of an object, and not a request that merely includes an ACL. */
+  readonly isAclCall?: boolean | undefined;
+  /** This is S3's HeadBucket, which MinIO decides as a listing without a prefix. */
+  readonly isHeadBucket?: boolean | undefined;
+  /** Statements with MinIO's meaning are asked about this in place of `action`. */
+  readonly partInMinio?: PartOfRead | undefined;
+  /** A right that rules must grant besides that of the action. */
+  readonly furtherRight?: Right | undefined;
+}
+/** To read an object includes these here. MinIO asks for each by its own name. */
+declare const partsOfRead: readonly [
+  "s3:GetObjectAttributes",
+  "s3:GetObjectVersionAttributes",
+  "s3:GetObjectVersion",
+  "s3:GetObjectRetention",
+  "s3:GetObjectLegalHold",
+];
+type PartOfRead = (typeof partsOfRead)[number];
+/** What conditions can know about a request. */
+interface RequestFacts {
+  readonly delimiter?: string | undefined;
+  readonly maxKeys?: string | undefined;
+  /** Empty for a request about versions that names none. */
+  readonly versionId?: string | undefined;
+  readonly acl?: string | undefined;
+  readonly copySource?: string | undefined;
+  readonly metadataDirective?: string | undefined;
+  readonly encryption?: string | undefined;
+  readonly kmsKeyId?: string | undefined;
+  /** The named key that is really used, whether or not the request has chosen it. */
+  readonly namedKey?: string | undefined;
+  readonly customerAlgorithm?: string | undefined;
+  readonly storageClass?: string | undefined;
+  /** In the format of the header `x-amz-tagging`. */
+  readonly tags?: string | undefined;
+  /** `GOVERNANCE` or `COMPLIANCE`. */
+  readonly lockMode?: string | undefined;
+  readonly retainUntilMs?: number | undefined;
+  /** `ON` or `OFF`. */
+  readonly legalHold?: string | undefined;
+}
+/** Where a request comes from. */
+interface Origin {
+  /** An IP address; undefined if the caller has none. */
+  readonly address: string | undefined;
+  /** It is on this machine, and uses no network. */
+  readonly isLocal?: boolean;
+  /** The clients that it says it forwards for, without being a trusted proxy. `""` is one that it does not name. */
+  readonly claimedAddresses?: readonly string[] | undefined;
+  readonly isEncrypted: boolean;
+  readonly referer?: string | undefined;
+  readonly userAgent?: string | undefined;
+  /** `REST-HEADER`, `REST-QUERY-STRING` or `POST`. */
+  readonly authType?: string | undefined;
+}
+interface Question {
+  readonly identity: Identity;
+  readonly request: ActionRequest;
+  readonly origin: Origin;
+  readonly wallMs: number;
+}
+type Policy = readonly Statement[];
+interface Statement {
+  readonly effect: "Allow" | "Deny";
+  /** Where it stands, for people: `statement 2 of policy readers`. */
+  readonly source: string;
+  /** As it was written. */
+  readonly text: string;
+  /** It allows anybody, with no condition that only certain callers can meet. */
+  readonly isPublic?: boolean;
+  /** It allows `quorumfs:Operate`, if its conditions hold. */
+  readonly makesOperator?: boolean;
+  /** It allows that or a part of it, such as `admin:CreateUser`. */
+  readonly administers?: boolean;
+  /** It has MinIO's meaning. */
+  readonly isOfMinio?: boolean;
+  /** What it says in AWS's meaning, if it is in a bucket's policy and grants can say all of that. */
+  readonly grants?: readonly Grant[] | undefined;
+  applies(question: Question): boolean;
+  /** What it says about this caller in a bucket, whatever the request; undefined if nothing. */
+  reach(identity: Identity, bucket: string): Reach | undefined;
+}
+interface Reach {
+  readonly actions: readonly Action[];
+  /** The paths that it is about begin with one of these. */
+  readonly prefixes: readonly string[];
+  /** The same for the prefixes of listings. */
+  readonly listPrefixes: readonly string[];
+  /** A condition or a pattern leaves out some of that. */
+  readonly isRestricted: boolean;
+}
+/**
+ * - `datanode`, `supernode`, `gateway`: proved by a certificate.
+ * - `key`: a caller with an access key, a session, or a client certificate for a key. It is replaced when the key or
+ *   its policies change, also for streams that are open.
+ * - `anonymous`: over TLS, but without a key; `rules` are what everybody may do.
+ * - `trusted`: any caller of a cluster that has no TLS, or does not insist on it yet.
+ */
+type Principal =
+  | {
+      readonly kind: "datanode";
+      readonly node: number | undefined;
+      readonly certificateId: string;
+    }
+  | {
+      readonly kind: "supernode" | "gateway";
+      readonly certificateId: string;
+    }
+  | (Client & {
+      readonly kind: "key";
+      readonly name: string;
+    })
+  | (Client & {
+      readonly kind: "anonymous";
+    })
+  | {
+      readonly kind: "trusted";
+    };
+interface Client extends Identity {
+  readonly surroundings?: Surroundings;
+}
+/** What a decision needs besides the caller and the request. */
+interface Surroundings {
+  /** A request must be allowed from each of them. The console's has two: its own, and that of the browser. */
+  readonly origins: readonly Origin[];
+  wallMs(): number;
+  /** @throws QuorumError `unavailable` if this node has not received it yet */
+  bucketPolicy(bucket: string): Policy;
+  hasPublicBucket(): boolean;
 }
 /**
  * `supernode`: keeps members, layout and keys. `datanode`: stores and votes. `gateway`: serves clients of other
@@ -2609,10 +2609,7 @@ export interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepO
   readonly fromVersionId?: string;
 }
 export interface RevisionOptions extends OperationOptions {
-  /**
-   * For the console: fails with `precondition_failed` unless what is to be changed still has this revision, and with
-   * `unimplemented` while a SuperNode of 0.7.0 leads.
-   */
+  /** For the console: fails with `precondition_failed` unless what is to be changed still has this revision. */
   readonly ifRevision?: string | undefined;
 }
 export interface SetAttributesOptions extends OperationOptions, ConditionOptions {
@@ -2623,7 +2620,7 @@ export interface SetAttributesOptions extends OperationOptions, ConditionOptions
   readonly versionId?: string;
   /**
    * With `versionId`: sets or removes only the attributes of these names. No condition protects an older version, so
-   * this keeps what others change meanwhile. Pass the others too: during a rolling upgrade, all may be replaced.
+   * this keeps what others change meanwhile.
    */
   readonly only?: readonly string[];
   /**

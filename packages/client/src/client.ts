@@ -298,8 +298,7 @@ export class Client implements QuorumFs {
   }
 
   async checkPut(name: string, options: CheckPutOptions = {}): Promise<void> {
-    // No content has this hash, so a DataNode that knows no dry runs stores nothing either.
-    const dryRun = { ...options, ifMatch: "f".repeat(64), dryRun: true };
+    const dryRun = { ...options, dryRun: true };
     // Not empty, since a bucket that demands encryption accepts empty files.
     await this.put(name, new Uint8Array(1), dryRun).catch(ignore("precondition_failed"));
   }

@@ -295,10 +295,7 @@ export interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepO
 }
 
 export interface RevisionOptions extends OperationOptions {
-  /**
-   * For the console: fails with `precondition_failed` unless what is to be changed still has this revision, and with
-   * `unimplemented` while a SuperNode of 0.7.0 leads.
-   */
+  /** For the console: fails with `precondition_failed` unless what is to be changed still has this revision. */
   readonly ifRevision?: string | undefined;
 }
 
@@ -310,7 +307,7 @@ export interface SetAttributesOptions extends OperationOptions, ConditionOptions
   readonly versionId?: string;
   /**
    * With `versionId`: sets or removes only the attributes of these names. No condition protects an older version, so
-   * this keeps what others change meanwhile. Pass the others too: during a rolling upgrade, all may be replaced.
+   * this keeps what others change meanwhile.
    */
   readonly only?: readonly string[];
   /**

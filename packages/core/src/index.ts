@@ -12,21 +12,13 @@ export { conditionFailed, type FailedCondition } from "./errors/condition-failed
 export { ignore } from "./errors/ignore.js";
 export { invalidArgument } from "./errors/invalid-argument.js";
 export { denied, refused } from "./errors/refusals.js";
-export { clusterVersionOf, ownClusterVersion } from "./cluster-version.js";
 export {
-  callSinceOldestRelease,
-  claimedAbilities,
-  claimedVotes,
   isDataNodeTooOld,
-  isGatewaysPut,
-  isReleaseTooOld,
-  knowsDefaultScheme,
+  isGatewayTooOld,
   oldestClusterVersion,
+  ownClusterVersion,
   tooOldError,
-  refusesReadsOfDeletedBuckets,
-  unconfirmedViewWaitMs,
-  votesGuardKeys,
-} from "./mixing.js";
+} from "./cluster-version.js";
 export { bucketId, type BucketId, nodeId, type NodeId, type PartitionId } from "./ids.js";
 export { damagedCount, repairedCount, unrepairedCount } from "./observe/damage-counts.js";
 export { type EventKind, eventKinds, type EventSeverity } from "./observe/event-kinds.js";

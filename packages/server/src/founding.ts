@@ -17,8 +17,8 @@ export interface PeerState {
   readonly isEmpty: boolean;
   /** Empty if it has never contacted a cluster. */
   readonly clusterId: string;
-  /** Empty without `--zone`; undefined from release 0.7.0. */
-  readonly zone?: string | undefined;
+  /** Empty without `--zone`. */
+  readonly zone: string;
   readonly charter?: Charter | undefined;
 }
 

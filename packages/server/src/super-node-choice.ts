@@ -18,13 +18,10 @@ export const usualSuperNodes = 3;
 
 /** @param others the answers of all other peers */
 export function charterOf(self: PeerState, others: readonly PeerAnswer[], replicas: number): Charter | undefined {
+  if (self.peers.length <= usualSuperNodes) return undefined;
   const states = [self, ...others.filter((answer) => "peers" in answer)];
-  const peers = self.peers.flatMap((address) => {
-    const zone = states.find((state) => state.address === address)?.zone;
-    return zone === undefined ? [] : [{ address, zone }];
-  });
-  // A server that reports no zone is of an earlier release, and counts on the first peers.
-  if (peers.length < self.peers.length || peers.length <= usualSuperNodes) return undefined;
+  const zones = new Map(states.map(({ address, zone }) => [address, zone]));
+  const peers = self.peers.map((address) => ({ address, zone: zones.get(address) ?? "" }));
   // Five replicas survive two machines, and so should the SuperNodes.
   return { peers, superNodes: replicas >= 5 ? 5 : usualSuperNodes };
 }

@@ -2,13 +2,9 @@ import { expect, test } from "@jest/globals";
 import { charterOf, chooseSuperNodes } from "../src/super-node-choice.js";
 
 /** A machine's zone is the first letter of its name. */
-function found(list: string, { replicas = 3, old = "" } = {}) {
+function found(list: string, { replicas = 3 } = {}) {
   const peers = list.split(" ");
-  const [self, ...others] = peers.map((address) => ({
-    address,
-    peers,
-    zone: address === old ? undefined : address[0],
-  }));
+  const [self, ...others] = peers.map((address) => ({ address, peers, zone: address[0] }));
   return charterOf(self, others, replicas);
 }
 
@@ -21,7 +17,6 @@ test.each([
   ["two more are spread too", found(racks), racks, 5, "a1 b1 c1 a2 b2"],
   ["one zone has them on its first peers", found("a1 a2 a3 a4"), "a1 a2 a3 a4", undefined, "a1 a2 a3"],
   ["a cluster without a charter keeps its first peers", undefined, racks, undefined, "a1 a2 a3"],
-  ["so does one with a founder of an earlier release", found(racks, { old: "c2" }), racks, undefined, "a1 a2 a3"],
   ["added and removed machines move none", found(racks), "a1 a3 b1 b3 c1 c2 c3 d1 d2 d3", undefined, "a1 b1 c1"],
   [
     "a machine in the place of another gets its SuperNode",

@@ -29,7 +29,11 @@ export function requireRevision(ifRevision: string | undefined, current: () => s
   if (ifRevision !== undefined && ifRevision !== current()) throw refused(`${title} was changed meanwhile`);
 }
 
-/** Adds ChangeIfUnchanged. @param guarded the routes with their permission checks, which a carried call passes too */
+/**
+ * Adds ChangeIfUnchanged, in which the clients of 0.8.0 send such changes.
+ *
+ * @param guarded the routes with their permission checks, which a carried call passes too
+ */
 export function withConditionalChanges(guarded: readonly Route[]): readonly Route[] {
   const carry = async ({ path, request }: ChangeIfUnchangedRequest, call: CallContext) => {
     const route = conditionalPaths.includes(path) ? guarded.find(({ method }) => method.path === path) : undefined;

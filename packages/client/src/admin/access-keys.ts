@@ -3,7 +3,6 @@ import {
   anonymousName,
   checkBucketName,
   checkKeyName,
-  claimedAbilities,
   invalidArgument,
   noop,
   requireWholeNumber,
@@ -342,7 +341,7 @@ async function* watchKeys(
     open: (channel, options) =>
       channel.serverStream(
         AccessServiceService.watchAccessKeys,
-        { ...claimedAbilities, position: watch.position(), watcherId },
+        { knowsPolicies: true, position: watch.position(), watcherId },
         options,
       ),
   });

@@ -134,7 +134,7 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
         call,
       );
       if (unconfirmedGateways.length > 0) {
-        const reason = `the settings of bucket ${name} are not confirmed by the gateway at ${unconfirmedGateways.join(", ")}, which is down, cut off, or not upgraded yet`;
+        const reason = `the settings of bucket ${name} are not confirmed by the gateway at ${unconfirmedGateways.join(", ")}, which is down or cut off`;
         deps.log.warn("bucket.not-confirmed", { reason });
       }
       return toBucketSettingsInfo(required(settings, "settings"));

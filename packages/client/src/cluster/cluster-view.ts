@@ -7,7 +7,6 @@ import {
   chunkAssignmentOf,
   chunkPartition,
   type ChunkPiece,
-  clusterVersionOf,
   completeQuorum,
   distinctQuorums,
   filePartition,
@@ -26,7 +25,6 @@ import {
   type ShardPlace,
   type ShardTable,
   tableOf,
-  votesGuardKeys,
 } from "@quorumfs/core";
 import { type Bucket, type Cluster, type Node, NodeRole, type Partition, type ViewPosition } from "@quorumfs/proto";
 import { type BucketInfo, byName, toBucketInfo } from "../model/bucket.js";
@@ -61,8 +59,6 @@ export class ClusterView {
   readonly #shardTables: readonly ShardTable[];
   /** Those of the users' buckets, each once; computed at their first use. */
   #quorums: readonly QuorumSettings[] | undefined;
-  /** Whether the vote on a put looks at the key of the file that it replaces. */
-  readonly guardsKeys: boolean;
   readonly areDisksEncrypted: boolean;
   readonly isAnyDiskEncrypted: boolean;
   readonly hasEnvelopes: boolean;
@@ -84,7 +80,6 @@ export class ClusterView {
     this.#stores = new Map(cluster.buckets.map(({ id, store }) => [id, store]));
     this.#shardTables = cluster.shardTables?.tables ?? [];
     const members = cluster.nodes.filter(({ role }) => role !== NodeRole.NODE_ROLE_LOST);
-    this.guardsKeys = votesGuardKeys(clusterVersionOf(members));
     this.areDisksEncrypted = members.length > 0 && members.every(({ encrypts }) => encrypts);
     this.isAnyDiskEncrypted = members.some(({ encrypts }) => encrypts);
     this.hasEnvelopes = cluster.hasEnvelopes === true;

@@ -2,14 +2,24 @@ import {
   CancelScope,
   type Clock,
   continues,
+  isDataNodeTooOld,
   type Log,
   Notifier,
   pause,
   positionOf,
   QuorumError,
   type Random,
+  tooOldError,
 } from "@quorumfs/core";
-import { type Cluster, ClusterServiceService, LoadDetail, type Loads, type WatchLayoutResponse } from "@quorumfs/proto";
+import {
+  type Cluster,
+  ClusterServiceService,
+  LoadDetail,
+  type Loads,
+  type Node,
+  NodeRole,
+  type WatchLayoutResponse,
+} from "@quorumfs/proto";
 import { backoffMs } from "../retry/backoff.js";
 import type { Relay } from "../routing/node-route.js";
 import type { ClusterCache } from "./cluster-cache.js";
@@ -76,10 +86,11 @@ export class ClusterWatch {
    * @throws QuorumError `unavailable` if there is none within `timeoutMs`
    */
   async start(timeoutMs: number, signal?: AbortSignal): Promise<ClusterView> {
-    this.#cachedCluster = await this.#options.cache?.load();
+    const cached = await this.#options.cache?.load();
+    this.#cachedCluster = cached && tooOldNodeOf(cached) ? undefined : cached;
     // The channel gets the cached SuperNode addresses, but not the cached cluster id: a SuperNode that answers
     // overrides the cache, even if it belongs to another cluster.
-    this.#options.control.channel.learn({ superNodes: this.#cachedCluster?.superNodes });
+    this.#options.control.channel.learn({ superNodes: cached?.superNodes });
     this.#running ??= this.#run();
     const waitMs = this.#cachedCluster ? Math.min(timeoutMs, cacheFallbackMs) : timeoutMs;
     using wait = new CancelScope(signal).abortAfter(this.#options.clock, waitMs);
@@ -169,6 +180,8 @@ export class ClusterWatch {
 
   #applyCluster(cluster: Cluster): void {
     const { control, log, cache } = this.#options;
+    const tooOld = tooOldNodeOf(cluster);
+    if (tooOld) throw tooOldError(`the DataNode at ${tooOld.address}`, "permission_denied");
     const view = new ClusterView(cluster);
     const previous = this.#view;
     const isOtherCluster = previous !== undefined && view.clusterId !== previous.clusterId;
@@ -219,4 +232,9 @@ export class ClusterWatch {
     await this.#running;
     await this.#options.cache?.settled();
   }
+}
+
+/** Such a node would ignore parts of our requests, such as that a file has to stay encrypted. */
+function tooOldNodeOf({ nodes }: Cluster): Node | undefined {
+  return nodes.find((node) => node.role !== NodeRole.NODE_ROLE_LOST && isDataNodeTooOld(node));
 }

@@ -9,7 +9,6 @@ import { isDeepStrictEqual } from "node:util";
 import {
   checkBucketName,
   checkLifecycleRules,
-  claimedAbilities,
   type Clock,
   gapError,
   LifecyclePolicy,
@@ -78,7 +77,7 @@ async function fetchRules(
   options: OperationOptions,
 ) {
   checkBucketName(request.name);
-  const response = await control.ask(AdminServiceService.getLifecycle, { ...request, ...claimedAbilities }, options);
+  const response = await control.ask(AdminServiceService.getLifecycle, request, options);
   return { ...response, rules: JSON.parse(response.rules) as readonly LifecycleRule[] };
 }
 

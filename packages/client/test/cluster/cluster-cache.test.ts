@@ -2,7 +2,9 @@ import { mkdtemp, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
-import type { Log } from "@quorumfs/core";
+import { type Log, silentLog } from "@quorumfs/core";
+import { privateFile } from "@quorumfs/platform";
+import { ClusterCache } from "../../src/cluster/cluster-cache.js";
 import { connect, type QuorumFs } from "../../src/index.js";
 import { FakeCluster, superNodeAddress } from "../fakes/fake-cluster.js";
 
@@ -49,6 +51,15 @@ async function remember(): Promise<void> {
   await (await open()).close();
   logged = [];
 }
+
+it("a cluster with a DataNode before 0.8.0 is refused, also if the cache has its view", async () => {
+  const [first, ...others] = cluster.cluster.nodes;
+  cluster.cluster = { ...cluster.cluster, nodes: [{ ...first, fileRules: 9 }, ...others] };
+  const cache = new ClusterCache({ file: privateFile(cacheFile), endpoints: [superNodeAddress], log: silentLog });
+  cache.save(cluster.cluster);
+  await cache.settled();
+  await expect(open()).rejects.toThrow(`the DataNode at ${first.address} runs a release before 0.8.0`);
+});
 
 describe("the cluster cache file", () => {
   it("is used while the SuperNode is down, until it returns", async () => {

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { firstLayout, nodeId, type Random } from "@quorumfs/core";
+import { firstLayout, nodeId, ownClusterVersion, type Random } from "@quorumfs/core";
 import {
   type Cluster,
   Durability,
@@ -285,7 +285,7 @@ function nodeOf(id: number): Node {
     version: "0.1.0",
     role: NodeRole.NODE_ROLE_ACTIVE,
     metricsAddress: "",
-    fileRules: 1,
+    fileRules: ownClusterVersion,
     certificateId: "",
   };
 }

@@ -27,8 +27,7 @@ interface MomentsOptions {
 }
 
 const folder = "reading/";
-const deniedReason =
-  "a snapshot needs s3:ListBucketVersions and s3:GetObjectVersion; SuperNodes before 0.8.0 ask for the right admin";
+const deniedReason = "a snapshot needs s3:ListBucketVersions and s3:GetObjectVersion";
 /** After these, the cluster has surely taken no snapshot. */
 const refusals = ["permission_denied", "invalid_argument", "precondition_failed"];
 

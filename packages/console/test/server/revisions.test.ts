@@ -1,12 +1,9 @@
 /** A change with a revision is made only if nobody else has changed the same thing. */
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { silentLog } from "@quorumfs/core";
-import { grpcNetwork } from "@quorumfs/rpc";
 import { type Cluster, startCluster } from "@quorumfs/test-support";
 import { askJson } from "@quorumfs/test-support/console-requests";
 import { allow, textOf } from "@quorumfs/test-support/policies";
-import { consoleFor } from "../support/own-console.js";
 
 let cluster: Cluster;
 let fs: QuorumFs;
@@ -20,9 +17,9 @@ beforeAll(async () => {
 
 afterAll(() => cluster.close());
 
-function send(line: string, body?: object, url = cluster.consoleUrl) {
+function send(line: string, body?: object) {
   const [method, path] = line.split(" ");
-  return askJson(url, `/api/${path}`, method, body);
+  return askJson(cluster.consoleUrl, `/api/${path}`, method, body);
 }
 
 const get = async (path: string) => (await send(`GET ${path}`)).json;
@@ -126,22 +123,4 @@ test("creating a group does not replace one, and changing its policies keeps its
   const { revision } = await group("new").shown();
   await send(`PUT access/group?revision=${revision}`, { name: "new", policies: ["readonly"] });
   expect(await group("new").shown()).toMatchObject({ rules, policies: ["readonly"] });
-});
-
-test("a leader that cannot check the revision makes no change", async () => {
-  const network = grpcNetwork({ log: silentLog });
-  // Like a leader of 0.7.0, this one knows no method of that name.
-  const connect = (options) => {
-    const channel = network.connect(options);
-    const unary = channel.unary.bind(channel);
-    const renamed = (method) => ({ ...method, path: method.path.replace("ChangeIfUnchanged", "Unknown") });
-    return Object.assign(channel, { unary: (method, ...rest) => unary(renamed(method), ...rest) });
-  };
-  await using own = await consoleFor(cluster, { network: { connect, listen: (options) => network.listen(options) } });
-  const mixed = key("mixed");
-  await mixed.change(0);
-  const before = await mixed.shown();
-  const { json } = await send(`POST keys/change?revision=${before.revision}`, { name: "mixed", rules }, own.url);
-  expect(json).toMatchObject({ code: "unimplemented", message: expect.stringContaining("finish the upgrade") });
-  expect(await mixed.shown()).toEqual(before);
 });

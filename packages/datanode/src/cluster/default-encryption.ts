@@ -4,7 +4,6 @@ import {
   encryptionIn,
   formatEncryption,
   isBucketEncryption,
-  isGatewaysPut,
   isInternalBucket,
   type KeyGuard,
   type Principal,
@@ -45,16 +44,14 @@ function bringsPlaintext({ content, size, attributes, keepModifiedAt, mutation }
 }
 
 /** Undefined if the put may replace any file. An empty one may not, since the next put would then be plain text. */
-export function keyGuardOf(put: PutRequest, principal: Principal | undefined): KeyGuard | undefined {
+export function keyGuardOf(put: PutRequest): KeyGuard | undefined {
   const { path, content, size, attributes, keepEncryption, mutation } = put;
   const isFolder = path.endsWith("/") && content.length + size === 0;
   if (keepEncryption === KeepEncryption.KEEP_ENCRYPTION_NO || isFolder || mutation?.siteTurn !== undefined)
     return undefined;
   if (keepEncryption === KeepEncryption.KEEP_ENCRYPTION_SAME_KEY)
     return { encryption: encryptionIn(attributes), isCondition: true };
-  if (attributes.has(s3EnvelopeAttribute) || (!keepEncryption && isGatewaysPut(attributes, principal)))
-    return undefined;
-  return plaintextGuard;
+  return attributes.has(s3EnvelopeAttribute) ? undefined : plaintextGuard;
 }
 
 const plaintextGuard: KeyGuard = { encryption: undefined, isCondition: false };

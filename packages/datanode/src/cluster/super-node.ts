@@ -1,9 +1,8 @@
 import {
   type CancelSignal,
-  claimedAbilities,
   type Clock,
   type Duplex,
-  isReleaseTooOld,
+  isDataNodeTooOld,
   type Network,
   QuorumError,
   tooOldError,
@@ -18,6 +17,7 @@ import {
   type HeartbeatResponse,
   type JoinRequest,
   LoadDetail,
+  NodeRole,
   type RecordAuditHeadRequest,
   type RevokeAccessKeyRequest,
   type WatchAccessKeysResponse,
@@ -84,12 +84,12 @@ export class SuperNode {
     );
     if (!cluster)
       throw new QuorumError({ code: "internal", message: "the SuperNode's answer to Join does not name the cluster" });
-    if (leaderVersion === undefined) {
-      const { version } = await this.#leaderChannel().unary(AdminServiceService.getStatus, {}, options);
-      // A node that serves already must not stop because the wrong SuperNode has won an election.
-      const code = this.#hasJoined ? "unavailable" : "precondition_failed";
-      if (isReleaseTooOld(version)) throw tooOldError("the leading SuperNode", code);
-    }
+    // A node that serves already must not stop because the wrong SuperNode has won an election.
+    if (leaderVersion === undefined)
+      throw tooOldError("the leading SuperNode", this.#hasJoined ? "unavailable" : "precondition_failed");
+    // A leader of 0.8.0 admits them. The operator has to hear of it while most machines still run.
+    const tooOld = cluster.nodes.find((node) => node.role !== NodeRole.NODE_ROLE_LOST && isDataNodeTooOld(node));
+    if (tooOld && !this.#hasJoined) throw tooOldError(`the DataNode at ${tooOld.address}`, "precondition_failed");
     this.#hasJoined = true;
     return { clusterId, nodeId, cluster, vouches: !cannotVouch };
   }
@@ -129,7 +129,7 @@ export class SuperNode {
     const { position } = this.#options.store.view;
     return this.#leaderChannel().serverStream(
       AccessServiceService.watchAccessKeys,
-      { ...claimedAbilities, position },
+      { knowsPolicies: true, position },
       { signal },
     );
   }

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from "@jest/globals";
 import { QuorumError, serverStreamRoute } from "@quorumfs/core";
-import { AccessServiceService } from "@quorumfs/proto";
+import { AccessServiceService, NodeRole } from "@quorumfs/proto";
 import { MemoryDisk, settle } from "@quorumfs/test-support/fakes";
 import { filesBucket } from "../support/fake-super-node.js";
 import { SmallCluster } from "../support/small-cluster.js";
@@ -20,15 +20,24 @@ describe("membership", () => {
     expect(cluster.superNode.joins[0]?.address).toBe(cluster.nodes[0]?.address);
   });
 
-  it("does not start under a SuperNode before 0.7.0, but does not stop when one takes over", async () => {
+  it("does not start under a SuperNode before 0.8.0, but does not stop when one takes over", async () => {
     cluster = await SmallCluster.start();
-    cluster.superNode.release = "0.6.0";
+    cluster.superNode.leaderVersion = undefined;
     cluster.network.kill("super:1");
     await cluster.network.listen({ host: "super", port: 1, routes: cluster.superNode.routes });
     await cluster.clock.advance(5000);
     await cluster.files(0).put("a", "1");
     expect(await content(1, "a")).toBe("1");
     await expect(cluster.startNode(3, new MemoryDisk())).rejects.toThrow("stop all machines, upgrade them");
+  });
+
+  it("does not start beside a DataNode before 0.8.0 that a leader has admitted, unless that is lost", async () => {
+    cluster = await SmallCluster.start();
+    const [first, ...others] = cluster.superNode.cluster.nodes;
+    cluster.superNode.publish({ nodes: [{ ...first, fileRules: 9 }, ...others] });
+    await expect(cluster.startNode(3, new MemoryDisk())).rejects.toThrow(`at ${first.address} runs a release before`);
+    cluster.superNode.publish({ nodes: [{ ...first, fileRules: 9, role: NodeRole.NODE_ROLE_LOST }, ...others] });
+    await cluster.startNode(3, new MemoryDisk());
   });
 
   it("sends a heartbeat with its load every half second", async () => {

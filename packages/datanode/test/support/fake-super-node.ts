@@ -4,6 +4,7 @@ import {
   duplexRoute,
   firstLayout,
   nodeId,
+  ownClusterVersion,
   type QuorumError,
   type Route,
   serverStreamRoute,
@@ -37,7 +38,7 @@ export class FakeSuperNode {
   refusal: QuorumError | undefined;
   cluster: Cluster;
   readonly #watchers = new Set<() => void>();
-  release = "0.7.0";
+  leaderVersion: number | undefined = ownClusterVersion;
   /** How often loads were published. */
   #loadsTold = 0;
 
@@ -68,7 +69,7 @@ export class FakeSuperNode {
       serverStreamRoute(ClusterServiceService.watchLayout, (_request, { signal }) => this.#watch(signal)),
       unaryRoute(AdminServiceService.getStatus, async () => ({
         clusterId: this.cluster.clusterId,
-        version: this.release,
+        version: "test",
         startedAtMs: 0,
         cluster: this.cluster,
         condition: "ready",
@@ -114,14 +115,14 @@ export class FakeSuperNode {
       version,
       role,
       metricsAddress: "",
-      fileRules: 1,
+      fileRules: request.fileRules,
       certificateId: "",
     };
     const joined = [...nodes.filter((other) => other.id !== id), node];
     const placed = joined.map((other) => ({ id: nodeId(other.id), zone: other.zone, weight: 1 }));
     const layout = this.cluster.layout ?? (joined.length >= replicas ? layoutOf(placed, replicas) : undefined);
     this.publish({ nodes: joined, layout });
-    return { clusterId, nodeId: id, cluster: this.cluster };
+    return { clusterId, nodeId: id, cluster: this.cluster, leaderVersion: this.leaderVersion };
   }
 
   async *#watch(signal: CancelSignal): AsyncGenerator<WatchLayoutResponse> {

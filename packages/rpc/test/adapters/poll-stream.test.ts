@@ -155,7 +155,7 @@ test("the leader is asked over a second connection only at its own address, not 
   while (peers.size === 1) await channel.unary(findLeader, {}, {});
 });
 
-test("a server without such streams, as in release 0.4.0, answers every poll", async () => {
+test("a plain gRPC server, which has no such streams, answers every poll", async () => {
   const server = new Server();
   server.addService({ checkHealth }, { checkHealth: (_call, reply) => reply(null, { fault: "old" }) });
   const port = await new Promise<number>((resolve) =>

@@ -82,7 +82,7 @@ test("with TLS, a SuperNode joins, relays calls, and stays out once it is remove
   expect(await relayed(follower, { ...login, key: undefined }, listBuckets)).toMatch(/^permission_denied/);
   expect(await relayed(follower, "plaintext", listBuckets)).toContain("accepts only TLS");
 
-  // So has a change with a revision, which travels inside another call.
+  // So has a change with a revision, which a client of 0.8.0 sends inside another call.
   const { changeIfUnchanged, setJobRate } = AdminServiceService;
   const change = (who, seen, { path } = setJobRate) => {
     const request = setJobRate.requestSerialize({ bytesPerSecond: 2 ** 20, ifRevision: revisionOf.jobRate(seen) });

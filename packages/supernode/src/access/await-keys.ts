@@ -7,7 +7,6 @@ import {
   QuorumError,
   type Route,
   unaryRoute,
-  unconfirmedViewWaitMs,
 } from "@quorumfs/core";
 import { AccessServiceService, type AwaitAccessKeysResponse } from "@quorumfs/proto";
 import { AccessKeyStream } from "@quorumfs/security";
@@ -65,10 +64,7 @@ export async function awaitServers(
       ({ address, caller, isSilent }) => isSilent || !hasKeys(caller) || !hasView(address),
     );
     const slowNodes = nodes.filter((id) => state.healthOf(id) === "up" && state.keysRevisionOf(id) !== undefined);
-    const slowGateways = gateways.flatMap(({ address, caller, isSilent }) => {
-      const isGivenUp = hasKeys(caller) && hasView(address) === undefined && waitedMs >= unconfirmedViewWaitMs;
-      return isSilent || isGivenUp ? [] : address;
-    });
+    const slowGateways = gateways.filter(({ isSilent }) => !isSilent).map(({ address }) => address);
     if (slowNodes.length + slowGateways.length === 0 || waitedMs >= waitMsMax || signal?.aborted)
       return { nodes, gateways: gateways.map(({ address }) => address).sort(), slowNodes, slowGateways };
     await pause(clock, checkEveryMs);

@@ -2,22 +2,13 @@
  * Decides whether a bucket can be deleted without some DataNodes (PROTOCOL.md, "Deleting a bucket"). Its tombstone
  * makes them destroy what they have of it when they return, so the others must prove that it is nothing of worth. Pure.
  */
-import {
-  assignmentsOf,
-  firstQuorumsOf,
-  isRecovering,
-  type Layout,
-  type NodeId,
-  quorumsFor,
-  refusesReadsOfDeletedBuckets,
-} from "@quorumfs/core";
+import { assignmentsOf, firstQuorumsOf, isRecovering, type Layout, type NodeId, quorumsFor } from "@quorumfs/core";
 import { type Bucket, Durability } from "@quorumfs/proto";
 
 export interface DeletionFacts {
   readonly bucket: Bucket;
   readonly layout: Layout | undefined;
   readonly replicas: number;
-  readonly clusterVersion: number;
   /** Whether one more tombstone would push another out of the view. */
   readonly areTombstonesFull: boolean;
   /** Members that are not lost, and have not confirmed the deletion or not answered the scan. */
@@ -35,8 +26,6 @@ export interface DeletionObstacle {
 export function obstacleToDeletion(facts: DeletionFacts): DeletionObstacle | undefined {
   const { bucket, layout, absent, lost } = facts;
   const needing = (nodes: readonly NodeId[], reason: string) => (nodes.length > 0 ? { nodes, reason } : undefined);
-  if (!refusesReadsOfDeletedBuckets(facts.clusterVersion))
-    return needing(absent, "every DataNode is needed until all are upgraded");
   if (facts.areTombstonesFull) return needing(absent, "the cluster cannot remember one more deletion for later");
   if (isRecovering(layout)) return needing(absent, "every DataNode is needed until the recovery is finished");
   const groups = assignmentsOf(layout);

@@ -10,7 +10,6 @@ import {
   CancelScope,
   type CancelSignal,
   type Clock,
-  clusterVersionOf,
   type Log,
   type NodeId,
   QuorumError,
@@ -167,8 +166,7 @@ export class Deletion {
   #requireEnough(bucket: Bucket, absent: readonly NodeId[]): void {
     const { members, layout, replicas, areTombstonesFull } = this.#options.state;
     const lost = members.filter(({ role }) => role === "lost").map(({ id }) => id);
-    const clusterVersion = clusterVersionOf(this.#membersNotLost());
-    const obstacle = obstacleToDeletion({ bucket, layout, replicas, clusterVersion, areTombstonesFull, absent, lost });
+    const obstacle = obstacleToDeletion({ bucket, layout, replicas, areTombstonesFull, absent, lost });
     if (obstacle) throw this.#refusal(bucket, obstacle.nodes, obstacle.reason);
   }
 

@@ -97,6 +97,7 @@ export function decodeMember(bytes: Uint8Array): Member {
     displacedBy: row.count("displacedBy"),
     metricsAddress: row.optionalText("metricsAddress"),
     // Whatever a member had when all machines were stopped, it can join again only with at least this version.
+    // A member that was older when it last ran is refused until it has been upgraded.
     fileRules: Math.max(row.optionalCount("fileRules"), oldestClusterVersion),
     ...(row.optionalFlag("encrypts") && { encrypts: true }),
     certificateId: row.optionalText("certificateId"),

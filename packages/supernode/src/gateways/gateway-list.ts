@@ -39,7 +39,7 @@ interface Report extends Identity {
   readonly isInherited: boolean;
   /** The sender, as `gatewayCallerOf` identifies it. */
   readonly caller?: string | undefined;
-  /** The revision of the view that each of its processes has confirmed, by process id. Absent if it reports none. */
+  /** The revision of the view that each of its processes has confirmed, by process id. Absent if it is inherited. */
   readonly views?: ReadonlyMap<number, { readonly revision: number; readonly receivedAtMs: number }> | undefined;
 }
 
@@ -126,12 +126,11 @@ export class GatewayList {
       }));
   }
 
-  /** Whether each process of this gateway that still reports goes by the view. Undefined if it never tells. */
-  hasView(address: string, revision: number): boolean | undefined {
-    const report = this.#reports.get(address);
-    if (report?.isInherited) return false;
-    const views = report?.views && [...report.views.values()];
-    return views?.every((view) => view.revision >= revision || this.#ageMs(view) >= downAfterMs);
+  /** Whether each process of this gateway that still reports goes by the view. */
+  hasView(address: string, revision: number): boolean {
+    const views = this.#reports.get(address)?.views;
+    if (!views) return false;
+    return [...views.values()].every((view) => view.revision >= revision || this.#ageMs(view) >= downAfterMs);
   }
 
   /** When it changes, each gateway compares its named keys with the cluster's record again. */
@@ -185,8 +184,7 @@ export class GatewayList {
     }
   }
 
-  #viewsAfter({ address, viewRevision, processId = 0 }: ReportGatewayRequest): Report["views"] {
-    if (viewRevision === undefined) return undefined;
+  #viewsAfter({ address, viewRevision = 0, processId = 0 }: ReportGatewayRequest): Report["views"] {
     const before = [...(this.#reports.get(address)?.views ?? [])];
     const views = new Map(before.filter(([, view]) => this.#ageMs(view) < downAfterMs));
     // Reports may overtake each other.

@@ -12,7 +12,6 @@ import { ControlServiceService, type FindLeaderResponse } from "@quorumfs/proto"
 import { Callers, type KeyLookup } from "@quorumfs/security";
 import type { TlsSetting } from "../authority/tls-setting.js";
 import { ControlStore } from "../cluster/control-store.js";
-import { storeFormat } from "../cluster/identity.js";
 import { serveRelay } from "../relay/serve-relay.js";
 import type { NodeChannels } from "../state/node-channels.js";
 import { addressesOf } from "./group.js";
@@ -68,12 +67,11 @@ export function controlRoutes(options: ControlRoutesOptions): readonly Route[] {
         term: gate.term?.number ?? 0,
         ...(voter.isRejoining && { rejoining: true }),
         relayedTerm: participant.relayLink?.term,
-        storeFormat,
       };
     }),
     unaryRoute(ControlServiceService.controlVote, async (request, call) => {
       requireSuperNode(call);
-      return { ...(await participant.vote(request, call.streamEnded)), storeFormat };
+      return participant.vote(request, call.streamEnded);
     }),
     duplexRoute(ControlServiceService.relay, (stream, call) => {
       requireSuperNode(call);

@@ -1,15 +1,7 @@
 /** Joins this SuperNode to an existing group. */
+import { type CancelSignal, type Clock, type Log, type Network, pause, QuorumError } from "@quorumfs/core";
 import {
-  callSinceOldestRelease,
-  type CancelSignal,
-  type Clock,
-  type Log,
-  type Network,
-  pause,
-  QuorumError,
-} from "@quorumfs/core";
-import {
-  AccessServiceService,
+  AdminServiceService,
   ControlServiceService,
   type FindLeaderResponse,
   SuperNodeServiceService,
@@ -77,12 +69,14 @@ export async function probe(
     .finally(() => channel.close());
 }
 
-/** Whether the SuperNode at this address can share a cluster with this one. */
+/**
+ * Whether the SuperNode at this address can share a cluster with this one. A follower does not name its release. But it
+ * refuses PlanProtection because it does not lead, whereas one before 0.8.0 does not know the call.
+ */
 export async function probeRelease(address: string, options: ConnectionOptions): Promise<"fits" | "old" | "silent"> {
   const channel = options.network.connect({ ...peerConnection(options.hasTls), address });
   try {
-    const method = AccessServiceService[callSinceOldestRelease];
-    await channel.unary(method, method.requestDeserialize(Buffer.alloc(0)), { timeoutMs: probeTimeoutMs });
+    await channel.unary(AdminServiceService.planProtection, { goal: undefined }, { timeoutMs: probeTimeoutMs });
     return "fits";
   } catch (thrown) {
     const { code, details } = QuorumError.from(thrown);

@@ -1,13 +1,5 @@
 /** The scheme that new buckets get: how a new cluster comes by one, and what changes with it later. Pure. */
-import {
-  clusterVersionOf,
-  destinations,
-  isInternalBucket,
-  knowsDefaultScheme,
-  type Layout,
-  sameScheme,
-  type Scheme,
-} from "@quorumfs/core";
+import { destinations, isInternalBucket, type Layout, sameScheme, type Scheme } from "@quorumfs/core";
 import type { Bucket, BucketStore, ShardTables } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { tableOptionsFor } from "../layout/shard-tables.js";
@@ -16,10 +8,6 @@ import { chooseTable, costMax, protectionIn } from "./goal.js";
 /** Files are coded at once: with N = 5, an hour as copies would take several times their room and disk writes. */
 export function defaultStoreWith(scheme: Scheme | undefined): BucketStore {
   return { scheme, afterMs: 0, classes: [] };
-}
-
-export function mayHaveDefault(members: ClusterState["members"]): boolean {
-  return knowsDefaultScheme(clusterVersionOf(members.filter(({ role }) => role !== "lost")));
 }
 
 /**
@@ -33,7 +21,7 @@ export function firstCoding(
   layout: Layout,
   survives: number,
 ): { readonly defaultStore: BucketStore; readonly shardTables: ShardTables } | undefined {
-  if (survives === 0 || !mayHaveDefault(state.members)) return undefined;
+  if (survives === 0) return undefined;
   const targets = destinations(layout);
   const tableOptions = tableOptionsFor(state, layout, { targets, replicas: layout.replicas });
   const prospect = { members: state.members, targets, tableOptions, tables: [] };

@@ -3,7 +3,6 @@ import {
   countText,
   describePrincipal,
   maySee,
-  refused,
   replicasToSurvive,
   type Route,
   sameScheme,
@@ -22,7 +21,7 @@ import type { LayoutChanges } from "../layout/layout-changes.js";
 import type { LayoutDriver } from "../layout/layout-driver.js";
 import { planToWire } from "../layout/planning.js";
 import { withTables } from "../layout/shard-tables.js";
-import { defaultStoreWith, mayHaveDefault } from "./default-store.js";
+import { defaultStoreWith } from "./default-store.js";
 import { goalText, type Proposal, propose } from "./proposal.js";
 
 export interface ProtectionRoutesOptions {
@@ -37,12 +36,7 @@ export interface ProtectionRoutesOptions {
 
 export function protectionRoutes(options: ProtectionRoutesOptions): readonly Route[] {
   const { state, changes, layoutChanges, driver } = options;
-  const proposalFor = (goal: ProtectionGoal = {}): Promise<Proposal> => {
-    if (!mayHaveDefault(state.members)) {
-      throw refused("some servers still run 0.7.0, which has no default scheme; finish the upgrade first");
-    }
-    return propose(state, layoutChanges, goal);
-  };
+  const proposalFor = (goal: ProtectionGoal = {}): Promise<Proposal> => propose(state, layoutChanges, goal);
   return [
     unaryRoute(AdminServiceService.planProtection, async (request, { principal }) => {
       const { goal, before, after, plan, converted, weaker } = await proposalFor(request.goal);

@@ -1,5 +1,4 @@
 import { expect, test } from "@jest/globals";
-import { ownClusterVersion } from "@quorumfs/core";
 import { Durability } from "@quorumfs/proto";
 import { obstacleToDeletion } from "../../src/buckets/absent-nodes.js";
 
@@ -13,7 +12,6 @@ const facts = {
   bucket,
   layout: layoutOf(),
   replicas: 3,
-  clusterVersion: ownClusterVersion,
   areTombstonesFull: false,
   absent: [3],
   lost: [],
@@ -39,7 +37,6 @@ test.each([
     { layout: { ...layoutOf(), recovery: { losses: [{ partitions: [0] }] } } },
     /recovery/,
   ],
-  ["a DataNode runs 0.7.0", { clusterVersion: 9 }, /upgraded/],
   ["the view has no room for the tombstone", { areTombstonesFull: true }, /cannot remember/],
 ])("a deletion needs an absent replica if %s", (_when, more, reason) => {
   expect(obstacleToDeletion({ ...facts, ...more })).toEqual({ nodes: [3], reason: expect.stringMatching(reason) });

@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from "@jest/globals";
-import { oldestClusterVersion, schemeName } from "@quorumfs/core";
+import { schemeName } from "@quorumfs/core";
 import { AdminServiceService as admin, BucketStoreChange } from "@quorumfs/proto";
 import { Fixture } from "./fixture.js";
 
@@ -8,11 +8,11 @@ let fixture: Fixture;
 afterEach(() => fixture.stop());
 
 /** Starts a machine for each letter, which names its zone. */
-async function begin(zones: string, config = {}, says = {}) {
+async function begin(zones: string, config = {}) {
   fixture = new Fixture({ initialNodes: zones.length, partitions: 32, ...config });
   await fixture.start();
   for (const [index, zone] of [...zones].entries()) {
-    await Object.assign(fixture.newNode(), { says: { machine: `m${index}`, zone, ...says } }).start();
+    await Object.assign(fixture.newNode(), { says: { machine: `m${index}`, zone } }).start();
   }
   await fixture.clock.advance(600);
 }
@@ -125,10 +125,4 @@ test.each([
   const { revision } = await fixture.cluster();
   await expect(protect(goal)).rejects.toThrow(message);
   expect(await fixture.cluster()).toMatchObject({ revision });
-});
-
-test("a cluster gets no default scheme until the upgrade from 0.7.0 is complete", async () => {
-  await begin("abc", { survives: 1 }, { fileRules: oldestClusterVersion, version: "0.7.0" });
-  expect((await fixture.cluster()).defaultStore).toBeUndefined();
-  await expect(protect({ machines: 1 })).rejects.toThrow("finish the upgrade first");
 });

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
-import { unaryRoute } from "@quorumfs/core";
+import { refused, unaryRoute } from "@quorumfs/core";
 import {
   AccessServiceService,
   AdminServiceService,
@@ -34,21 +34,21 @@ const set = (change) =>
     fixture.clock.advance(5000),
   ]);
 
-test("a DataNode of 0.7.0 joins, and an older one is told the way forward", async () => {
-  await joinAs(fixture.node(2), 9, "0.7.0");
+test("a DataNode of 0.8.0 joins, and an older one is told the way forward, although it is a member", async () => {
+  await joinAs(fixture.node(2), 10, "0.8.0");
   const refusal = { code: "permission_denied", message: expect.stringContaining(wayForward) };
-  await expect(joinAs(fixture.node(3), 9, "0.6.0")).rejects.toMatchObject(refusal);
+  await expect(joinAs(fixture.node(3), 9, "0.7.0")).rejects.toMatchObject(refusal);
   await expect(joinAs(fixture.node(3), 0, "0.1.0")).rejects.toMatchObject(refusal);
-  expect(await versions()).toEqual([10, 9, 10]);
+  expect(await versions()).toEqual([10, 10, 10]);
 });
 
-test("members that were old when all machines stopped hold nothing back", async () => {
+test.each([0, 9])("members that had version %i when all machines stopped hold nothing back", async (fileRules) => {
   const store = ControlStore.peek(fixture.disk, ControlStore.identityOn(fixture.disk));
-  await store.record(store.read().members.map((member) => ({ ...member, fileRules: 0, version: "0.1.0" })));
+  await store.record(store.read().members.map((member) => ({ ...member, fileRules })));
   fixture.replaceDisk(fixture.backUp());
   await fixture.restart();
   await joinAs(fixture.node(1), 10, "0.8.0");
-  expect(await versions()).toEqual([10, 9, 9]);
+  expect(await versions()).toEqual([10, 10, 10]);
 });
 
 test("a gateway that would ignore policies loses its keys, and is told the way forward", async () => {
@@ -66,7 +66,7 @@ test("a gateway that would ignore policies loses its keys, and is told the way f
   await today.return();
 });
 
-test("a gateway that reports a release before 0.7.0 loses its keys, and is listed with the way forward", async () => {
+test("a gateway that reports a release before 0.8.0 loses its keys, and is listed with the way forward", async () => {
   const { createAccessKey, listGateways, reportGateway, watchAccessKeys } = AccessServiceService;
   const create = (name) =>
     fixture.channel.unary(createAccessKey, CreateAccessKeyRequest.fromPartial({ name, rules: ["all:*"] }), {});
@@ -75,16 +75,16 @@ test("a gateway that reports a release before 0.7.0 loses its keys, and is liste
   const fault = async () => (await fixture.channel.unary(listGateways, {}, {})).gateways[0].fault;
   const watch = fixture.channel.serverStream(watchAccessKeys, { knowsPolicies: true }, {})[Symbol.asyncIterator]();
   await watch.next();
-  await report("0.7.0");
+  await report("0.8.0");
   await create("app");
   const { keys, revision } = (await watch.next()).value;
   expect(keys).toHaveLength(1);
 
-  await expect(report("0.6.0")).rejects.toThrow(wayForward);
+  await expect(report("0.7.0")).rejects.toThrow(wayForward);
   expect((await watch.next()).value).toMatchObject({ keys: [], revision: revision + 1 });
   await expect(watch.next()).rejects.toThrow(wayForward);
   expect(await fault()).toContain(wayForward);
-  await report("0.8.0");
+  await report("0.10.0");
   expect(await fault()).toBeUndefined();
 });
 
@@ -93,10 +93,12 @@ const joinGroupWith = async (routes) => {
   return fixture.channel.unary(SuperNodeServiceService.joinGroup, { id: 7, address, spare: false }, {});
 };
 
-// 0.4.0 to 0.6.0 report format 9, as 0.7.0 does, but have no CompareWrite.
-test.each([7, 9])("a SuperNode before 0.7.0 with format %i is told the way forward", async (storeFormat) => {
-  const answer = FindLeaderResponse.fromPartial({ storeFormat });
-  const routes = [unaryRoute(ControlServiceService.findLeader, async () => answer)];
+test("a SuperNode before 0.8.0 is told the way forward", async () => {
+  const routes = [
+    unaryRoute(ControlServiceService.findLeader, async () => FindLeaderResponse.create()),
+    // It knows the calls that came with 0.7.0.
+    unaryRoute(AccessServiceService.compareWrite, () => Promise.reject(refused("it does not lead"))),
+  ];
   await expect(joinGroupWith(routes)).rejects.toThrow(wayForward);
 });
 

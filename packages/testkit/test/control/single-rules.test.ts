@@ -1,7 +1,7 @@
 /** Rules of PROTOCOL.md that one function decides, and that the simulator's scenarios do not reach: with and without each. */
 import { describe, expect, test } from "@jest/globals";
-import { noop, pause, QuorumError } from "@quorumfs/core";
-import { AdminServiceService, ControlServiceService } from "@quorumfs/proto";
+import { noop, pause } from "@quorumfs/core";
+import { ControlServiceService } from "@quorumfs/proto";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { mutantLoader } from "../patched-sources.js";
 
@@ -93,9 +93,14 @@ const rules = [
     },
   },
   {
-    name: "a DataNode of 0.6.0 is refused, although it reports the version of 0.7.0",
-    without: { file: "core/src/mixing.ts", find: "&& isReleaseTooOld(version)", replace: "&& false" },
-    holds: ({ isDataNodeTooOld }) => isDataNodeTooOld({ fileRules: 9, version: "0.6.0" }),
+    name: "a DataNode of 0.7.0 is too old",
+    without: { file: "core/src/cluster-version.ts", find: "fileRules < oldestClusterVersion", replace: "false" },
+    holds: ({ isDataNodeTooOld }) => isDataNodeTooOld({ fileRules: 9 }) && !isDataNodeTooOld({ fileRules: 10 }),
+  },
+  {
+    name: "a gateway of 0.7.0 is too old",
+    without: { file: "core/src/cluster-version.ts", find: "[0-7]", replace: "[0-6]" },
+    holds: ({ isGatewayTooOld }) => isGatewayTooOld({ version: "0.7.0" }) && !isGatewayTooOld({ version: "0.8.0" }),
   },
   {
     name: "an old gateway is refused, but no other on its machine",
@@ -105,31 +110,6 @@ const rules = [
       const [old, other] = ["10.0.0.9:1", "10.0.0.9:2"].map((peer) => gateways.refusalOf({ peer, signal }));
       gateways.refuse("10.0.0.9:1");
       return old.aborted && !other.aborted;
-    },
-  },
-  {
-    name: "one DataNode of 0.7.0 keeps the cluster at its version",
-    without: { file: "core/src/cluster-version.ts", find: "Math.min(", replace: "Math.max(" },
-    holds: ({ clusterVersionOf }) => clusterVersionOf([{ fileRules: 10 }, { fileRules: 9 }]) === 9,
-  },
-  {
-    name: "no default scheme is set beside a DataNode of 0.7.0",
-    without: { file: "supernode/src/protection/default-store.ts", find: "knowsDefaultScheme(", replace: "Boolean(" },
-    holds: ({ mayHaveDefault }) => !mayHaveDefault([10, 9].map((fileRules) => ({ role: "active", fileRules }))),
-  },
-  {
-    name: "a leader of 0.7.0 makes no change that has a revision",
-    without: { file: "client/src/admin/revisions.ts", find: "ifRevision === undefined", replace: "true" },
-    async holds({ changeAtLeader }) {
-      const { setJobRate } = AdminServiceService;
-      let bytesPerSecond = 0;
-      const command = async ({ path }, request) => {
-        if (path !== setJobRate.path) throw new QuorumError({ code: "unimplemented", message: path });
-        bytesPerSecond = request.bytesPerSecond;
-      };
-      const options = { title: "jobs rate", ifRevision: "earlier" };
-      const error = await changeAtLeader({ command }, setJobRate, { bytesPerSecond: 1 }, options).catch((one) => one);
-      return bytesPerSecond === 0 && error.code === "unimplemented";
     },
   },
 ];

@@ -50,7 +50,7 @@ export async function putAsWanted(
   const source = new Content(name, content, { size: options.size, lifetime });
   if (options.encryption) return putEncrypted(context, name, source, scope);
   // A resumed put is compared with its earlier attempt, so it must be encrypted if that was. A dry run has no vote.
-  const mayLeaveToVote = !options.resume && !options.mutation.dryRun && context.view().guardsKeys;
+  const mayLeaveToVote = !options.resume && !options.mutation.dryRun;
   const bytes = mayLeaveToVote && keepsKey(context, name, options) && (await source.readIfSmall());
   if (bytes) return putSmall(context, name, bytes, scope);
   const encrypting = await lifetime.race(encryptingOf(context, name, options));

@@ -1,5 +1,5 @@
 /**
- * Reads the clocks of a cluster's machines. It uses DescribeProcess, which DataNodes of all releases answer.
+ * Reads the clocks of a cluster's machines, with DescribeProcess.
  *
  * A reading is kept as its "origin": the time that it gives to the zero of this process's monotonic clock. Origins do
  * not change as time passes, so those of different moments can be compared.

@@ -241,7 +241,7 @@ export class PiecePeers {
     return this.#options.isLocal(node) ? this : this.#options.peers.find(node)?.chunks.connection;
   }
 
-  /** @throws QuorumError `unavailable`; `invalid_argument` if the node's release has no receipts */
+  /** @throws QuorumError `unavailable` */
   async receiptKey(node: NodeId): Promise<ReceiptKey> {
     if (this.#options.isLocal(node)) return this.#options.chunks.receipts.keyFor(node);
     return this.#peer(node).chunks.receiptKey({ timeoutMs: findTimeoutMs });
@@ -256,7 +256,7 @@ export class PiecePeers {
     }
   }
 
-  /** For another node than this one. @throws QuorumError also if the node's release does not know the call */
+  /** For another node than this one. @throws QuorumError `unavailable` */
   async listRunningPuts(node: NodeId, signal: CancelSignal): Promise<ListRunningPutsResponse> {
     return await this.#peer(node).bulk.unary(
       ChunkServiceService.listRunningPuts,

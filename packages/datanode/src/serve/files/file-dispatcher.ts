@@ -142,7 +142,7 @@ export class FileDispatcher {
         isDryRun: subject.isDryRun,
         checkBase: call.checkTags,
         refusal: plaintextRefusal(request, bucket, this.#options.store.view),
-        keyGuard: keyGuardOf(request, call.principal),
+        keyGuard: keyGuardOf(request),
         condition,
         requestId,
         mayHaveRun,

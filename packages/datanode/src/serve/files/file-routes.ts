@@ -99,7 +99,7 @@ export function fileRoutes(options: FileRoutesOptions): FileRoutes {
       // A request without an operation is a client's probe. It is refused, but the answer tells it `lastWriteAgoMs`.
       const session = serveLane<FileRequest, FileResponse, SessionRequest, SessionResponse>(stream, {
         unpack: (frame) => frame.requests,
-        pack: (responses) => ({ responses, floors: floorUpdates.next(), takesPinned: true }),
+        pack: (responses) => ({ responses, floors: floorUpdates.next() }),
         bytesOf: sizeOf,
         dispatch: (request, reply, lane) => {
           const checkTags = request.operation && requireAccess(options, auditedCaller, call, request.operation);

@@ -2,7 +2,6 @@ import {
   assignmentsOf,
   attributesMessageBytesMax,
   type CallContext,
-  claimedVotes,
   type Clock,
   type Duplex,
   duplexRoute,
@@ -108,7 +107,7 @@ class ReplicaService {
         if (frame.droppedVotes) onMissed();
         return frame.requests;
       },
-      pack: (responses): ExchangeResponse => ({ responses, ...claimedVotes }),
+      pack: (responses): ExchangeResponse => ({ responses }),
       bytesOf: responseBytes,
       dispatch: (message, reply) => {
         if (message.vote?.$case !== "range") {

@@ -36,7 +36,7 @@ async function overwriteThrough(index: number): Promise<number> {
   return file?.version ?? 0;
 }
 
-const stored = { takesPinned: true, responses: [{ id: 1, result: { $case: "put" } }] };
+const stored = { responses: [{ id: 1, result: { $case: "put" } }] };
 const declined = { responses: [{ id: 1, result: undefined, declined: true }] };
 
 it("a pinned put of a new file is stored", async () => {

@@ -96,14 +96,9 @@ async function confirmationStory(bed: ControlBed): Promise<void> {
   await report();
   assert.equal(await deny(), "confirmed");
 
-  // From now on, that process is dead. And a gateway of 0.7.0, which confirms no view, gets time but fails no change.
+  // From now on, that process is dead.
   await world.sleep(10_000);
-  await client.gateways.report({ ...gatewayReport, address: "old:9000" });
-  let isAnswered = false;
-  const beside = deny().finally(() => (isAnswered = true));
-  await world.sleep(1500);
-  assert(!isAnswered, "a gateway of 0.7.0 gets no time");
-  assert.equal(await beside, "confirmed");
+  assert.equal(await deny(), "confirmed");
 
   await keys.create("anonymous", { allow: ["read:files"] });
   await buckets.setSettings("files", { publicAccessBlock: publicAccessBlock(true) });

@@ -46,13 +46,6 @@ const confirmationRows = [
     /before a gateway has it/,
   ],
   [
-    "a gateway that confirms no view gets time",
-    "supernode/src/access/await-keys.ts",
-    " && waitedMs >= unconfirmedViewWaitMs",
-    "",
-    /gets no time/,
-  ],
-  [
     "a public access block takes the bucket out of the rules of anonymous",
     "supernode/src/access/public-blocks.ts",
     "!blockedBuckets.includes(parseAccessRule(rule).bucket)",

@@ -66,10 +66,7 @@ export interface AccessKeyPair {
   createdAtMs: number;
   /** The pair is rejected from this time on; 0 means that it does not expire. */
   expiresAtMs: number;
-  /**
-   * Only callers on loopback may use it, because nobody has chosen its secret. Absent if that was never said.
-   * Ignored before 0.8.0.
-   */
+  /** Only callers on loopback may use it, because nobody has chosen its secret. Absent if that was never said. */
   loopbackOnly?: boolean | undefined;
 }
 
@@ -103,10 +100,7 @@ export interface CreateAccessKeyRequest {
   accessKey: string;
   secretKey: string;
   /** Absent means never. */
-  expiresAtMs?:
-    | number
-    | undefined;
-  /** SuperNodes with a FindLeaderResponse.store_format below 6 ignore this. */
+  expiresAtMs?: number | undefined;
   identity?:
     | KeyIdentityChange
     | undefined;
@@ -149,7 +143,7 @@ export interface SetAccessKeyRequest {
   loopbackOnly?:
     | boolean
     | undefined;
-  /** See ChangeIfUnchanged. */
+  /** The call fails with `precondition_failed` unless what it changes still has this revision. */
   ifRevision?: string | undefined;
 }
 
@@ -158,14 +152,13 @@ export interface SetAccessKeyResponse {
   rulesChanged: boolean;
   expiryChanged: boolean;
   pairChanged: boolean;
-  /** Absent from SuperNodes that ignore SetAccessKeyRequest.identity. */
   identityChanged?: boolean | undefined;
 }
 
 export interface SetAccessKeyEnabledRequest {
   name: string;
   enabled: boolean;
-  /** See ChangeIfUnchanged. */
+  /** The call fails with `precondition_failed` unless what it changes still has this revision. */
   ifRevision?: string | undefined;
 }
 
@@ -175,7 +168,7 @@ export interface SetAccessKeyEnabledResponse {
 
 export interface DeleteAccessKeyRequest {
   name: string;
-  /** See ChangeIfUnchanged. */
+  /** The call fails with `precondition_failed` unless what it changes still has this revision. */
   ifRevision?: string | undefined;
 }
 
@@ -186,7 +179,7 @@ export interface RotateAccessKeyRequest {
   name: string;
   /** How long the existing pairs keep working, at most a year; 0 means that they stop at once. */
   graceMs: number;
-  /** See ChangeIfUnchanged. */
+  /** The call fails with `precondition_failed` unless what it changes still has this revision. */
   ifRevision?: string | undefined;
 }
 
@@ -434,7 +427,7 @@ export interface ReportGatewayRequest {
   settings?:
     | GatewaySettings
     | undefined;
-  /** All its threads go by the buckets' settings of this revision of the view. Absent if it does not say. */
+  /** All its threads go by the buckets' settings of this revision of the view. */
   viewRevision?:
     | number
     | undefined;

@@ -106,14 +106,8 @@ export interface CreateBucketRequest {
   audit?:
     | AuditMode
     | undefined;
-  /**
-   * The initial settings, as in SetBucketSettingsRequest.documents. SuperNodes that report no
-   * FindLeaderResponse.store_format ignore this.
-   */
-  settings?:
-    | string
-    | undefined;
-  /** SuperNodes with a FindLeaderResponse.store_format below 5 ignore this. */
+  /** The initial settings, as in SetBucketSettingsRequest.documents. */
+  settings?: string | undefined;
   store?:
     | BucketStoreChange
     | undefined;
@@ -169,7 +163,7 @@ export interface DeleteBucketResponse {
 export interface SetBucketAuditRequest {
   name: string;
   audit: AuditMode;
-  /** See ChangeIfUnchanged. */
+  /** The call fails with `precondition_failed` unless what it changes still has this revision. */
   ifRevision?: string | undefined;
 }
 
@@ -197,7 +191,7 @@ export interface SetBucketStoreRequest {
   change:
     | BucketStoreChange
     | undefined;
-  /** See ChangeIfUnchanged. */
+  /** The call fails with `precondition_failed` unless what it changes still has this revision. */
   ifRevision?: string | undefined;
 }
 
@@ -374,7 +368,7 @@ export interface SetBucketSettingsResponse {
   settings:
     | StoredBucketSettings
     | undefined;
-  /** The addresses of the gateways that have not confirmed the change: they are down, cut off, or not upgraded yet. */
+  /** The addresses of the gateways that have not confirmed the change: they are down or cut off. */
   unconfirmedGateways: string[];
 }
 
@@ -382,8 +376,6 @@ export interface GetLifecycleRequest {
   name: string;
   /** The caller intends to apply the rules. The call fails unless it also has the right to report the result. */
   toRun: boolean;
-  /** Always set. The caller knows the actions that remove all versions of a file. */
-  knowsAllVersions?: boolean | undefined;
 }
 
 export interface GetLifecycleResponse {
@@ -449,7 +441,7 @@ export interface SetNotificationTargetResponse {
 export interface SetJobRateRequest {
   /** From 1 MiB to 1 TiB; 0 lets the jobs take what clients leave. */
   bytesPerSecond: number;
-  /** See ChangeIfUnchanged. */
+  /** The call fails with `precondition_failed` unless what it changes still has this revision. */
   ifRevision?: string | undefined;
 }
 
@@ -597,7 +589,7 @@ export interface LayoutPlan {
   estimatedMs: number;
   /** Human-readable risks and obstacles. */
   warnings: string[];
-  /** N after the change. Absent from SuperNodes that cannot change it. */
+  /** N after the change. */
   replicas?:
     | number
     | undefined;
@@ -3942,7 +3934,7 @@ export const SetBucketSettingsResponse: MessageFns<SetBucketSettingsResponse> = 
 };
 
 function createBaseGetLifecycleRequest(): GetLifecycleRequest {
-  return { name: "", toRun: false, knowsAllVersions: undefined };
+  return { name: "", toRun: false };
 }
 
 export const GetLifecycleRequest: MessageFns<GetLifecycleRequest> = {
@@ -3952,9 +3944,6 @@ export const GetLifecycleRequest: MessageFns<GetLifecycleRequest> = {
     }
     if (message.toRun !== false) {
       writer.uint32(16).bool(message.toRun);
-    }
-    if (message.knowsAllVersions !== undefined) {
-      writer.uint32(24).bool(message.knowsAllVersions);
     }
     return writer;
   },
@@ -3988,14 +3977,6 @@ export const GetLifecycleRequest: MessageFns<GetLifecycleRequest> = {
             message.toRun = reader.bool();
             continue;
           }
-          case 3: {
-            if (tag !== 24) {
-              break;
-            }
-
-            message.knowsAllVersions = reader.bool();
-            continue;
-          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4015,7 +3996,6 @@ export const GetLifecycleRequest: MessageFns<GetLifecycleRequest> = {
     const message = createBaseGetLifecycleRequest();
     message.name = object.name ?? "";
     message.toRun = object.toRun ?? false;
-    message.knowsAllVersions = object.knowsAllVersions ?? undefined;
     return message;
   },
 };
@@ -8046,7 +8026,7 @@ export const AdminServiceService = {
       asBuffer(SetNotificationTargetResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SetNotificationTargetResponse => SetNotificationTargetResponse.decode(value),
   },
-  /** Sets Cluster.job_bytes_per_second. Idempotent. A rate is refused while a DataNode would ignore it. */
+  /** Sets Cluster.job_bytes_per_second. Idempotent. */
   setJobRate: {
     path: "/quorumfs.v1.AdminService/SetJobRate" as const,
     requestStream: false as const,
@@ -8056,10 +8036,7 @@ export const AdminServiceService = {
     responseSerialize: (value: SetJobRateResponse): Buffer => asBuffer(SetJobRateResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SetJobRateResponse => SetJobRateResponse.decode(value),
   },
-  /**
-   * Carries a call whose request has the text `if_revision`. That call fails with `precondition_failed` unless what it
-   * changes still has this revision. A leader of 0.7.0 would ignore the field, but does not know this method.
-   */
+  /** Carries a call whose request has the text `if_revision`. Only the clients of 0.8.0 use it. */
   changeIfUnchanged: {
     path: "/quorumfs.v1.AdminService/ChangeIfUnchanged" as const,
     requestStream: false as const,
@@ -8245,12 +8222,9 @@ export interface AdminServiceServer extends UntypedServiceImplementation {
   listNotificationTargets: handleUnaryCall<ListNotificationTargetsRequest, ListNotificationTargetsResponse>;
   /** Adds or removes a notification target. Idempotent. A target cannot be removed while a bucket has a rule for it. */
   setNotificationTarget: handleUnaryCall<SetNotificationTargetRequest, SetNotificationTargetResponse>;
-  /** Sets Cluster.job_bytes_per_second. Idempotent. A rate is refused while a DataNode would ignore it. */
+  /** Sets Cluster.job_bytes_per_second. Idempotent. */
   setJobRate: handleUnaryCall<SetJobRateRequest, SetJobRateResponse>;
-  /**
-   * Carries a call whose request has the text `if_revision`. That call fails with `precondition_failed` unless what it
-   * changes still has this revision. A leader of 0.7.0 would ignore the field, but does not know this method.
-   */
+  /** Carries a call whose request has the text `if_revision`. Only the clients of 0.8.0 use it. */
   changeIfUnchanged: handleUnaryCall<ChangeIfUnchangedRequest, ChangeIfUnchangedResponse>;
   listNodes: handleUnaryCall<ListNodesRequest, ListNodesResponse>;
   getStatus: handleUnaryCall<GetStatusRequest, GetStatusResponse>;
@@ -8565,7 +8539,7 @@ export interface AdminServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SetNotificationTargetResponse) => void,
   ): ClientUnaryCall;
-  /** Sets Cluster.job_bytes_per_second. Idempotent. A rate is refused while a DataNode would ignore it. */
+  /** Sets Cluster.job_bytes_per_second. Idempotent. */
   setJobRate(
     request: SetJobRateRequest,
     callback: (error: ServiceError | null, response: SetJobRateResponse) => void,
@@ -8581,10 +8555,7 @@ export interface AdminServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SetJobRateResponse) => void,
   ): ClientUnaryCall;
-  /**
-   * Carries a call whose request has the text `if_revision`. That call fails with `precondition_failed` unless what it
-   * changes still has this revision. A leader of 0.7.0 would ignore the field, but does not know this method.
-   */
+  /** Carries a call whose request has the text `if_revision`. Only the clients of 0.8.0 use it. */
   changeIfUnchanged(
     request: ChangeIfUnchangedRequest,
     callback: (error: ServiceError | null, response: ChangeIfUnchangedResponse) => void,

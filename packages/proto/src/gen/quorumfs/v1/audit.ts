@@ -92,7 +92,7 @@ export interface ListAuditHeadsResponse {
   accepted: AuditGap[];
   /** DataNodes that left while a bucket was audited. Each had a log, even if it never reported a head. */
   formerNodes: number[];
-  /** When each former DataNode left. Empty from 0.7.0. */
+  /** When each former DataNode left. */
   leftAtMs: Map<number, number>;
 }
 

@@ -236,7 +236,7 @@ export interface JoinResponse {
   cannotVouch?:
     | boolean
     | undefined;
-  /** The cluster version of the SuperNode's release. If absent, GetStatus tells its release. */
+  /** The cluster version of the SuperNode's release. Absent before 0.8.0. */
   leaderVersion?: number | undefined;
 }
 

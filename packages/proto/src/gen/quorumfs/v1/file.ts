@@ -42,7 +42,7 @@ export namespace Consistency {
 
 /** What a put does if the file is under a named key. A refusal names that key in ErrorDetail.needed_encryption. */
 export const KeepEncryption = {
-  /** KEEP_ENCRYPTION_UNSPECIFIED - The default: ANY_KEY, but NO for a gateway. */
+  /** KEEP_ENCRYPTION_UNSPECIFIED - The same as ANY_KEY. */
   KEEP_ENCRYPTION_UNSPECIFIED: 0,
   /** KEEP_ENCRYPTION_NO - Plain content replaces it too. */
   KEEP_ENCRYPTION_NO: 1,
@@ -113,8 +113,6 @@ export interface SessionResponse {
    * round, and its outcome is less often unknown.
    */
   floors: number[];
-  /** The node understands FileRequest.pinned. */
-  takesPinned?: boolean | undefined;
 }
 
 export interface FileResponse {
@@ -317,10 +315,7 @@ export interface PutRequest {
    * The upload with this request's id may have chunks that the put does not name, such as parts that were left out.
    * They are freed if the put takes effect.
    */
-  hasUnusedChunks?:
-    | boolean
-    | undefined;
-  /** Ignored before 0.8.0. */
+  hasUnusedChunks?: boolean | undefined;
   keepEncryption?: KeepEncryption | undefined;
 }
 
@@ -929,7 +924,7 @@ export const FileRequest: MessageFns<FileRequest> = {
 };
 
 function createBaseSessionResponse(): SessionResponse {
-  return { responses: [], floors: [], takesPinned: undefined };
+  return { responses: [], floors: [] };
 }
 
 export const SessionResponse: MessageFns<SessionResponse> = {
@@ -943,9 +938,6 @@ export const SessionResponse: MessageFns<SessionResponse> = {
         writer.uint64(v);
       }
       writer.join();
-    }
-    if (message.takesPinned !== undefined) {
-      writer.uint32(24).bool(message.takesPinned);
     }
     return writer;
   },
@@ -989,14 +981,6 @@ export const SessionResponse: MessageFns<SessionResponse> = {
 
             break;
           }
-          case 3: {
-            if (tag !== 24) {
-              break;
-            }
-
-            message.takesPinned = reader.bool();
-            continue;
-          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1016,7 +1000,6 @@ export const SessionResponse: MessageFns<SessionResponse> = {
     const message = createBaseSessionResponse();
     message.responses = object.responses?.map((e) => FileResponse.fromPartial(e)) || [];
     message.floors = object.floors?.map((e) => e) || [];
-    message.takesPinned = object.takesPinned ?? undefined;
     return message;
   },
 };

@@ -102,7 +102,7 @@ export interface SetAccessDocumentRequest {
     | undefined;
   /** Only reports whether it would change. */
   dryRun: boolean;
-  /** See ChangeIfUnchanged. */
+  /** The call fails with `precondition_failed` unless what it changes still has this revision. */
   ifRevision?: string | undefined;
 }
 

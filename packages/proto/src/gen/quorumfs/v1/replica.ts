@@ -138,11 +138,6 @@ export interface EraseVote {
 
 export interface ExchangeResponse {
   responses: ReplicaResponse[];
-  /** Always set: the node understands AcceptVote.record, and the requests create, range and replace. */
-  takesRecords?: boolean | undefined;
-  takesCreates?: boolean | undefined;
-  takesRanges?: boolean | undefined;
-  takesReplaces?: boolean | undefined;
 }
 
 export interface ReplicaResponse {
@@ -1176,31 +1171,13 @@ export const EraseVote: MessageFns<EraseVote> = {
 };
 
 function createBaseExchangeResponse(): ExchangeResponse {
-  return {
-    responses: [],
-    takesRecords: undefined,
-    takesCreates: undefined,
-    takesRanges: undefined,
-    takesReplaces: undefined,
-  };
+  return { responses: [] };
 }
 
 export const ExchangeResponse: MessageFns<ExchangeResponse> = {
   encode(message: ExchangeResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
     for (const v of message.responses) {
       ReplicaResponse.encode(v!, writer.uint32(10).fork()).join();
-    }
-    if (message.takesRecords !== undefined) {
-      writer.uint32(16).bool(message.takesRecords);
-    }
-    if (message.takesCreates !== undefined) {
-      writer.uint32(24).bool(message.takesCreates);
-    }
-    if (message.takesRanges !== undefined) {
-      writer.uint32(32).bool(message.takesRanges);
-    }
-    if (message.takesReplaces !== undefined) {
-      writer.uint32(240).bool(message.takesReplaces);
     }
     return writer;
   },
@@ -1226,38 +1203,6 @@ export const ExchangeResponse: MessageFns<ExchangeResponse> = {
             message.responses.push(ReplicaResponse.decode(reader, reader.uint32()));
             continue;
           }
-          case 2: {
-            if (tag !== 16) {
-              break;
-            }
-
-            message.takesRecords = reader.bool();
-            continue;
-          }
-          case 3: {
-            if (tag !== 24) {
-              break;
-            }
-
-            message.takesCreates = reader.bool();
-            continue;
-          }
-          case 4: {
-            if (tag !== 32) {
-              break;
-            }
-
-            message.takesRanges = reader.bool();
-            continue;
-          }
-          case 30: {
-            if (tag !== 240) {
-              break;
-            }
-
-            message.takesReplaces = reader.bool();
-            continue;
-          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1276,10 +1221,6 @@ export const ExchangeResponse: MessageFns<ExchangeResponse> = {
   fromPartial(object: DeepPartial<ExchangeResponse>): ExchangeResponse {
     const message = createBaseExchangeResponse();
     message.responses = object.responses?.map((e) => ReplicaResponse.fromPartial(e)) || [];
-    message.takesRecords = object.takesRecords ?? undefined;
-    message.takesCreates = object.takesCreates ?? undefined;
-    message.takesRanges = object.takesRanges ?? undefined;
-    message.takesReplaces = object.takesReplaces ?? undefined;
     return message;
   },
 };

@@ -46,10 +46,6 @@ export interface FindLeaderResponse {
   leads: boolean;
   /** Grows with every change of leader within a generation. */
   term: number;
-  /** The newest format of the control state that this SuperNode's release can open. */
-  storeFormat?:
-    | number
-    | undefined;
   /** Its store was an old copy, so it has given up its vote, and waits for a leader to admit it again. */
   rejoining?:
     | boolean
@@ -205,8 +201,6 @@ export interface ControlVoteResponse {
     | undefined;
   /** A majority has agreed to remove the sender. */
   senderRemoved: boolean;
-  /** The newest format of a store that this SuperNode can open. */
-  storeFormat?: number | undefined;
 }
 
 export interface JoinGroupRequest {
@@ -435,15 +429,7 @@ export const FindLeaderRequest: MessageFns<FindLeaderRequest> = {
 };
 
 function createBaseFindLeaderResponse(): FindLeaderResponse {
-  return {
-    clusterId: "",
-    superNodes: undefined,
-    leads: false,
-    term: 0,
-    storeFormat: undefined,
-    rejoining: undefined,
-    relayedTerm: undefined,
-  };
+  return { clusterId: "", superNodes: undefined, leads: false, term: 0, rejoining: undefined, relayedTerm: undefined };
 }
 
 export const FindLeaderResponse: MessageFns<FindLeaderResponse> = {
@@ -459,9 +445,6 @@ export const FindLeaderResponse: MessageFns<FindLeaderResponse> = {
     }
     if (message.term !== 0) {
       writer.uint32(32).uint64(message.term);
-    }
-    if (message.storeFormat !== undefined) {
-      writer.uint32(40).uint32(message.storeFormat);
     }
     if (message.rejoining !== undefined) {
       writer.uint32(640).bool(message.rejoining);
@@ -517,14 +500,6 @@ export const FindLeaderResponse: MessageFns<FindLeaderResponse> = {
             message.term = reader.safeUint64();
             continue;
           }
-          case 5: {
-            if (tag !== 40) {
-              break;
-            }
-
-            message.storeFormat = reader.uint32();
-            continue;
-          }
           case 80: {
             if (tag !== 640) {
               break;
@@ -564,7 +539,6 @@ export const FindLeaderResponse: MessageFns<FindLeaderResponse> = {
       : undefined;
     message.leads = object.leads ?? false;
     message.term = object.term ?? 0;
-    message.storeFormat = object.storeFormat ?? undefined;
     message.rejoining = object.rejoining ?? undefined;
     message.relayedTerm = object.relayedTerm ?? undefined;
     return message;
@@ -1922,7 +1896,7 @@ export const ControlVoteRequest: MessageFns<ControlVoteRequest> = {
 };
 
 function createBaseControlVoteResponse(): ControlVoteResponse {
-  return { granted: false, voter: undefined, senderRemoved: false, storeFormat: undefined };
+  return { granted: false, voter: undefined, senderRemoved: false };
 }
 
 export const ControlVoteResponse: MessageFns<ControlVoteResponse> = {
@@ -1935,9 +1909,6 @@ export const ControlVoteResponse: MessageFns<ControlVoteResponse> = {
     }
     if (message.senderRemoved !== false) {
       writer.uint32(24).bool(message.senderRemoved);
-    }
-    if (message.storeFormat !== undefined) {
-      writer.uint32(32).uint32(message.storeFormat);
     }
     return writer;
   },
@@ -1979,14 +1950,6 @@ export const ControlVoteResponse: MessageFns<ControlVoteResponse> = {
             message.senderRemoved = reader.bool();
             continue;
           }
-          case 4: {
-            if (tag !== 32) {
-              break;
-            }
-
-            message.storeFormat = reader.uint32();
-            continue;
-          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2009,7 +1972,6 @@ export const ControlVoteResponse: MessageFns<ControlVoteResponse> = {
       ? VoterRecord.fromPartial(object.voter)
       : undefined;
     message.senderRemoved = object.senderRemoved ?? false;
-    message.storeFormat = object.storeFormat ?? undefined;
     return message;
   },
 };
