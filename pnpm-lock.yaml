@@ -65,12 +65,6 @@ importers:
       hdr-histogram-js:
         specifier: 3.0.1
         version: 3.0.1
-      http-proxy-agent:
-        specifier: 7.0.2
-        version: 7.0.2(supports-color@8.1.1)
-      https-proxy-agent:
-        specifier: 7.0.6
-        version: 7.0.6(supports-color@8.1.1)
       ignore:
         specifier: 7.0.21
         version: 7.0.21
@@ -104,9 +98,6 @@ importers:
       tinyglobby:
         specifier: 0.2.17
         version: 0.2.17
-      undici:
-        specifier: 7.30.4
-        version: 7.30.4
       uplot:
         specifier: 1.6.32
         version: 1.6.32
@@ -487,12 +478,6 @@ importers:
       hash-wasm:
         specifier: 4.13.0
         version: 4.13.0
-      http-proxy-agent:
-        specifier: 7.0.2
-        version: 7.0.2(supports-color@8.1.1)
-      https-proxy-agent:
-        specifier: 7.0.6
-        version: 7.0.6(supports-color@8.1.1)
     optionalDependencies:
       '@node-rs/crc32-sse42':
         specifier: npm:@node-rs/crc32-linux-x64-gnu@1.10.7
@@ -595,9 +580,6 @@ importers:
       lru-cache:
         specifier: 11.6.12
         version: 11.6.12
-      undici:
-        specifier: 7.30.4
-        version: 7.30.4
     devDependencies:
       '@aws-sdk/client-s3':
         specifier: 3.1203.0
@@ -3065,10 +3047,6 @@ packages:
     resolution: {integrity: sha512-rE953YTErUDjIGLSJLf0OXT8AsdAFY8mI6ghNtJxWLNz5LqNYWCIJ8QfIZlDQI+QtmVUOGB59UrxMVdZ1Kni9Q==}
     engines: {node: '>= 0.6'}
 
-  agent-base@7.1.4:
-    resolution: {integrity: sha512-MnA+YT8fwfJPgBx3m60MNqakm30XOkyIoH1y6huTQvC0PwZG7ki8NacLBcrPbNoo8vEZy7Jpuk7+jMO+CUovTQ==}
-    engines: {node: '>= 14'}
-
   alien-signals@3.2.1:
     resolution: {integrity: sha512-I8FjmltrfnDFoZedi5CG8DghVYNhzb/Ijluz7tCSJH0xpd0484Kowhbb1XDYOxfJpU1p5wnM2X54dA+IfGyD1g==}
 
@@ -3648,14 +3626,6 @@ packages:
   http-errors@2.0.1:
     resolution: {integrity: sha512-4FbRdAX+bSdmo4AUFuS0WNiPz8NgFt+r8ThgNWmlrjQjt1Q7ZR9+zTlce2859x4KSXrwIsaeTqDoKQmtP8pLmQ==}
     engines: {node: '>= 0.8'}
-
-  http-proxy-agent@7.0.2:
-    resolution: {integrity: sha512-T1gkAiYYDWYx3V5Bmyu7HcfcvL7mUrTWiM6yOfa3PIphViJ/gFPbvidQ+veqSOHci/PxBcDabeUNCzpOODJZig==}
-    engines: {node: '>= 14'}
-
-  https-proxy-agent@7.0.6:
-    resolution: {integrity: sha512-vK9P5/iUfdl95AI+JVyUuIcVtd4ofvtrOr3HNtM2yxC9bnMbEdp3x01OhQNnjb8IJYi38VlTE3mBXwcfvywuSw==}
-    engines: {node: '>= 14'}
 
   human-signals@2.1.0:
     resolution: {integrity: sha512-B4FFZ6q/T2jhhksgkbEW3HBvWIfDW85snkQgawt07S7J5QXTk6BkNV+0yAeZrM5QpMAdYlocGoljn0sJ/WQkFw==}
@@ -4555,10 +4525,6 @@ packages:
 
   undici-types@8.9.0:
     resolution: {integrity: sha512-KTDyRTYX8sWmKXAikPHHSyc63CRPETMctyjKFupcC6OBLXT3xsN0e9aF7m+mIXutFWpUXuedtowG7iLOzp0kQg==}
-
-  undici@7.30.4:
-    resolution: {integrity: sha512-6Rm9gfqCSduFg96dw2p7LwBtT67I8b+5/qYOY9o9+CPdbfs8sEiNvXs7FTn8d7TW5ykMsk+aWE/jIYhDnmNOWg==}
-    engines: {node: '>=20.18.1'}
 
   unrs-resolver@1.13.0:
     resolution: {integrity: sha512-mcPQo9Vm6kXd84d/WqMiYBi2CcA57QHBX/ev5PoUEb8b2oQzUvJ6xYsfseQblnCncgnVmCZGWiFwK7KkS5JZJA==}
@@ -6453,8 +6419,6 @@ snapshots:
       mime-types: 2.1.35
       negotiator: 0.6.5
 
-  agent-base@7.1.4: {}
-
   alien-signals@3.2.1: {}
 
   ansi-escapes@4.3.2:
@@ -7013,20 +6977,6 @@ snapshots:
       setprototypeof: 1.2.0
       statuses: 2.0.2
       toidentifier: 1.0.1
-
-  http-proxy-agent@7.0.2(supports-color@8.1.1):
-    dependencies:
-      agent-base: 7.1.4
-      debug: 4.4.3(supports-color@8.1.1)
-    transitivePeerDependencies:
-      - supports-color
-
-  https-proxy-agent@7.0.6(supports-color@8.1.1):
-    dependencies:
-      agent-base: 7.1.4
-      debug: 4.4.3(supports-color@8.1.1)
-    transitivePeerDependencies:
-      - supports-color
 
   human-signals@2.1.0: {}
 
@@ -8198,8 +8148,6 @@ snapshots:
   unbash@6.0.6: {}
 
   undici-types@8.9.0: {}
-
-  undici@7.30.4: {}
 
   unrs-resolver@1.13.0:
     dependencies:

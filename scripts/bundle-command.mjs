@@ -36,8 +36,6 @@ export const unbundled = [
   "@grpc/reflection",
   "grpc-health-check",
   "hash-wasm",
-  "http-proxy-agent",
-  "https-proxy-agent",
   "lmdb",
   "pg",
 ];

@@ -119,8 +119,8 @@ test("plain requests go through HTTP_PROXY", async () => {
   await using proxy = await startForwardProxy();
   const options = { origin: "http://store.test", environment: { HTTP_PROXY: proxy.url } };
   await using store = await startStore((request, response) => request.pipe(response), options);
-  for (const key of ["a b", "ü"]) await store.s3.put(key, Buffer.from("a"));
-  expect(store.requests.map(({ url }) => url)).toEqual(["/b/a%20b", "/b/%C3%BC"]);
+  for (const key of ["a b", "ü", "a/../c"]) await store.s3.put(key, Buffer.from("a"));
+  expect(store.requests.map(({ url }) => url)).toEqual(["/b/a%20b", "/b/%C3%BC", "/b/a/../c"]);
   expect([...proxy.asked]).toEqual([`http://store.test:${store.port}`]);
 });
 

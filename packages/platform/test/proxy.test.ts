@@ -28,3 +28,8 @@ test("a proxy that cannot be used is refused, and its password is not shown", ()
   const choose = () => proxyFor(new URL("https://s3.shop.test"), { HTTPS_PROXY: "socks5://user:secret@proxy.test" });
   expect(choose).toThrow(/^HTTPS_PROXY must be like http:\/\/HOST:PORT; or add s3.shop.test to NO_PROXY$/);
 });
+
+test.each(["100%", "123/456", "12#34"])("the password %s, which is not encoded, is refused and not shown", (secret) => {
+  const choose = () => proxyFor(new URL("https://s3.shop.test"), { HTTPS_PROXY: `http://user:${secret}@proxy.test` });
+  expect(choose).toThrow(/^the user and password in HTTPS_PROXY must be percent-encoded$/);
+});

@@ -1,7 +1,8 @@
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { createServer } from "node:https";
-import { afterEach, expect } from "@jest/globals";
+import { afterEach, expect, test } from "@jest/globals";
+import { waitUntil } from "@quorumfs/test-support";
 import { testWith } from "@quorumfs/test-support/needs";
 import { startForwardProxy } from "@quorumfs/test-support/s3";
 import { VaultConnection } from "../src/adapters/vault-connection.js";
@@ -29,4 +30,16 @@ testWith("openssl")("Vault is reached through HTTPS_PROXY, also after a redirect
   expect(await callTrusting(pem)).toEqual({ status: 200, answer: { data: 1 } });
   expect([...proxy.asked]).toEqual([`standby.test:${port}`, `active.test:${port}`]);
   await expect(callTrusting()).rejects.toThrow("through HTTPS_PROXY (DEPTH_ZERO_SELF_SIGNED_CERT)");
+});
+
+test("a burst of calls opens at most 64 tunnels, and closing fails them all", async () => {
+  await using proxy = await startForwardProxy();
+  proxy.tunnelStatus = undefined;
+  process.env = { HTTPS_PROXY: proxy.url };
+  const connection = new VaultConnection({ url: "https://vault.test/v1", token: async () => "t", timeoutMs: 600_000 });
+  const calls = Promise.allSettled(Array.from({ length: 100 }, () => connection.call("keys/a")));
+  await waitUntil("the tunnels are asked for", () => proxy.tunnels.size >= 64);
+  expect(proxy.tunnels.size).toBe(64);
+  connection.close();
+  expect(new Set((await calls).map(({ status }) => status))).toEqual(new Set(["rejected"]));
 });

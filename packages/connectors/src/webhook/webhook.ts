@@ -4,7 +4,7 @@ import { BackOff, type Clock, invalidArgument, pause, QuorumError, requireWholeN
 import { systemRandom } from "@quorumfs/platform";
 import { minioEvent, type Notification, s3Event } from "@quorumfs/s3-gateway/documents";
 import type { Reporter } from "../reporter.js";
-import { postJson } from "./adapters/post-json.js";
+import { Receiver } from "./adapters/receiver.js";
 
 export interface WebhookOptions {
   readonly url: string;
@@ -29,7 +29,7 @@ export interface WebhookOptions {
 const recordsLimit = 1000;
 
 export class Webhook {
-  readonly #url: URL;
+  readonly #receiver: Receiver;
   readonly #options: WebhookOptions;
   readonly #backOff = new BackOff({ firstMs: 200, longestMs: 30_000 }, systemRandom());
 
@@ -42,7 +42,7 @@ export class Webhook {
     if (options.format === "minio" && recordsMax > 1) {
       throw invalidArgument("MinIO's form has one record in each request; leave out --webhook-batch");
     }
-    this.#url = new URL(url);
+    this.#receiver = new Receiver(new URL(url), options);
     this.#options = options;
   }
 
@@ -65,21 +65,15 @@ export class Webhook {
   }
 
   async #send(body: string): Promise<void> {
-    const { clock, reporter, retryForMs, timeoutMs, signal } = this.#options;
+    const { clock, reporter, retryForMs, signal } = this.#options;
     const deadlineMs = clock.nowMs() + retryForMs;
     for (;;) {
-      const failure = await postJson(this.#url, {
-        body,
-        headers: this.#headersFor(body),
-        timeoutMs,
-        signal,
-      }).then(
+      const failure = await this.#receiver.post(body, this.#headersFor(body)).then(
         (status) => (status >= 200 && status < 300 ? undefined : `status ${status}`),
         (thrown: unknown) => QuorumError.from(thrown).message || "no connection",
       );
       if (failure === undefined) return this.#backOff.reset();
-      // Name only the host, because the rest of the URL may hold a secret.
-      const message = `the webhook at ${this.#url.host} failed: ${failure}`;
+      const message = `the webhook at ${this.#receiver.name} failed: ${failure}`;
       const pauseMs = this.#backOff.nextMs();
       if (signal.aborted || clock.nowMs() + pauseMs >= deadlineMs)
         throw new QuorumError({ code: "unavailable", message });

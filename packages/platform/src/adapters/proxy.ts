@@ -1,19 +1,10 @@
-/** Connections to other people's servers, through the proxy that the environment names. Never for the cluster's own. */
-import type { Agent, AgentOptions, ClientRequest } from "node:http";
+/** Which proxy the environment names for a server, and tunnels through it. Requests are sent by `HttpClient`. */
+import type { Agent, AgentOptions } from "node:https";
 import { BlockList, isIP } from "node:net";
-import type { ConnectionOptions } from "node:tls";
+import type { Duplex } from "node:stream";
 import { invalidArgument, isLoopback } from "@quorumfs/core";
-import type { HttpsProxyAgent } from "https-proxy-agent";
 
 type Environment = Readonly<Record<string, string | undefined>>;
-
-export interface ProxyAgentOptions {
-  readonly pool: Pick<AgentOptions, "keepAlive" | "maxSockets" | "timeout">;
-  /** For the server, not for the proxy. */
-  readonly tls?: Pick<ConnectionOptions, "ca" | "rejectUnauthorized">;
-  /** How long the proxy may take to open a tunnel. A request's own deadline cannot end that wait. */
-  readonly tunnelTimeoutMs: number;
-}
 
 /**
  * Reads `HTTPS_PROXY` or `HTTP_PROXY`, and `NO_PROXY`, as MinIO's tools do: this machine is always reached directly, a
@@ -28,10 +19,22 @@ export function proxyFor(url: URL, environment: Environment): URL | undefined {
   const exceptions = variable("NO_PROXY").toLowerCase();
   if (value === "" || isLoopback(url.hostname) || exceptions.split(/[\s,]+/).some((entry) => covers(entry, url)))
     return undefined;
-  const address = value.includes("://") ? value : `http://${value}`;
-  if (/^https?:/i.test(address) && URL.canParse(address)) return new URL(address);
-  // The value may hold a password.
-  throw invalidArgument(`${name} must be like http://HOST:PORT; or add ${url.hostname} to NO_PROXY`);
+  const proxy = URL.parse(value.includes("://") ? value : `http://${value}`);
+  // The messages leave out the value, which may hold a password.
+  if (!proxy || !/^https?:$/.test(proxy.protocol))
+    throw invalidArgument(`${name} must be like http://HOST:PORT; or add ${url.hostname} to NO_PROXY`);
+  if (!hasReadableLogin(proxy)) throw invalidArgument(`the user and password in ${name} must be percent-encoded`);
+  return proxy;
+}
+
+function hasReadableLogin({ username, password, pathname, search, hash }: URL): boolean {
+  try {
+    decodeURIComponent(`${username}:${password}`);
+  } catch {
+    return false;
+  }
+  // After a raw `/`, `?` or `#`, the start of the password would be taken for a port, and shown.
+  return !`${pathname}${search}${hash}`.includes("@");
 }
 
 function covers(entry: string, url: URL): boolean {
@@ -48,31 +51,42 @@ function covers(entry: string, url: URL): boolean {
   return range.check(host, family);
 }
 
-/** An agent for requests with the protocol of `url`. HTTPS goes through a tunnel, so the proxy sees no content. */
-export async function proxyAgent(url: URL, proxy: URL, options: ProxyAgentOptions): Promise<Agent> {
-  const { pool, tls, tunnelTimeoutMs } = options;
-  if (url.protocol === "http:") return new (await import("http-proxy-agent")).HttpProxyAgent(proxy, pool);
-  class TunnelAgent extends (await import("https-proxy-agent")).HttpsProxyAgent<string> {
-    override async connect(request: ClientRequest, target: Parameters<HttpsProxyAgent<string>["connect"]>[1]) {
-      const attempt = new AbortController();
-      const timer = setTimeout(() => attempt.abort(new Error("it does not answer")), tunnelTimeoutMs);
-      // The library would pass off the proxy's refusal as the server's answer.
-      request.once("proxyConnect", ({ statusCode }: { statusCode: number }) => {
-        if (statusCode !== 200) attempt.abort(new Error(`it answers with status ${statusCode}`));
-      });
-      this.connectOpts = { ...this.connectOpts, signal: attempt.signal };
-      try {
-        const socket = await super.connect(request, { ...target, ...tls });
-        attempt.signal.throwIfAborted();
-        return socket;
-      } catch (thrown) {
-        const cause: unknown = attempt.signal.reason ?? thrown;
-        const reason = cause instanceof Error ? cause.message : String(cause);
-        throw new Error(`the proxy ${proxy.host} opens no tunnel: ${reason}`, { cause: thrown });
-      } finally {
+/**
+ * An agent for HTTPS through tunnels, so that the proxy sees no content. By itself, Node.js waits for ever for the
+ * handshake in a tunnel, and closes neither a refused tunnel nor, when the agent is destroyed, one that is opening.
+ */
+export function tunnelAgent(proxy: URL, options: AgentOptions, timeoutMs: number): Agent {
+  const opening = new Set<(reason: string) => void>();
+  class TunnelAgent extends process.getBuiltinModule("node:https").Agent {
+    override createConnection(...[target, done]: Parameters<Agent["createConnection"]>) {
+      const timer = setTimeout(() => fail("it does not answer"), timeoutMs);
+      const end: NonNullable<typeof done> = (error, tunnel) => {
+        if (!opening.delete(fail)) return;
         clearTimeout(timer);
-      }
+        if (error) socket?.destroy();
+        done?.(error, tunnel);
+      };
+      const fail = (reason: string, cause?: Error) =>
+        end(new Error(`the proxy ${proxy.host} opens no tunnel: ${reason}`, { cause }), socket as Duplex);
+      // The pool's `timeout` is meant for idle connections.
+      const socket = super.createConnection({ ...target, timeout: 0 }, (error, tunnel) => {
+        const isProxyAtFault = error !== null && tunnel === socket;
+        if (isProxyAtFault) fail(reasonOf(error), error);
+        else end(error, tunnel);
+      });
+      opening.add(fail);
+      return socket;
+    }
+
+    override destroy(): void {
+      for (const fail of opening) fail("the request was cancelled");
+      super.destroy();
     }
   }
-  return new TunnelAgent(proxy, pool);
+  // Node.js would keep the TLS session of an HTTPS proxy as if it were the server's.
+  return new TunnelAgent({ ...options, proxyEnv: { HTTPS_PROXY: proxy.href }, maxCachedSessions: 0 });
+}
+
+function reasonOf(error: Error): string {
+  return "statusCode" in error ? `it answers with status ${String(error.statusCode)}` : error.message;
 }

@@ -1,43 +1,43 @@
 import { isRecord, QuorumError } from "@quorumfs/core";
-import type { Dispatcher } from "undici";
+import { HttpClient, proxyFor, readSmallStream } from "@quorumfs/platform";
 
 /** Somebody is waiting for a login, and the caller's own timeout is about ten seconds. */
 const timeoutMs = 4000;
 /** The largest providers have 30 KiB of keys. */
 const bytesMax = 1024 * 1024;
 
-let proxyAgent: Dispatcher | undefined;
-
-export function isOnThisMachine(url: string): boolean {
-  return /^(localhost|127\.\d+\.\d+\.\d+|\[::1\])$/.test(new URL(url).hostname);
+/**
+ * Like `fetch`, whose errors `openid-client` expects, but through the proxy that the environment names. Follows no
+ * redirect, which could lead away from TLS.
+ */
+export async function fetchFromIssuer(address: string, options: RequestInit = {}): Promise<Response> {
+  const signal = options.signal ?? AbortSignal.timeout(timeoutMs);
+  // Requests are rare, so no connection is kept.
+  using client = new HttpClient({ tunnelTimeoutMs: timeoutMs });
+  try {
+    const url = new URL(address);
+    const request = new Request(url, options);
+    const response = await client.send(url, {
+      proxy: proxyFor(url, process.env),
+      method: request.method,
+      headers: { "user-agent": "quorumfs", ...Object.fromEntries(request.headers) },
+      body: request.body ? await request.bytes() : undefined,
+      signal,
+    });
+    const body = await readSmallStream(response, { name: "the answer", bytesMax });
+    const headers = Object.entries(response.headers).map(([name, value]) => [name, String(value)]);
+    return new Response(body.length > 0 ? body : null, { status: response.statusCode ?? 0, headers });
+  } catch (cause) {
+    throw signal.aborted ? signal.reason : new TypeError("the request failed", { cause });
+  }
 }
 
-/** Like `fetch`, but follows `HTTPS_PROXY` and `NO_PROXY`. As in MinIO, this machine is always reached directly. */
-export async function fetchFromIssuer(url: string, options: RequestInit): Promise<Response> {
-  const httpsProxy = process.env["https_proxy"] || process.env["HTTPS_PROXY"];
-  if (!httpsProxy || isOnThisMachine(url)) return fetch(url, options);
-  const { default: undici } = await import("undici");
-  proxyAgent ??= new undici.EnvHttpProxyAgent({
-    httpProxy: "",
-    httpsProxy: httpsProxy.includes("://") ? httpsProxy : `http://${httpsProxy}`,
-  });
-  // An agent fits only the `fetch` of its own release, whose classes are not the global ones.
-  const answer = await undici.fetch(url, { ...(options as object), dispatcher: proxyAgent });
-  return new Response(answer.body as ReadableStream | null, { status: answer.status, headers: [...answer.headers] });
-}
-
-/** Gets a JSON object. Follows no redirect, which could lead away from TLS. @throws QuorumError `unavailable` */
+/** Gets a JSON object. @throws QuorumError `unavailable` */
 export async function fetchJson(url: string): Promise<Readonly<Record<string, unknown>>> {
   try {
-    const response = await fetchFromIssuer(url, { redirect: "error", signal: AbortSignal.timeout(timeoutMs) });
-    const pieces: Uint8Array[] = [];
-    let bytes = 0;
-    for await (const piece of (response.body ?? []) as AsyncIterable<Uint8Array>) {
-      if ((bytes += piece.length) > bytesMax) throw new Error("the answer is too large");
-      pieces.push(piece);
-    }
+    const response = await fetchFromIssuer(url);
     if (!response.ok) throw new Error(`the answer has status ${response.status}`);
-    const value: unknown = JSON.parse(Buffer.concat(pieces).toString());
+    const value: unknown = await response.json();
     if (isRecord(value)) return value;
     throw new Error("the answer is not a JSON object");
   } catch (cause) {
@@ -45,7 +45,7 @@ export async function fetchJson(url: string): Promise<Readonly<Record<string, un
   }
 }
 
-/** `fetch` only says that it has failed, and has the reason in its cause. */
+/** `fetchFromIssuer` only says that it has failed, and has the reason in its cause. */
 export function reasonOf(thrown: unknown): string {
   const { message, cause } = thrown instanceof Error ? thrown : new Error(String(thrown));
   return cause instanceof Error ? `${message} (${cause.message})` : message;

@@ -1,9 +1,7 @@
 /** Calls to Vault's HTTP API. They follow a standby to the active node, and wait while a rate limit refuses them. */
-import http from "node:http";
-import https from "node:https";
 import { setTimeout as sleep } from "node:timers/promises";
-import { BackOff, isLoopback, isRecord, noop, type QuorumError, type Random, Semaphore } from "@quorumfs/core";
-import { isNodeError, proxyAgent, proxyFor, readSmallStream, smallFileBytesMax } from "@quorumfs/platform";
+import { BackOff, isLoopback, isRecord, type QuorumError, type Random, Semaphore } from "@quorumfs/core";
+import { HttpClient, isNodeError, proxyFor, readSmallStream, smallFileBytesMax } from "@quorumfs/platform";
 import { serviceFailure } from "../kms/key-errors.js";
 
 export interface VaultConnectionOptions {
@@ -27,9 +25,6 @@ interface Reply {
 
 /** Further calls wait for a connection, within their deadline. */
 const connectionsMax = 64;
-/** Less than the idle timeouts of load balancers, so that a call does not meet a connection that is closing. */
-const idleMs = 4000;
-const pool = { keepAlive: true, maxSockets: connectionsMax, timeout: idleMs };
 /** One is enough, unless the active node has just changed, or its address is that of a load balancer. */
 const redirectsMax = 4;
 /** Most quotas count by the second, and Vault sends `Retry-After` only if it is configured to. */
@@ -37,16 +32,16 @@ const throttledBackOff = { firstMs: 50, longestMs: 500 };
 
 export class VaultConnection {
   readonly #options: VaultConnectionOptions;
-  readonly #agents: Readonly<Record<"http" | "https", http.Agent>>;
-  /** Only for HTTPS: plain HTTP stays on this machine, which needs no proxy. */
-  #tunnels: Promise<http.Agent> | undefined;
+  readonly #client: HttpClient;
+  /** An agent's `maxSockets` would not count the tunnels that are still opening. */
+  readonly #connections = new Semaphore({ unitsMax: connectionsMax });
   /** Throttled calls retry in turn, and new calls wait behind them. Otherwise the new ones would use up each quota. */
   readonly #throttled = new Semaphore({ unitsMax: 1 });
   #isClosed = false;
 
   constructor(options: VaultConnectionOptions) {
     this.#options = options;
-    this.#agents = { http: new http.Agent(pool), https: new https.Agent({ ...pool, ca: options.ca }) };
+    this.#client = new HttpClient({ tls: { ca: options.ca }, tunnelTimeoutMs: options.timeoutMs });
   }
 
   /**
@@ -82,8 +77,8 @@ export class VaultConnection {
   /** Fails the calls that are running. Idempotent. */
   close(): void {
     this.#isClosed = true;
-    for (const agent of Object.values(this.#agents)) agent.destroy();
-    void this.#tunnels?.then((agent) => agent.destroy(), noop);
+    this.#connections.close(closedError());
+    this.#client.close();
   }
 
   async #attempt(first: URL, request: Fields | undefined): Promise<Reply> {
@@ -102,20 +97,17 @@ export class VaultConnection {
   }
 
   async #exchange(url: URL, request: Fields | undefined, signal: AbortSignal) {
-    const { token, timeoutMs, ca } = this.#options;
-    const proxy = url.protocol === "https:" ? proxyFor(url, process.env) : undefined;
-    const tunnels =
-      proxy && (await (this.#tunnels ??= proxyAgent(url, proxy, { pool, tls: { ca }, tunnelTimeoutMs: timeoutMs })));
+    const { token, timeoutMs } = this.#options;
+    const proxy = proxyFor(url, process.env);
     const headers = { "X-Vault-Token": await token(), "X-Vault-Request": "true", "Content-Type": "application/json" };
-    if (this.#isClosed) throw serviceFailure("cancelled", "has been closed");
-    const [transport, agent] = url.protocol === "https:" ? [https, this.#agents.https] : [http, this.#agents.http];
+    if (this.#isClosed) throw closedError();
+    const [method, body] = request ? ["POST", Buffer.from(JSON.stringify(request))] : ["GET"];
     try {
-      const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
-        const options = { method: request ? "POST" : "GET", headers, agent: tunnels ?? agent, signal };
-        transport.request(url, options, resolve).on("error", reject).end(JSON.stringify(request));
-      });
-      const body = await readSmallStream(response, { name: "the answer", bytesMax: smallFileBytesMax });
-      return { status: response.statusCode ?? 0, answer: fieldsOf(body), location: response.headers.location };
+      return await this.#connections.run(async () => {
+        const response = await this.#client.send(url, { proxy, method, headers, body, signal });
+        const answer = await readSmallStream(response, { name: "the answer", bytesMax: smallFileBytesMax });
+        return { status: response.statusCode ?? 0, answer: fieldsOf(answer), location: response.headers.location };
+      }, signal);
     } catch (cause) {
       // Only the code: the message has the address, which is not for every client.
       const code = isNodeError(cause) ? cause.code : "no valid answer";
@@ -132,6 +124,10 @@ export class VaultConnection {
 /** As with `--kms-vault` itself, plain HTTP must stay on this machine. */
 function mayCarryToken({ from, to }: Readonly<Record<"from" | "to", URL>>): boolean {
   return to.protocol === "https:" || (from.protocol === "http:" && to.protocol === "http:" && isLoopback(to.hostname));
+}
+
+function closedError(): QuorumError {
+  return serviceFailure("cancelled", "has been closed");
 }
 
 function throttledError(cause?: unknown): QuorumError {

@@ -3,6 +3,7 @@ import {
   type Clock,
   groupsOfClaim,
   invalidArgument,
+  isLoopback,
   isRecord,
   jwtClaims,
   type Log,
@@ -14,7 +15,7 @@ import {
 import type { PrivateFile } from "@quorumfs/platform";
 import type { JSONWebKeySet } from "jose";
 import { dateAt } from "../adapters/day-text.js";
-import { fetchJson, isOnThisMachine } from "../adapters/fetch-json.js";
+import { fetchJson } from "../adapters/fetch-json.js";
 import type { SessionTerms } from "./session.js";
 
 /** A key that the issuer has withdrawn is accepted for this long. */
@@ -160,7 +161,7 @@ export function checkIssuerUrl(url: string): string {
 }
 
 export function isLocalIssuer(url: string): boolean {
-  return new URL(url).protocol === "http:" && isOnThisMachine(url);
+  return new URL(url).protocol === "http:" && isLoopback(new URL(url).hostname);
 }
 
 /** @throws QuorumError `invalid_argument` */

@@ -1,11 +1,13 @@
 /** Reads the collector's settings from OpenTelemetry's environment variables. */
 import { invalidArgument, type Log, silentLog } from "@quorumfs/core";
+import { proxyFor } from "@quorumfs/platform";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 export interface Collector {
   /** The OTLP/HTTP endpoint, including the path. */
   readonly url: string;
+  readonly proxy: URL | undefined;
   readonly headers: Readonly<Record<string, string>>;
   readonly serviceName: string;
   readonly resource: Readonly<Record<string, string>>;
@@ -40,6 +42,7 @@ export function collectorOf(
   const resource = resourceOf(environment, log);
   return {
     url,
+    proxy: proxyFor(new URL(url), environment),
     headers: {
       ...pairsOf(environment.OTEL_EXPORTER_OTLP_HEADERS, "OTEL_EXPORTER_OTLP_HEADERS"),
       ...pairsOf(environment.OTEL_EXPORTER_OTLP_TRACES_HEADERS, "OTEL_EXPORTER_OTLP_TRACES_HEADERS"),

@@ -2,6 +2,8 @@ import { readFileSync } from "node:fs";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, describe, expect, test } from "@jest/globals";
+import { waitUntil } from "@quorumfs/test-support";
+import { startForwardProxy } from "@quorumfs/test-support/s3";
 import { openTracing, packages } from "../../src/tracing/adapters/open-tracing.js";
 
 const servers: Server[] = [];
@@ -41,6 +43,17 @@ describe("tracing", () => {
     expect(span.traceparent).toBe("");
     expect(span.child("still nothing")).toBe(span);
     span.end();
+    await close();
+  });
+
+  test("spans go through the environment's proxy", async () => {
+    const url = await listen(createServer((_, response) => response.end("{}")));
+    const endpoint = url.replace("127.0.0.1", "collector.test");
+    await using proxy = await startForwardProxy();
+    const environment = { OTEL_EXPORTER_OTLP_ENDPOINT: endpoint, HTTP_PROXY: proxy.url };
+    const { tracer, close } = await openTracing({ environment, serviceName: "test", version: "1" });
+    tracer.start("whole").end();
+    await waitUntil("the proxy is asked", () => proxy.asked.has(endpoint));
     await close();
   });
 

@@ -1,9 +1,8 @@
-/** Signed requests to one S3 bucket. They use `node:http`, because `fetch` would turn the key `a/../b` into `b`. */
+/** Signed requests to one S3 bucket. */
 import { createHash } from "node:crypto";
-import http, { type IncomingMessage } from "node:http";
-import https from "node:https";
-import { assert, invalidArgument, noop, QuorumError } from "@quorumfs/core";
-import { lendingReads, proxyAgent } from "@quorumfs/platform";
+import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
+import { assert, invalidArgument, QuorumError } from "@quorumfs/core";
+import { HttpClient } from "@quorumfs/platform";
 import { parseXml, XmlElement } from "@rgrove/parse-xml";
 import aws4 from "aws4";
 import { percentEncoded } from "../percent-encoded.js";
@@ -59,13 +58,15 @@ export interface S3Stream {
 /** All methods fail with a QuorumError, which is retryable if the store is down or busy. */
 export class S3Connection {
   readonly #options: S3ConnectionOptions;
-  #agent: Promise<http.Agent> | undefined;
+  readonly #client: HttpClient;
   /** Follows the bucket to its region. */
   #store: S3Store;
 
   constructor(options: S3ConnectionOptions) {
     this.#options = options;
     this.#store = options;
+    const tls = options.isInsecure ? { rejectUnauthorized: false } : {};
+    this.#client = new HttpClient({ tls, tunnelTimeoutMs: options.timeoutMs, isBulk: true });
   }
 
   call(request: S3Request): Promise<S3Response> {
@@ -108,7 +109,7 @@ export class S3Connection {
   }
 
   close(): void {
-    this.#agent?.then((agent) => agent.destroy(), noop);
+    this.#client.close();
   }
 
   /** @param use gets a successful response; if it fails, the request is retried too */
@@ -136,18 +137,10 @@ export class S3Connection {
     return this.#options.retries?.run(attempt) ?? attempt();
   }
 
-  async #newAgent(): Promise<http.Agent> {
-    const { endpoint, proxy, isInsecure, timeoutMs } = this.#options;
-    const [pool, tls] = [{ keepAlive: true }, isInsecure ? { rejectUnauthorized: false } : {}];
-    if (proxy) return proxyAgent(endpoint, proxy, { pool, tls, tunnelTimeoutMs: timeoutMs });
-    return new (transportOf(endpoint).Agent)({ ...pool, ...tls, ...lendingReads() });
-  }
-
   async #send({ endpoint, region }: S3Store, what: S3Request, encoding: "identity" | "gzip"): Promise<IncomingMessage> {
     const { method, key = "", query = {}, headers, body } = what;
-    const { bucket, credentials, timeoutMs, signal, isReadOnly } = this.#options;
+    const { bucket, credentials, proxy, timeoutMs, signal, isReadOnly } = this.#options;
     assert(!isReadOnly || method === "GET" || method === "HEAD", "a read-only connection sends only GET and HEAD");
-    const agent = await (this.#agent ??= this.#newAgent());
     const search = Object.entries(query)
       .map(([name, value]) => `${name}=${encodeURIComponent(value)}`)
       .join("&");
@@ -158,23 +151,20 @@ export class S3Connection {
     };
     const unsigned = { service: "s3", region, host: endpoint.host, method, path, headers: headersWithMd5 };
     const signed = credentials.accessKeyId ? aws4.sign({ ...unsigned, ...(body && { body }) }, credentials) : unsigned;
-    return new Promise((resolve, reject) => {
-      const options = {
+    try {
+      return await this.#client.send(endpoint, {
+        proxy,
         method,
         path: signed.path,
         // This header is not signed, because a CDN may rewrite it.
         headers: { ...asBytes(signed.headers), "accept-encoding": encoding },
-        agent,
-        timeout: timeoutMs,
+        body,
+        stallMsMax: timeoutMs,
         signal,
-      };
-      const request = transportOf(endpoint).request(endpoint, options, resolve);
-      request.on("timeout", () => request.destroy(new Error(`no progress for ${timeoutMs} ms`)));
-      request.on("error", (error) => reject(this.#connectionError(error)));
-      // With `end(body)`, Node.js would convert Content-Disposition from UTF-8 to Latin-1.
-      if (body) request.write(body);
-      request.end();
-    });
+      });
+    } catch (error) {
+      throw this.#connectionError(error);
+    }
   }
 
   async *#bodyOf(response: IncomingMessage): AsyncGenerator<Uint8Array> {
@@ -240,7 +230,7 @@ export function textOf(parent: XmlElement | undefined, name: string): string {
 }
 
 /** Node.js sends each character of a header as one byte. */
-function asBytes(headers: http.OutgoingHttpHeaders = {}): Record<string, string> {
+function asBytes(headers: OutgoingHttpHeaders = {}): Record<string, string> {
   return Object.fromEntries(
     Object.entries(headers).map(([name, value]) => [name, Buffer.from(String(value)).toString("latin1")]),
   );
@@ -249,8 +239,4 @@ function asBytes(headers: http.OutgoingHttpHeaders = {}): Record<string, string>
 function headersOf(response: IncomingMessage): S3Stream["headers"] {
   // Only `set-cookie` can be a list.
   return response.headers as S3Stream["headers"];
-}
-
-function transportOf({ protocol }: URL): typeof http | typeof https {
-  return protocol === "https:" ? https : http;
 }

@@ -20,7 +20,7 @@ import {
   TraceIdRatioBasedSampler,
   TracerProvider,
 } from "@opentelemetry/sdk-trace";
-import { systemClock } from "@quorumfs/platform";
+import { HttpClient, systemClock } from "@quorumfs/platform";
 import type { Collector } from "../collector.js";
 import { parseTraceparent, traceparentOf } from "../traceparent.js";
 import { noop, type RootSpanOptions, type Span, type SpanAttributes, type SpanOptions, within } from "@quorumfs/core";
@@ -37,8 +37,14 @@ const closeTimeoutMs = 2000;
 const kinds = { internal: SpanKind.INTERNAL, client: SpanKind.CLIENT, server: SpanKind.SERVER };
 
 export function otlpTracing(collector: Collector, version: string): Tracing {
-  const { url, headers, serviceName, resource } = collector;
-  const exporter = new OTLPTraceExporter({ url, headers: { ...headers }, timeoutMillis: exportTimeoutMs });
+  const { url, proxy, headers, serviceName, resource } = collector;
+  const client = new HttpClient({ tunnelTimeoutMs: exportTimeoutMs });
+  const exporter = new OTLPTraceExporter({
+    url,
+    headers: { ...headers },
+    timeoutMillis: exportTimeoutMs,
+    httpAgentOptions: () => client.agentFor(new URL(url), proxy),
+  });
   const processor = new BatchSpanProcessor({
     exporter,
     maxQueueSize: queuedMax,
@@ -52,10 +58,14 @@ export function otlpTracing(collector: Collector, version: string): Tracing {
     spanProcessors: [processor],
   });
   const tracer = provider.getTracer("quorumfs", version);
+  const close = async () => {
+    await within(systemClock(), closeTimeoutMs, provider.shutdown().catch(noop), undefined);
+    client.close();
+  };
   let closing: Promise<void> | undefined;
   return {
     tracer: { enabled: true, start: (name, options) => beginRoot(tracer, name, options) },
-    close: () => (closing ??= within(systemClock(), closeTimeoutMs, provider.shutdown().catch(noop), undefined)),
+    close: () => (closing ??= close()),
   };
 }
 
