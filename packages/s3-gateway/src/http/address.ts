@@ -20,7 +20,6 @@ export interface Address {
  */
 export function addressOf({ path, headers }: RequestHead, domains: readonly string[]): Address {
   const bucket = bucketOfHost(headers["host"] ?? "", domains);
-  // Absolute URIs are meant for proxies; here they yield an invalid bucket name.
   const rest = path.slice(1);
   if (bucket !== undefined) {
     return { bucket, key: keyOf(rest), isBucketInHost: true };

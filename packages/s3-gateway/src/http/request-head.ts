@@ -16,6 +16,18 @@ export interface RequestHead {
   readonly rawHeaders: readonly string[];
 }
 
+/**
+ * A client that takes the gateway for a proxy puts the whole URL into the request line. Its host then replaces the header
+ * `Host`: RFC 9112, section 3.2.2.
+ */
+export function toOriginForm(request: Pick<IncomingMessage, "url" | "headers">): void {
+  if (request.url?.startsWith("/")) return;
+  const [, host, rest] = /^https?:\/\/([^/?@]+)(?=[/?]|$)\/?(.*)$/i.exec(request.url ?? "") ?? [];
+  if (host === undefined) return;
+  request.url = `/${rest}`;
+  request.headers.host = host;
+}
+
 /** @param parsesQuery false if the query belongs to a web page, and so need not be valid */
 export function requestHeadOf(
   { method = "", url = "", headers, rawHeaders }: IncomingMessage,

@@ -6,7 +6,6 @@
  * machine's other plaintext pages, and tunnels to localhost.
  */
 import type { IncomingMessage } from "node:http";
-import { TLSSocket } from "node:tls";
 import { isLoopback } from "./own-host.js";
 
 export interface PlaintextRequest {
@@ -17,7 +16,7 @@ export interface PlaintextRequest {
 
 /** Whether a request arrived over TLS. False if a proxy has terminated TLS. */
 export function isEncrypted({ socket }: IncomingMessage): boolean {
-  return socket instanceof TLSSocket;
+  return "encrypted" in socket && socket.encrypted === true;
 }
 
 /** Allows local requests, and health checks, which load balancers send in plaintext and which reveal no secrets. */

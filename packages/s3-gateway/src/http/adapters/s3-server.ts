@@ -1,13 +1,15 @@
 /** Speaks HTTP and HTTPS on one thread's connections. `s3-port.ts` accepts them. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from "node:http";
-import type { Socket } from "node:net";
-import type { Duplex } from "node:stream";
+import { Socket } from "node:net";
+import { type Duplex, finished } from "node:stream";
 import { assert, type Log, noop, type TlsSource } from "@quorumfs/core";
 import { sortConnections } from "@quorumfs/service/http";
 import { S3Error } from "../../s3-error.js";
 import type { Load } from "../../threads/scaling.js";
 import { errorDocument } from "../answer.js";
 import { Exchange } from "../exchange.js";
+import { toOriginForm } from "../request-head.js";
+import { EscapingSocket, type ParseError, requestWithUnescapedUrl } from "./unescaped-url.js";
 
 export type PortKind = "s3" | "website";
 
@@ -40,6 +42,10 @@ export class S3Server {
   readonly #servers = new Map<PortKind, Server>();
   /** Each open connection, also during its TLS handshake, with the promise of its end. */
   readonly #sockets = new Map<Socket, Promise<void>>();
+  /** The latest response on each connection. */
+  readonly #responses = new WeakMap<Duplex, ServerResponse>();
+  /** Those that an {@link EscapingSocket} has taken over. */
+  readonly #escapedSockets = new WeakSet<Duplex>();
   readonly #meter = new TrafficMeter();
   #utilization = performance.eventLoopUtilization();
   #connectionsToShed = 0;
@@ -108,13 +114,21 @@ export class S3Server {
         this.#connectionsToShed -= 1;
         response.shouldKeepAlive = false;
       }
+      // Otherwise each further such request would add a stand-in.
+      if (request.socket instanceof EscapingSocket) response.shouldKeepAlive = false;
+      this.#responses.set(request.socket, response);
+      toOriginForm(request);
       void handle(new Exchange(request, response, expectsContinue), port);
     };
     server.on("request", (request, response) => answer(request, response, false));
     server.on("checkContinue", (request, response) => answer(request, response, true));
     // S3 ignores other `Expect` values, whereas Node.js would reject them.
     server.on("checkExpectation", (request, response) => answer(request, response, false));
-    server.on("clientError", refuseUnparsed);
+    // Node.js's own listener, without those that are added below.
+    const [startParser] = server.listeners("connection");
+    assert(startParser !== undefined, "an HTTP server listens for its connections");
+    const parse = (socket: Duplex): void => void Reflect.apply(startParser, server, [socket]);
+    server.on("clientError", (error, socket) => this.#onUnparsed(error, socket, parse));
     server.timeout = idleTimeoutMs;
     server.on("connection", (socket) => this.#meter.add(socket));
     // Tells TLS connections from plaintext ones, so that one port serves both.
@@ -124,6 +138,20 @@ export class S3Server {
     server.emit("listening");
     this.#servers.set(port, server);
     return server;
+  }
+
+  /** @param parse gives a connection to a new parser */
+  #onUnparsed(error: ParseError, socket: Duplex, parse: (socket: Duplex) => void): void {
+    // Its first parser still waits for the headers, and times out.
+    if (this.#escapedSockets.has(socket)) return;
+    const received = requestWithUnescapedUrl(error);
+    if (!received || !(socket instanceof Socket)) return refuseUnparsed(error, socket);
+    this.#escapedSockets.add(socket);
+    const escaping = new EscapingSocket(socket, received);
+    // Responses keep the order of their requests.
+    const previous = this.#responses.get(socket);
+    if (previous) finished(previous, () => parse(escaping));
+    else parse(escaping);
   }
 }
 
