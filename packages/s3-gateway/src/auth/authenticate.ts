@@ -45,7 +45,7 @@ export interface Authentication {
 export function authenticate(head: RequestHead, options: AuthenticateOptions): Authentication {
   const authorization = head.headers["authorization"] ?? "";
   const isPresigned = isPresignedV4(head) || isPresignedV2(head);
-  if (isPresigned && authorization !== "") {
+  if (isPresigned && hasSignatureHeader(head)) {
     throw new S3Error(
       "InvalidArgument",
       "Only one auth mechanism allowed; only the X-Amz-Algorithm query parameter, Signature query string parameter or the " +
@@ -72,8 +72,15 @@ export function authenticate(head: RequestHead, options: AuthenticateOptions): A
     const credential = verifyHeaderV2(head, authorization, checks);
     return { identity: identityOf(credential, credentials), isPresigned, payload: payloadOf(), headers };
   }
-  if (authorization !== "") throw new S3Error("InvalidArgument", "Unsupported Authorization Type");
+  // Applications send their own token with every request, also for a public file. It gives no right here.
+  if (authorization !== "" && !/^Bearer\b/i.test(authorization))
+    throw new S3Error("InvalidArgument", "Unsupported Authorization Type");
   return { identity: anonymousIdentity(credentials), isPresigned, payload: payloadOf(), headers };
+}
+
+/** Any other `Authorization` header is meant for a proxy, or for the application that gave out a link. */
+export function hasSignatureHeader({ headers: { authorization = "" } }: RequestHead): boolean {
+  return isSignedV4(authorization) || isSignedV2(authorization);
 }
 
 /**

@@ -196,7 +196,7 @@ function checkSignedHeaders(head: RequestHead, signedHeaders: readonly string[])
   for (const name in head.headers) {
     const isInstruction = name.startsWith("x-amz-") || name.startsWith("x-minio-");
     if (!isInstruction || signedHeaders.includes(name) || bodyHeaders.test(name) || harmlessHeaders.has(name)) continue;
-    if (!isKeyLeftToHolder(name, head, signedHeaders)) unsigned.push(name);
+    if (!repeatsLink(name, head) && !isKeyLeftToHolder(name, head, signedHeaders)) unsigned.push(name);
   }
   if (unsigned.length === 0) return;
   throw new S3Error("AccessDenied", "There were headers present in the request which were not signed", {
@@ -204,11 +204,18 @@ function checkSignedHeaders(head: RequestHead, signedHeaders: readonly string[])
   });
 }
 
+/** Pages send a header although the SDK has moved it into the link. With the same value, the signature covers it. */
+function repeatsLink(name: string, head: RequestHead): boolean {
+  return isPresignedV4(head) && hoistedHeaders(head)[name] === head.headers[name];
+}
+
 /** A link that signs the algorithm of SSE-C asks for a customer's key, which its signer need not know. */
 function isKeyLeftToHolder(name: string, head: RequestHead, signedHeaders: readonly string[]): boolean {
   if (!isPresignedV4(head) || !customerKeyHeaders.test(name)) return false;
   return signedHeaders.includes(customerAlgorithmHeader) || customerAlgorithmHeader in hoistedHeaders(head);
 }
+
+type Originals = readonly (readonly [name: string, value: string])[];
 
 /** What the client may have sent before a proxy changed its headers, beginning with no change at all. */
 function possibleOriginals(
@@ -222,9 +229,15 @@ function possibleOriginals(
   // A proxy answers `Expect` itself, and omits the length of no body. A body in chunks may have any length.
   if (isDropped("expect")) dropped.push(["expect", "100-continue"]);
   if (isDropped("content-length") && headers["transfer-encoding"] === undefined) dropped.push(["content-length", "0"]);
-  const hosts = [[], ...forwardedHosts(head, domains).map((host) => [["host", host] as const])];
-  const restored = dropped.length > 0 ? [[], dropped] : [[]];
-  return restored.flatMap((others) => hosts.map((host) => new Map<string, string>([...others, ...host])));
+  const hosts = forwardedHosts(head, domains).map((host): Originals => [["host", host]]);
+  // Go's SDK signs `Accept-Encoding`, which CDNs replace. The gateway never acts on that header.
+  const encodings = (signedHeaders.includes("accept-encoding") ? ["identity", "gzip"] : []).map(
+    (encoding): Originals => [["accept-encoding", encoding]],
+  );
+  let combinations: Originals[] = [[]];
+  for (const choices of [hosts, dropped.length > 0 ? [dropped] : [], encodings])
+    combinations = combinations.flatMap((others) => [others, ...choices.map((choice) => [...others, ...choice])]);
+  return combinations.map((originals) => new Map(originals));
 }
 
 /**

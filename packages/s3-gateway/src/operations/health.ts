@@ -1,10 +1,16 @@
 /** MinIO's health endpoints, used by Compose files, load balancers and `mc ready`. They need no access key. */
+import type { IncomingMessage } from "node:http";
 import { addressOf } from "../http/address.js";
 import type { Answer } from "../http/answer.js";
 import type { RequestHead } from "../http/request-head.js";
 import type { ResponderOptions } from "./responder.js";
 
 export const healthPrefix = "/minio/health/";
+
+/** Whether this is HAProxy's default check, or the like. MinIO answers it as it does `live`. */
+export function isBareOptions({ method, url, headers }: Pick<IncomingMessage, "method" | "url" | "headers">): boolean {
+  return method === "OPTIONS" && (url === "/" || url === "*") && headers.origin === undefined;
+}
 
 /** @returns undefined if this is not a health check. Signed requests never are, since a bucket may be called `minio`. */
 export function answerHealth(
@@ -16,7 +22,10 @@ export function answerHealth(
   }: Pick<ResponderOptions, "health" | "maintenance"> & { readonly domains: readonly string[] },
 ): Promise<Answer> | undefined {
   const { method, path, headers, query } = head;
-  if (!path.startsWith(healthPrefix) || (method !== "GET" && method !== "HEAD")) return undefined;
+  if (isBareOptions({ method, url: path, headers })) return Promise.resolve({ status: 200 });
+  // HAProxy uses OPTIONS unless it is given a method. With an origin, that is a browser's preflight.
+  const isProbe = method === "GET" || method === "HEAD" || (method === "OPTIONS" && headers["origin"] === undefined);
+  if (!isProbe || !path.startsWith(healthPrefix)) return undefined;
   // In a virtual-hosted request, the key is the whole path, so it matches none of the health endpoints below.
   const { key } = addressOf(head, domains);
   if (headers["authorization"] !== undefined || query.some(([name]) => name.endsWith("Signature"))) return undefined;

@@ -13,7 +13,7 @@ import { isStsRequest, stsResponder } from "../sts/sts.js";
 import { SiteResponder } from "../website/site-responder.js";
 import { consoleRedirect } from "./console-redirect.js";
 import { FailureLog } from "./failure-log.js";
-import { answerHealth, healthPrefix } from "./health.js";
+import { answerHealth, healthPrefix, isBareOptions } from "./health.js";
 import type { Incoming, Responder } from "./responder.js";
 import { type S3ResponderOptions, s3Responders } from "./s3-responder.js";
 
@@ -47,7 +47,7 @@ export class RequestHandler {
     const startedMs = clock.nowMs();
     const { inProgress } = instruments;
     // Probes come day and night, and must not keep an unused server from resting.
-    if (!request.url?.startsWith(healthPrefix)) clock.pace?.use();
+    if (!request.url?.startsWith(healthPrefix) && !isBareOptions(request)) clock.pace?.use();
     inProgress.requests += 1;
     const requestId = Buffer.from(random.bytes(16)).toString("hex");
     const extraHeaders: AnswerHeaders = { "x-amz-request-id": requestId };

@@ -11,6 +11,7 @@
  *
  * S3's existing operations are recognized before this check. SDKs also name many operations in `x-id`, even in links.
  */
+import { hasSignatureHeader } from "../auth/authenticate.js";
 import type { RequestHead } from "../http/request-head.js";
 import { S3Error } from "../s3-error.js";
 import { extractOperation } from "./request-headers.js";
@@ -42,8 +43,8 @@ export interface ChosenOperation {
 export function checkParameters(operation: ChosenOperation, head: RequestHead, isPresigned: boolean): void {
   const { method, query, headers } = head;
   const isRead = method === "GET" || method === "HEAD";
-  // A presigned URL, or a public one: the request has no Authorization header, and no sign of an SDK.
-  const isLink = isPresigned || (headers["authorization"] ?? headers["amz-sdk-invocation-id"]) === undefined;
+  // A presigned URL, or a public one: the request has no signature in a header, and no sign of an SDK.
+  const isLink = isPresigned || (!hasSignatureHeader(head) && headers["amz-sdk-invocation-id"] === undefined);
   const isAccepted = (name: string, value: string): boolean => {
     if (name === operation.parameter) return true;
     if (minioParameters.test(name)) return false;

@@ -39,6 +39,16 @@ describe("SigV4 in the header", () => {
     expect(outcome("PUT /b/k", { ...headers, "Transfer-Encoding": "chunked" })).toBe("SignatureDoesNotMatch 403");
   });
 
+  it("a CDN may replace a signed Accept-Encoding, but nothing else with it", () => {
+    const names = "accept-encoding;host;x-amz-content-sha256;x-amz-date";
+    const values = "host:h:9000\nx-amz-content-sha256:UNSIGNED-PAYLOAD\nx-amz-date:20130524T000000Z";
+    const Authorization = signV4(`GET\n/b/k\n\naccept-encoding:identity\n${values}\n\n${names}\nUNSIGNED-PAYLOAD`);
+    const headers = { ...signed, Authorization, "Accept-Encoding": "gzip, br" };
+    expect(outcome("GET /b/k", headers)).toBe("example");
+    expect(outcome("GET /b/k", { ...headers, Host: "inner", "X-Forwarded-Host": "h:9000" })).toBe("example");
+    expect(outcome("GET /b/k", { ...headers, Host: "other" })).toBe("SignatureDoesNotMatch 403");
+  });
+
   it.each([
     ["as it was signed", {}, "example"],
     ["no x-amz-date", { "x-amz-date": "" }, "AccessDenied 403"],
@@ -81,7 +91,8 @@ describe("SigV4 in the header", () => {
       "SignatureDoesNotMatch 403",
     ],
     ["host not signed", { Authorization: signed.Authorization.replace("host;", "") }, "AccessDenied 403"],
-    ["another scheme", { Authorization: "Bearer x" }, "InvalidArgument 400"],
+    ["another scheme", { Authorization: "Digest x" }, "InvalidArgument 400"],
+    ["an application's own token", { Authorization: "Bearer x" }, "anonymous"],
     ["empty", { Authorization: "" }, "anonymous"],
   ])("identifies the caller or gives S3's error code: %s", (_, change, expected) => {
     const headers = Object.entries({ ...signed, ...change }).filter((entry) => entry[1] !== undefined);
