@@ -43,6 +43,8 @@ export interface S3GatewayConfig {
   readonly websiteDomains?: readonly string[];
   /** The region that the gateway reports. Requests may be signed for any. Default: `us-east-1`. */
   readonly region?: string | undefined;
+  /** Whether creating a bucket that exists gets 409 even in us-east-1, where S3 lets it succeed. */
+  readonly refusesExistingBuckets?: boolean | undefined;
   /** Origins whose scripts may use the gateway. A `*` stands for any text, and alone allows all without credentials. */
   readonly corsOrigins: readonly string[];
   /** Address ranges whose `X-Forwarded-For` and `X-Forwarded-Proto` count in the conditions of policies. */
@@ -213,6 +215,11 @@ export const flags = {
     defaultDescription: "us-east-1",
     describe: "Region that clients are told; requests may be signed for any",
   },
+  "refuse-existing-buckets": {
+    type: "boolean",
+    default: false,
+    describe: "Answer 409 to creating a bucket that exists, as MinIO does; always so outside us-east-1",
+  },
   "cors-origin": {
     type: "string",
     array: true,
@@ -316,6 +323,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
       ...(values["public-url"] !== "" && { publicUrl: parseGatewayUrl(values["public-url"]) }),
       ...(values["console-url"] !== "" && { consoleUrl: values["console-url"] }),
       ...(values.region !== "" && { region: values.region }),
+      ...(values["refuse-existing-buckets"] && { refusesExistingBuckets: true }),
       domains: values.domain.map(String),
       ...(websitePort !== undefined && { websitePort }),
       ...(values["website-domain"].length > 0 && { websiteDomains: values["website-domain"].map(String) }),

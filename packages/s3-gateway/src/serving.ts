@@ -51,7 +51,7 @@ export interface Serving {
 
 export function servingOf(options: ServingOptions): Serving {
   const { config, fs, shared, credentials, instruments, limitCounts, tls, clock, random, log } = options;
-  const { region, encryptsByDefault } = config;
+  const { region, encryptsByDefault, refusesExistingBuckets } = config;
   const buckets = new BucketNames(fs, clock, shared.spread);
   const fanOuts = new FanOuts(limitCounts?.("batchKeys"));
   const uploads = new UploadRecords(fs);
@@ -59,7 +59,14 @@ export function servingOf(options: ServingOptions): Serving {
   const settings = new SettingsCache({ fs, honorsAcls, file: options.settingsFile, clock, log });
   const parts = { fs, buckets, settings, uploads, fanOuts, clock, random, log };
   const kms = shared.namedKeys && withS3Errors(shared.namedKeys);
-  const context = { ...parts, kms, encryptsByDefault, region, refusalReasons: new FailureLog(parts) };
+  const context = {
+    ...parts,
+    kms,
+    encryptsByDefault,
+    region,
+    refusesExistingBuckets,
+    refusalReasons: new FailureLog(parts),
+  };
   const proxies = (config.trustedProxies ?? []).flatMap((range) => parseIpRange(range) ?? []);
   const handler = new RequestHandler({
     ...shared,

@@ -26,6 +26,7 @@ import type { ControlPlane } from "../cluster/control-plane.js";
 import { fromAuditSetting } from "../model/audit.js";
 import { type BucketInfo, byName, toBucketInfo, toBucketSettingsInfo } from "../model/bucket.js";
 import { fromBucketStoreChange, toStorePlan } from "../model/bucket-store.js";
+import { fromHex } from "../model/hex.js";
 import { toCallOptions } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 import type { Buckets, QuorumFs } from "../quorumfs.js";
@@ -63,7 +64,8 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
   return {
     info,
     async create(name, options = {}) {
-      const { readQuorum, writeQuorum, durability, audit, versioning, objectLock, quotaBytes, store } = options;
+      const { readQuorum, writeQuorum, durability, audit, versioning, objectLock, quotaBytes, store, requestId } =
+        options;
       checkBucketName(name);
       const settings = JSON.stringify({ versioning, objectLock, quotaBytes });
       const request = {
@@ -76,6 +78,7 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
         ...(store && { store: fromBucketStoreChange(store) }),
         ignoresMinioRules: options.ignoresMinioRules,
         actsFor: options.actsFor,
+        ...(requestId !== undefined && { requestId: fromHex(requestId, { what: "requestId", byteLength: 16 }) }),
       };
       const title = `bucket create ${name}`;
       await control.commandWithId(AdminServiceService.createBucket, request, { ...options, title });

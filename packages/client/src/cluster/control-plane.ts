@@ -120,7 +120,7 @@ export class ControlPlane {
   ): Promise<Response> {
     const { clock, random } = this.#options;
     if (!this.channel.isGroup) return this.command(method, request, options);
-    const requestWithId = { ...request, requestId: random.bytes(16) };
+    const requestWithId = { ...request, requestId: request.requestId ?? random.bytes(16) };
     const deadlineMs = clock.nowMs() + checkTimeout(options.timeoutMs);
     try {
       return await this.command(method, requestWithId, options);

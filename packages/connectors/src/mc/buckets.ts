@@ -115,15 +115,26 @@ async function makeBucket(operand: string, mc: Invocation): Promise<void> {
     const exists = await remote.hasBucket().catch((thrown: unknown) => {
       if (S3Refusal.of(thrown)?.status !== 403) throw thrown;
     });
-    if (exists && remote.key === "" && !mc.has("ignore-existing")) {
+    const isNew = !exists && (await createBucket(remote, mc));
+    if (!isNew && remote.key === "" && !mc.has("ignore-existing")) {
       throw invalidArgument(`cannot make the bucket \`${operand}\`: you already own it`);
     }
-    const headers = mc.has("with-lock") ? { "x-amz-bucket-object-lock-enabled": "true" } : {};
-    if (!exists) await remote.connection.call({ method: "PUT", headers, body: Buffer.alloc(0) });
     if (mc.has("with-versioning")) await setVersioning(remote, "Enabled");
     if (remote.key !== "") await remote.objects.put(remote.folder, Buffer.alloc(0));
   }
   await mc.say(`Bucket created successfully \`${operand}\`.`, { bucket: operand });
+}
+
+/** @returns false if the bucket exists, for example because the same script runs on another machine */
+async function createBucket({ connection }: Remote, mc: Invocation): Promise<boolean> {
+  const headers = mc.has("with-lock") ? { "x-amz-bucket-object-lock-enabled": "true" } : {};
+  try {
+    await connection.call({ method: "PUT", headers, body: Buffer.alloc(0) });
+    return true;
+  } catch (thrown) {
+    if (S3Refusal.of(thrown)?.code !== "BucketAlreadyOwnedByYou") throw thrown;
+    return false;
+  }
 }
 
 async function setVersioning({ connection }: Remote, status: "Enabled" | "Suspended"): Promise<void> {

@@ -56,6 +56,7 @@ const bucketActions = {
   "s3:GetBucketWebsite": "settings",
   "s3:CreateBucket": "admin",
   "s3:DeleteBucket": "admin",
+  "s3:ForceDeleteBucket": "admin",
   "s3:PutBucketVersioning": "admin",
   "s3:PutBucketObjectLockConfiguration": "admin",
   "s3:PutBucketCORS": "admin",
@@ -160,7 +161,7 @@ export const foreignActions: readonly string[] = [
     `s3:Put${feature}Configuration`,
   ]),
   ...["GetBucketLogging", "PutBucketLogging", "PutBucketRequestPayment"].map(inS3),
-  ...["GetObjectTorrent", "GetObjectVersionTorrent", "RestoreObject", "ForceDeleteBucket"].map(inS3),
+  ...["GetObjectTorrent", "GetObjectVersionTorrent", "RestoreObject"].map(inS3),
   ...["ReplicateObject", "ReplicateDelete", "ReplicateTags", "GetObjectVersionForReplication"].map(inS3),
   "s3:ListenNotification",
   ...`Heal StorageInfo DataUsageInfo TopLocksInfo Profiling ServerTrace ConsoleLog OBDInfo BandwidthMonitor

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import {
   type BucketSettingsChange,
   auditNameOf,
+  ignore,
   isPublicAcl,
   isUserOfMinio,
   listedBuckets,
@@ -10,12 +11,14 @@ import {
   publicAccessBlock,
   QuorumError,
 } from "@quorumfs/core";
+import type { BucketInfo } from "@quorumfs/client";
 import { accessDenied } from "../auth/authorize.js";
 import { type Answer, noContent } from "../http/answer.js";
 import { element, text, xmlDocument } from "../http/xml.js";
 import { parseXml } from "../http/xml-request.js";
 import { wholeNumber } from "../objects/list-objects.js";
 import { ownerXml } from "../objects/owner.js";
+import { purgeObjects } from "../objects/purge-tree.js";
 import { tagsOfElement } from "../objects/tags.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
@@ -25,6 +28,7 @@ import {
   checkChange,
   checkMayChange,
   documentBytesMax,
+  followsMinio,
   messageAsSentence,
   requireOnlyChildren,
 } from "./settings-operations.js";
@@ -78,17 +82,29 @@ export async function createBucket(call: Call): Promise<Answer> {
     ...(isLocked && { versioning: "enabled", objectLock: {} }),
   });
   try {
-    await fs.buckets.create(bucket, { actsFor: auditNameOf(call.identity), ...(isLocked && { objectLock: {} }) });
+    // With the id, a client's retry does not take its own bucket for somebody else's.
+    const { requestId } = call.mutation();
+    const actsFor = auditNameOf(call.identity);
+    await fs.buckets.create(bucket, { actsFor, requestId, ...(isLocked && { objectLock: {} }) });
   } catch (thrown) {
-    // As in us-east-1, creating a bucket that already exists succeeds.
     if (QuorumError.from(thrown).code !== "precondition_failed") throw thrown;
     if (isLocked) await requireObjectLock(call, thrown);
+    if (await refusesExisting(call)) throw new S3Error("BucketAlreadyOwnedByYou", "The bucket exists already.");
   }
   await context.buckets.untilKnown(bucket);
   if (tags) await setFirstTags(call, tags);
   if (settings?.publicAccessBlock) await turnAclsOff(call);
   else if (settings) await changeSettings(call, settings);
   return { status: 200, headers: { Location: `/${bucket}` } };
+}
+
+/** Creating a bucket that exists fails in MinIO, and in all of S3's regions but us-east-1. */
+async function refusesExisting({ fs, bucket, context }: Call): Promise<boolean> {
+  const { refusesExistingBuckets = false, region = regionDefault } = context;
+  if (refusesExistingBuckets || region !== regionDefault) return true;
+  // The name may be a snapshot's. The gateway's cache may not have a bucket that was created a moment ago.
+  const existing = await fs.buckets.settings(bucket).catch(ignore("not_found"));
+  return existing !== undefined && followsMinio(existing.settings);
 }
 
 /** The bucket may have existed before. A repeated request completes the first one, but replaces nobody's tags. */
@@ -168,10 +184,7 @@ export async function deleteBucket(call: Call): Promise<Answer> {
     if (error.code === "unavailable" && error.details.nodes?.length)
       throw new S3Error("ServiceUnavailable", error.message, { cause: thrown });
     if (error.code !== "precondition_failed") throw thrown;
-    if ((await call.fs.buckets.info(call.bucket)).snapshots?.length) {
-      const message = `The bucket has snapshots. See them with: quorumfs snapshot list ${call.bucket}`;
-      throw new S3Error("BucketNotEmpty", message, { cause: thrown });
-    }
+    requireNoSnapshots(await call.fs.buckets.info(call.bucket));
     // The error code does not say why the cluster refused, so check whether the bucket has any file or version.
     for await (const _file of call.fs[versioning ? "versions" : "list"](call.bucket, { pageSize: 1 })) {
       throw new S3Error("BucketNotEmpty", "The bucket you tried to delete is not empty", { cause: thrown });
@@ -185,6 +198,26 @@ export async function deleteBucket(call: Call): Promise<Answer> {
     call.context.log.warn("s3.upload-not-forgotten", { bucket: call.bucket, error: QuorumError.from(thrown) });
   });
   return noContent;
+}
+
+/** MinIO's forced delete (`mc rb --force`). It needs every right that emptying the bucket by hand would. */
+export async function forceDeleteBucket(call: Call): Promise<Answer> {
+  const { access, bucket, fs } = call;
+  await access.require({ action: "s3:ForceDeleteBucket", bucket });
+  await call.bucketInfo();
+  // Whatever would keep the bucket must do so while it has its objects. Only the SuperNode is sure to know.
+  const info = await fs.buckets.info(bucket);
+  if (info.objectLock) throw new S3Error("MethodNotAllowed", "A bucket with Object Lock allows no forced delete.");
+  if (info.site && info.site.role !== "off")
+    throw new S3Error("MethodNotAllowed", "A bucket with a second site allows no forced delete.");
+  requireNoSnapshots(info);
+  await purgeObjects(call, { isVersioned: info.versioning !== undefined });
+  return deleteBucket(call);
+}
+
+function requireNoSnapshots({ name, snapshots }: BucketInfo): void {
+  if (!snapshots?.length) return;
+  throw new S3Error("BucketNotEmpty", `The bucket has snapshots. See them with: quorumfs snapshot list ${name}`);
 }
 
 export async function getBucketLocation(call: Call): Promise<Answer> {

@@ -89,6 +89,11 @@ export async function settingsOf(call: Call): Promise<BucketSettings> {
   return (await call.context.settings.of(await call.bucketInfo())).settings;
 }
 
+/** Whether the bucket was created under MinIO's rules, or imported from MinIO, which sets only `leadingSlash`. */
+export function followsMinio({ policyMeaning, leadingSlash }: BucketSettings): boolean {
+  return (policyMeaning ?? leadingSlash) !== undefined;
+}
+
 /** @throws S3Error `AccessDenied`, `NoSuchBucket`; `InvalidRequest` if the condition fails */
 export async function changeSettings(
   call: Call,

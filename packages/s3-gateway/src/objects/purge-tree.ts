@@ -17,20 +17,28 @@ interface Doomed {
   readonly isLatest: boolean;
 }
 
-/** Deletes nothing unless the caller may delete everything. After a failure, the same request does the rest. */
 export async function purgeTree(call: Call): Promise<Answer> {
   await call.bucketInfo();
   if (call.parameter("versionId") || conditionHeaders.some((name) => call.header(name) !== undefined)) {
     throw new S3Error("InvalidArgument", "A forced delete takes neither a version nor a condition.");
   }
-  // Otherwise the holder of a link that deletes one object could add the header.
-  if (isPresignedV2(call.head)) throw new S3Error("AccessDenied", "A forced delete needs Signature Version 4.");
   const isVersioned = await call.context.buckets.isVersioned(call.bucket);
   // Clients that purge expect all or nothing, which a lock on any version would prevent.
   if (isVersioned && (await call.context.buckets.latest(call.bucket))?.objectLock) {
     throw new S3Error("InvalidRequest", "A bucket with Object Lock allows no forced delete. Delete single versions.");
   }
   if (call.address.hadLeadingSlash) await requireNoSlashedPath(call);
+  await purgeObjects(call, { isVersioned });
+  return noContent;
+}
+
+/**
+ * Purges the tree below the request's key or, without a key, the whole bucket. Deletes nothing unless the caller may
+ * delete everything. After a failure, the same request does the rest.
+ */
+export async function purgeObjects(call: Call, { isVersioned }: { readonly isVersioned: boolean }): Promise<void> {
+  // Otherwise the holder of a link for a plain delete could add the header.
+  if (isPresignedV2(call.head)) throw new S3Error("AccessDenied", "A forced delete needs Signature Version 4.");
   call.allowSilence();
   const requireRight = ({ key, versionId }: Doomed): Promise<void> =>
     call.access.require(onVersionId({ action: "s3:DeleteObject", bucket: call.bucket, path: key }, versionId));
@@ -47,12 +55,11 @@ export async function purgeTree(call: Call): Promise<Answer> {
   // Older versions go first, so that none becomes current if the request ends early.
   if (isVersioned) await forEach(async (one) => (one.isLatest ? undefined : remove(one)));
   await forEach(remove);
-  return noContent;
 }
 
 /** `a` covers `a` and `a/b`, but not `ab`. */
 async function* treeOf({ fs, bucket, key, signal }: Call, isVersioned: boolean): AsyncGenerator<Doomed> {
-  const isFolder = key.endsWith("/");
+  const isFolder = key === "" || key.endsWith("/");
   const entriesOf = (prefix: string) => fs[isVersioned ? "versions" : "list"](bucket, { prefix, signal });
   const doomedOf = (entry: { path: string; versionId?: string | undefined; isLatest?: boolean }): Doomed => ({
     key: entry.path,

@@ -2,7 +2,7 @@
 import { ignore, plaintextSizeOf, QuorumError } from "@quorumfs/core";
 import type { FileInfo, ReadResult } from "@quorumfs/client";
 import { type ContentFacts, factsOf } from "@quorumfs/platform";
-import { settingsOf } from "../buckets/settings-operations.js";
+import { followsMinio, settingsOf } from "../buckets/settings-operations.js";
 import { customerKeyOf } from "../encryption/headers.js";
 import { checkCustomerKey, keyOfObject } from "../encryption/object-key.js";
 import type { Answer, AnswerHeaders } from "../http/answer.js";
@@ -156,14 +156,10 @@ async function requestedRange(call: Call, file: FileInfo, facts: ContentFacts): 
   const offset = range.kind === "from" ? range.offset : Math.max(0, plaintextSizeOf(file) - range.length);
   const length = Math.min(range.length ?? Infinity, plaintextSizeOf(file) - offset);
   if (length > 0) return { offset, length };
-  if (range.kind === "last" && range.length > 0 && (await followsMinio(call))) return { offset: 0, length: 0 };
+  // MinIO serves the last bytes of an empty object, which S3 refuses.
+  if (range.kind === "last" && range.length > 0 && followsMinio(await settingsOf(call)))
+    return { offset: 0, length: 0 };
   throw unsatisfiableRange(file);
-}
-
-/** MinIO serves the last bytes of an empty object, which S3 refuses. An imported bucket has only `leadingSlash`. */
-async function followsMinio(call: Call): Promise<boolean> {
-  const { policyMeaning, leadingSlash } = await settingsOf(call);
-  return (policyMeaning ?? leadingSlash) !== undefined;
 }
 
 function rangeHeaders(call: Call, file: FileInfo, partOrRange: PartLocation): AnswerHeaders {

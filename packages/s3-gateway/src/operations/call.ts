@@ -18,6 +18,7 @@ import type { FanOuts } from "./fan-outs.js";
 /** What all requests share. */
 export interface GatewayContext extends AccessContext {
   readonly region: string | undefined;
+  readonly refusesExistingBuckets?: boolean | undefined;
   readonly uploads: UploadRecords;
   readonly fanOuts: FanOuts;
   /** The named keys, if the gateway has any. Its calls throw S3 errors. */

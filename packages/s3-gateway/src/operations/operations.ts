@@ -5,6 +5,7 @@ import { getBucketAcl, getObjectAcl, putBucketAcl, putObjectAcl } from "../bucke
 import {
   createBucket,
   deleteBucket,
+  forceDeleteBucket,
   getBucketLocation,
   getBucketRequestPayment,
   headBucket,
@@ -245,6 +246,7 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
     ["POST", {}, "PostObject", "own", postObject],
     ["PUT", {}, "CreateBucket", "s3:CreateBucket", createBucket],
     ["HEAD", {}, "HeadBucket", "s3:ListBucket", headBucket],
+    ["DELETE", { flag: forceDeleteHeader }, "DeleteBucket", "s3:DeleteBucket", forceDeleteBucket],
     ["DELETE", {}, "DeleteBucket", "s3:DeleteBucket", deleteBucket],
   ],
   object: [

@@ -130,7 +130,7 @@ const rules: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ["x-amz-object-annotation-directive", oneOf(["COPY", "EXCLUDE"])],
   ["x-amz-optional-object-attributes", oneOf(["RestoreStatus"])],
   ["x-amz-object-ownership", oneOf(["BucketOwnerEnforced", "BucketOwnerPreferred", "ObjectWriter"])],
-  [forceDeleteHeader, flagOf("DeleteObject")],
+  [forceDeleteHeader, flagOf("DeleteObject", "DeleteBucket")],
   ["x-minio-extract", flagOf()],
   ["x-minio-force-create", flagOf()],
   // Elsewhere it is plain metadata. But these two would store the archive instead of its files.

@@ -449,6 +449,66 @@ test("a delete of a real path with a leading slash never removes the path withou
   await expect(read()).rejects.toMatchObject({ name: "NoSuchKey" });
 });
 
+describe("creating a bucket that exists", () => {
+  const taken = { name: "BucketAlreadyOwnedByYou" };
+
+  test("succeeds in us-east-1, but not in another region", async () => {
+    const Bucket = await newBucket();
+    await gateway.s3("CreateBucket", { Bucket });
+    const { s3 } = await startGateway({ region: "eu-west-1" });
+    await expect(s3("CreateBucket", { Bucket })).rejects.toMatchObject(taken);
+  });
+
+  test("is refused without changing the bucket, unless it is a retry of the request that created it", async () => {
+    const { s3, clients } = await startGateway({ refusesExistingBuckets: true });
+    const Bucket = "claimed";
+    const retrying = changing(clients.admin, ({ headers }) => (headers["amz-sdk-invocation-id"] = "first"));
+    await send(retrying, "CreateBucket", { Bucket });
+    await send(retrying, "CreateBucket", { Bucket });
+    await expect(s3("CreateBucket", { Bucket, ACL: "public-read" }, "creator")).rejects.toMatchObject(taken);
+    expect((await fs.buckets.settings(Bucket)).settings).toEqual({});
+  });
+});
+
+describe("a forced delete of a bucket", () => {
+  let forcing;
+  beforeAll(async () => {
+    forcing = await startGateway();
+    for (const client of Object.values(forcing.clients))
+      changing(client, ({ headers }) => (headers["x-minio-force-delete"] = "true"));
+  });
+  const forceDelete = (Bucket, key = "admin") => forcing.s3("DeleteBucket", { Bucket }, key);
+  const denying = (Action) => (Bucket) => {
+    const Resource = [`arn:aws:s3:::${Bucket}`, `arn:aws:s3:::${Bucket}/secret`];
+    const Policy = JSON.stringify({ Statement: [{ Effect: "Deny", Principal: "*", Action, Resource }] });
+    return gateway.s3("PutBucketPolicy", { Bucket, Policy });
+  };
+  const locking = (name) => fs.buckets.setSettings(name, { versioning: "enabled", objectLock: {} });
+
+  test("removes it with all versions and markers", async () => {
+    const Bucket = await newBucket();
+    await fs.buckets.setSettings(Bucket, { versioning: "enabled" });
+    await fs.put(`${Bucket}/secret`, "newer");
+    await fs.delete(`${Bucket}/open/a`);
+    await forceDelete(Bucket);
+    await expect(fs.buckets.info(Bucket)).rejects.toMatchObject({ code: "not_found" });
+  });
+
+  test.each([
+    ["the caller may delete only the bucket", "AccessDenied", noop, "creator"],
+    ["one object may not be deleted", "AccessDenied", denying("s3:DeleteObject"), "admin"],
+    ["the bucket may not be deleted", "AccessDenied", denying("s3:DeleteBucket"), "admin"],
+    ["forcing is denied", "AccessDenied", denying("s3:ForceDeleteBucket"), "admin"],
+    ["the bucket has Object Lock", "MethodNotAllowed", locking, "admin"],
+    ["the bucket has a snapshot", "BucketNotEmpty", (name) => fs.snapshots.create(name, { name: "kept" }), "admin"],
+  ])("deletes nothing if %s", async (_, name, prepare, key) => {
+    const Bucket = await newBucket();
+    await prepare(Bucket);
+    await expect(forceDelete(Bucket, key)).rejects.toMatchObject({ name });
+    expect(await Array.fromAsync(fs.list(Bucket))).toHaveLength(2);
+  });
+});
+
 async function removeBucket(bucket) {
   for (const path of ["open/a", "secret"]) await fs.delete(`${bucket}/${path}`);
   await fs.buckets.delete(bucket);

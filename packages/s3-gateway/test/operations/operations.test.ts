@@ -98,7 +98,7 @@ describe("headers", () => {
   });
 
   test.each([
-    ["DeleteBucket", "x-minio-force-delete"],
+    ["DeleteObjects", "x-minio-force-delete"],
     ["CreateBucket", "x-minio-force-create"],
     ["GetObject", "x-minio-extract"],
     ["PutObject", "x-minio-source-mtime"],

@@ -72,6 +72,29 @@ function testRules(name: "--minio-rules" | "MinIO"): void {
     expect(await ask("GET /app/a", { as: "link", unsigned: { "X-Amz-Cf-Id": "1" } })).toMatchObject({ text: "hello" });
   });
 
+  test("HAProxy's checks pass", async () => {
+    for (const path of ["/", "/minio/health/live"])
+      expect(await ask(`OPTIONS ${path}`, anonymous)).toMatchObject({ status: 200 });
+  });
+
+  test("a link may come with a proxy's password, and a public file with an application's token", async () => {
+    const [basic, bearer] = [{ authorization: "Basic YTpi" }, { authorization: "Bearer token" }];
+    expect(await ask("GET /app/a", { as: "link", unsigned: basic })).toMatchObject({ text: "hello" });
+    expect(await ask("GET /app/a?own", { ...anonymous, unsigned: bearer })).toMatchObject({ text: "hello" });
+    expect(await ask("DELETE /app/a", { ...anonymous, unsigned: bearer })).toMatchObject({ status: 403 });
+  });
+
+  test("a page may repeat the ACL and tags of an upload link as headers", async () => {
+    const line = "PUT /app/tagged?x-amz-acl=private&x-amz-tagging=a%3D1";
+    const unsigned = { "x-amz-acl": "private", "x-amz-tagging": "a=1" };
+    expect(await ask(line, { as: "link", unsigned })).toMatchObject({ status: 200 });
+    expect((await ask("GET /app/tagged?tagging")).text).toContain("<Key>a</Key><Value>1</Value>");
+  });
+
+  test("a bucket can be created only once", async () => {
+    expect(await ask("PUT /app")).toMatchObject({ status: 409, text: expect.stringContaining("AlreadyOwnedByYou") });
+  });
+
   test("a public link may ask for a download", async () => {
     const { headers } = await ask("GET /app/a?response-content-disposition=attachment", anonymous);
     expect(headers["content-disposition"]).toBe("attachment");
@@ -148,6 +171,11 @@ describe("by default", () => {
 
   test.each(["content-type=text/html", "content-disposition=inline"])("a public link cannot set %s", async (header) => {
     expect(await ask(`GET /app//users/1.png?response-${header}`, anonymous)).toMatchObject({ status: 400 });
+  });
+
+  test("the holder of a link cannot change or add a header", async () => {
+    for (const unsigned of [{ "x-amz-tagging": "a=2" }, { "x-amz-acl": "public-read" }])
+      expect(await ask("PUT /app/tagged?x-amz-tagging=a%3D1", { as: "link", unsigned })).toMatchObject({ status: 403 });
   });
 
   test("saving a policy again never changes whom its Deny binds", async () => {

@@ -102,6 +102,7 @@ export function translateMinio(
     domain: variables.take("DOMAIN")?.replaceAll(" ", ""),
     "cors-origin": corsOriginsOf(origins, environment).join(","),
     region: variables.take("SITE_REGION", "REGION_NAME", "REGION"),
+    "refuse-existing-buckets": "true",
     "abandon-uploads": variables.take("API_STALE_UPLOADS_EXPIRY"),
     "minio-metrics": metricsAuth === "jwt" ? "token" : metricsAuth,
     ...namedKeysOf(variables),

@@ -138,6 +138,10 @@ const oneMachine: Cases = {
         LocationConstraint: "eu-west-1",
       }),
   ],
+  "refuse-existing-buckets": [
+    true,
+    () => expect(s3.send(new aws.CreateBucketCommand({ Bucket: "uploads" }))).rejects.toThrow("exists already"),
+  ],
   "minio-metrics": ["public", () => expectStatus(200, { path: "/minio/v2/metrics/cluster" })],
   "public-acls": [
     "honor",
