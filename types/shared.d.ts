@@ -820,6 +820,7 @@ declare const actionNeeds: {
   readonly "s3:GetBucketWebsite": "settings";
   readonly "s3:CreateBucket": "admin";
   readonly "s3:DeleteBucket": "admin";
+  readonly "s3:ForceDeleteBucket": "admin";
   readonly "s3:PutBucketVersioning": "admin";
   readonly "s3:PutBucketObjectLockConfiguration": "admin";
   readonly "s3:PutBucketCORS": "admin";
@@ -2732,6 +2733,8 @@ export interface ListBucketsOptions extends OperationOptions {
 export interface CreateBucketOptions extends OperationOptions {
   /** For gateways: the requesting access key's name, which is recorded in the event. */
   readonly actsFor?: string;
+  /** 32 hexadecimal digits. A second call with the same id succeeds if the first has created the bucket. */
+  readonly requestId?: string | undefined;
   /** For a copy of another bucket: it does not get the settings of the server's `--minio-rules`. */
   readonly ignoresMinioRules?: boolean;
   /** R; default: a majority of N or, if W is given, the smallest that overlaps with it. */
