@@ -1,6 +1,6 @@
 import { isatty } from "node:tty";
 import { connect } from "@quorumfs/client";
-import { installedVersion, openFilesMax, systemClock } from "@quorumfs/platform";
+import { installedVersion, openFilesMax, systemClock, tidyEnvironment } from "@quorumfs/platform";
 import { openTracing, type Tracing } from "@quorumfs/service/tracing";
 import { tuneHeap } from "./adapters/heap.js";
 import { commandArguments } from "./adapters/mount-process.js";
@@ -9,6 +9,8 @@ import { textArguments } from "./adapters/text-arguments.js";
 import { uploadCheckpoints } from "./adapters/upload-checkpoints.js";
 import { commandsFor } from "./commands/needed.js";
 import { runCommandLine } from "./run.js";
+
+tidyEnvironment(process.env);
 
 // Most operations in flight finish within this time, which avoids an unknown outcome.
 const graceMs = 500;

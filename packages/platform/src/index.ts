@@ -44,6 +44,7 @@ export {
   setV8Flag,
 } from "./adapters/node-internals.js";
 export { outerAddress } from "./adapters/outer-address.js";
+export { tidyEnvironment } from "./adapters/tidy-environment.js";
 export { requireOwnData } from "./adapters/own-data.js";
 export { LocalSockets } from "./adapters/local-sockets.js";
 export { holdsSecret, protectOutput } from "./adapters/secret-output.js";

@@ -86,7 +86,7 @@ http{{ if not .Values.s3.allowHttp }}s{{ end }}
 
 {{/* What the specs of all pods have in common. */}}
 {{- define "quorumfs.pod" -}}
-# A Service named quorumfs would set QUORUMFS_PORT to tcp://..., which is not a port.
+# Nothing here reads the variables that Kubernetes sets for each Service.
 enableServiceLinks: false
 securityContext: {{ toJson .Values.podSecurityContext }}
 imagePullSecrets: {{ toJson .Values.imagePullSecrets }}

@@ -1,5 +1,12 @@
 import { invalidArgument, noop, type QuorumError } from "@quorumfs/core";
-import { environmentName, readConfigFile, settingsFromEnvironment } from "@quorumfs/service/settings";
+import {
+  checkSettings,
+  environmentName,
+  originsOf,
+  readConfigFile,
+  settingsFromEnvironment,
+  withMentionedOrigins,
+} from "@quorumfs/service/settings";
 import yargs, { type Argv, type InferredOptionTypes } from "yargs";
 import { Parser } from "yargs/helpers";
 import { beforeDoubleDash, type Command, encodeOperands, type Registration, type Run } from "../command.js";
@@ -47,6 +54,11 @@ export async function parseCommandLine(line: CommandLine): Promise<Parsed> {
   const configPath = flags.config ?? (environment[environmentName("config")] || undefined);
   const fromFile = configPath === undefined ? {} : readConfigFile(configPath, commonSettings);
   const fromEnvironment = settingsFromEnvironment(commonSettings, environment);
+  const origins = originsOf([
+    { values: { ...flags }, nameOf: (flag) => `--${flag}` },
+    { values: fromEnvironment, nameOf: environmentName },
+    { values: fromFile, nameOf: (flag) => `${flag} in ${configPath}` },
+  ]);
   let chosenRun: Run | undefined;
   let commandName = "quorumfs";
   const parser = parserFor(line, {
@@ -54,10 +66,11 @@ export async function parseCommandLine(line: CommandLine): Promise<Parsed> {
     onParsed: (run) => (chosenRun = run),
   }).config({ ...fromFile, ...fromEnvironment });
   const { text, values, failure } = await parse(parser, args);
-  if (failure !== undefined) throw usageError(failure, commandName);
+  if (failure !== undefined) throw withMentionedOrigins(usageError(failure, commandName), { values, origins });
   if (text !== "") return { kind: "text", text: commandName === "quorumfs" ? withHeadings(text, line) : text };
   // Safe: yargs has validated the values against the settings that this type is inferred from.
-  const common = commonConfigOf(values as InferredOptionTypes<typeof commonSettings>);
+  const given = { values: values as InferredOptionTypes<typeof commonSettings>, origins };
+  const common = checkSettings(commonSettings, given, commonConfigOf);
   const layers: readonly ClusterChoice[] = [flags, fromEnvironment, fromFile];
   const choice = layers.find((layer) => (layer.endpoint ?? layer.context) !== undefined);
   const config = { ...common, ...(await chosenCluster(choice, environment)) };
@@ -224,7 +237,7 @@ interface EarlyFlags {
 function earlyFlags(args: readonly string[]): EarlyFlags {
   return Parser([...beforeDoubleDash(args)], {
     string: ["config", "context", "endpoint"],
-    alias: { endpoint: "e" },
+    alias: { endpoint: "e", output: "o" },
     configuration: { "duplicate-arguments-array": false },
   }) as EarlyFlags;
 }

@@ -1,3 +1,4 @@
+import { invalidArgument } from "@quorumfs/core";
 import type { InferredOptionTypes, Options } from "yargs";
 
 /** A binary's flags by name, such as `data-dir`. A `secret` is refused on the command line. */
@@ -16,6 +17,8 @@ export function environmentName(flag: string): string {
 /**
  * Reads these settings from the environment. Other variables are ignored, because several binaries may share one
  * environment.
+ *
+ * @throws QuorumError `invalid_argument`
  */
 export function settingsFromEnvironment(
   settings: Settings,
@@ -25,9 +28,17 @@ export function settingsFromEnvironment(
   for (const [flag, option] of Object.entries(settings)) {
     const value = environment[environmentName(flag)];
     if (typeof value !== "string" || value === "") continue;
-    values[flag] = isList(option) ? value.split(",") : value;
+    if (option.type === "boolean") values[flag] = String(parseSwitch(environmentName(flag), value));
+    else values[flag] = isList(option) ? value.split(",") : value;
   }
   return values;
+}
+
+/** yargs would take every text but `true` for off, which could leave encryption off without a word. */
+function parseSwitch(variable: string, text: string): boolean {
+  if (/^(true|on|yes|1)$/i.test(text)) return true;
+  if (/^(false|off|no|0)$/i.test(text)) return false;
+  throw invalidArgument(`${variable} must be true or false`);
 }
 
 /** Whether the flag takes several values: repeated on the command line, or comma-separated in the environment. */

@@ -92,6 +92,20 @@ describe("settings", () => {
     expect(await valuesOf("--no-verify", { QUORUMFS_VERIFY: "true" })).toMatchObject({ verify: false });
   });
 
+  test("a switch in the environment may be spelled in the usual ways, and in no other", async () => {
+    for (const text of ["1", "on", "TRUE"]) expect((await valuesOf("", { QUORUMFS_VERIFY: text })).verify).toBe(true);
+    expect((await valuesOf("", { QUORUMFS_VERIFY: "0" })).verify).toBe(false);
+    await expect(parse("", { QUORUMFS_VERIFY: "ture" })).rejects.toThrow("QUORUMFS_VERIFY must be true or false");
+  });
+
+  test("tells where each setting came from, also in a refusal", async () => {
+    await withFile('{ "port": 1, "data-dir": "file", "verify": true }', async (path) => {
+      const { origins } = await parse(`--config ${path} --port 3`, { QUORUMFS_PORT: "2", QUORUMFS_DATA_DIR: "d" });
+      expect(origins).toEqual({ port: "--port", "data-dir": "QUORUMFS_DATA_DIR", verify: `verify in ${path}` });
+    });
+    await expect(parse("", { QUORUMFS_PORT: "x" })).rejects.toThrow("(from QUORUMFS_PORT)");
+  });
+
   test("ignores environment variables meant for other binaries", async () => {
     expect(await valuesOf("", { QUORUMFS_ELSEWHERE: "1" })).toMatchObject({ port: 7000 });
   });

@@ -1,8 +1,9 @@
 import { type Clock, exitCodeOf, invalidArgument, type Log, QuorumError } from "@quorumfs/core";
-import { closeNewFiles, processClock, protectOutput } from "@quorumfs/platform";
+import { closeNewFiles, processClock, protectOutput, tidyEnvironment } from "@quorumfs/platform";
 import type { InferredOptionTypes } from "yargs";
 import { withSourceLines } from "../../log/adapters/source-lines.js";
 import type { Parsed, ParseOptions } from "../../settings/adapters/parse-settings.js";
+import { checkSettings, type GivenSettings, withMentionedOrigins } from "../../settings/origins.js";
 import { Secret } from "../../settings/secret.js";
 import { type Settings, withDefaults } from "../../settings/settings.js";
 import { Cleanup } from "../cleanup.js";
@@ -44,14 +45,18 @@ export interface Host extends Pick<Launch, "slot" | "admit"> {
 interface Invocation {
   readonly args: readonly string[];
   readonly environment: Readonly<Record<string, string | undefined>>;
+  /** For variables that were made from another program's settings, what the user has written. */
+  readonly translated?: Readonly<Record<string, string>>;
 }
 
 export interface Binary<S extends Settings, Config> extends ParseOptions<S> {
   /** Whether it stores files or secrets, which other users of the machine must not read. */
   readonly storesData?: boolean;
   /** Rewrites another program's command line and variables into this one's. May throw a QuorumError. */
-  readonly translate?: (given: Invocation) => Invocation;
-  /** Validates the settings once; `--print-config` prints the result. May throw a QuorumError. */
+  readonly translate?: (given: Invocation) => Invocation | Promise<Invocation>;
+  /** Finds out what `configOf` must know and cannot wait for, such as the addresses of names. May throw a QuorumError. */
+  readonly prepare?: (values: InferredOptionTypes<S>) => Promise<void>;
+  /** Validates the settings, and changes nothing; `--print-config` prints the result. May throw a QuorumError. */
   readonly configOf: (values: InferredOptionTypes<S>) => Config;
   /** @param mayServe resolves when the parent process, if there is one, has prepared the cluster for clients */
   readonly start: (config: Config, mayServe: Promise<void>, host: Host) => Promise<Running>;
@@ -68,6 +73,7 @@ export async function runBinary<S extends Settings, Config>(binary: Binary<S, Co
   process.on("uncaughtExceptionMonitor", (error: unknown) => {
     if (error instanceof Error && error.stack) Reflect.set(error, "stack", withSourceLines(error.stack));
   });
+  tidyEnvironment(process.env);
   conserveMemory();
   closeInheritedStores();
   // Until the service is up there is nothing to shut down gracefully, so a signal exits at once.
@@ -76,12 +82,16 @@ export async function runBinary<S extends Settings, Config>(binary: Binary<S, Co
   const guest = channel && guestOf(linkOf(onlyRole, channel));
   void guest?.stop.then(() => signalWatch.stop("its parent process has told it to"));
   const order = await guest?.start;
+  let settings: GivenSettings = { values: {}, origins: {} };
   try {
     const given = { args: process.argv.slice(2), environment: process.env };
     const parsed = order && given.args.length === 0 ? undefined : await parse(binary, given);
     if (parsed?.kind === "text") return print(parsed.text);
     const values = { ...parsed?.values, ...withDefaults(binary.settings, { ...parsed?.values, ...order?.values }) };
-    const config = binary.configOf(values);
+    const origins = parsed?.origins ?? {};
+    await binary.prepare?.(values);
+    const config = checkSettings(binary.settings, { values, origins }, binary.configOf);
+    settings = { values, origins };
     if (parsed?.printConfig) return print(JSON.stringify(config, undefined, 2));
     require64Bits();
     if (binary.storesData) closeNewFiles();
@@ -98,14 +108,15 @@ export async function runBinary<S extends Settings, Config>(binary: Binary<S, Co
     guest?.reportEnding(error);
     // The host logs the reason. A dead disk fails again and again, and must not fill a JSON log with plain lines.
     if (order?.slot !== undefined && error.code !== "internal") process.exit(exitCodeOf(error.code));
-    exitWithError(binary.name, error);
+    exitWithError(binary.name, withMentionedOrigins(error, settings));
   }
 }
 
 /** Loads the parser only now, because a role under a host has no need of it. */
 async function parse<S extends Settings, Config>(binary: Binary<S, Config>, given: Invocation): Promise<Parsed<S>> {
-  const { args, environment } = binary.translate?.(given) ?? given;
-  return (await import("../../settings/adapters/parse-settings.js")).parseSettings(binary, args, environment);
+  const { args, environment, translated } = (await binary.translate?.(given)) ?? given;
+  const { parseSettings } = await import("../../settings/adapters/parse-settings.js");
+  return parseSettings(binary, args, environment, translated);
 }
 
 export function printError(name: string, thrown: unknown): QuorumError {

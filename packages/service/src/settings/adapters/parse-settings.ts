@@ -1,5 +1,6 @@
-import { invalidArgument } from "@quorumfs/core";
+import { invalidArgument, type QuorumError } from "@quorumfs/core";
 import yargs, { type Argv, type InferredOptionTypes, type Options } from "yargs";
+import { changedValues, type GivenSettings, originsOf, withMentionedOrigins } from "../origins.js";
 import { environmentName, isList, type Settings, settingsFromEnvironment } from "../settings.js";
 import { readConfigFile } from "./read-config-file.js";
 
@@ -14,7 +15,7 @@ export interface ParseOptions<S extends Settings> {
 }
 
 export type Parsed<S extends Settings> =
-  | { readonly kind: "settings"; readonly values: InferredOptionTypes<S>; readonly printConfig: boolean }
+  | ({ readonly kind: "settings"; readonly printConfig: boolean } & GivenSettings<InferredOptionTypes<S>>)
   /** `--help` or `--version`: text to print, and nothing else to do. */
   | { readonly kind: "text"; readonly text: string };
 
@@ -22,27 +23,39 @@ export type Parsed<S extends Settings> =
  * Reads settings with one precedence everywhere: flag, then environment (`QUORUMFS_DATA_DIR` for `--data-dir`), then
  * the JSON file that `--config` names, then default.
  *
+ * @param translated for variables that were made from another program's settings, what the user has written
  * @throws QuorumError `invalid_argument`
  */
 export async function parseSettings<S extends Settings>(
   options: ParseOptions<S>,
   args: readonly string[],
   environment: Readonly<Record<string, string | undefined>>,
+  translated: Readonly<Record<string, string>> = {},
 ): Promise<Parsed<S>> {
   const { settings } = options;
   // The first pass finds `--help`, `--version` and the name of the file. The second adds the file and the environment.
-  const { text, values } = await parse(parserFor(options, environment), settings, args);
+  const first = await parse(parserFor(options, environment), settings, args);
+  const { text, values } = first;
+  if (first.refusal) throw first.refusal;
   if (text !== "") return { kind: "text", text };
   const exposed = Object.keys(settings).find((flag) => settings[flag]?.secret && values[flag] !== undefined);
   if (exposed) throw invalidArgument(`others can see a command line; set ${environmentName(exposed)} instead`);
-  const fromFile = typeof values.config === "string" ? readConfigFile(values.config, settings) : {};
+  const file = typeof values.config === "string" ? values.config : undefined;
+  const fromFile = file === undefined ? {} : readConfigFile(file, settings);
+  const fromEnvironment = settingsFromEnvironment(settings, environment);
+  const origins = originsOf([
+    { values: changedValues(settings, values), nameOf: (flag) => `--${flag}` },
+    { values: fromEnvironment, nameOf: (flag) => translated[environmentName(flag)] ?? environmentName(flag) },
+    { values: fromFile, nameOf: (flag) => `${flag} in ${file}` },
+  ]);
   // yargs uses these only for settings without a flag, so explicit flags take precedence.
-  const others = { ...fromFile, ...settingsFromEnvironment(settings, environment) };
+  const others = { ...fromFile, ...fromEnvironment };
   const hasOthers = Object.keys(others).length > 0;
-  const merged = hasOthers ? await parse(parserFor(options, environment).config(others), settings, args) : { values };
+  const merged = hasOthers ? await parse(parserFor(options, environment).config(others), settings, args) : first;
+  if (merged.refusal) throw withMentionedOrigins(merged.refusal, { values: others, origins });
   // The cast is safe: yargs has validated the values against the settings from which the type is inferred.
   const typedValues = merged.values as InferredOptionTypes<S>;
-  return { kind: "settings", values: typedValues, printConfig: merged.values["print-config"] === true };
+  return { kind: "settings", values: typedValues, origins, printConfig: merged.values["print-config"] === true };
 }
 
 /** A parser with these settings, `--config`, `--print-config`, `--help` and `--version`, but without their values. */
@@ -86,7 +99,7 @@ async function parse(
   parser: Argv,
   settings: Settings,
   args: readonly string[],
-): Promise<{ text: string; values: Record<string, unknown> }> {
+): Promise<{ text: string; values: Record<string, unknown>; refusal: QuorumError | undefined }> {
   let text = "";
   let failure: string | undefined;
   parser.fail((message, error) => {
@@ -96,10 +109,8 @@ async function parse(
     text = output;
   });
   failure ??= Object.entries(settings).flatMap(([flag, option]) => problemsOf(flag, option, values[flag]))[0];
-  if (failure !== undefined) {
-    throw invalidArgument(`${lowerFirst(failure)}; see --help`);
-  }
-  return { text, values };
+  const refusal = failure === undefined ? undefined : invalidArgument(`${lowerFirst(failure)}; see --help`);
+  return { text, values, refusal };
 }
 
 /** Reports values that yargs accepts although they are clearly mistakes. */
