@@ -27,6 +27,8 @@ import type { GatewayTlsSettings } from "./adapters/gateway-tls.js";
 /** The gateway's settings. */
 export interface S3GatewayConfig {
   readonly host: string;
+  /** Whether S3 is also served on 127.0.0.1 and ::1, where the port is free. Default: no. */
+  readonly servesLoopback?: boolean;
   /** 0 takes any free port. */
   readonly port: number;
   /** The URL in share links and in the console. Default: made from the host and the port. */
@@ -73,7 +75,15 @@ const portDefault = 9000;
 /** A slow transfer holds 100 to 200 KiB of memory, and an upload also up to 4 MiB of disk. */
 const transfersMaxDefault = 2000;
 
-const domainName = /^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$/;
+export function isDomain(text: string): boolean {
+  return /^[a-z0-9]([\w.-]*[a-z0-9])?$/i.test(text);
+}
+
+/** An origin as browsers send it, or a pattern. */
+export function isCorsOrigin(text: string): boolean {
+  const isPattern = text.includes("*") && /^([a-z*][\w+.*-]*:\/\/)?[\w.:*[\]-]+$/i.test(text);
+  return isPattern || URL.parse(text)?.origin === text;
+}
 
 /** Fills in the defaults and checks what was given, once. @throws QuorumError `invalid_argument` */
 export function s3GatewayConfig(given: Partial<S3GatewayConfig> = {}): S3GatewayConfig {
@@ -108,8 +118,7 @@ export function s3GatewayConfig(given: Partial<S3GatewayConfig> = {}): S3Gateway
     throw invalidArgument("--website-port must be neither 0 nor the S3 port; to share that, use --website-domain");
   }
   for (const origin of corsOrigins) {
-    const isPattern = origin.includes("*") && /^([a-z*][\w+.*-]*:\/\/)?[\w.:*[\]-]+$/i.test(origin);
-    if (isPattern || (URL.canParse(origin) && new URL(origin).origin === origin)) continue;
+    if (isCorsOrigin(origin)) continue;
     throw invalidArgument(`origin ${JSON.stringify(origin)} is not valid; write it like https://app.example.com, or *`);
   }
   for (const range of config.trustedProxies ?? []) {
@@ -120,8 +129,7 @@ export function s3GatewayConfig(given: Partial<S3GatewayConfig> = {}): S3Gateway
 }
 
 function checkDomain(domain: string): string {
-  const name = domain.toLowerCase();
-  if (domainName.test(name)) return name;
+  if (isDomain(domain)) return domain.toLowerCase();
   throw invalidArgument(`domain ${JSON.stringify(domain)} is not a host name; write it like s3.example.com`);
 }
 
@@ -171,6 +179,11 @@ export const flags = {
     describe: "With TLS, also serve other machines over HTTP, for example behind a proxy",
   },
   host: { type: "string", default: "127.0.0.1", describe: "Address to listen on" },
+  "also-loopback": {
+    type: "boolean",
+    default: false,
+    describe: "Listen on 127.0.0.1 and ::1 too, where the port is free",
+  },
   port: { type: "number", default: portDefault, describe: "Port to listen on; 0: any free port" },
   "public-url": {
     type: "string",
@@ -318,6 +331,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
   return {
     gateway: s3GatewayConfig({
       host: values.host,
+      ...(values["also-loopback"] && { servesLoopback: true }),
       port: values.port,
       ...(values.beside !== "" && { beside: values.beside }),
       ...(values["public-url"] !== "" && { publicUrl: parseGatewayUrl(values["public-url"]) }),

@@ -1,6 +1,6 @@
 /** Assembles a gateway from a cluster connection, the access keys and its ports. */
 import { setMaxListeners } from "node:events";
-import { addressOf, type Clock, type Log, type Random, type TlsSource } from "@quorumfs/core";
+import { addressOf, type Clock, type Log, noop, type Random, type TlsSource } from "@quorumfs/core";
 import type { QuorumFs } from "@quorumfs/client";
 import { AcceptedKeys, KeyRecord } from "@quorumfs/client/keys";
 import type { PrivateFile } from "@quorumfs/platform";
@@ -117,10 +117,10 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     totals.bytesReceived += bytesReceived;
     totals.bytesSent += bytesSent;
   };
-  const openPort = (kind: PortKind, where: { readonly port: number; readonly flag?: string }) =>
+  const openPort = (kind: PortKind, where: { readonly host?: string; readonly port: number; readonly flag?: string }) =>
     openS3Port({
-      ...where,
       host,
+      ...where,
       log,
       onRefused: () => (totals.connectionsRefused += 1),
       serve: async (socket) => {
@@ -137,6 +137,10 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     await server.close();
     throw thrown;
   });
+  const loopbacks = config.servesLoopback ? ["127.0.0.1", "::1"].filter((other) => other !== host) : [];
+  const loopbackPorts = await Promise.all(
+    loopbacks.map((other) => openPort("s3", { host: other, port: s3Port.port }).catch(noop)),
+  );
   settings.start();
   readings = () => {
     addTraffic(server.takeTraffic());
@@ -164,8 +168,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   return {
     address,
     close: async () => {
-      s3Port.close();
-      sitePort?.close();
+      for (const open of [s3Port, sitePort, ...loopbackPorts]) open?.close();
       await Promise.all([server.close(), threads?.close()]);
       health.close();
       closing.abort();

@@ -1,19 +1,22 @@
-import { lookup } from "node:dns/promises";
 import { existsSync } from "node:fs";
-import { homedir, hostname, networkInterfaces } from "node:os";
+import { homedir } from "node:os";
 import { resolve } from "node:path";
-import { addressOf, isLoopback, type Log } from "@quorumfs/core";
+import { addressOf, isLoopback } from "@quorumfs/core";
 import { closeSecretFile, installedVersion, outerAddress, systemClock, systemRandom } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { askGateway, healthRoute, serveHttp } from "@quorumfs/service/http";
 import { createLog } from "@quorumfs/service/log";
 import { closeTimeoutMsFor, keepBallast, runBinary, type Running } from "@quorumfs/service/process";
+import { environmentName } from "@quorumfs/service/settings";
 import { DataDirectory } from "./adapters/data-directory.js";
+import { anyFreePort, onFreePorts } from "./adapters/free-ports.js";
 import { askPeer, handshakePath, handshakeRoute } from "./adapters/handshake.js";
 import { leaveHealthCheckNote } from "./adapters/health-check-note.js";
+import { lookUpOwnNames, thisMachine } from "./adapters/look-up-names.js";
 import { readyRoute } from "./adapters/ready-route.js";
 import { onMountedVolume } from "./adapters/mounted-volume.js";
 import { systemPlaces } from "./adapters/places.js";
+import { checkRoles } from "./check-roles.js";
 import { ClusterAccess } from "./cluster-access.js";
 import {
   addressAt,
@@ -34,7 +37,7 @@ import { parseMinioCommand } from "./minio/command.js";
 import { type MinioSettings, translateMinio, urlOf } from "./minio/settings.js";
 import { Server } from "./server.js";
 
-const addresses = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
+let machine = thisMachine();
 let minioSettings: MinioSettings | undefined;
 
 await runBinary({
@@ -48,12 +51,12 @@ await runBinary({
     ["$0 --host 10.0.0.11", "A store on one machine, which can grow later"],
     ["$0 server /data --console-address :9001", "MinIO's command, with its MINIO_* variables"],
   ],
-  translate: ({ args, environment }) => {
+  translate: async ({ args, environment }) => {
     const command = parseMinioCommand(args);
     if (!command) return { args, environment };
     if (command.ourArgs.some((arg) => /^(--help|-h|--version|-V)$/.test(arg)))
       return { args: command.ourArgs, environment };
-    const anyHost = addresses.includes("::1") ? "::" : "0.0.0.0";
+    const anyHost = machine.addresses.includes("::1") ? "::" : "0.0.0.0";
     const translated = translateMinio(command, {
       environment: withDroppedVariables(environment),
       files: systemFiles,
@@ -61,9 +64,13 @@ await runBinary({
       anyHost,
     });
     minioSettings = translated.minio;
-    return { args: command.ourArgs, environment: translated.environment };
+    const s3Port = environmentName("s3-port");
+    const chosen = translated.environment[s3Port] === "0" && { [s3Port]: String(await anyFreePort()) };
+    const ours = { ...translated.environment, ...chosen };
+    return { args: command.ourArgs, environment: ours, translated: translated.origins };
   },
-  configOf: (values) => onMountedVolume(serverConfigOf(values, { name: hostname(), addresses }, minioSettings)),
+  prepare: async (values) => void (machine = await lookUpOwnNames(values)),
+  configOf: (values) => checkRoles(onMountedVolume(serverConfigOf(values, machine, minioSettings))),
   start,
 });
 
@@ -87,13 +94,14 @@ function homeDirectory(): string {
  */
 async function start(given: ServerConfig): Promise<Running> {
   const directory = await DataDirectory.open(given);
-  const config = withCharter(given, directory);
+  const config = withCharter(await onFreePorts(given, directory), directory);
   const { self, listen, logDirectory, logLevel, logFormat } = config;
   const log = createLog({ component: "server", directory: logDirectory, level: logLevel, console: logFormat });
   for (const warning of directory.warnings) log.warn(...warning);
   for (const reason of config.minio?.notices ?? []) log.warn("server.minio-setting", { reason });
   if (config.volumeNotice) log.warn("server.volume", { reason: config.volumeNotice });
-  warnOfUnknownName(config, log);
+  if (config.nameNotice) log.warn("server.name-unknown", { reason: config.nameNotice });
+  if (self.port !== given.self.port) log.info("server.ports-moved", { from: given.self.port, to: self.port });
   const exchange = config.sharedRoot && new SecretExchange(config.sharedRoot, { config, directory, log });
   if (directory.lacksSecret) await exchange?.obtain();
   const secret = ClusterSecret.read(directory.secretFile, directory.diskKey);
@@ -141,13 +149,6 @@ async function start(given: ServerConfig): Promise<Running> {
       await log.close();
     },
   };
-}
-
-/** With `--listen 0.0.0.0`, a single machine's roles reach each other by its host name, and wait until that resolves. */
-function warnOfUnknownName({ self: { host }, peers }: ServerConfig, log: Log): void {
-  if (peers.length > 1 || host !== hostname().toLowerCase()) return;
-  const reason = `the host name ${host} does not resolve; add it to /etc/hosts, or start with --host ADDRESS`;
-  lookup(host).catch(() => log.warn("server.name-unknown", { reason }));
 }
 
 /** A container knows neither its host's address nor the ports under which it is published. */

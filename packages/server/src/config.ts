@@ -1,11 +1,11 @@
 import { isIP } from "node:net";
 import { join, resolve } from "node:path";
-import { isDeepStrictEqual } from "node:util";
 import { addressOf, checkBucketName, checkKeyPair, invalidArgument } from "@quorumfs/core";
 import type { EncryptionSettings } from "@quorumfs/platform";
 import { threadsOf } from "@quorumfs/s3-gateway/config";
-import { isContainerId, parseTlsNames } from "@quorumfs/security";
+import { parseTlsNames } from "@quorumfs/security";
 import {
+  changedValues,
   type encryptionFlags,
   encryptionOf,
   type FlagValues,
@@ -17,9 +17,10 @@ import {
 } from "@quorumfs/service/flags";
 import { environmentName, type Settings } from "@quorumfs/service/settings";
 import { type FirstProtection, firstProtectionOf } from "./first-protection.js";
-import { flags as allFlags, type ownFlags, passedFlags, type Role } from "./flags.js";
+import { firstPortDefault, flags as allFlags, type ownFlags, passedFlags, type Role } from "./flags.js";
 import type { RootUser } from "./minio/root-user.js";
 import { type MinioSettings, urlOf } from "./minio/settings.js";
+import { listenAddressFor, type Machine, ownHostsAmong, ownNameOf, unusedNameNotice } from "./own-name.js";
 import { type MachineSettings, planMachine, usualFacts } from "./plan.js";
 import { type Charter, chooseSuperNodes } from "./super-node-choice.js";
 
@@ -80,6 +81,8 @@ export interface ServerConfig extends LogConfig, MachineSettings, Summary {
   /** `--supernodes`, if it was given. */
   readonly superNodeCount?: number | undefined;
   readonly listen: string;
+  /** Whether `self.port` is only a first choice; see `adapters/free-ports.ts`. */
+  readonly mayMovePorts: boolean;
   readonly s3Port: number;
   /** `--public-url`, if it was given. */
   readonly publicUrl?: string | undefined;
@@ -95,6 +98,8 @@ export interface ServerConfig extends LogConfig, MachineSettings, Summary {
   readonly firstKey: { readonly accessKey: string; readonly secretKey: Secret } | undefined;
   readonly buckets: readonly string[];
   readonly tlsNames: readonly string[];
+  /** Why a single machine does not go by its host name. */
+  readonly nameNotice?: string | undefined;
   /** In a container: why the data is not where the settings say, or is not safe there. */
   readonly volumeNotice?: string | undefined;
   /** Whether the server has chosen `dataDirectory` itself, beside MinIO's drives. It may be gone at the next start. */
@@ -121,35 +126,19 @@ interface Summary {
   readonly gatewaySecrets: Readonly<Record<string, Secret>>;
 }
 
-/** This machine's host name and addresses, by which it finds itself in `--peers`. */
-export interface Machine {
-  readonly name: string;
-  readonly addresses: readonly string[];
-}
-
-type Values = FlagValues<typeof ownFlags> &
+export type ServerValues = FlagValues<typeof ownFlags> &
   Partial<FlagValues<typeof encryptionFlags>> &
   KmsFlagValues &
   Readonly<Record<string, unknown>>;
 
 /** @throws QuorumError `invalid_argument` */
-export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSettings): ServerConfig {
-  requireTexts(allFlags, values);
-  const port = checkPort("--port", values.port, portOffsets.s3Metrics);
-  const listedPeers = listOf(values.peers).map((text) => parsePeer(text, port));
-  const host = values.host?.replace(/^\[(.*)\]$/, "$1").toLowerCase();
-  const listen = values.listen ?? (isWildcard(host) ? host : undefined);
-  const explicitHost = isWildcard(host) ? undefined : host;
-  if (explicitHost !== undefined && isIP(explicitHost) === 0 && !/^[\w.-]+$/.test(explicitHost)) {
-    throw invalidArgument(`--host takes a name or an address without a port, got ${JSON.stringify(explicitHost)}`);
-  }
-  const name = machine.name.toLowerCase();
-  const ownName = isContainerId(name) ? { host: "127.0.0.1", containerId: name } : { host: name };
-  const usesOwnName = explicitHost === undefined && isWildcard(listen);
+export function serverConfigOf(values: ServerValues, machine: Machine, minio?: MinioSettings): ServerConfig {
+  const { port, listedPeers, host, listen } = namesOf(values);
+  const ownName = host === undefined && listen !== undefined && isWildcard(listen) && ownNameOf(machine, listen);
   const self =
     listedPeers.length === 0
-      ? { ...(usesOwnName ? ownName : { host: explicitHost ?? listen ?? "127.0.0.1" }), port }
-      : findSelf(listedPeers, { host: explicitHost, port }, machine);
+      ? { ...(ownName || { host: host ?? listen ?? "127.0.0.1" }), port }
+      : findSelf(listedPeers, { host, port }, machine);
   const peers = listedPeers.length === 0 ? [self] : listedPeers;
   const disks = listOf(values["disks"]).map((path) => resolve(path));
   const isAlone = peers.every((peer) => peer === self);
@@ -207,14 +196,15 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
     metadataDirectory: values["metadata-dir"] as string | undefined,
     disks,
   };
-  const givenFor = (role: Role) => givenOf(passedFlags[role], { ...values, "public-url": publicUrl });
+  const givenFor = (role: Role) => changedValues(passedFlags[role], { ...values, "public-url": publicUrl });
   return {
     ...settings,
     self,
     peers,
     superNodes,
     superNodeCount: supernodes,
-    listen: listen ?? (self.host === "localhost" ? "127.0.0.1" : isIP(self.host) === 0 ? "0.0.0.0" : self.host),
+    listen: listen ?? listenAddressFor(self.host, machine),
+    mayMovePorts: minio !== undefined && listedPeers.length === 0 && values.port === undefined,
     s3Port,
     publicUrl: values["public-url"] as string | undefined,
     replicas,
@@ -226,6 +216,7 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
     firstKey: firstKeyOf(values),
     buckets: listOf(values.buckets).map((name) => (checkBucketName(name), name)),
     tlsNames: parseTlsNames(values["tls-name"]),
+    nameNotice: listedPeers.length === 0 && ownName ? unusedNameNotice(ownName, machine) : undefined,
     hasWorkingDirectory,
     areDisksDrives,
     keepsCopiesOnDisks: areDisksDrives || (isAlone && disks.length > 1),
@@ -235,6 +226,18 @@ export function serverConfigOf(values: Values, machine: Machine, minio?: MinioSe
     minio,
     ...logConfigOf({ ...values, "log-dir": values["log-dir"] ?? join(dataDirectory, "logs") }),
   };
+}
+
+/** What `--port`, `--peers`, `--host` and `--listen` say by themselves. @throws QuorumError `invalid_argument` */
+export function namesOf(values: ServerValues) {
+  requireTexts(allFlags, values);
+  const port = checkPort("--port", values.port ?? firstPortDefault, portOffsets.s3Metrics);
+  const listedPeers = listOf(values.peers).map((text) => parsePeer(text, port));
+  const host = values.host?.replace(/^\[(.*)\]$/, "$1").toLowerCase();
+  if (isWildcard(host)) return { port, listedPeers, host: undefined, listen: values.listen ?? host };
+  if (host !== undefined && isIP(host) === 0 && !/^[\w.-]+$/.test(host))
+    throw invalidArgument(`--host takes a name or an address without a port, got ${JSON.stringify(host)}`);
+  return { port, listedPeers, host, listen: values.listen };
 }
 
 function listOf(value: unknown): readonly string[] {
@@ -265,18 +268,18 @@ function parsePeer(text: string, portDefault: number): Peer {
 
 /** This machine's entry in `--peers`. If `--host` names none of them, it is an unlisted machine, which only joins. */
 function findSelf(peers: readonly Peer[], flags: { host: string | undefined; port: number }, machine: Machine): Peer {
-  const firstLabel = (name: string) => name.toLowerCase().split(".")[0];
-  const isThisMachine = (host: string): boolean =>
-    isIP(host) === 0 ? firstLabel(host) === firstLabel(machine.name) : machine.addresses.includes(host);
-  const [self, other] = peers.filter(
-    ({ host, port }) => port === flags.port && (flags.host === undefined ? isThisMachine(host) : host === flags.host),
-  );
-  if (self && (!other || other.host === self.host)) return self;
-  if (flags.host !== undefined) return { host: flags.host, port: flags.port };
-  throw invalidArgument("cannot tell which of --peers is this machine; name it with --host");
+  const { host, port } = flags;
+  const atPort = peers.filter((peer) => peer.port === port);
+  const hosts = [...new Set(atPort.map((peer) => peer.host))];
+  const own = host === undefined ? ownHostsAmong(hosts, machine) : [host];
+  const self = own.length === 1 ? atPort.find((peer) => own.includes(peer.host)) : undefined;
+  if (self) return self;
+  if (host !== undefined) return { host, port };
+  const reason = own.length > 1 ? `${own.join(" and ")} could each be` : "none has one of its addresses, and its port";
+  throw invalidArgument(`cannot tell which of --peers is this machine, since ${reason}; name it with --host`);
 }
 
-function firstKeyOf({ "access-key": accessKey, "secret-key": secretKey }: Values): ServerConfig["firstKey"] {
+function firstKeyOf({ "access-key": accessKey, "secret-key": secretKey }: ServerValues): ServerConfig["firstKey"] {
   if (accessKey === undefined && secretKey === undefined) return undefined;
   if (accessKey === undefined || secretKey === undefined) {
     throw invalidArgument("--access-key and --secret-key must be given together");
@@ -285,14 +288,8 @@ function firstKeyOf({ "access-key": accessKey, "secret-key": secretKey }: Values
   return { accessKey, secretKey: new Secret(secretKey) };
 }
 
-function givenOf(flags: Settings, values: Values): Readonly<Record<string, unknown>> {
-  const isGiven = (name: string) =>
-    values[name] !== undefined && !isDeepStrictEqual(values[name], flags[name]?.default);
-  return Object.fromEntries(Object.keys(flags).flatMap((name) => (isGiven(name) ? [[name, values[name]]] : [])));
-}
-
 /** The parser lets `true` and `false` through for a text, from --no-FLAG or a file. */
-function requireTexts(settings: Settings, values: Values): void {
+function requireTexts(settings: Settings, values: ServerValues): void {
   for (const [name, { type }] of Object.entries(settings)) {
     if (type === "string" && [values[name]].flat().some((value) => typeof value === "boolean"))
       throw invalidArgument(`--${name} takes a value, and is not a switch; see --help`);

@@ -6,6 +6,8 @@ import type { Settings } from "@quorumfs/service/settings";
 import { flags as superNodeFlags } from "@quorumfs/supernode/config";
 import { consoleFlags } from "./supernode/console-flags.js";
 
+export const firstPortDefault = 7000;
+
 export const ownFlags = {
   peers: {
     type: "string",
@@ -29,7 +31,11 @@ export const ownFlags = {
     defaultDescription: "--host, or 0.0.0.0 if that is a name",
     describe: "Address to listen on",
   },
-  port: { type: "number", default: 7000, describe: "First port; the ports up to 180 above it move with it" },
+  port: {
+    type: "number",
+    defaultDescription: `${firstPortDefault}; a second server with MinIO's command finds a free one`,
+    describe: "First port; the ports up to 180 above it move with it",
+  },
   "s3-port": { type: "number", default: 9000, describe: "Port for S3 clients" },
   "s3-processes": { type: "number", default: 1, describe: "Processes that serve S3, in place of --s3-threads" },
   "one-process": {
@@ -91,7 +97,7 @@ const managedFlags: ReadonlySet<string> = new Set([
   ...["advertise", "join", "supernode", "endpoint", "metrics-host", "metrics-port", "node-id", "initial-nodes"],
   ...["tls", "insecure", "authority-dir", "spare", "count-operations", "socket-dir", "copy-dir"],
   ...["console-host", "console-port", "console-token", "console-token-file", "console-login"],
-  ...["console-url", "console-join-command", "beside", "survive-implied"],
+  ...["console-url", "console-join-command", "beside", "survive-implied", "also-loopback"],
 ]);
 
 function withoutManagedFlags(all: Settings, ...alsoExcluded: readonly string[]): Settings {

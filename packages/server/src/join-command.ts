@@ -2,7 +2,7 @@
 import { dirname } from "node:path";
 import { addressOf, isLoopback } from "@quorumfs/core";
 import { isWildcard, type ServerConfig } from "./config.js";
-import { ownFlags } from "./flags.js";
+import { firstPortDefault, ownFlags } from "./flags.js";
 import type { MinioSettings } from "./minio/settings.js";
 import { usualSuperNodes } from "./super-node-choice.js";
 
@@ -24,7 +24,7 @@ export function joinCommand(config: ServerConfig): string {
     minio?.root.isEnabled === false && "MINIO_API_ROOT_ACCESS=off",
     "quorumfs-server",
     ...(minio ? minioWords(minio, config) : [s3Port !== ownFlags["s3-port"].default && `--s3-port=${s3Port}`]),
-    self.port !== ownFlags.port.default && `--port=${self.port}`,
+    self.port !== firstPortDefault && `--port=${self.port}`,
     superNodes.length !== Math.min(peers.length, usualSuperNodes) && `--supernodes=${superNodes.length}`,
     tlsNames.length > 0 && `--tls-name=${tlsNames.join(",")}`,
     // This can be a command, with a token among its arguments.

@@ -64,6 +64,8 @@ export function gatewaySettings(config: ServerConfig): Partial<FlagValues<typeof
     ...(config.oneProcess && { "s3-threads": "1" }),
     ...sharedSettings("s3", config),
     host: minio?.s3Host ?? listen,
+    // As in MinIO, so that health checks can ask localhost. But servers on 127.0.0.2 and 127.0.0.1 may share a port.
+    "also-loopback": minio !== undefined && !/^(::$|127\.(?!0\.0\.1$))/.test(minio.s3Host),
     port: config.s3Port,
     processes: config.s3Processes,
     endpoint: [...endpointsOf(config)],

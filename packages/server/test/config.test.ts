@@ -7,12 +7,12 @@ import { faultsPerMapping, planMachine, usualFacts } from "../src/plan.js";
 import { runsOnMachine } from "../src/readiness.js";
 import { dataNodeSettings, gatewaySettings, superNodeSettings } from "../src/role-settings.js";
 
-const machine = { name: "n2", addresses: ["127.0.0.1", "10.0.0.12"] };
+const machine = { name: "n2", addresses: ["127.0.0.1", "10.0.0.12", "fd00::12"] };
 
-async function configOf(line: string, environment = {}, name = machine.name) {
+async function configOf(line: string, environment = {}, name = machine.name, hosts = {}) {
   const binary = { name: "server", description: "", version: "", settings: flags, examples: [] };
   const parsed = await parseSettings(binary, line.split(" ").filter(Boolean), environment);
-  return serverConfigOf(parsed.values, { ...machine, name });
+  return serverConfigOf(parsed.values, { ...machine, name, resolved: new Map(Object.entries(hosts)) });
 }
 
 test.each([
@@ -25,6 +25,27 @@ test.each([
   ["--peers 10.0.0.11 --host 10.0.0.14", "10.0.0.14", "10.0.0.14"],
 ])("with %j, the machine is %s and listens on %s", async (line, host, listen) => {
   expect(await configOf(`--secret-file s ${line}`)).toMatchObject({ self: { host }, listen });
+});
+
+test.each([
+  ["--peers a,b", { a: ["10.0.0.11"], b: ["10.0.0.12"] }, "b", "0.0.0.0"],
+  ["--peers a,b", { a: [], b: ["127.0.1.1"] }, "b", "0.0.0.0"],
+  ["--peers a,b", { a: ["fd00::11"], b: ["fd00::12"] }, "b", "::"],
+  ["--peers n2.east,n2.west", { "n2.east": ["10.0.0.11"], "n2.west": ["10.0.0.12"] }, "n2.west", "0.0.0.0"],
+  ["--peers n1,n2", { n1: ["10.0.0.12"], n2: ["10.0.0.13"] }, "n1", "0.0.0.0"],
+  ["--peers n1,n2", { n1: ["10.0.0.12"], n2: ["10.0.0.12"] }, "n2", "0.0.0.0"],
+  ["--peers n1,n2", { n1: ["192.0.2.1"], n2: ["192.0.2.2"] }, "n2", "0.0.0.0"],
+  ["--listen 0.0.0.0", { n2: ["10.0.0.12"] }, "n2", "0.0.0.0"],
+  ["--listen 0.0.0.0", { n2: [] }, "127.0.0.1", "0.0.0.0"],
+  ["--listen 0.0.0.0", { n2: ["10.0.0.99"] }, "127.0.0.1", "0.0.0.0"],
+  ["--listen 0.0.0.0", { n2: ["fd00::12"] }, "127.0.0.1", "0.0.0.0"],
+])("with %j and the names %j, the machine n2 is %s and listens on %s", async (line, hosts, host, listen) => {
+  expect(await configOf(`--secret-file s ${line}`, {}, "n2", hosts)).toMatchObject({ self: { host }, listen });
+});
+
+test("a machine to which two of the names lead does not guess", async () => {
+  const hosts = { a: ["10.0.0.12"], b: ["127.0.0.1"] };
+  await expect(configOf("--peers a,b,c --secret-file s", {}, "n2", hosts)).rejects.toThrow("a and b could each be");
 });
 
 test.each([

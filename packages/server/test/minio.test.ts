@@ -3,8 +3,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "@jest/globals";
-import { parseSettings } from "@quorumfs/service/settings";
+import { checkSettings, parseSettings } from "@quorumfs/service/settings";
 import { dataNodeSettings, gatewaySettings, superNodeSettings } from "../src/role-settings.js";
+import { checkRoles } from "../src/check-roles.js";
 import { serverConfigOf } from "../src/config.js";
 import { formatServerCopy } from "../src/disks/server-copy.js";
 import { flags } from "../src/flags.js";
@@ -54,10 +55,11 @@ async function configOf(line: string, variables = user) {
   // A test cannot mount disks.
   const files = { ...systemFiles, volumeOf: (path: string) => Number(/disk(\d)$/.exec(path)?.[1] ?? 0) };
   const context = { environment: given, files, homeDirectory: root, anyHost: "0.0.0.0" };
-  const { environment, minio } = translateMinio(command, context);
+  const { environment, origins, minio } = translateMinio(command, context);
   const binary = { name: "server", description: "", version: "", settings: flags, examples: [] };
-  const { values } = await parseSettings(binary, command.ourArgs, environment);
-  const config = serverConfigOf(values, { name: "minio2", addresses: [] }, minio);
+  const parsed = await parseSettings(binary, command.ourArgs, environment, origins);
+  const machine = { name: "minio2", addresses: [] };
+  const config = checkSettings(flags, parsed, (values) => checkRoles(serverConfigOf(values, machine, minio)));
   const asFlags = (settings: object) =>
     Object.entries(settings).flatMap(([name, value]) =>
       value === "" || flags[name]?.secret ? [] : [value].flat().map((item) => `--${name}=${item}`),
@@ -166,6 +168,9 @@ test.each([
   ["DOMAIN=a.example.com,b.example.com", "--domain=b.example.com"],
   ["API_CORS_ALLOW_ORIGIN=https://app.example.com", "--cors-origin=https://app.example.com"],
   ["API_CORS_ALLOW_ORIGIN=https://*.example.com", "--cors-origin=https://*.example.com"],
+  ["DOMAIN=localhost:9000,my_store:9000", "--domain=my_store"],
+  ["API_CORS_ALLOW_ORIGIN=https://App.example.com:443/", "--cors-origin=https://app.example.com"],
+  ["API_CORS_ALLOW_ORIGIN=https://*.example.com/", "--cors-origin=https://*.example.com"],
   ["API_CORS_ALLOW_ORIGIN=*", "--cors-origin=*://*"],
   ["REGION_NAME=eu-west-1", "--region=eu-west-1"],
   ["SERVER_URL=https://s3.example.com", "--public-url=https://s3.example.com"],
@@ -181,8 +186,17 @@ test.each([
   expect(minio.notices).toEqual([]);
 });
 
+test("what is no domain or origin is named, and opens nothing", async () => {
+  const variables = "DOMAIN=https://example.com API_CORS_ALLOW_ORIGIN=example.com,https://example.com/app";
+  const { s3, minio } = await configOf("server ~/data", `${user} ${variables}`);
+  expect(s3.filter((flag) => /^--(domain|cors)/.test(flag))).toEqual(["--cors-origin=none"]);
+  expect(minio.notices).toEqual(Array(3).fill(expect.stringMatching(/ in MINIO_\w+ is ignored/)));
+});
+
 test.each([
   ["", "minioadmin", "minioadmin"],
+  [`${user} ACCESS_KEY_FILE=~/user SECRET_KEY_FILE=~/password`, "ada", "from a file"],
+  ["ROOT_USER_FILE=~/user ROOT_PASSWORD_FILE=~/password CONFIG_ENV_FILE=~/env", "grace", "a=b=c=d=e"],
   ["ACCESS_KEY=old SECRET_KEY=old-secret", "old", "old-secret"],
   [`${user} ACCESS_KEY=old SECRET_KEY=old-secret`, "admin", "password"],
   [`${user} ROOT_USER_FILE=~/user ROOT_PASSWORD_FILE=~/password`, "ada", "from a file"],
@@ -247,6 +261,26 @@ test.each([
 });
 
 test.each([
+  "ADDRESS=9000",
+  "CONSOLE_PORT_NUMBER=9000",
+  "ACCESS_KEY=ab SECRET_KEY=password",
+  "SECRET_KEY=short ACCESS_KEY=admin",
+  "ROOT_PASSWORD_FILE=~/user ROOT_USER=admin",
+  "ROOT_USER_FILE=~/certs ROOT_PASSWORD=password",
+  "SERVER_URL=s3.example.com",
+  "REGION_NAME=eu/west",
+  "API_STALE_UPLOADS_EXPIRY=soon",
+  "KMS_AUTO_ENCRYPTION=on",
+  "DEFAULT_BUCKETS=Big",
+  "NOTIFY_WEBHOOK_ENABLE_a.b=on NOTIFY_WEBHOOK_ENDPOINT_a.b=http://hook",
+  "VOLUMES=~/other",
+  "SCHEME=https",
+  "CONFIG=minio.yaml",
+])("the refusal of %s names that variable", async (variables) => {
+  await expect(configOf("server ~/data", variables)).rejects.toThrow(`MINIO_${variables.split("=")[0]}`);
+});
+
+test.each([
   "KMS_KES_ENDPOINT=https://hidden",
   "IDENTITY_LDAP_SERVER_ADDR=hidden:636",
   "POLICY_PLUGIN_URL=http://hidden",
@@ -274,7 +308,8 @@ test.each([`KMS_SECRET_KEY=${namedKey}`, "KMS_SECRET_KEY_FILE=~/kms"])(
 
 test("other settings are named, unless they are turned off or mean nothing", async () => {
   const named = "COMPRESSION_ENABLE=on NEW=1 NOTIFY_KAFKA_BROKERS=a PROMETHEUS_URL=a WORM=off";
-  const silent = "UPDATE=off SERVICE_HOST=a PORT_9000_TCP=a AUDIT_WEBHOOK_ENABLE_A=off AUDIT_WEBHOOK_ENDPOINT_A=a";
+  const silent =
+    "UPDATE=off SERVICE_HOST=a PORT_9000_TCP=a AUDIT_PORT_514_UDP=a AUDIT_WEBHOOK_ENABLE_A=off AUDIT_WEBHOOK_ENDPOINT_A=a";
   const { minio } = await configOf("server ~/data --ftp address=:21", `${user} ${named} ${silent}`);
   const names = named.split(" ").map((pair) => `MINIO_${pair.split("=")[0]}`);
   expect(minio.notices.map((notice) => notice.split(" is ignored")[0])).toEqual(["--ftp", ...names]);

@@ -31,7 +31,6 @@ import { startHere } from "./start-here.js";
 
 const storage = "quorumfs-storage";
 
-/** @throws QuorumError `invalid_argument` */
 export function systemPlaces(config: ServerConfig, directory: DataDirectory): Places {
   const facts = {
     hasSuperNodeStore: directory.hasSuperNodeStore,
@@ -43,8 +42,6 @@ export function systemPlaces(config: ServerConfig, directory: DataDirectory): Pl
   // Until an empty machine has found its cluster, the SuperNodes may change. No other role's place depends on them.
   const currentPlan = () => planMachine(config, facts);
   const dataNodes = () => binaryConfigOf(withDefaults(flags, dataNodeSettings(config)));
-  // Refuses wrong flags before the machine waits for its peers.
-  dataNodes();
   const plan = currentPlan();
   // A gateway leaves this to the DataNode in its process.
   if (plan.some(({ place }) => place === "children")) keepHeapHeadroom();

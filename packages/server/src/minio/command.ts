@@ -3,8 +3,19 @@ import { invalidArgument } from "@quorumfs/core";
 import type { Settings } from "@quorumfs/service/settings";
 import { flags } from "../flags.js";
 
-const valueFlags = ["address", "console-address", "certs-dir", "config-dir", "config", "ftp", "sftp"] as const;
-const switches = ["quiet", "json", "anonymous", "compat", "no-compat"] as const;
+const ignoredValueFlags = [
+  ...(["ftp", "sftp", "listeners", "memlimit", "crossdomain-xml", "dns-cache-ttl", "log-size", "log-prefix"] as const),
+  ...(["shutdown-timeout", "idle-timeout", "read-header-timeout", "conn-user-timeout"] as const),
+  ...(["max-idle-conns-per-host", "send-buf-size", "recv-buf-size"] as const),
+];
+const ignoredSwitches = ["compat", "no-compat", "log-compress"] as const;
+export const ignoredFlags = [...ignoredValueFlags, ...ignoredSwitches];
+
+const valueFlags = [
+  ...(["address", "console-address", "certs-dir", "config-dir", "config", "interface"] as const),
+  ...ignoredValueFlags,
+];
+const switches = ["quiet", "json", "anonymous", ...ignoredSwitches] as const;
 const shortFlags: Readonly<Record<string, string>> = { S: "certs-dir", C: "config-dir" };
 const ourFlags: Settings = flags;
 

@@ -1,6 +1,7 @@
 /** `MINIO_DEFAULT_BUCKETS`: `NAME[:POLICY]`, with the policies of `mc anonymous set`. */
 import type { QuorumFs } from "@quorumfs/client";
 import { checkBucketName, invalidArgument } from "@quorumfs/core";
+import { readFrom } from "./origins.js";
 
 export interface DefaultBucket {
   readonly name: string;
@@ -27,7 +28,7 @@ const policies = new Map<string, readonly Actions[]>([
 export function parseDefaultBuckets(text: string): readonly DefaultBucket[] {
   return (text.match(/[^\s,;]+/g) ?? []).map((entry) => {
     const [, name = "", access = "none"] = /^([^:]*)(?::(.*))?$/.exec(entry) ?? [];
-    checkBucketName(name);
+    readFrom("MINIO_DEFAULT_BUCKETS", () => checkBucketName(name));
     const allowed = policies.get(access);
     if (!allowed) {
       throw invalidArgument(`MINIO_DEFAULT_BUCKETS has ${entry}; a policy is none, download, upload or public`);

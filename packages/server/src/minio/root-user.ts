@@ -2,6 +2,7 @@
 import type { AccessKeyInfo, QuorumFs } from "@quorumfs/client";
 import { checkKeyPair, invalidArgument, type KeyPair, type Log, QuorumError } from "@quorumfs/core";
 import { Secret } from "@quorumfs/service/settings";
+import { readFrom } from "./origins.js";
 import { migrateRootKey } from "./root-migration.js";
 import type { Variables } from "./variables.js";
 
@@ -21,22 +22,17 @@ const byDefault = "minioadmin";
 
 /** @throws QuorumError `invalid_argument` */
 export function rootUserOf(variables: Variables, { hasPeers }: { readonly hasPeers: boolean }): RootUser {
-  const read = (name: string) => {
-    const value = variables.take(name);
-    return variables.takeFile(`${name}_FILE`) ?? value;
-  };
-  const [oldUser, oldPassword] = [read("ACCESS_KEY"), read("SECRET_KEY")];
-  const [user = oldUser, password = oldPassword] = [read("ROOT_USER"), read("ROOT_PASSWORD")];
-  if ((user === undefined) !== (password === undefined)) {
-    throw invalidArgument("MINIO_ROOT_USER and MINIO_ROOT_PASSWORD must be set together");
+  const [user, password] = [
+    given(variables, "ROOT_USER", "ACCESS_KEY"),
+    given(variables, "ROOT_PASSWORD", "SECRET_KEY"),
+  ];
+  if (!user !== !password) {
+    const lone = (user ?? password)?.origin;
+    throw invalidArgument(`MINIO_ROOT_USER and MINIO_ROOT_PASSWORD must be set together, but there is only ${lone}`);
   }
-  const pair = { accessKey: user ?? byDefault, secretKey: password ?? byDefault };
-  try {
-    checkKeyPair(pair);
-  } catch (cause) {
-    const message = `MINIO_ROOT_USER and MINIO_ROOT_PASSWORD: ${QuorumError.from(cause).message}`;
-    throw new QuorumError({ code: "invalid_argument", message, cause });
-  }
+  const pair = { accessKey: user?.value ?? byDefault, secretKey: password?.value ?? byDefault };
+  readFrom(user?.origin, () => checkKeyPair({ ...pair, secretKey: byDefault }));
+  readFrom(password?.origin, () => checkKeyPair(pair));
   return {
     accessKey: pair.accessKey,
     secretKey: new Secret(pair.secretKey),
@@ -44,6 +40,22 @@ export function rootUserOf(variables: Variables, { hasPeers }: { readonly hasPee
     isDefault: user === undefined,
     keepsExisting: hasPeers && user === undefined,
   };
+}
+
+/** In MinIO's order. An empty file counts only if there is nothing else, since it must not bring back the default. */
+function given(variables: Variables, name: string, oldName: string) {
+  const names = [
+    ...(variables.isInEnvironmentFile(name) ? [name] : []),
+    `${name}_FILE`,
+    `${oldName}_FILE`,
+    name,
+    oldName,
+  ];
+  const found = names.flatMap((one) => {
+    const value = one.endsWith("_FILE") ? variables.findFile(one)?.text : variables.take(one);
+    return value === undefined ? [] : { value, origin: `MINIO_${one}` };
+  });
+  return found.find(({ value }) => value !== "") ?? found.at(0);
 }
 
 /** Makes the key match the settings. If the cluster refuses the pair, the key is disabled, so that no old one works. */

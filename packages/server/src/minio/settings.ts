@@ -1,18 +1,21 @@
 /** Turns MinIO's command and its `MINIO_*` variables into the server's settings, and into what has no flag here. */
-import { join } from "node:path";
+import { join, normalize } from "node:path";
 import { addressOf, invalidArgument, isLoopback } from "@quorumfs/core";
 import { parseLocalKeys } from "@quorumfs/security";
 import { environmentName } from "@quorumfs/service/settings";
-import type { MinioCommand } from "./command.js";
+import { addressesOf } from "./addresses.js";
+import { expandRanges, type MinioCommand } from "./command.js";
 import { type DefaultBucket, parseDefaultBuckets } from "./default-buckets.js";
 import { drivesOf, peersToRebuildMin } from "./drives.js";
 import { twoFailures } from "../first-protection.js";
 import { flags as serverFlags } from "../flags.js";
 import type { LocalFiles } from "./local-files.js";
 import { mentionsOpenId, openIdNotices, type OpenIdRole, openIdRolesOf } from "./openid.js";
+import { originsOf, readFrom, variablesOf } from "./origins.js";
 import { type RootUser, rootUserOf } from "./root-user.js";
 import { checkUnsupported } from "./unsupported.js";
 import { type Environment, isOff, Variables } from "./variables.js";
+import { corsOriginsOf, domainsOf } from "./web-names.js";
 import { type WebhookTarget, webhookTargetsOf } from "./webhooks.js";
 
 export interface MinioSettings {
@@ -47,39 +50,43 @@ export interface MinioContext {
 }
 
 /**
- * @returns `environment` has our variables for those of MinIO's settings that have one, so our flags override them
+ * @returns `environment` has our variables for those of MinIO's settings that have one, so our flags override them;
+ *   `origins` says what each was made from
  * @throws QuorumError `invalid_argument`
  */
 export function translateMinio(
   command: MinioCommand,
   context: MinioContext,
-): { readonly environment: Environment; readonly minio: MinioSettings } {
+): {
+  readonly environment: Environment;
+  readonly origins: Readonly<Record<string, string>>;
+  readonly minio: MinioSettings;
+} {
   const { flags } = command;
   const { files, anyHost } = context;
   const variables = new Variables(context.environment, files);
   const environment = { ...context.environment };
   for (const [name, { value }] of variables.ours) environment[name] = value;
   if (flags.config ?? variables.take("CONFIG")) {
-    throw invalidArgument("MinIO's YAML file cannot be read; put its drives and addresses on the command line");
+    const origin = flags.config ? "--config" : "MINIO_CONFIG";
+    throw invalidArgument(
+      `${origin} names a YAML file, which cannot be read; put its drives and addresses in the command`,
+    );
   }
-  const volumes = variables.take("VOLUMES", "ENDPOINTS", "ARGS")?.match(/\S+/g) ?? [];
-  const drives = drivesOf(command.drives.length > 0 ? command.drives : volumes, files, context.homeDirectory);
-  const givenAddress = (flag: "address" | "console-address", name: string, portName: string) => {
-    const [text, port] = [variables.take(name), variables.take(portName)];
-    const address = flags[flag] || text || (port && `:${port}`);
-    return address ? parseAddress(flag, address, anyHost) : undefined;
-  };
-  const s3 = givenAddress("address", "ADDRESS", "API_PORT_NUMBER");
-  const page = givenAddress("console-address", "CONSOLE_ADDRESS", "CONSOLE_PORT_NUMBER");
+  const { patterns, origin: drivesOrigin } = givenDrives(command, variables);
+  const drives = readFrom(drivesOrigin, () => drivesOf(patterns, files, context.homeDirectory));
+  const { s3, page } = addressesOf(command, variables, anyHost);
   const [s3Host, s3Port] = [s3?.host ?? anyHost, s3?.port ?? Number(drives.port ?? 9000)];
-  if (page?.port === s3Port) throw invalidArgument("--console-address needs another port than --address");
+  if (page?.port && page.port === s3Port)
+    throw invalidArgument(`${page.origin} needs another port than ${s3?.origin ?? "S3"}, which has ${s3Port}`);
   const consoleHost = page?.host ?? s3Host;
   const certificates = certificatesOf(command, context);
   if ((variables.take("SCHEME") === "https" || drives.needsTls) && !certificates.pair) {
-    throw invalidArgument(`HTTPS needs public.crt and private.key in ${certificates.directory}`);
+    const origin = drives.needsTls ? "the drives' URLs" : "MINIO_SCHEME";
+    throw invalidArgument(`HTTPS needs public.crt and private.key in ${certificates.directory} (from ${origin})`);
   }
   const [certificate, key] = certificates.pair ?? [];
-  const origins = variables.take("API_CORS_ALLOW_ORIGIN")?.match(/[^\s,]+/g) ?? [];
+  const [domains, corsOrigins] = [domainsOf(variables), corsOriginsOf(variables, environment)];
   const consoleUrl = consoleUrlOf(variables);
   const metricsAuth = variables.take("PROMETHEUS_AUTH_TYPE")?.toLowerCase();
   if (metricsAuth !== undefined && metricsAuth !== "jwt" && metricsAuth !== "public") {
@@ -99,9 +106,9 @@ export function translateMinio(
     "public-url": variables.take("SERVER_URL"),
     // Elsewhere, the console answers to every name unless some are listed.
     "console-name": isLoopback(consoleHost) ? consoleUrl?.hostname : undefined,
-    domain: variables.take("DOMAIN")?.replaceAll(" ", ""),
-    "cors-origin": corsOriginsOf(origins, environment).join(","),
-    region: variables.take("SITE_REGION", "REGION_NAME", "REGION"),
+    domain: domains.names.join(","),
+    "cors-origin": corsOrigins.names.join(","),
+    region: variables.take(...variablesOf.region),
     "refuse-existing-buckets": "true",
     "abandon-uploads": variables.take("API_STALE_UPLOADS_EXPIRY"),
     "minio-metrics": metricsAuth === "jwt" ? "token" : metricsAuth,
@@ -117,7 +124,7 @@ export function translateMinio(
   const root = rootUserOf(variables, { hasPeers });
   const [roles, webhooks] = [openIdRolesOf(variables), webhookTargetsOf(variables)];
   const buckets = parseDefaultBuckets([...drives.buckets, variables.take("DEFAULT_BUCKETS") ?? ""].join(","));
-  const consolePort = variables.takeSwitch("BROWSER") ? page?.port : "off";
+  const consolePort = variables.takeSwitch("BROWSER") ? page?.port || undefined : "off";
   const redirectUrl = variables.takeSwitch("BROWSER_REDIRECT") && consolePort !== "off" ? consoleUrl?.origin : "";
   const notices = [
     ...(root.isDefault && root.isEnabled ? [defaultUserNotice] : []),
@@ -126,17 +133,23 @@ export function translateMinio(
     ...drives.notices,
     ...(drives.hasParity && !ours.survive && drives.peers.length < twoFailures.machinesMin ? [copiesNotice] : []),
     ...certificates.notices,
-    ...origins.flatMap((one) => (one.includes("?") ? `the CORS origin ${one} matches no page` : [])),
+    ...domains.notices,
+    ...corsOrigins.notices,
     ...roles.flatMap(openIdNotices),
     ...checkUnsupported(variables, command),
   ];
-  const added = Object.entries(ours).flatMap(([flag, value]) =>
-    value ? [[environmentName(flag), value] as const] : [],
-  );
+  const given = Object.entries(ours).flatMap(([flag, value]) => (value ? [[flag, value] as const] : []));
+  const added = given.map(([flag, value]) => [environmentName(flag), value] as const);
+  const otherOrigins = { "s3-port": s3?.origin, "data-dir": drivesOrigin, disks: drivesOrigin, peers: drivesOrigin };
   requireEffect(variables, new Map(added));
   const scheme = certificate ? "https" : "http";
   return {
     environment: { ...environment, ...Object.fromEntries(added) },
+    origins: originsOf(
+      given.map(([flag]) => flag),
+      variables,
+      otherOrigins,
+    ),
     minio: {
       s3Host,
       console: { host: consoleHost, port: consolePort },
@@ -188,20 +201,21 @@ export function urlOf({ scheme }: MinioSettings, at: { host: string; port: numbe
   return `${scheme}://${addressOf(at.host === "0.0.0.0" || at.host === "::" ? at.machine : at.host, at.port)}`;
 }
 
-function parseAddress(flag: string, text: string, anyHost: string): { readonly host: string; readonly port: number } {
-  const [, name, ipv6, port = "0"] = /^(?:([\w.-]*)|\[([\da-f:.]+)\]):(\d+)$/i.exec(text) ?? [];
-  if (Number(port) < 1 || Number(port) > 65_535) {
-    throw invalidArgument(`--${flag} takes HOST:PORT or :PORT, got ${JSON.stringify(text)}`);
-  }
-  return { host: name === "localhost" ? "127.0.0.1" : (ipv6 ?? (name || anyHost)), port: Number(port) };
-}
-
-/** MinIO lets the pages of `*`, its default, send credentials. Here that takes a pattern. */
-function corsOriginsOf(origins: readonly string[], environment: Environment): readonly string[] {
-  // The default must not take the place of a narrower setting of our own.
-  const mayBeSet = ["cors-origin", "config"].some((flag) => environment[environmentName(flag)]);
-  const wanted = origins.length > 0 || mayBeSet ? origins : ["*"];
-  return wanted.includes("*") ? ["*://*", "*"] : wanted;
+/** MinIO prefers the variables to its command, and 0.8.0 the command. To take the wrong one would hide a store. */
+function givenDrives({ drives }: MinioCommand, variables: Variables) {
+  const names = ["ARGS", "VOLUMES", "ENDPOINTS"];
+  const [volumes, origin] = [variables.take(...names)?.match(/\S+/g), variables.originOf(...names)];
+  if (!volumes) return { patterns: drives, origin };
+  const textOf = (patterns: readonly string[]) =>
+    patterns
+      .flatMap(expandRanges)
+      .map((drive) => normalize(`${drive}/`))
+      .join(" ");
+  if (drives.length > 0 && textOf(drives) !== textOf(volumes))
+    throw invalidArgument(
+      `${origin} and the command name different drives; remove one of the two (MinIO uses ${origin})`,
+    );
+  return { patterns: volumes, origin };
 }
 
 /** Leaves a URL with a path untaken, so that it is named as ignored. */

@@ -3,7 +3,7 @@
  * believe that the data has it. Messages never show a value, which may be a secret.
  */
 import { invalidArgument } from "@quorumfs/core";
-import type { MinioCommand } from "./command.js";
+import { ignoredFlags, type MinioCommand } from "./command.js";
 import { isOff, type Variables } from "./variables.js";
 
 type Advice = readonly (readonly [names: RegExp, advice: string])[];
@@ -17,6 +17,7 @@ const protections: Advice = [
   [/^WORM$/, "objects that cannot be changed; use Object Lock, with `quorumfs bucket set --lock`"],
   [/^BROWSER_HSTS_/, "Strict-Transport-Security; let a proxy send that header"],
   [/^NOTIFY_WEBHOOK_CLIENT_/, "a client certificate for a webhook; use MINIO_NOTIFY_WEBHOOK_AUTH_TOKEN"],
+  [/^INTERFACE$/, "a single network device; name its address in --address"],
   [/^CERT_PASSWD$/, "an encrypted private key; decrypt the file, and make it readable only by this user"],
   [/^DISTRIBUTED_MODE_ENABLED$/, "several machines; list them in the command, as in `server http://host{1...4}/data`"],
 ];
@@ -35,7 +36,8 @@ const hints: Advice = [
 ];
 
 /** What QuorumFS does anyway, what systemd has put on the command line, and what Kubernetes sets for a service `minio`. */
-const harmless = /^(UPDATE(_MINISIGN_PUBKEY)?|OPTS|(\w+_)?SERVICE_(HOST|PORT\w*)|(\w+_)?PORT(_\d+_TCP\w*)?)$/;
+const harmless =
+  /^(UPDATE(_MINISIGN_PUBKEY)?|OPTS|(\w+_)?SERVICE_(HOST|PORT\w*)|(\w+_)?PORT(_\d+_(TCP|UDP|SCTP)\w*)?)$/;
 
 /**
  * Call it once all honored variables have been taken.
@@ -56,10 +58,11 @@ export function checkUnsupported(variables: Variables, { flags }: MinioCommand):
     else notices.push(`MINIO_${name} is ignored${hint ? `: ${hint}` : ""}`);
   }
   if (flags.anonymous === "true") refusals.push("--anonymous asks for logs without names; see --log-level");
+  if (flags.interface) refusals.push("--interface asks for a single network device; name its address in --address");
   if (refusals.length > 0) {
     const lines = refusals.map((refusal) => `\n  ${refusal}`).join("");
     throw invalidArgument(`QuorumFS does not give this protection; remove these settings to start without it:${lines}`);
   }
-  const ignoredFlags = (["ftp", "sftp", "compat", "no-compat"] as const).filter((name) => flags[name] !== undefined);
-  return [...ignoredFlags.map((name) => `--${name} is ignored`), ...notices];
+  const ignored = ignoredFlags.filter((name) => flags[name] !== undefined);
+  return [...ignored.map((name) => `--${name} is ignored`), ...notices];
 }

@@ -3,6 +3,7 @@ import { isAbsolute, join } from "node:path";
 import { invalidArgument } from "@quorumfs/core";
 import { environmentPrefix } from "@quorumfs/service/settings";
 import type { LocalFiles } from "./local-files.js";
+import { readFrom } from "./origins.js";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -31,6 +32,7 @@ export class Variables {
   readonly #files: LocalFiles;
   readonly #values = new Map<string, string>();
   readonly #taken = new Set<string>();
+  readonly #inFile = new Set<string>();
 
   /** @throws QuorumError `invalid_argument` */
   constructor(environment: Environment, files: LocalFiles) {
@@ -61,6 +63,16 @@ export class Variables {
     return names.map((name) => this.peek(name)).find((value) => value !== undefined);
   }
 
+  /** The full name of the first of these that is set. */
+  originOf(...names: readonly string[]): string | undefined {
+    const name = names.find((one) => this.#values.has(one));
+    return name && prefix + name;
+  }
+
+  isInEnvironmentFile(name: string): boolean {
+    return this.#inFile.has(prefix + name);
+  }
+
   /** A switch that is on unless it is set. A mistyped value must not leave it on. @throws QuorumError `invalid_argument` */
   takeSwitch(name: string): boolean {
     const value = this.take(name) ?? "on";
@@ -69,17 +81,12 @@ export class Variables {
     throw invalidArgument(`${prefix}${name} must be on or off`);
   }
 
-  /** The text of the file that a variable names. @throws QuorumError `invalid_argument` */
-  takeFile(name: string): string | undefined {
-    return this.findFile(name)?.text;
-  }
-
-  /** Like {@link takeFile}, and says where the file is. */
+  /** The file that a variable names. @throws QuorumError `invalid_argument` */
   findFile(name: string): { readonly path: string; readonly text: string } | undefined {
     const path = this.take(name);
     if (path === undefined) return undefined;
     for (const place of isAbsolute(path) ? [path] : [path, join(secretsDirectory, path)]) {
-      const text = this.#files.read(place);
+      const text = readFrom(prefix + name, () => this.#files.read(place));
       if (text !== undefined) return { path: place, text: text.trim() };
     }
     if (optionalFiles.includes(path)) return undefined;
@@ -130,7 +137,8 @@ export class Variables {
     if (value === "" && other)
       throw invalidArgument(`${place} leaves ${name} empty, which is also set to a value; remove one of the two`);
     if (isOurs) this.ours.set(name, { value, place });
-    else this.#set(name, value);
+    else this.#set(name, value.trim());
+    if (value !== "") this.#inFile.add(name);
   }
 
   #set(name: string, value: string): void {

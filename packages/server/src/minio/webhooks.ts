@@ -4,6 +4,7 @@ import type { NotifierProgress } from "@quorumfs/connectors";
 import { checkTargetName, type Clock, invalidArgument, type Log, noop, pause, QuorumError } from "@quorumfs/core";
 import { doubledFile, installedVersion } from "@quorumfs/platform";
 import { Secret } from "@quorumfs/service/settings";
+import { readFrom } from "./origins.js";
 import { isOff, type Variables } from "./variables.js";
 
 export interface WebhookTarget {
@@ -27,7 +28,7 @@ export function webhookTargetsOf(variables: Variables): readonly WebhookTarget[]
       throw invalidArgument(`MINIO_NOTIFY_WEBHOOK_ENDPOINT${id} must be an http:// or https:// URL`);
     }
     const name = id.slice(1) || "_";
-    checkTargetName(name);
+    readFrom(`MINIO_${variable}`, () => checkTargetName(name));
     return { name, url: new Secret(url), token: token === undefined ? undefined : new Secret(token) };
   });
 }

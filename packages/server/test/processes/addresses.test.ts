@@ -12,14 +12,15 @@ import { describeIf } from "@quorumfs/test-support/needs";
 jest.setTimeout(400_000);
 beforeAll(() => void buildOnce(), buildTimeoutMs);
 
-const canIsolate = spawnSync("unshare", ["--net", "--uts", "ip", "link", "set", "lo", "up"]).status === 0;
+const canIsolate = spawnSync("unshare", ["--net", "--uts", "--mount", "ip", "link", "set", "lo", "up"]).status === 0;
 const inImage = { QUORUMFS_IMAGE_VOLUMES: "none" };
 
 /** Starts a server, and runs the script once its log has a line. @returns the output of both */
-async function besideServer({ args, until = "^ready ", script = "", variables = {} }): Promise<string> {
+async function besideServer({ args, until = "^ready ", before = "", script = "", variables = {} }): Promise<string> {
   const home = mkdtempSync(join(tmpdir(), "quorumfs-addresses-"));
   const whole = `
     ip link set lo up; ip address add 10.0.0.11/32 dev lo; hostname nameless
+    echo 127.0.0.1 localhost > hosts; mount --bind hosts /etc/hosts; ${before}
     quorumfs() { node "${clone}packages/cli/bin/quorumfs.js" "$@" 2>&1; }
     start() {
       : > log; env "$@" "${binary("server")}" ${args} > log 2>&1 &
@@ -31,7 +32,7 @@ async function besideServer({ args, until = "^ready ", script = "", variables = 
     kill -9 $!; wait; cat log`;
   const options = { cwd: home, env: { ...fastStart, PATH: process.env["PATH"], HOME: home, ...variables } };
   try {
-    return (await promisify(execFile)("unshare", ["--net", "--uts", "bash", "-c", whole], options)).stdout;
+    return (await promisify(execFile)("unshare", ["--net", "--uts", "--mount", "bash", "-c", whole], options)).stdout;
   } finally {
     rmSync(home, { recursive: true, force: true });
   }
@@ -134,8 +135,53 @@ describeIf(canIsolate, "the right to make a network namespace")("a new machine",
     expect(output).not.toMatch(/^note /m);
   });
 
-  test("a server that cannot resolve its own name says what to do", async () => {
-    const output = await besideServer({ args: "--listen 0.0.0.0", until: "server.name-unknown" });
-    expect(output).toContain("nameless does not resolve; add it to /etc/hosts, or start with --host");
+  test("a server whose name does not resolve serves, and it and its commands put up with Kubernetes", async () => {
+    const output = await besideServer({
+      args: "--listen 0.0.0.0 --data-dir data",
+      script: `
+        quorumfs login 10.0.0.11 && quorumfs bucket create box && quorumfs put hosts box/a && quorumfs cat box/a
+        QUORUMFS_TIMEOUT=soon quorumfs status
+        QUORUMFS_AUDIT_KEEP=1s "${binary("server")}" 2>&1`,
+      variables: {
+        QUORUMFS_PORT: "tcp://10.0.0.8:9000",
+        QUORUMFS_S3_PORT: "tcp://10.0.0.9:9000",
+        QUORUMFS_ACCESS_KEY: "admin\r",
+        QUORUMFS_SECRET_KEY: "change-me-please\n",
+      },
+    });
+    expect(output).toContain("127.0.0.1 localhost\n");
+    expect(output).toContain("the host name nameless does not lead to this machine");
+    expect(output.match(/\(from \w+\)/g)).toEqual(["(from QUORUMFS_TIMEOUT)", "(from QUORUMFS_AUDIT_KEEP)"]);
+  });
+
+  test("a machine finds itself by an alias, and waits until that resolves", async () => {
+    const output = await besideServer({
+      args: "server 'http://minio{1...3}/proc/self/cwd/data'",
+      before: "(until grep -qs name-unknown log; do sleep 0.2; done; echo 10.0.0.11 minio2 >> hosts) &",
+      until: "server.waiting",
+      variables: { MINIO_ROOT_USER: "admin", MINIO_ROOT_PASSWORD: "change-me-please" },
+    });
+    expect(output).toContain("there is no address for minio1, minio2, minio3");
+    expect(output).toMatch(/server\.waiting .*minio1/);
+    expect(output).not.toMatch(/server\.waiting .*minio2/);
+  });
+
+  test("two servers that start at once need only addresses of their own, and keep their ports", async () => {
+    const script = `
+      until grep -qs '^ready ' other.log || ! kill -0 $other; do sleep 0.2; done
+      for port in 9100 9200; do curl -s -o /dev/null -w 'health %{http_code}\\n' localhost:$port/minio/health/cluster; done
+      "${binary("server")}" server third --address :9100 2>&1
+      kill $other $!; wait; grep -h '^ready ' log other.log | sort
+      if grep -q ports-moved other.log; then drive=other; fi; start`;
+    const output = await besideServer({
+      args: "server $drive --address :9100",
+      before: `drive=data; "${binary("server")}" server other --address 10.0.0.11:9200 > other.log 2>&1 & other=$!`,
+      script,
+    });
+    expect(output.match(/^(health|ready) .*/gm)).toEqual([
+      ...["health 200", "health 200"],
+      ...["ready 127.0.0.1:17000", "ready 127.0.0.1:7000", "ready 127.0.0.1:17000"],
+    ]);
+    expect(output).toMatch(/the S3 port \S+:9100 is in use; choose another with --address/);
   });
 });

@@ -1,0 +1,33 @@
+/** Where S3 and the console listen. */
+import { invalidArgument } from "@quorumfs/core";
+import type { MinioCommand } from "./command.js";
+import type { Variables } from "./variables.js";
+
+export interface GivenAddress {
+  readonly host: string;
+  /** 0: any free one. */
+  readonly port: number;
+  /** The flag or variable that has it. */
+  readonly origin: string;
+}
+
+/** @param anyHost what `:9000` listens on @throws QuorumError `invalid_argument` */
+export function addressesOf({ flags }: MinioCommand, variables: Variables, anyHost: string) {
+  const given = (flag: "address" | "console-address", name: string, portName: string) => {
+    const [text, port] = [variables.take(name), variables.take(portName)];
+    if (flags[flag]) return parseAddress(`--${flag}`, flags[flag], anyHost);
+    if (text) return parseAddress(`MINIO_${name}`, text, anyHost);
+    return port ? parseAddress(`MINIO_${portName}`, `:${port}`, anyHost) : undefined;
+  };
+  return {
+    s3: given("address", "ADDRESS", "API_PORT_NUMBER"),
+    page: given("console-address", "CONSOLE_ADDRESS", "CONSOLE_PORT_NUMBER"),
+  };
+}
+
+function parseAddress(origin: string, text: string, anyHost: string): GivenAddress {
+  const [, name, ipv6, port] = /^(?:([\w.-]*)|\[([\da-f:.]+)\]):(\d+)$/i.exec(text) ?? [];
+  if (port === undefined || Number(port) > 65_535)
+    throw invalidArgument(`${origin} must give HOST:PORT or :PORT, got ${JSON.stringify(text)}`);
+  return { host: name === "localhost" ? "127.0.0.1" : (ipv6 ?? (name || anyHost)), port: Number(port), origin };
+}
