@@ -1,32 +1,26 @@
 /**
- * Importing this makes Node.js 22 and later cache the bytecode of what is loaded afterwards. The scripts in `bin/` do so first.
+ * Importing this makes Node.js cache the bytecode of what is loaded afterwards. The scripts in `bin/` do so first.
  *
  * The cache is code, so it lies in the installation. In Node.js's default place, /tmp, another user could supply it. For
  * the same reason, and to leave no files that the owner cannot delete, only the installation's owner writes to it.
  */
 const fs = process.getBuiltinModule("node:fs");
-const { createRequire } = process.getBuiltinModule("node:module");
+const { createRequire, enableCompileCache, flushCompileCache, getCompileCacheDir } =
+  process.getBuiltinModule("node:module");
 const { fileURLToPath } = process.getBuiltinModule("node:url");
-
-interface CompileCache {
-  readonly enableCompileCache?: (directory: string) => unknown;
-  readonly getCompileCacheDir?: () => string | undefined;
-  readonly flushCompileCache?: () => void;
-}
 
 /** Node.js would keep the bytecode in memory and write it at the exit, which a killed server never reaches. */
 const flushAfterMs = 10_000;
 
-const cache = process.getBuiltinModule("node:module") as CompileCache;
 const root = new URL("../../../../", import.meta.url);
 const folder = fileURLToPath(new URL("node_modules/.cache/quorumfs-bytecode", root));
 const isOwner = fs.statSync(root).uid === process.getuid?.();
 
 // The image brings a cache of its own, and NODE_COMPILE_CACHE may name one.
-const isCacheGiven = Boolean(cache.getCompileCacheDir?.());
-if (cache.enableCompileCache && !isCacheGiven && isOwner) {
-  cache.enableCompileCache(folder);
-  setTimeout(() => cache.flushCompileCache?.(), flushAfterMs).unref();
+const isCacheGiven = getCompileCacheDir() !== undefined;
+if (!isCacheGiven && isOwner) {
+  enableCompileCache(folder);
+  setTimeout(flushCompileCache, flushAfterMs).unref();
 }
 
 const modules = new Map<string, { exports: unknown }>();
@@ -34,7 +28,7 @@ const requireUncached = createRequire(import.meta.url);
 
 /**
  * A `require` for the files beside this one in a CommonJS bundle. It caches the bytecode of all their functions, where
- * Node.js caches only what runs while a file loads, and version 20 nothing.
+ * Node.js caches only what runs while a file loads.
  */
 export function requireCached(name: string): unknown {
   if (isCacheGiven || !name.startsWith("./")) return requireUncached(name);
@@ -58,7 +52,11 @@ function compile(filename: string) {
   const path = `${folder}/${digest}-${v8.cachedDataVersionTag()}`;
   const draft = `${path}.${process.pid}`;
   try {
-    if (fs.existsSync(path) || !isOwner) return new Script(source, { filename, cachedData: fs.readFileSync(path) });
+    if (fs.existsSync(path) || !isOwner) {
+      const cached = new Script(source, { filename, cachedData: fs.readFileSync(path) });
+      // Two builds of one Node.js version have the same tag, but reject each other's bytecode.
+      if (!cached.cachedDataRejected || !isOwner) return cached;
+    }
     fs.mkdirSync(folder, { recursive: true, mode: 0o755 });
     fs.accessSync(folder, fs.constants.W_OK);
     // V8 would leave each function uncompiled until its first call, and so out of the cache.
