@@ -1,9 +1,25 @@
 // `quorumfs` runs for a moment, and again for every press of Tab. Finding and loading 600 modules took most of that time, so it
 // runs from a bundle that includes its libraries. So do the other commands; it saves each server about 25 MiB.
 import { readdirSync, readFileSync } from "node:fs";
-import { join, posix } from "node:path";
+import { join, posix, relative } from "node:path";
 import { build, transform } from "esbuild";
 import { sourceLines } from "./source-lines.mjs";
+
+// Each version of string-width takes about 10 ms to set up its Unicode tables, and yargs alone brings two. So it loads
+// only for a text that is not plain ASCII.
+const lazyWidth = (root) => ({
+  name: "lazy-width",
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^string-width$/ }, ({ kind, resolveDir }) =>
+      kind === "import-statement" ? { path: relative(root, resolveDir), namespace: "lazy-width" } : undefined,
+    );
+    onLoad({ filter: /^/, namespace: "lazy-width" }, ({ path }) => ({
+      contents: `export default (text, options) =>
+        typeof text === "string" && /^[ -~]*$/.test(text) ? text.length : require("string-width").default(text, options);`,
+      resolveDir: join(root, path),
+    }));
+  },
+});
 
 // Our use of OpenTelemetry is optional. prom-client has its own copy of the API, which is bundled with it.
 const optionalTracing = {
@@ -15,8 +31,8 @@ const optionalTracing = {
   },
 };
 
-// These are cheaper to require than to import. To import one of its own modules, Node.js reads all its exports, and since
-// version 22, those of node:http load all of fetch. To import CommonJS, it first compiles a parser from WebAssembly.
+// These are cheaper to require than to import. To import one of its own modules, Node.js reads all its exports, and
+// those of node:http load all of fetch.
 const required = {
   name: "required",
   setup({ onResolve, onLoad }) {
@@ -45,7 +61,7 @@ const compileCache = { "compile-cache": "../../platform/dist/adapters/compile-ca
 
 /**
  * - `forks`: the modules that a command starts as processes, or instead of itself. It looks for them beside its own code.
- * - `isCommonJs`: it starts faster that way, and Node.js 20 can cache no other bytecode.
+ * - `isCommonJs`: it starts faster that way, and compile-cache.ts can cache all of its bytecode.
  */
 const commands = [
   { name: "quorumfs", home: "packages/cli", isCommonJs: true, forks: { mc: "mc.js", ...compileCache } },
@@ -99,7 +115,7 @@ async function bundleCommand(root, { name, home, isServer = false, isCommonJs = 
     ...compact,
     sourcemap: isServer && "external",
     sourcesContent: false,
-    plugins: [optionalTracing, required],
+    plugins: [lazyWidth(root), optionalTracing, required],
     legalComments: "none",
     logLevel: "warning",
     metafile: true,
@@ -146,7 +162,7 @@ async function asCommonJs({ path, contents }) {
 }
 
 export function licenses(root, inputs) {
-  const libraries = new Set(inputs.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []));
+  const libraries = new Set(inputs.flatMap((path) => /^[^:]*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []));
   const notices = [...libraries].sort().map((library) => noticeOf(join(root, library)));
   return `The files in this directory include the following libraries.\n\n${notices.join("\n\n")}\n`;
 }
