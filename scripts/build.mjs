@@ -3,7 +3,7 @@
 // Imports between our packages become relative (`@quorumfs/core` → `../../core/dist/index.js`). So packages/ runs as it is:
 // in a clone, and inside the one package `quorumfs` that people install.
 //
-// There is a second copy below cjs/, as CommonJS, because Jest cannot `require()` ES modules. Node.js itself always takes the
+// There is a second copy below cjs/, as CommonJS, because Jest can `require()` ES modules only with a flag. Node.js itself always takes the
 // first one, even for `require("quorumfs")`, so a process never has two copies of a class.
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";
@@ -31,7 +31,7 @@ function manifestOf(folder) {
   return JSON.parse(readFileSync(join(root, folder, "package.json"), "utf8"));
 }
 
-/** Options shared by both module formats. Node.js 20 supports all the syntax that we use except `using`. */
+/** Options shared by both module formats. */
 const common = { platform: "node", target: "node26", write: false, logLevel: "warning", sourcemap: true };
 
 // The time and memory that esbuild needs grow with the square of its entry points.

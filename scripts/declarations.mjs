@@ -45,7 +45,7 @@ async function gathered(directory) {
           return name === undefined ? undefined : declarationsOf(name, topic);
         },
       },
-      dts({ dtsInput: true }),
+      dts({ dtsOnly: true }),
     ],
     external: /^node:/,
   });

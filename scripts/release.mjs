@@ -7,7 +7,7 @@ import { dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { root, setUp } from "./setup.mjs";
 import { manifest, platform, stage } from "./stage.mjs";
-import { imageNode, isInstalled } from "./test-programs.mjs";
+import { isInstalled } from "./test-programs.mjs";
 
 const name = `quorumfs-${manifest.version}-${platform}`;
 const engine = ["docker", "podman"].find(isInstalled);
@@ -86,10 +86,6 @@ async function makeImage() {
 }
 
 async function makeArchive() {
-  if (!process.version.startsWith(`v${imageNode}.`))
-    console.error(
-      `warning: the archive gets this Node.js, ${process.version}; make a release with Node.js ${imageNode}`,
-    );
   const folder = join(scratch, name);
   await stage(folder);
   rmSync(join(folder, "deploy/docker"), { recursive: true });

@@ -1,5 +1,6 @@
 // Brings a clone to the point where its binaries run: installs with the pinned pnpm, then builds, and does neither when
 // nothing changed. It runs before anything is installed, hence plain JavaScript and Node's own modules only.
+import "../packages/platform/bin/check-node.cjs";
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -21,13 +22,6 @@ const workspace = () => [
 /** Installs and builds what is missing or stale. Ends the process with code 1 when that fails.
  *  @param options.quiet print nothing unless a step fails. */
 export async function setUp({ quiet = false } = {}) {
-  // Matches `engines` in package.json. Node.js 21 and early 22 lack parts of node:zlib and node:crypto.
-  const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
-  if (!(major === 20 ? minor >= 19 : major === 22 ? minor >= 12 : major > 22)) {
-    console.error(`QuorumFS needs Node.js 20.19, 22.12 or later; this is ${process.version}.`);
-    process.exit(1);
-  }
-
   const install = installFingerprint();
   if (read(installStamp) !== install) {
     rmSync(installStamp, { force: true });

@@ -44,7 +44,7 @@ export async function stage(folder) {
     copy(`${home}/bin`);
     if (existsSync(join(root, home, "dist/bundle"))) copy(`${home}/dist/bundle`);
   }
-  ["LICENSE", "packages/console/web/dist", "deploy/docker"].forEach(copy);
+  ["LICENSE", "packages/platform/bin", "packages/console/web/dist", "deploy/docker"].forEach(copy);
   const { name, version, license, type, bin, peerDependencies } = manifest;
   writeFileSync(
     join(folder, "package.json"),

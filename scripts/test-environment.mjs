@@ -1,27 +1,10 @@
 // Test files run in the worker's own context; see test-runtime.cjs. This prepares it for each file.
-import { execFileSync } from "node:child_process";
 import { appendFileSync } from "node:fs";
 import { relative } from "node:path";
 import { fileURLToPath } from "node:url";
-import { setFlagsFromString } from "node:v8";
 import { cpuSeconds } from "./cpu-time.mjs";
 
-// Much code runs only in one short test, and optimizing it would not pay off. Later versions lack this flag.
-if (process.version.startsWith("v20.")) setFlagsFromString("--interrupt-budget=1000000");
-
-// The programs that tests start may run on another Node.js than the tests; see test.mjs.
-if (process.env.TEST_PROGRAMS_NODE) Object.assign(process, { execPath: process.env.TEST_PROGRAMS_NODE, execArgv: [] });
-const areProgramsOnNode20 = execFileSync(process.execPath, ["--version"], { encoding: "utf8" }).startsWith("v20.");
-
-const pathOf = (name) => fileURLToPath(new URL(name, import.meta.url));
-const preload = `--require=${JSON.stringify(pathOf("test-preload.cjs"))}`;
-/**
- * These make the start of a process cheaper. Without `--use-openssl-ca`, Node.js 20 would parse all public authorities, even
- * for a connection that trusts only the cluster's.
- */
-const fastStart = areProgramsOnNode20
-  ? { NODE_OPTIONS: `--experimental-vm-modules --disable-warning=ExperimentalWarning --use-openssl-ca ${preload}` }
-  : { NODE_COMPILE_CACHE: pathOf("../node_modules/.cache/test-bytecode") };
+const bytecode = fileURLToPath(new URL("../node_modules/.cache/test-bytecode", import.meta.url));
 
 export default class WorkerEnvironment {
   /** Jest puts its globals here. The tests import them instead. */
@@ -42,7 +25,7 @@ export default class WorkerEnvironment {
     // Node.js spends 0.1 s on these certificates at each start. Only tests that install packages need them.
     if (!["install", "soak"].includes(this.#project)) delete process.env.NODE_EXTRA_CA_CERTS;
     if (["processes", "faults"].includes(this.#project)) {
-      Object.assign(process.env, fastStart);
+      process.env.NODE_COMPILE_CACHE = bytecode;
       // OpenSSL would parse all of this file.
       delete process.env.SSL_CERT_FILE;
     }

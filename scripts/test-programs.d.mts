@@ -1,4 +1,4 @@
 export const debianRoot: string;
-export const imageNode: string;
+export const lowestNode: string;
 export function isInstalled(name: string): boolean;
 export function pathOf(name: string): string | undefined;

@@ -5,8 +5,8 @@ import { constants as system, getPriority, setPriority } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-/** The version of Node.js in the image and the archive. */
-export const imageNode = "26";
+/** The lowest Node.js that we support. The tests' image has it too. */
+export const lowestNode = "node@26.10";
 
 /** The package that has each program. */
 const debian = {
@@ -73,8 +73,9 @@ const condaForge = {
   helm: "kubernetes-helm",
   mc: "minio-client",
   minio: "minio-server",
-  "node@20.19": "nodejs=20.19",
-  [`node@${imageNode}`]: `nodejs=${imageNode}`,
+  // Ubuntu 22.04 has this one, which our commands must refuse.
+  "node@12": "nodejs=12",
+  [lowestNode]: lowestNode.replace("node@", "nodejs="),
   "python3.13": "python=3.13",
   "python@boto3": "boto3",
   s5cmd: "s5cmd",
@@ -113,13 +114,6 @@ export async function installTestPrograms({ isSoak = false } = {}) {
   await Promise.all([fromDebian(), installFromCondaForge(fromConda)]);
   const left = [debian, containers, fromConda].flatMap(missing).map(([program]) => program);
   if (left.length > 0) console.error(`SKIPPING the tests that need ${left.join(", ")}: install these to run them`);
-}
-
-/** Installs the image's version of Node.js if needed. @returns its path, or undefined if that has failed */
-export async function installImageNode() {
-  const program = `node@${imageNode}`;
-  await installFromCondaForge({ [program]: condaForge[program] });
-  return pathOf(program);
 }
 
 export function isInstalled(name) {
@@ -167,7 +161,7 @@ async function makeDebianRoot() {
 }
 
 /**
- * Each package gets a folder of its own. Only its program is linked to where npm's scripts find it. `node@26` is the
+ * Each package gets a folder of its own. Only its program is linked to where npm's scripts find it. `node@12` is the
  * program `node` under another name.
  */
 async function installFromCondaForge(packageOf) {

@@ -4,42 +4,17 @@
 // longer for that than for their tests. Here the files of a worker share the sources and libraries; only modules in a `test` folder
 // or in `test-support` are loaded anew. Jest still finds, runs and reports the tests.
 // (jest-light-runner does the same, but has no timeouts.)
-const asyncHooks = require("node:async_hooks");
-const { register, registerHooks } = require("node:module");
+const { registerHooks } = require("node:module");
 const { pathToFileURL } = require("node:url");
 const { ModernFakeTimers } = require("@jest/fake-timers");
 const { ModuleMocker } = require("jest-mock");
 const { load, resolve, sourceMapOf } = require("./test-loader.mjs");
 
-// Node.js 26 warns of `register`, but 20 has nothing else.
-if (Number.parseInt(process.versions.node) >= 26) registerHooks({ load, resolve });
-else register("./test-loader.mjs", pathToFileURL(__filename));
+registerHooks({ load, resolve });
 
 // Where jest-circus keeps these.
 const eventHandlers = Symbol.for("EVENT_HANDLERS");
 const testTimeout = Symbol.for("TEST_TIMEOUT_SYMBOL");
-
-/**
- * Jest keeps track of the running test in an AsyncLocalStorage, one more for each file, and never disables them. Before Node.js 24,
- * each of them adds work to every promise. A variable is enough, because lint forbids `test.concurrent`.
- */
-class RunningTest {
-  #store;
-
-  async run(store, action) {
-    const outer = this.#store;
-    this.#store = store;
-    try {
-      return await action();
-    } finally {
-      this.#store = outer;
-    }
-  }
-
-  getStore() {
-    return this.#store;
-  }
-}
 
 /** Jest asks this for the path of a module's source map for every frame of a stack. Finding it takes a hash of the source. */
 class SourceMaps extends Map {
@@ -72,14 +47,7 @@ module.exports = class SharedRuntime {
     delete require.cache[path];
     delete globalThis[eventHandlers];
     delete globalThis[testTimeout];
-    const { AsyncLocalStorage } = asyncHooks;
-    // This does nothing in Node.js 24, where the property is read-only.
-    Reflect.set(asyncHooks, "AsyncLocalStorage", RunningTest);
-    try {
-      return require(path);
-    } finally {
-      Reflect.set(asyncHooks, "AsyncLocalStorage", AsyncLocalStorage);
-    }
+    return require(path);
   }
 
   setGlobalsForRuntime(globals) {

@@ -8,7 +8,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { availableParallelism, constants, cpus, setPriority, tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { parseArgs } from "node:util";
-import { installImageNode, installTestPrograms } from "./test-programs.mjs";
+import { installTestPrograms } from "./test-programs.mjs";
 import { countsOf, resultOf, summaryOf } from "./test-results.mjs";
 import { root, setUp } from "./setup.mjs";
 import { filesOfParts, soakFiles, soakParts } from "./soak-parts.mjs";
@@ -31,6 +31,8 @@ const heapFlags = [
   "--min-semi-space-size=64",
   "--max-semi-space-size=64",
   "--no-flush-bytecode",
+  // Each DataNode in a worker allocates megabytes outside the heap. Without this, every 64 MiB of them cause a full collection.
+  "--external-memory-accounted-in-global-limit",
 ];
 const computing = {
   workers: allCores,
@@ -38,8 +40,6 @@ const computing = {
   flags: [memoryLimit],
   nodeFlags: [...heapFlags, "--single-threaded-gc"],
 };
-// Each DataNode in a worker allocates megabytes outside the heap. Without this, every 64 MiB of them cause a full collection.
-const imageNodeFlags = ["--external-memory-accounted-in-global-limit"];
 const unit = { workers: allCores, flags: [memoryLimit], nodeFlags: heapFlags };
 const clusters = { workers: 2, nodeFlags: heapFlags };
 const admission = ["--reporters=./scripts/test-admission.mjs", "--reporters=default"];
@@ -92,7 +92,7 @@ const suites = {
     alone: { title: "all variants of tests that need the machine for themselves", workers: 1 },
     faults: { title: "all variants of faults", workers: 1 },
     install: {
-      title: "separate services, and the package on other versions of Node.js",
+      title: "separate services, and the package with other tools",
       workers: 1,
       joins: "processes",
     },
@@ -129,11 +129,6 @@ const total = { passed: 0, failures: [], skips: [] };
 process.env.TEST_TIMES_FILE = join(root, timesFile);
 mkdirSync(dirname(process.env.TEST_TIMES_FILE), { recursive: true });
 writeFileSync(process.env.TEST_TIMES_FILE, "");
-// Node.js 26 has one more compiler than 20, which saves Jest's long-lived workers a quarter of their time. The programs that
-// tests start would gain nothing. They stay on this Node.js, so that one run tests both versions.
-const usesImageNode = ["ci", "long"].includes(values.suite) && chosen.some((name) => !steps[name].script);
-const imageNode = usesImageNode ? await installImageNode() : undefined;
-if (imageNode) process.env.TEST_PROGRAMS_NODE = process.execPath;
 try {
   // Some checks use only one processor, so they run beside the tests, not before them.
   const checks = performAll(chosen.filter((name) => steps[name].script));
@@ -223,8 +218,7 @@ async function runJest(project, step) {
   tests.push("--testSequencer=./scripts/test-sequencer.cjs");
   const workers = [`--maxWorkers=${step.workers}`, ...(step.flags ?? [])];
   const args = ["node_modules/jest/bin/jest.js", ...tests, ...workers, "--json", `--outputFile=${report}`];
-  const [node, ...ownFlags] = imageNode ? [imageNode, ...imageNodeFlags] : [process.execPath];
-  const { failure } = await run(node, [...ownFlags, ...(step.nodeFlags ?? []), ...args], step);
+  const { failure } = await run(process.execPath, [...(step.nodeFlags ?? []), ...args], step);
   const stepFailure = (message) => ({ name: `step ${project}: ${failure ?? "no report"}`, message });
   try {
     const parsed = JSON.parse(readFileSync(report, "utf8"));

@@ -25,7 +25,7 @@ interface Exit {
 export declare function describeExit(exit: Exit): string;
 /** What this process runs on. */
 interface ProcessFacts {
-  /** The Node.js version: `v22.11.0`. */
+  /** The Node.js version: `v26.10.0`. */
   readonly runtimeVersion: string;
   /** Open file descriptors and their limit; 0 if the system does not report them. */
   readonly filesOpen: number;

@@ -3474,14 +3474,12 @@ export interface GatewayInfo {
   readonly settings?: Readonly<Record<string, string>> | undefined;
   /** Whether it listens on all addresses of its machine. Present together with `settings`. */
   readonly listensEverywhere?: boolean | undefined;
-  /** Cores that it leaves unused because its Node.js cannot move connections between threads; absent if none. */
-  readonly idleCores?: number | undefined;
   /** If it has not reported to the present leader: when that took over. */
   readonly lastSeenAt: WallDate;
 }
 export interface GatewayReport extends Pick<
   GatewayInfo,
-  "address" | "url" | "version" | "fault" | "keyServiceFault" | "settings" | "listensEverywhere" | "idleCores"
+  "address" | "url" | "version" | "fault" | "keyServiceFault" | "settings" | "listensEverywhere"
 > {
   /** The names of the access keys that were used since the last report. */
   readonly usedKeys: readonly string[];
@@ -4084,7 +4082,7 @@ export interface ProcessInfo {
   readonly roundTripMs: number;
   /** How far its wall clock is ahead of this client's. Accurate to half of `roundTripMs`. */
   readonly clockAheadMs: number;
-  /** The Node.js version, such as `v22.11.0`; undefined if not reported. */
+  /** The Node.js version, such as `v26.10.0`; undefined if not reported. */
   readonly runtimeVersion: string | undefined;
   /** Open file descriptors and their limit; undefined if not reported. */
   readonly files:

@@ -18,7 +18,7 @@ jobs:
     timeout-minutes: 90
     # The tests install Debian's packages, mount volumes and make network namespaces. Without that right, CI fails.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       # Podman can limit memory only if it sees the root of the cgroups, and cannot keep images on the container's overlay.
       options: --privileged --init --cgroupns=host --volume /dev:/dev --volume /tmp
     steps:
@@ -32,6 +32,3 @@ jobs:
         run: bash -c "$COMMAND"
         env:
           COMMAND: ${{ inputs.command || 'bash .ci/run' }}
-      # `.ci/run` runs Jest itself on the image's Node.js.
-      - if: ${{ !inputs.command }}
-        run: npm test

@@ -1,15 +1,14 @@
 import { expect, test } from "@jest/globals";
-import { imageNode } from "@quorumfs/test-support";
 import { testIf, testWith } from "@quorumfs/test-support/needs";
 import { runBench, timeoutMs } from "./run-bench.js";
 
-testWith(`node@${imageNode}`, "minio")(
+testWith("minio")(
   "idle: QuorumFS and MinIO start and are measured",
   async () => {
     const args = ["idle", "--rounds", "1", "--settle", "1", "--seconds", "1"];
     const { results } = await runBench<{ machine: { node: string }; rows: Record<string, unknown>[] }>(args);
 
-    expect(results.machine.node).toContain(`v${imageNode}.`);
+    expect(results.machine.node).toBe(process.version);
     expect(results.rows.map((row) => row["name"])).toEqual(["QuorumFS", "MinIO"]);
     for (const row of results.rows) {
       for (const figure of ["usableMs", "cpuMs", "memoryBytes"]) expect(row[figure]).toBeGreaterThan(0);

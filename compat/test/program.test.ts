@@ -55,7 +55,7 @@ async function runProgram(sdk: string): Promise<unknown> {
   const outfile = join(built, "program.mjs");
   await build({
     ...{ entryPoints: [join(compatDirectory, lastRelease.folder, "program/main.ts")], outfile, bundle: true },
-    ...{ packages: "external", platform: "node", format: "esm", target: "node20", logLevel: "silent" },
+    ...{ packages: "external", platform: "node", format: "esm", target: "node26", logLevel: "silent" },
     plugins: [
       {
         name: "sdk",

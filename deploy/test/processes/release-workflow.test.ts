@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { runInNewContext } from "node:vm";
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
-import { clone, imageNode, isInstalled } from "@quorumfs/test-support";
+import { clone, isInstalled } from "@quorumfs/test-support";
 import { describeIf, testWith } from "@quorumfs/test-support/needs";
 import { parse } from "yaml";
 import { readText } from "../../src/services.js";
@@ -77,8 +77,8 @@ function runWorkflow({
 }
 
 test("the archive and the image get the same Node.js", () => {
-  expect(build?.steps).toContainEqual(expect.objectContaining({ with: { "node-version": Number(imageNode) } }));
-  expect(new Set(readText("deploy/docker/Dockerfile").match(/(?<=^FROM node:)\d+/gm))).toEqual(new Set([imageNode]));
+  expect(build?.steps).toContainEqual(expect.objectContaining({ with: { "node-version": 26 } }));
+  expect(new Set(readText("deploy/docker/Dockerfile").match(/(?<=^FROM node:)\d+/gm))).toEqual(new Set(["26"]));
 });
 
 testWith("actionlint")("actionlint accepts the workflows", () => {

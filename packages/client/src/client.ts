@@ -308,15 +308,7 @@ export class Client implements QuorumFs {
     const attributes = typeof options.attributes === "function" ? options.attributes : attributesOf(options.attributes);
     const tracer = this.#startTrace("put", name, options, mutation.requestId);
     const lock = lockOf(options.lock);
-    // In Node.js 20, an object that begins with a spread and then gains fields has a new shape each time. Every access
-    // to it then misses V8's caches.
-    return Object.assign({}, options, {
-      timeoutMs: checkTimeout(options.timeoutMs),
-      mutation,
-      attributes,
-      lock,
-      tracer,
-    });
+    return { ...options, timeoutMs: checkTimeout(options.timeoutMs), mutation, attributes, lock, tracer };
   }
 
   async append(name: string, content: FileContent | ByteSource, options: AppendOptions = {}): Promise<PutResult> {

@@ -34,7 +34,6 @@ export {
 export { type OpenFile, quickFs } from "./adapters/quick-fs.js";
 export { NameGuard } from "./adapters/name-guard.js";
 export {
-  canTransferSockets,
   compactHeap,
   deviceSocket,
   garbageCollector,

@@ -8,7 +8,7 @@ import {
   parseIpRange,
   requireWholeNumber,
 } from "@quorumfs/core";
-import { canTransferSockets, type EncryptionSettings } from "@quorumfs/platform";
+import type { EncryptionSettings } from "@quorumfs/platform";
 import { parseJoin, parseTlsNames } from "@quorumfs/security";
 import {
   encryptionFlags,
@@ -201,7 +201,7 @@ export const flags = {
   "s3-threads": {
     type: "string",
     default: "auto",
-    describe: "Threads that serve S3; auto follows the load, within the cores and memory. Above 1 needs Node.js 26",
+    describe: "Threads that serve S3; auto follows the load, within the cores and memory",
   },
   domain: {
     type: "string",
@@ -378,12 +378,6 @@ export function threadsOf(text: string, processes: number): number | "auto" {
     throw invalidArgument(`--s3-threads must be auto or a whole number from 1 to ${threadsMax}, got ${text}`);
   }
   if (threads > 1 && processes > 1) throw invalidArgument("--s3-threads cannot be combined with several S3 processes");
-  if (threads > 1 && !canTransferSockets()) {
-    throw invalidArgument(
-      "this Node.js cannot move connections between threads, as --s3-threads needs; " +
-        "use the latest Node.js 26, or --s3-processes (quorumfs-s3: --processes)",
-    );
-  }
   return threads;
 }
 

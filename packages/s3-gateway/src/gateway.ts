@@ -43,8 +43,6 @@ export interface S3GatewayOptions {
   readonly metrics?: Metrics;
   /** Further threads, which the gateway runs and closes. Default: none. */
   readonly threads?: ThreadGroup | undefined;
-  /** For `doctor`: cores that further threads would use, if this Node.js could give them connections. */
-  readonly idleCores?: number | undefined;
 }
 
 /** A running gateway. */
@@ -163,7 +161,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   const listener = { port: s3Port.port, hasTls: tls !== undefined, names: options.tlsNames ?? [] };
   const identity = gatewayIdentity(config, listener);
   if (accepted) accepted.ownAddress = identity.address;
-  await reports.start({ ...identity, idleCores: options.idleCores });
+  await reports.start(identity);
   log.info("s3.started", { address });
   return {
     address,

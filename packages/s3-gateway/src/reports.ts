@@ -22,7 +22,7 @@ const reportEveryMs = 3_000;
 /** The first and the last report delay the gateway's start and stop by this much at most. */
 const timeoutMs = 1_000;
 
-type Identity = Pick<GatewayReport, "address" | "url" | "version" | "settings" | "listensEverywhere" | "idleCores">;
+type Identity = Pick<GatewayReport, "address" | "url" | "version" | "settings" | "listensEverywhere">;
 
 export interface ReportsOptions {
   readonly fs: Pick<QuorumFs, "gateways" | "buckets">;

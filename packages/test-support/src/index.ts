@@ -2,7 +2,7 @@ export { filesOfParts, soakFiles, soakParts } from "../../../scripts/soak-parts.
 export { default as Admission } from "../../../scripts/test-admission.mjs";
 export { countsOf, resultOf, summaryOf } from "../../../scripts/test-results.mjs";
 export { skipping, soakOnly } from "../../../scripts/test-skips.mjs";
-export { debianRoot, imageNode, isInstalled, pathOf } from "../../../scripts/test-programs.mjs";
+export { debianRoot, isInstalled, lowestNode, pathOf } from "../../../scripts/test-programs.mjs";
 export { seededRandom } from "../../local-cluster/src/cluster/seeded-random.js";
 export * from "./clusters/changes.js";
 export * from "./clusters/moves.js";

@@ -97,7 +97,7 @@ function partsOf(file: string) {
   if (partsByFile.has(file)) return partsByFile.get(file);
   // The parser's offsets count bytes from an arbitrary origin. The leading empty statement reveals that origin.
   const bytes = Buffer.from(`;${readFileSync(join(packages, file), "utf8")}`);
-  const program = parseSync(bytes.toString(), { syntax: "typescript", target: "es2022" });
+  const program = parseSync(bytes.toString(), { syntax: "typescript", target: "esnext" });
   const bodiesIn = (node) => {
     if (typeof node !== "object" || node === null) return [];
     return node.params && node.body ? [node.body] : Object.values(node).flatMap(bodiesIn);
@@ -122,7 +122,7 @@ async function loadBundle(entry: string, patches: Patches, edit: (file: string, 
     bundle: true,
     format: "esm",
     platform: "node",
-    target: "es2023",
+    target: "node26",
     write: false,
     banner: { js: "let activeMutant; export const setMutant = (index) => (activeMutant = index);" },
     logLevel: "silent",

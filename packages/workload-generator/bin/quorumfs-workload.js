@@ -1,2 +1,4 @@
 #!/usr/bin/env node
-import "../dist/bundle/quorumfs-workload.js";
+import "../../platform/bin/check-node.cjs";
+
+void import("../dist/bundle/quorumfs-workload.js");

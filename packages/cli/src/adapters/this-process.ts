@@ -1,4 +1,4 @@
-/** The Node.js version that runs this command, such as `v22.11.0`. */
+/** The Node.js version that runs this command, such as `v26.10.0`. */
 export function nodeJsVersion(): string {
   return process.version;
 }

@@ -102,7 +102,7 @@ const change: LayoutChange = {
 const processInfo: ProcessInfo = {
   roundTripMs: 2,
   clockAheadMs: 1,
-  runtimeVersion: "v22.11.0",
+  runtimeVersion: "v26.10.0",
   files: { open: 50, max: 65_536 },
 };
 
@@ -121,7 +121,7 @@ function factsOf({ nodes = [1, 2, 3].map((id) => nodeOf(id)), status, layout, pl
   return {
     endpoints: ["s:7000"],
     version: "1.2.3",
-    runtimeVersion: "v22.11.0",
+    runtimeVersion: "v26.10.0",
     nowMs,
     plaintextCallers: [],
     status: {
@@ -682,17 +682,10 @@ describe("doctor: checks", () => {
     ["versions", { nodes: [nodeOf(1, { version: "1.3.0" }), ...others] }, "versions", "warning", /1\.3\.0: node 1/],
     [
       "old Node.js",
-      { facts: { runtimeVersion: "v20.18.3" } },
-      "nodejs",
-      "error",
-      /this command runs on Node.js v20\.18\.3/,
-    ],
-    [
-      "odd-numbered Node.js release",
-      { facts: { processes: [{ node: 2, process: { ...processInfo, runtimeVersion: "v23.1.0" } }] } },
+      { facts: { processes: [{ node: 2, process: { ...processInfo, runtimeVersion: "v26.9.0" } }] } },
       "nodejs",
       "warning",
-      /node 2 runs on Node.js v23/,
+      /node 2 runs on Node.js v26\.9/,
     ],
     [
       "errors",

@@ -37,15 +37,13 @@ export interface GatewayInfo {
   readonly settings?: Readonly<Record<string, string>> | undefined;
   /** Whether it listens on all addresses of its machine. Present together with `settings`. */
   readonly listensEverywhere?: boolean | undefined;
-  /** Cores that it leaves unused because its Node.js cannot move connections between threads; absent if none. */
-  readonly idleCores?: number | undefined;
   /** If it has not reported to the present leader: when that took over. */
   readonly lastSeenAt: WallDate;
 }
 
 export interface GatewayReport extends Pick<
   GatewayInfo,
-  "address" | "url" | "version" | "fault" | "keyServiceFault" | "settings" | "listensEverywhere" | "idleCores"
+  "address" | "url" | "version" | "fault" | "keyServiceFault" | "settings" | "listensEverywhere"
 > {
   /** The names of the access keys that were used since the last report. */
   readonly usedKeys: readonly string[];
@@ -184,7 +182,6 @@ export function gatewaysOf(control: ControlPlane, views: Pick<ClusterWatch, "nex
         ...(settings && {
           settings: Object.fromEntries(settings.flags),
           listensEverywhere: settings.listensEverywhere,
-          ...(settings.idleCores !== undefined && { idleCores: settings.idleCores }),
         }),
         ...(fault !== undefined && { fault }),
         ...(keyServiceFault !== undefined && { keyServiceFault }),
@@ -200,7 +197,6 @@ export function gatewaysOf(control: ControlPlane, views: Pick<ClusterWatch, "nex
       const settings = report.settings && {
         flags: new Map(Object.entries(report.settings)),
         listensEverywhere: report.listensEverywhere === true,
-        idleCores: report.idleCores,
       };
       const request = { ...report, usedKeys: [...report.usedKeys], heldKeys, settings };
       const answer = await control.channel.unary(AccessServiceService.reportGateway, request, toCallOptions(options));

@@ -20,7 +20,7 @@ export interface ProcessInfo {
   readonly roundTripMs: number;
   /** How far its wall clock is ahead of this client's. Accurate to half of `roundTripMs`. */
   readonly clockAheadMs: number;
-  /** The Node.js version, such as `v22.11.0`; undefined if not reported. */
+  /** The Node.js version, such as `v26.10.0`; undefined if not reported. */
   readonly runtimeVersion: string | undefined;
   /** Open file descriptors and their limit; undefined if not reported. */
   readonly files: { readonly open: number; readonly max: number } | undefined;

@@ -4,7 +4,7 @@ import { CancelSource } from "./cancel-source.js";
 
 /**
  * A signal for `using`: it is aborted with the first of the given signals, and at the end of its block at the latest.
- * On Node.js 20, the result of `AbortSignal.any` would stay in memory for as long as the signals that it follows.
+ * The result of `AbortSignal.any` takes 4 µs to make, and with a listener stays in memory as long as the signals that it follows.
  */
 export class CancelScope extends CancelSource {
   readonly #signals: readonly (CancelSignal | undefined)[];

@@ -16,7 +16,7 @@ async function call(checkup: Checkup | undefined, path: string, request: unknown
 function checkupOf(tookMs: readonly number[]) {
   const asked: number[] = [];
   const checkup: Checkup = {
-    processFacts: () => ({ runtimeVersion: "v22.1.0", filesOpen: 5, filesMax: 100 }),
+    processFacts: () => ({ runtimeVersion: "v26.10.0", filesOpen: 5, filesMax: 100 }),
     diskProbe: {
       measure: async (files) => {
         asked.push(files);
@@ -31,7 +31,7 @@ describe("DescribeProcess", () => {
   it("returns the wall clock and facts about the process", async () => {
     const { checkup } = checkupOf([]);
     expect(await call(checkup, service.describeProcess.path, {})).toEqual({
-      process: { wallMs: 1234, runtimeVersion: "v22.1.0", filesOpen: 5, filesMax: 100 },
+      process: { wallMs: 1234, runtimeVersion: "v26.10.0", filesOpen: 5, filesMax: 100 },
     });
   });
 

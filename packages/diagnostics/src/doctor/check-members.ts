@@ -182,16 +182,7 @@ export function checkGateways({ gateways = [] }: Facts): readonly CheckResult[] 
     return state === "down" ? [{ ...warning(`${name} does not report`, advice), gateway: address }] : [];
   });
   const summary = `${countText(gateways.length, "S3 gateway")}, all serving`;
-  return [...faultsOrOk([...faults, ...differingSettings(gateways)], summary), ...idleCoresOf(gateways)];
-}
-
-/** No warning, since most gateways never need a second core. */
-function idleCoresOf(gateways: NonNullable<Facts["gateways"]>): readonly CheckResult[] {
-  const places = gateways.flatMap(({ address, idleCores }) => (idleCores ? `${idleCores} at ${address}` : []));
-  if (places.length === 0) return [];
-  return [
-    ok(`cores lie idle (${places.join(", ")}); S3 uses them with Node.js 26, which the image and the archive have`),
-  ];
+  return faultsOrOk([...faults, ...differingSettings(gateways)], summary);
 }
 
 /** Clients would otherwise find out when their usual gateway fails. */
@@ -314,44 +305,19 @@ export function checkVersions({ status, version }: Facts): readonly CheckResult[
   ];
 }
 
-// The minimum version that package.json requires.
-const oldestRuntime = { major: 20, minor: 19 };
-
+/** Only a server of 0.8.0 can run on an older Node.js. */
 export function checkRuntime({ runtimeVersion, superNode, processes }: Facts): readonly CheckResult[] {
-  const runtimes: readonly {
-    readonly processName: string;
-    readonly version: string | undefined;
-    readonly node?: number;
-  }[] = [
-    { processName: "this command", version: runtimeVersion },
-    { processName: "the SuperNode", version: superNode.runtimeVersion },
-    ...processes.map(({ node, process }) => ({ processName: `node ${node}`, version: process?.runtimeVersion, node })),
+  const servers = [
+    { name: "the SuperNode", version: superNode.runtimeVersion, node: undefined },
+    ...processes.map(({ node, process }) => ({ name: `node ${node}`, version: process?.runtimeVersion, node })),
   ];
-  const faults = runtimes.flatMap(({ processName, version, node }): readonly CheckResult[] => {
-    const [, major = 0, minor = 0] = (/^v(\d+)\.(\d+)\./.exec(version ?? "") ?? []).map(Number);
-    if (version === undefined || major === 0) return [];
-    if (major < oldestRuntime.major || (major === oldestRuntime.major && minor < oldestRuntime.minor)) {
-      return [
-        error(
-          `${processName} runs on Node.js ${version}`,
-          `use Node.js ${oldestRuntime.major}.${oldestRuntime.minor} or later`,
-          node,
-        ),
-      ];
-    }
-    // Odd-numbered releases are maintained for only six months.
-    if (major % 2 === 1)
-      return [
-        warning(
-          `${processName} runs on Node.js ${version}, which has no long-term support`,
-          "use an even-numbered version",
-          node,
-        ),
-      ];
-    return [];
-  });
-  const versions = [...new Set(runtimes.flatMap(({ version }) => version ?? []))].sort();
-  return faultsOrOk(faults, `Node.js ${versions.join(", ")}`);
+  const faults = servers
+    .filter(({ version }) => version && version.localeCompare("v26.10", "en", { numeric: true }) < 0)
+    .map(({ name, version, node }) =>
+      warning(`${name} runs on Node.js ${version}`, "install Node.js 26.10 or later before you upgrade it", node),
+    );
+  const versions = new Set([runtimeVersion, ...servers.flatMap(({ version }) => version ?? [])]);
+  return faultsOrOk(faults, `Node.js ${[...versions].sort().join(", ")}`);
 }
 
 const descriptorLimitMin = 4096;

@@ -143,18 +143,13 @@ export async function digestOf(
 
 /**
  * Frees a buffer that Node.js has allocated, such as a piece of an HTTP body or a cipher's output. Left to V8, those
- * cause several full collections a second. Node.js 20 has no `transfer`, and leaves them to V8.
+ * cause several full collections a second.
  *
  * @param bytes nobody may use them afterwards. A part of a larger buffer is left alone
  */
-export function free({ buffer, length }: { readonly buffer: Transferable; readonly length: number }): void {
+export function free({ buffer, length }: Uint8Array): void {
   // Small buffers are cheap to collect.
-  if (length >= 4096 && buffer.byteLength === length) buffer.transfer?.(0);
-}
-
-interface Transferable {
-  readonly byteLength: number;
-  transfer?(bytes: number): unknown;
+  if (length >= 4096 && buffer.byteLength === length && buffer instanceof ArrayBuffer) buffer.transfer(0);
 }
 
 /** Lends buffers to `sink` that nobody else has, and frees each one afterwards. */

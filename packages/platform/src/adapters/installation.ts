@@ -39,7 +39,7 @@ export function commandScript(command: CommandName): string {
 export const serverRuntime = {
   // V8 counts I/O buffers as heap growth, and would run a full collection of a 20 MiB heap for every 15 MiB received.
   // This option raises that threshold without allocating anything up front.
-  // The young generation has the size of Node.js 20. Later ones let it grow further, which takes memory and saves no time.
+  // V8 would let the young generation grow further, which takes memory and saves no time.
   // At half of this size, requests outlive it when 256 are in flight, which costs a DataNode 15 % more CPU time.
   // With the trap handler, each WebAssembly memory reserves 10 GiB of address space. Erasure coding has one, and so has
   // each S3 upload with certain checksums, which is too much for `ulimit -v` and for kernels with 39 bits.

@@ -1,6 +1,6 @@
 /**
  * All that we use of Node.js and V8 beyond their stable interfaces. `test/processes/node-internals.test.ts` tries each item on
- * the tests' Node.js and on the image's, and fails if another file uses such things.
+ * the tests' Node.js and on the lowest that we support, and fails if another file uses such things.
  *
  * Two items are tested there but cannot be here:
  *
@@ -48,18 +48,13 @@ export async function compactHeap(): Promise<void> {
   }
 }
 
-/** Whether `postMessage` can move an accepted connection to another thread. Node.js has no public way to ask. */
-export function canTransferSockets(): boolean {
-  return Object.getOwnPropertySymbols(Socket.prototype).some((one) => one.description === "messaging_transfer_symbol");
-}
-
 /**
  * Call it just before starting a process that runs for long. A socket that moves to a thread is copied with `dup`, and
  * so loses close-on-exec. The child would inherit it, and the client would never see its connection close. On macOS, a
  * child gets only the descriptors that are named for it.
  */
 export function keepDescriptorsFromChildren(): void {
-  const ffi = process.platform === "linux" && canTransferSockets() ? loadFfi() : undefined;
+  const ffi = process.platform === "linux" ? loadFfi() : undefined;
   if (!ffi || !existsSync("/proc/self/fd")) return;
   const [setFlags, closeOnExec] = [2, 1];
   using libc = ffi.dlopen(null, { fcntl: { arguments: ["i32", "i32", "i32"], return: "i32" } });

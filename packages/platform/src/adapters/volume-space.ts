@@ -8,28 +8,13 @@ export interface VolumeSpace {
   readonly inodes?: { readonly free: number; readonly total: number };
 }
 
-/** The result of Node's `statfs`. */
-interface VolumeBlocks {
-  readonly bavail: number;
-  readonly blocks: number;
-  /** The preferred transfer size. */
-  readonly bsize: number;
-  /** The unit of the block counts; older versions of Node.js do not report it. */
-  readonly frsize?: number;
-}
-
 /** Free and total space of the volume that contains a path. */
 export function volumeSpace(path: string): VolumeSpace {
-  const stats = statfsSync(path);
-  const { files: total, ffree: free } = stats;
+  // Blocks are counted in `frsize`. `bsize` equals it on local disks, but is up to 1 MiB on container volumes.
+  const { bavail, blocks, frsize, files: total, ffree: free } = statfsSync(path);
   // Some network file systems report a placeholder, such as -1, for the free inodes.
   const hasLimit = total > 0 && free >= 0 && free <= total;
-  return { ...spaceOf(stats), ...(hasLimit && { inodes: { free, total } }) };
-}
-
-/** `bsize` equals `frsize` on local disks, but is up to 1 MiB on virtiofs and other container volumes. */
-export function spaceOf({ bavail, blocks, bsize, frsize = bsize }: VolumeBlocks): VolumeSpace {
-  return { freeBytes: bavail * frsize, totalBytes: blocks * frsize };
+  return { freeBytes: bavail * frsize, totalBytes: blocks * frsize, ...(hasLimit && { inodes: { free, total } }) };
 }
 
 /** What the stores need for deletes is small, so on a large volume, logs may use most of the reserve. */

@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, test } from "@jest/globals";
-import { imageNode, pathOf } from "@quorumfs/test-support";
+import { lowestNode, pathOf } from "@quorumfs/test-support";
 import { describeWith, testOnLinux } from "@quorumfs/test-support/needs";
 import { frugalRuntime, serverRuntime } from "../../src/index.js";
 
@@ -20,7 +20,7 @@ const prelude = `
 `;
 
 describe("this Node.js", () => testInternalsOf(process.execPath));
-describeWith(`node@${imageNode}`)("the image's Node.js", () => testInternalsOf(pathOf(`node@${imageNode}`)));
+describeWith(lowestNode)("the lowest Node.js", () => testInternalsOf(pathOf(lowestNode)));
 
 function testInternalsOf(node: string): void {
   function printedBy(body: string, options: readonly string[] = []) {
@@ -143,7 +143,7 @@ function testInternalsOf(node: string): void {
       });
       const server = net.createServer({ pauseOnConnect: true }, (socket) => {
         const connection = fs.readlinkSync("/proc/self/fd/" + internals.descriptorOf(socket));
-        if (internals.canTransferSockets()) port1.postMessage(socket, [socket]);
+        port1.postMessage(socket, [socket]);
         const { pid } = startChild("--eval", ["process.stdin.resume()"]);
         const holders = ["self", pid].filter((one) => filesOf(one).includes(connection));
         setImmediate(() => print(holders));

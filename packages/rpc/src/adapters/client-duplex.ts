@@ -129,7 +129,7 @@ export class ClientDuplex<Out, In> implements Duplex<Out, In> {
     this.#closed = true;
     this.#endError = this.#status === "ok" ? undefined : this.#failure(this.#status);
     // The server has finished, so further writes are pointless. A stream that has ended closes itself, and must be left
-    // to that: `close` would destroy it before its end is sent, and Node.js 26 then sends empty frames without end.
+    // to that: `close` would destroy it before its end is sent, and Node.js then sends empty frames without end.
     if (!this.#stream.writableEnded) this.#stream.close(constants.NGHTTP2_NO_ERROR);
     this.#onEnd?.(this.#endError);
   }

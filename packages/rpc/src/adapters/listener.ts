@@ -183,8 +183,8 @@ class Acceptor {
     this.#isClosing = true;
     this.#localServer?.close();
     const closed = new Promise<void>((resolve) => this.#net.close(() => resolve()));
-    // Wait for the sessions, each of which closes after its last call. grpc-js does not wait on Node.js 24 and later,
-    // where closing an HTTP/2 server also starts to close its sessions.
+    // Wait for the sessions, each of which closes after its last call. grpc-js does not wait for them, because
+    // closing an HTTP/2 server also starts to close its sessions.
     const sessionsClosed = this.#sessions.ended();
     const shutdown = new Promise<void>((resolve) => this.#server.tryShutdown(() => resolve()));
     await waitAtMost(Promise.all([shutdown, sessionsClosed, this.#bulk.drain()]), graceMs);

@@ -1,8 +1,6 @@
-/** A call whose answer overtakes its last write. Node.js 20 cannot show this, since it does not read while it writes. */
+/** A call whose answer overtakes its last write. */
 import { spawnSync } from "node:child_process";
 import { expect, test } from "@jest/globals";
-import { imageNode, pathOf } from "@quorumfs/test-support";
-import { describeWith } from "@quorumfs/test-support/needs";
 
 const program = (lastStep: string) => `
   import { once } from "node:events";
@@ -55,10 +53,8 @@ const program = (lastStep: string) => `
   process.exit();
 `;
 
-describeWith(`node@${imageNode}`)("on the image's Node.js", () => {
-  test.each(["call.end()", ""])("both ends close the stream without an error, after the step '%s'", (lastStep) => {
-    const args = ["--input-type=module", "--eval", program(lastStep)];
-    const run = spawnSync(pathOf(`node@${imageNode}`), args, { encoding: "utf8", env: {}, timeout: 120_000 });
-    expect(run).toMatchObject({ signal: null, stderr: "", stdout: "0\n" });
-  });
+test.each(["call.end()", ""])("both ends close the stream without an error, after the step '%s'", (lastStep) => {
+  const args = ["--input-type=module", "--eval", program(lastStep)];
+  const run = spawnSync(process.execPath, args, { encoding: "utf8", env: {}, timeout: 120_000 });
+  expect(run).toMatchObject({ signal: null, stderr: "", stdout: "0\n" });
 });

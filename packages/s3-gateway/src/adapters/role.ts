@@ -1,7 +1,6 @@
 import { join } from "node:path";
 import { addressOf, assert, noop, type TlsSource } from "@quorumfs/core";
 import {
-  canTransferSockets,
   closeDataDirectory,
   DiskKey,
   installedVersion,
@@ -164,8 +163,8 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
   await keys.ready;
   const revocations = await followRevocations({ fs, keys, clock });
   cleanup.defer(() => revocations.close());
-  const machine = { cores: usableCores(), memoryBytes: memoryLimitBytes, canTransferSockets: canTransferSockets() };
-  const { range, idleCores } = planThreads(config.processes > 1 ? 1 : config.threads, machine);
+  const machine = { cores: usableCores(), memoryBytes: memoryLimitBytes };
+  const range = planThreads(config.processes > 1 ? 1 : config.threads, machine);
   if (range.max > 1) {
     started.threads = new ThreadGroup({
       range,
@@ -190,7 +189,6 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
   }
   const gateway = await startS3Gateway({
     threads: started.threads,
-    idleCores,
     config: config.gateway,
     fs,
     credentials: keys,

@@ -59,22 +59,8 @@ export function identityOf(credential: AccessCredential | SessionCredential, { d
   const { name, accessKey, loopbackOnly } = credential;
   const isSession = "sessionIdentity" in credential;
   const rights = isSession ? credential.sessionIdentity : directory?.identityOf(credential);
-  const { rules = credential.rules, policies, limits, principals, userName, session } = rights ?? {};
   const sessionToken = isSession ? credential.sessionToken : undefined;
-  // Listed one by one, since a spread with further fields is slow in Node.js 20.
-  return {
-    kind: "key",
-    name,
-    accessKey,
-    sessionToken,
-    loopbackOnly,
-    rules,
-    policies,
-    limits,
-    principals,
-    userName,
-    session,
-  };
+  return { rules: credential.rules, ...rights, kind: "key", name, accessKey, sessionToken, loopbackOnly };
 }
 
 export function anonymousIdentity({ anonymousRules }: Credentials): Identity {

@@ -75,7 +75,6 @@ export function openBody(
   if ((size ?? 0) > bytesMax) throw documentTooLarge(bytesMax);
   const isChunked = payload.kind === "chunked";
   const claimed = claimedDigestsOf(headers);
-  // Hot path: fields are listed explicitly, because spreading an object and extending it takes 5 µs.
   return new CheckedBody({
     isSha256Given: options.isSha256Given ?? false,
     checksum: options.checksum,

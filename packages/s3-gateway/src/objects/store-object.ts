@@ -70,11 +70,10 @@ export async function storeObject(call: Call, object: ObjectToStore): Promise<St
     isRepeatable: isSmall,
     run: (writeOptions) =>
       call.fs.put(name, inlineContent ?? body, {
-        // A plain field comes first, since Node.js 20 is slow to add fields to an object that begins with a spread.
-        keepOnFailure: false,
-        ownUpload,
         ...writeOptions,
         ...lock,
+        keepOnFailure: false,
+        ownUpload,
         ...(!isSmall && { signal: call.signal, ...(size !== undefined && { size }) }),
         // The last chance to reject the content before the vote.
         attributes: ({ etag }) => {

@@ -40,18 +40,14 @@ const baseBytes = 768 * 2 ** 20;
 const threadBytes = 256 * 2 ** 20;
 const automaticMax = 16;
 
-/** @returns with `idleCores` if only its Node.js keeps the gateway on one thread */
 export function planThreads(
   wanted: number | "auto",
-  machine: { readonly cores: number; readonly memoryBytes: number; readonly canTransferSockets: boolean },
-): { readonly range: ThreadRange; readonly idleCores?: number } {
-  if (wanted !== "auto") return { range: { min: wanted, max: wanted } };
+  machine: { readonly cores: number; readonly memoryBytes: number },
+): ThreadRange {
+  if (wanted !== "auto") return { min: wanted, max: wanted };
   // One core is left to the main thread and the DataNode.
   const fitting = Math.min(automaticMax, machine.cores - 1, (machine.memoryBytes - baseBytes) / threadBytes);
-  const max = Math.max(1, Math.floor(fitting));
-  return machine.canTransferSockets || max === 1
-    ? { range: { min: 1, max } }
-    : { range: { min: 1, max: 1 }, idleCores: max };
+  return { min: 1, max: Math.max(1, Math.floor(fitting)) };
 }
 
 export function scaleOf(count: number): Scale {

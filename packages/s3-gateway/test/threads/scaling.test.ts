@@ -66,15 +66,8 @@ test.each([
   [16, 1, 1],
   [16, 2, 5],
 ])("%d cores and %d GiB allow %d threads", (cores, memoryGib, max) => {
-  const machine = { cores, memoryBytes: memoryGib * gib, canTransferSockets: true };
-  expect(planThreads("auto", machine)).toEqual({ range: { min: 1, max } });
-});
-
-test("an older Node.js stays on one thread, and reports the cores that this costs", () => {
-  const machine = { cores: 8, memoryBytes: 16 * gib, canTransferSockets: false };
-  expect(planThreads("auto", machine)).toEqual({ range: { min: 1, max: 1 }, idleCores: 7 });
-  expect(planThreads("auto", { ...machine, cores: 2 }).idleCores).toBeUndefined();
-  expect(planThreads(1, machine).idleCores).toBeUndefined();
+  const machine = { cores, memoryBytes: memoryGib * gib };
+  expect(planThreads("auto", machine)).toEqual({ min: 1, max });
 });
 
 test.each([

@@ -10,12 +10,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectTls } from "node:tls";
 import { fileURLToPath } from "node:url";
 import { S3Client } from "@aws-sdk/client-s3";
-import { afterAll, afterEach, beforeAll, expect, test } from "@jest/globals";
-import { formatLogin } from "@quorumfs/client";
-import { binary, imageNode, pathOf, Program, startCluster, waitUntil } from "@quorumfs/test-support";
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "@jest/globals";
+import { startCluster, waitUntil } from "@quorumfs/test-support";
 import { TestAuthority } from "@quorumfs/test-support/certificates";
-import { runAsUser } from "@quorumfs/test-support/cli";
-import { describeWith } from "@quorumfs/test-support/needs";
 import { awsCredentials, send } from "@quorumfs/test-support/s3";
 
 const key = { accessKey: "app", secretKey: "change-this-secret" };
@@ -23,7 +20,6 @@ const Bucket = "files";
 const scratch = mkdtempSync(join(tmpdir(), "quorumfs-test-"));
 const at = (name: string) => join(scratch, name);
 const environment = {
-  TEST_NODE: pathOf(`node@${imageNode}`),
   TEST_BUSY: at("busy"),
   NODE_OPTIONS: `--require=${fileURLToPath(new URL("../support/five-cores.cjs", import.meta.url))}`,
   QUORUMFS_S3_THREADS: "4",
@@ -118,7 +114,7 @@ async function changeBesideBlocked(blocked, change: () => Promise<unknown>) {
   await changing;
 }
 
-describeWith(`node@${imageNode}`, "node@20.19")("a gateway's threads", () => {
+describe("a gateway's threads", () => {
   beforeAll(async () => {
     await writeCertificate();
     cluster = await startCluster({ kind: "machine", environment });
@@ -310,18 +306,5 @@ describeWith(`node@${imageNode}`, "node@20.19")("a gateway's threads", () => {
     await untilServedBy((threads) => threads.size === 1 && threads.has(0));
     if (process.platform === "linux") await waitUntil("the threads have ended", () => running().length === 0);
     expect(cluster.server.stderr).not.toContain("s3.thread-failed");
-  });
-
-  test("are refused by an older Node.js, on which doctor names the idle cores", async () => {
-    environment.TEST_NODE = pathOf("node@20.19");
-    await using refused = new Program(binary("server"), ["--s3-threads=2", "--print-config"], environment);
-    expect(await refused.ended).toMatchObject({ code: 2 });
-    expect(refused.stderr).toContain("Node.js 26");
-
-    await cluster.restart();
-    writeFileSync(at("login.json"), formatLogin(await cluster.login()), { mode: 0o600 });
-    const doctor = () =>
-      runAsUser(scratch, ["-e", cluster.endpoints[0], "doctor"], { QUORUMFS_LOGIN: at("login.json") });
-    await waitUntil("doctor says so", async () => (await doctor()).stdout.includes("cores lie idle (4 at "));
   });
 });

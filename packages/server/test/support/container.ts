@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { chmodSync, chownSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { clone, fastStart, waitUntil } from "@quorumfs/test-support";
+import { clone, waitUntil } from "@quorumfs/test-support";
 
 const namespaces = ["--net", "--pid", "--mount", "--uts", "--fork", "--kill-child"];
 export const canRunContainers = spawnSync("unshare", [...namespaces, "true"]).status === 0;
@@ -17,8 +17,6 @@ const dockerfile = readFileSync(`${clone}deploy/docker/Dockerfile`, "utf8");
 const imageVariables = Object.fromEntries(
   Array.from(dockerfile.matchAll(/^(?:ENV| {3}) ([A-Z_]+)=(\S+)/gm), ([, name, value]) => [name, value]),
 );
-/** container.sh mounts the clone there. */
-const NODE_OPTIONS = fastStart.NODE_OPTIONS?.replaceAll(clone, "/opt/quorumfs/");
 
 export interface ContainerOptions {
   /** For the container's root and its anonymous volumes. */
@@ -52,7 +50,7 @@ export class Container implements AsyncDisposable {
       "unshare",
       [...namespaces, script, root, clone, process.execPath, ...mounts, "--", ...command],
       {
-        env: { PATH: process.env["PATH"], NODE_OPTIONS, ...imageVariables, ...variables },
+        env: { PATH: process.env["PATH"], ...imageVariables, ...variables },
         stdio: ["ignore", "pipe", "pipe"],
       },
     );

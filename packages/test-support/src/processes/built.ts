@@ -17,10 +17,7 @@ export function buildOnce(): void {
 }
 
 /** For a process that does not inherit the test's environment: lets our commands start from cached bytecode there too. */
-export const fastStart = {
-  NODE_OPTIONS: process.env["NODE_OPTIONS"],
-  NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"],
-};
+export const fastStart = { NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"] };
 
 export const buildTimeoutMs = 180_000;
 

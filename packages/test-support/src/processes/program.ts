@@ -1,4 +1,4 @@
-import { type ChildProcess, execFileSync, spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { threadPool } from "@quorumfs/platform";
 
 export interface Ending {
@@ -11,11 +11,6 @@ export function ownEnvironment(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(QUORUMFS_|JEST)/.test(name)));
 }
 
-/** The version of the Node.js that runs the programs, like `v20.19.0`. In CI, the tests themselves run on another. */
-export function programsNodeVersion(): string {
-  return execFileSync(process.execPath, ["--version"], { encoding: "utf8" }).trim();
-}
-
 /** A program that runs alongside the test, with its output captured. */
 export class Program implements AsyncDisposable {
   readonly #child: ChildProcess;
@@ -25,14 +20,13 @@ export class Program implements AsyncDisposable {
   #running = true;
   readonly #waiting: (() => void)[] = [];
 
-  /** @param environment `TEST_NODE` is the path of another Node.js to run it with */
   constructor(
     script: string,
     args: readonly string[],
     environment: Readonly<Record<string, string>> = {},
     cwd?: string,
   ) {
-    this.#child = spawn(environment["TEST_NODE"] ?? process.execPath, [script, ...args], {
+    this.#child = spawn(process.execPath, [script, ...args], {
       cwd,
       env: { ...ownEnvironment(), ...threadPool.environmentOf(script), ...environment },
       // Such a server stops when its input ends.

@@ -24,11 +24,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll } from "@jest/globals";
-import { buildOnce, clone, debianRoot, imageNode, isInstalled, pathOf } from "@quorumfs/test-support";
+import { buildOnce, clone, debianRoot, isInstalled, lowestNode, pathOf } from "@quorumfs/test-support";
 import { describeIf } from "@quorumfs/test-support/needs";
 import { bash, Job, removeTree, timeoutMs } from "../install/shell.js";
 
-export const baseImage = `node:${imageNode}-bookworm-slim`;
+export const baseImage = "node:26-bookworm-slim";
 export const { version } = JSON.parse(readFileSync(`${clone}package.json`, "utf8")) as { version: string };
 
 const sandbox = fileURLToPath(new URL("sandbox.sh", import.meta.url));
@@ -51,7 +51,7 @@ export class Engine {
     mkdirSync(this.home, { recursive: true });
     const release = join(this.directory, "release");
     if (build !== undefined || !existsSync(join(release, "SHA256SUMS"))) {
-      const node = realBase ? "" : join(realpathSync(pathOf(`node@${imageNode}`) ?? ""), "../..");
+      const node = realBase ? "" : join(realpathSync(pathOf(lowestNode) ?? ""), "../..");
       // The certificates for downloads slow down every start of Node.js in the image, and npm's files its build.
       const mayDownload = build !== undefined || kept !== undefined;
       const makeBase = realBase
@@ -142,7 +142,7 @@ export function describeWithEngine(
 function unmetNeed(programs: readonly string[]): string | undefined {
   if (process.platform !== "linux" || process.getuid?.() !== 0) return "Linux and root";
   const engine = isInstalled("podman") ? ["netavark", "aardvark-dns", "docker-compose"] : ["dockerd", "docker"];
-  const lacking = [...engine, "ip", "curl", ...(realBase ? [] : [`node@${imageNode}`]), ...programs].filter(
+  const lacking = [...engine, "ip", "curl", ...(realBase ? [] : [lowestNode]), ...programs].filter(
     (one) => !isInstalled(one),
   );
   if (lacking.length > 0) return lacking.join(", ").replace("dockerd", "podman or dockerd");

@@ -7,7 +7,7 @@ import { Job, npmSettings, removeTree, withoutRegistry } from "./shell.js";
 
 const programs = fileURLToPath(new URL("programs", import.meta.url));
 
-export const typeScript = ["typescript@5.9", "@types/node@20"];
+export const typeScript = ["typescript@5.9", "@types/node@26"];
 
 /** A new user's empty project folder, outside the clone. */
 export class Folder implements AsyncDisposable {

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { buildOnce, programsNodeVersion } from "@quorumfs/test-support";
+import { buildOnce } from "@quorumfs/test-support";
 import { Folder } from "./folder.js";
 import { block, repository } from "./manual/blocks.js";
 import { bash, Job, npmSettings, removeTree } from "./shell.js";
@@ -29,8 +29,6 @@ export class Installation {
 
   async make(): Promise<void> {
     if (!existsSync(this.package)) await this.#packAndInstall();
-    for (const script of ["scripts/test-preload.cjs", "scripts/test-compile-cache.cjs"])
-      cpSync(join(repository, script), join(this.directory, script));
     mkdirSync(this.bytecode, { recursive: true });
     chmodSync(this.bytecode, 0o777);
     // Otherwise each host would fill the cache of `quorumfs` anew.
@@ -96,19 +94,6 @@ export class Installation {
     for (const setting of Object.entries({ ...settings, ...author })) git("config", ...setting);
     git("--work-tree=.", "add", "--all", "--force");
     git("--work-tree=.", "commit", "--quiet", "--no-verify", "--message=The working tree");
-  }
-
-  /**
-   * Variables that let the commands start from cached bytecode on Node.js 20, as they do by themselves on later
-   * versions. package.ts and systems.ts start them without.
-   */
-  fastStart(prefix = this.prefix): { NODE_OPTIONS: string; TEST_PACKAGES: string } {
-    const preload = JSON.stringify(join(this.directory, "scripts/test-preload.cjs"));
-    const options = `--experimental-vm-modules --disable-warning=ExperimentalWarning --use-openssl-ca --require=${preload}`;
-    return {
-      NODE_OPTIONS: programsNodeVersion().startsWith("v20.") ? options : "",
-      TEST_PACKAGES: join(prefix, "lib/node_modules/quorumfs/packages"),
-    };
   }
 
   tarball(name: "quorumfs" | "quorumfs-client" = "quorumfs"): string {

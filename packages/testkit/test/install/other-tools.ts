@@ -1,20 +1,13 @@
-/** The tarball as a dependency, with other versions of Node.js, npm and TypeScript than in package.ts and systems.ts. */
-import { realpathSync } from "node:fs";
-import { join } from "node:path";
+/** The tarball as a dependency, with other versions of npm and TypeScript than in package.ts. */
 import { beforeAll, describe, expect, test } from "@jest/globals";
-import { imageNode, pathOf } from "@quorumfs/test-support";
-import { testWith } from "@quorumfs/test-support/needs";
 import { type Folder, typeScript } from "./folder.js";
 import type { Installation } from "./installation.js";
 import { timeoutMs } from "./shell.js";
 
-const majors = [22, 24];
-
 export function describeOtherTools(installation: Installation): void {
   describe("with other tools", () => {
-    const runtimes = majors.map((major) => `node-${major}@npm:node-${process.platform}-${process.arch}@${major}`);
     const installed = installation.further((empty) =>
-      empty.run("npm", ["install", installation.tarball(), ...typeScript, "vitest@4", ...runtimes]),
+      empty.run("npm", ["install", installation.tarball(), ...typeScript, "vitest@4"]),
     );
     let folder: Folder;
     beforeAll(async () => void (folder = await installed()), timeoutMs);
@@ -36,20 +29,14 @@ export function describeOtherTools(installation: Installation): void {
       await folder.run("vitest", ["run", "--dir", ".", "cluster.vitest.mjs", "--config", "vitest.config.mjs"]);
     });
 
-    test.each(majors)("puts and gets a file on Node.js %d", async (major) => {
-      const node = join(folder.path, `node_modules/node-${major}/bin/node`);
-      expect(await folder.run("node", ["--version"], node)).toMatch(new RegExp(`^v${major}\\.`));
-      expect(await folder.putAndGet(await folder.startCluster(node), node)).toContain("{");
-    });
-
-    testWith(`node@${imageNode}`)(
+    test(
       "npm 12 packs the same files, within a minute of CPU time",
       async () => {
         const script = `
           npm install --silent --prefix npm-12 npm@12
           ulimit -t 60
           npm-12/node_modules/.bin/npm pack --silent --ignore-scripts ${installation.clone}`;
-        const tarball = await folder.run("bash", ["-ec", script], realpathSync(pathOf(`node@${imageNode}`) ?? ""));
+        const tarball = await folder.run("bash", ["-ec", script]);
         const filesIn = async (path: string) => (await folder.run("tar", ["-tzf", path])).split("\n").sort();
         const files = await filesIn(tarball.trim());
         expect(files).toEqual(await filesIn(installation.tarball()));

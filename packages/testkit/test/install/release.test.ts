@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { buildOnce, imageNode, isInstalled, localPorts, pathOf } from "@quorumfs/test-support";
+import { buildOnce, isInstalled, localPorts, lowestNode, pathOf } from "@quorumfs/test-support";
 import { describeIf } from "@quorumfs/test-support/needs";
 import { version } from "../containers/engine.js";
 import { repository } from "./manual/blocks.js";
@@ -22,7 +22,7 @@ const run = (script: string, cwd = repository, variables = {}) =>
   });
 
 const isNodeShared = /node_shared\w*: true/.test(execFileSync("node", ["-p", "process.config"], { encoding: "utf8" }));
-const programs = ["helm", "curl", "jq", `node@${imageNode}`];
+const programs = ["helm", "curl", "jq", lowestNode];
 const canRun = !isNodeShared && programs.every(isInstalled);
 
 describeIf(canRun, `${programs.join(", ")}, and a Node.js without shared libraries`)("a release", () => {
@@ -83,7 +83,7 @@ describeIf(canRun, `${programs.join(", ")}, and a Node.js without shared librari
       ).succeed();
       await run("ls opt/docs/ONE-MACHINE.md opt/deploy/systemd/quorumfs-backup.timer", home).succeed();
       // A release has this version. It cannot make the archive here, because conda-forge's has shared libraries.
-      await run(`ln -sf ${pathOf(`node@${imageNode}`)} opt/libexec/node`, home).succeed();
+      await run(`ln -sf ${pathOf(lowestNode)} opt/libexec/node`, home).succeed();
       expect(await run("bin/quorumfs --version", home).succeed()).toContain(version);
       const program = `
         const { readdirSync, readFileSync } = require("node:fs");

@@ -11,15 +11,13 @@ export class ServerMachine {
   readonly #folder: string;
   readonly #clockFile: string;
   readonly #args: readonly string[];
-  readonly #variables: { readonly NODE_OPTIONS: string };
   #job: Job | undefined;
 
   /** @param folder has the files `secret` and `wrong-clock.cjs` */
-  constructor({ folder, host, peers, port, variables }) {
+  constructor({ folder, host, peers, port }) {
     const s3Port = port + ServerMachine.ports - 1;
     this.s3Address = `${host}:${s3Port}`;
     this.#folder = folder;
-    this.#variables = variables;
     this.#clockFile = join(folder, `${host}.clock`);
     const flags = { peers, host, port, machine: host, "s3-port": s3Port, "data-dir": host, "secret-file": "secret" };
     // Without a grace period, chunks that were wrongly retired are gone before the test ends.
@@ -30,13 +28,12 @@ export class ServerMachine {
   /** @param root an installed package, or a built clone */
   start(root: string): Job {
     const clock = {
-      NODE_OPTIONS: `${this.#variables.NODE_OPTIONS} --require ./wrong-clock.cjs`,
+      NODE_OPTIONS: "--require ./wrong-clock.cjs",
       CLOCK_OFFSET_FILE: this.#clockFile,
     };
     const env = {
       ...ownEnvironment(),
       ...withoutRegistry,
-      ...this.#variables,
       ...clock,
       QUORUMFS_EXIT_WITH_PARENT: "1",
       XDG_CONFIG_HOME: this.#folder,

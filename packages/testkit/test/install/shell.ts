@@ -1,3 +1,4 @@
+import { rm } from "node:fs/promises";
 import { type ChildProcessWithoutNullStreams, spawn, type SpawnOptionsWithoutStdio } from "node:child_process";
 import { EventEmitter, once } from "node:events";
 
@@ -95,8 +96,7 @@ export class Job {
   }
 }
 
-/** An installation has thousands of files, and Node.js 20 removes each in JavaScript. */
-export const removeTree = (path: string) => new Job("rm", ["-rf", path]).succeed();
+export const removeTree = (path: string) => rm(path, { recursive: true, force: true });
 
 /** The shell for scripts, which stops at the first failing command. */
 export const bash = ["bash", "-e", "-o", "pipefail", "-c"] as const;

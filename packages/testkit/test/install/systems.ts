@@ -3,14 +3,14 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, realpathSync, statfsSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
-import { imageNode, localPorts, pathOf } from "@quorumfs/test-support";
+import { localPorts, lowestNode, pathOf } from "@quorumfs/test-support";
 import { describeOnLinux, testWith } from "@quorumfs/test-support/needs";
 import { Folder } from "./folder.js";
 import type { Installation } from "./installation.js";
 import { repository } from "./manual/blocks.js";
 import { type Job, timeoutMs } from "./shell.js";
 
-const nodeOf = (version: string) => realpathSync(pathOf(`node@${version}`) ?? "");
+const nodeOf = (program: string) => realpathSync(pathOf(program) ?? "");
 const flagsFor = (port: number) => ["--data-dir=data", `--port=${port}`, `--s3-port=${port + 181}`];
 
 export function describeSystems(installation: Installation): void {
@@ -44,18 +44,26 @@ export function describeSystems(installation: Installation): void {
       expect(await job.ended).toMatchObject({ code: 0, stderr: expect.not.stringContaining("Warning:") });
     }
 
-    testWith("node@20.19", "curl")("on Node.js 20.19, the CLI reads what S3 has stored", async () => {
-      const node = nodeOf("20.19");
-      await expectCliReadsWhatS3Stores(node, await startServer(node));
+    testWith("node@12")("an old Node.js gets one line from each command, and from npm start", async () => {
+      const { bin, engines } = JSON.parse(readFileSync(join(repository, "package.json"), "utf8"));
+      const line = new RegExp(`^QuorumFS needs Node.js ${engines.node.slice(2)} or later, but this is v[^\\n]*\\n$`);
+      const commands = Object.keys(bin).map((name) => [join(installation.prefix, "bin", name), "--version"]);
+      for (const command of [...commands, ["node", join(installation.clone, "scripts/start.mjs")]]) {
+        const endings = [
+          await folder.start("env", command, nodeOf("node@12")).finish(),
+          await folder.start("env", ["NODE_OPTIONS=--require=./node-26.9.cjs", ...command]).finish(),
+        ];
+        for (const ending of endings) expect(ending).toMatchObject({ code: 1, stderr: expect.stringMatching(line) });
+      }
     });
 
     testWith(
-      `node@${imageNode}`,
+      lowestNode,
       "gcc",
       "curl",
-    )(`on Node.js ${imageNode} too, where large blocks and pages change no volume's size and no store`, async () => {
+    )("it runs on the lowest Node.js, where large blocks and pages change no volume's size and no store", async () => {
       await folder.run("gcc", ["-shared", "-fPIC", "-o", "other-system.so", "other-system.c"]);
-      const [node, preload] = [nodeOf(imageNode), `LD_PRELOAD=${folder.path}/other-system.so`];
+      const [node, preload] = [nodeOf(lowestNode), `LD_PRELOAD=${folder.path}/other-system.so`];
       expect(await folder.run("env", [preload, node, "-p", "String(fs.statfsSync('.').bsize)"])).toBe(`${2 ** 20}\n`);
       const { job, port } = await startServer(node, [preload]);
       const metrics = await folder.run("curl", ["-fsS", `http://127.0.0.1:${port + 101}/metrics`]);

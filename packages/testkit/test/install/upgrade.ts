@@ -47,7 +47,6 @@ function scenario(installation: Installation): void {
     const hasLibraries = await linkLibraries(join(empty.path, "release"));
     await empty.run("node", [`release/scripts/${hasLibraries ? "build" : "setup"}.mjs`]);
   });
-  const variables = installation.fastStart();
   const load = new Load({ largeEvery: 8 });
   let machines: ServerMachine[] = [];
   let [folder, login]: [Folder?, object?] = [];
@@ -69,9 +68,8 @@ function scenario(installation: Installation): void {
       },
       timeoutMs,
     );
-  const assignments = Object.entries(variables).map((pair) => pair.join("="));
   const quorumfs = (line: string, from = root) =>
-    folder.run("env", [...assignments, join(from, "packages/cli/bin/quorumfs.js"), ...line.split(" ")]);
+    folder.run(join(from, "packages/cli/bin/quorumfs.js"), line.split(" "));
   const inSync = () => quorumfs("wait --in-sync --timeout 4m");
   const gatewayOf = ({ s3Address }: ServerMachine) => throughGateway(s3Address, login);
 
@@ -87,7 +85,7 @@ function scenario(installation: Installation): void {
     folder = new Folder();
     writeFileSync(join(folder.path, "secret"), await quorumfs("secret"), { mode: 0o600 });
     const port = await freePorts({ host: hosts[0], count: ServerMachine.ports, random: systemRandom() });
-    const common = { folder: folder.path, peers: hosts.join(), port, variables };
+    const common = { folder: folder.path, peers: hosts.join(), port };
     machines = hosts.map((host) => new ServerMachine({ ...common, host }));
     await Promise.all(machines.map((machine) => machine.start(root).said(ready)));
     await quorumfs(`login ${hosts[0]}:${port} --secret-file secret`);

@@ -1,13 +1,12 @@
 import { fileURLToPath } from "node:url";
 import { expect, test } from "@jest/globals";
-import { imageNode, pathOf } from "@quorumfs/test-support";
 import { testOnVolume } from "@quorumfs/test-support/disks";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { operationsWithout } from "../../src/nemesis/daily/command.js";
 import { passedIn, seed } from "../nemesis/program.js";
 
 const fiveCores = fileURLToPath(new URL("../../../server/test/support/five-cores.cjs", import.meta.url));
-const withThreads = ["env", `NODE_OPTIONS=--require=${fiveCores}`, pathOf(`node@${imageNode}`) ?? process.execPath];
+const withThreads = ["env", `NODE_OPTIONS=--require=${fiveCores}`, process.execPath];
 
 /** Operations that a brief run leaves out, since cheaper tests check their rules. */
 const checkedElsewhere = [

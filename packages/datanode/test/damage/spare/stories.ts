@@ -19,7 +19,7 @@ import { CountingRandom, SmallCluster } from "../../support/small-cluster.js";
 
 const bytes = noise(140_000, 1);
 
-/** On Node.js 26, a failing `deepEqual` would take over 20 GB to describe the difference. */
+/** A failing `deepEqual` would take over 20 GB to describe the difference. */
 const assertWhole = (read: unknown, message = "it has other content", content = bytes) =>
   assert.ok(read instanceof Uint8Array && Buffer.compare(read, content) === 0, message);
 

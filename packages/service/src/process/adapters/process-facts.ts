@@ -3,7 +3,7 @@ import { openFilesMax } from "@quorumfs/platform";
 
 /** What this process runs on. */
 export interface ProcessFacts {
-  /** The Node.js version: `v22.11.0`. */
+  /** The Node.js version: `v26.10.0`. */
   readonly runtimeVersion: string;
   /** Open file descriptors and their limit; 0 if the system does not report them. */
   readonly filesOpen: number;

@@ -21,8 +21,6 @@ export function startClientChild(options: {
   const { task, watchdog, onMessage } = options;
   const child = fork(new URL("client-process.js", import.meta.url), {
     detached: true,
-    // On Node.js 20, every S3 client would print the same notice.
-    env: { ...process.env, AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: "true" },
     serialization: "advanced",
     stdio: ["ignore", "ignore", "inherit", "ipc"],
   });

@@ -122,7 +122,7 @@ export function describeHosts<Numbers extends number>(
       const script = fileURLToPath(new URL("host.sh", import.meta.url));
       const memory = join(installation.directory, "memory");
       mkdirSync(memory, { recursive: true });
-      const environment = { ...(sharedEnvironment ??= hostEnvironment()), ...installation.fastStart("/usr/local") };
+      const environment = (sharedEnvironment ??= hostEnvironment());
       const shared = [installation.directory, environment.npm_config_cache];
       for (const number of numbers) {
         const own = [memory, `host-${number}`, installation.prefix, process.execPath, installation.bytecode];

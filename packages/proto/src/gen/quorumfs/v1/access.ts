@@ -441,8 +441,6 @@ export interface GatewaySettings {
   flags: Map<string, string>;
   /** It listens on all addresses of its machine. */
   listensEverywhere: boolean;
-  /** Cores that it leaves unused because its Node.js cannot move connections between threads. */
-  idleCores?: number | undefined;
 }
 
 export interface GatewaySettings_FlagsEntry {
@@ -4302,7 +4300,7 @@ export const ReportGatewayRequest: MessageFns<ReportGatewayRequest> = {
 };
 
 function createBaseGatewaySettings(): GatewaySettings {
-  return { flags: new Map(), listensEverywhere: false, idleCores: undefined };
+  return { flags: new Map(), listensEverywhere: false };
 }
 
 export const GatewaySettings: MessageFns<GatewaySettings> = {
@@ -4312,9 +4310,6 @@ export const GatewaySettings: MessageFns<GatewaySettings> = {
     });
     if (message.listensEverywhere !== false) {
       writer.uint32(16).bool(message.listensEverywhere);
-    }
-    if (message.idleCores !== undefined) {
-      writer.uint32(24).uint32(message.idleCores);
     }
     return writer;
   },
@@ -4351,14 +4346,6 @@ export const GatewaySettings: MessageFns<GatewaySettings> = {
             message.listensEverywhere = reader.bool();
             continue;
           }
-          case 3: {
-            if (tag !== 24) {
-              break;
-            }
-
-            message.idleCores = reader.uint32();
-            continue;
-          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4386,7 +4373,6 @@ export const GatewaySettings: MessageFns<GatewaySettings> = {
       return m;
     })();
     message.listensEverywhere = object.listensEverywhere ?? false;
-    message.idleCores = object.idleCores ?? undefined;
     return message;
   },
 };

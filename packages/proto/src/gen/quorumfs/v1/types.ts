@@ -415,7 +415,7 @@ export interface BucketFeed {
 export interface ProcessFacts {
   /** The process's current wall-clock time. */
   wallMs: number;
-  /** The Node.js version: `v22.11.0`. */
+  /** The Node.js version: `v26.10.0`. */
   runtimeVersion: string;
   /** Open file descriptors and their limit; 0 if the system does not report them. */
   filesOpen: number;
