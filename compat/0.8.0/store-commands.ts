@@ -104,7 +104,7 @@ export const machineCommands: Groups = [
   ],
 ];
 
-/** On `backup` in `machines`, which remembers auto-encryption but is started without its flag. */
+/** On `backup` in `0.7.0/machines`, which remembers auto-encryption but is started without its flag. */
 export const encryptingCommands: Groups = [
   ["quorumfs put letter.txt secrets/again --encryption aws:kms:other -o json"],
   ["quorumfs kms end-auto-encryption -o json"],
@@ -112,3 +112,13 @@ export const encryptingCommands: Groups = [
 
 /** On `main` there, after its unproven files have come back. */
 export const recoveryCommands: Groups = [["quorumfs recover finish --drop-unproven --yes -o json"]];
+
+/** On `backup` in `0.8.0/sites`, which encrypts its disks. The restore has closed the bucket `closed`. */
+export const sealedCommands: Groups = [
+  [
+    "quorumfs decrypt backup/_quorumfs/supernode/admin-login.json --encrypt-with node.key",
+    "quorumfs login ENDPOINT --secret-file backup/_quorumfs/secret --encrypt-with node.key --no-use -o json",
+    "quorumfs backup get ./sealed letters/sealed letter.txt --secrets-key backup.key -o json",
+    "quorumfs bucket set closed --open -o json",
+  ],
+];

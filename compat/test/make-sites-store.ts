@@ -58,12 +58,13 @@ export async function contentsOf(client: QuorumFs) {
 export async function makeSitesStore(
   folder: string,
   addMore?: (sites: { main: Site; backup: Site; directory: string }) => Promise<void>,
+  options?: Parameters<typeof Site.pairIn>[1],
 ): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), "quorumfs-store-"));
   const keys = ["main", "other"].map((name) => `${name}:${randomBytes(32).toString("base64")}\n`);
   writeFileSync(join(directory, "kms.keys"), keys.join(""), { mode: 0o600 });
   writeFileSync(join(directory, "node.key"), randomBytes(32).toString("hex"), { mode: 0o600 });
-  const [main, backup] = await Site.pairIn(directory);
+  const [main, backup] = await Site.pairIn(directory, options);
   try {
     await Promise.all([main.start(), backup.start()]);
     await fill(main);

@@ -24,22 +24,24 @@ export class Site {
   readonly #directory: string;
   readonly #port: number;
   readonly #peerPort: number;
+  readonly #disks: number;
 
-  private constructor(name: Site["name"], { directory, port, peerPort }) {
+  private constructor(name: Site["name"], { directory, port, peerPort, disks = 1 }) {
     this.name = name;
     this.s3Address = `127.0.0.1:${port + s3PortOffset}`;
     this.loginFile = join(directory, `${name}-login.json`);
     this.#directory = directory;
     this.#port = port;
     this.#peerPort = peerPort;
+    this.#disks = disks;
   }
 
   /** Starts neither of them. */
-  static async pairIn(directory: string): Promise<readonly [Site, Site]> {
+  static async pairIn(directory: string, { mainDisks = 1 } = {}): Promise<readonly [Site, Site]> {
     const first = await localPorts(2 * portsPerSite);
     const second = first + portsPerSite;
     return [
-      new Site("main", { directory, port: first, peerPort: second }),
+      new Site("main", { directory, port: first, peerPort: second, disks: mainDisks }),
       new Site("backup", { directory, port: second, peerPort: first }),
     ];
   }
@@ -51,7 +53,9 @@ export class Site {
    * @param options.hasDefaultRoot leaves MinIO's variables for the root user unset
    */
   launch({ clone = undefined, flags = [], hasDefaultRoot = false } = {}): void {
-    const args = ["server", join(this.#directory, this.name), `--address=${this.s3Address}`, `--port=${this.#port}`];
+    const home = join(this.#directory, this.name);
+    const drives = this.#disks === 1 ? [home] : [`${home}-disk{1...${this.#disks}}`, `--data-dir=${home}`];
+    const args = ["server", ...drives, `--address=${this.s3Address}`, `--port=${this.#port}`];
     args.push("--kms-key-file=kms.keys", "--minio-metrics=public", ...flags);
     if (this.name === "backup") args.push("--encrypt-with=node.key");
     const environment = {
