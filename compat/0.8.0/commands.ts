@@ -310,4 +310,32 @@ const publicFolders: Groups = [
   ],
 ];
 
-export const commands: Groups = [filesAndNodes, copiesAndFeeds, versionsAndBackups, usersAndJobs, publicFolders].flat();
+const safeguards: Groups = [
+  [
+    "quorumfs protect --machines 1 --zones 1 --disks 1 --store 2+1 --plan -o json",
+    "quorumfs node may-stop 1 --wait --timeout 5m --files-only -o json",
+    "quorumfs node trust 1 --yes -o json",
+    "quorumfs doctor --all --no-disk -o json",
+    "quorumfs sync ./site gallery/ --delete --yes --dry-run -o json",
+    "quorumfs mv gallery/logos/* files/logos/ --yes --dry-run -o json",
+    "quorumfs backup create ./gallery-backup gallery --allow-plaintext --allow-unmounted -o json",
+    "quorumfs replicate gallery files/gallery --once --allow-exposure --allow-plaintext --state-file gallery.json -o json",
+    "quorumfs key revoke bob --since 1h -o json",
+  ],
+  [
+    "quorumfs node may-stop --zone rack-1 --wait --timeout 5m --files-only -o json",
+    "quorumfs backup restore ./gallery-backup gallery --to opened --allow-exposure --allow-plaintext -o json",
+    "quorumfs lifecycle add gallery/ --expire 7d --yes -o json",
+    "quorumfs user revoke ann --since 0s -o json",
+  ],
+  ["quorumfs protect --disks 1 --store 2+1 --yes --detach -o json"],
+];
+
+export const commands: Groups = [
+  filesAndNodes,
+  copiesAndFeeds,
+  versionsAndBackups,
+  usersAndJobs,
+  publicFolders,
+  safeguards,
+].flat();

@@ -110,8 +110,10 @@ export const snapshotRequests: readonly Request[] = [
   ["GET /api/files?bucket=photos&past=versions"],
   [`GET /api/files/preview?${photo}`],
   ["POST /api/access/group/enabled", {}, { name: "staff", enabled: true }],
+  ["GET /api/login/roles"],
   // Refused for their bodies, which shows only that the routes exist.
   ["POST /api/files/purge", {}, { unknown: 1 }],
+  ["POST /api/login/begin", {}, { unknown: 1 }],
   [`POST /api/files/legal-hold?${photo}`, {}, { unknown: 1 }],
 ];
 

@@ -82,4 +82,9 @@ export const settings: readonly string[] = [
   "quorumfs-workload --seed=1 --compare=1/3,2/2",
   "quorumfs-s3 --s3-threads=1",
   "quorumfs-server --s3-threads=1",
+  "quorumfs-local --insecure=true",
+  "quorumfs-supernode --survive=1 --survive-implied=true --encrypt-with=new.key --old-key=old.key",
+  "quorumfs-datanode --supernode=s1:7000 --allow-plaintext=true",
+  "quorumfs-s3 --beside=n1 --encrypt-with=new.key --old-key=old.key",
+  "quorumfs-server --disks=a,b,c --survive=1 --allow-plaintext=true",
 ];
