@@ -66,6 +66,7 @@ test("a cache that V8 rejects does no harm, and is written anew", () => {
   for (const entry of readdirSync(cache, { withFileTypes: true }))
     if (entry.isFile()) writeFileSync(join(cache, entry.name), Buffer.alloc(4096));
   expect(start(["ls", "--help"]).text).toContain("quorumfs ls");
+  start(["ls", "--help"]);
   expectNoCompiling();
 });
 

@@ -54,8 +54,9 @@ function compile(filename: string) {
   try {
     if (fs.existsSync(path) || !isOwner) {
       const cached = new Script(source, { filename, cachedData: fs.readFileSync(path) });
-      // Two builds of one Node.js version have the same tag, but reject each other's bytecode.
-      if (!cached.cachedDataRejected || !isOwner) return cached;
+      // Two builds of one Node.js version have the same tag, but reject each other's bytecode. The next start writes anew.
+      if (cached.cachedDataRejected && isOwner) fs.rmSync(path);
+      return cached;
     }
     fs.mkdirSync(folder, { recursive: true, mode: 0o755 });
     fs.accessSync(folder, fs.constants.W_OK);
