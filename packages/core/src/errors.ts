@@ -116,6 +116,8 @@ export class QuorumError extends Error {
   /** Returns a QuorumError as it is, and wraps anything else as `internal`, with the original as its cause. */
   static from(thrown: unknown): QuorumError {
     if (thrown instanceof QuorumError) return thrown;
+    // A disposal has failed after an earlier error. The earlier one is the reason.
+    if (thrown instanceof SuppressedError) return QuorumError.from(thrown.suppressed);
     const message = thrown instanceof Error ? thrown.message : String(thrown);
     return new QuorumError({ code: "internal", message, cause: thrown });
   }

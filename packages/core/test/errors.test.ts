@@ -2,6 +2,11 @@ import { describe, expect, test } from "@jest/globals";
 import { QuorumError, bucketId, errorCodes, exitCodeOf, nodeId } from "../src/index.js";
 
 describe("errors", () => {
+  test("QuorumError.from finds the first error, if a disposal has failed too", () => {
+    const first = new QuorumError({ code: "corrupt", message: "a page is damaged" });
+    expect(QuorumError.from(new SuppressedError(new Error("it cannot be closed"), first))).toBe(first);
+  });
+
   test("QuorumError.from keeps a QuorumError, and wraps anything else as internal", () => {
     const ours = new QuorumError({ code: "not_found", message: "no such file" });
     expect(QuorumError.from(ours)).toBe(ours);

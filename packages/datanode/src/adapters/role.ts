@@ -116,7 +116,7 @@ async function startNode(config: BinaryConfig, { number, count, disk }: Slot, ho
   if (isShared && stores.some(isMarkedDamaged)) throw ownProcessNeededError();
   releaseBallastIfFull(storesDirectory);
   const releaseDirectory = ownDirectory(dataDirectory, { stores: [directory] });
-  if (isShared) cleanup.defer(releaseDirectory);
+  host.locks?.defer(releaseDirectory);
   if (metadataDirectory) closeDataDirectory(storesDirectory);
   // One for each volume with a store. A server keeps that of its only DataNode's data directory.
   if (disk || (number === 1 && (metadataDirectory || count > 1 || !(hasParent() || isShared))))
@@ -163,9 +163,9 @@ async function startNode(config: BinaryConfig, { number, count, disk }: Slot, ho
   for (const store of stores) cleanup.defer(() => void adoptStore(store));
   cleanup.defer(() => node.close());
   page.status = "serving";
-  cleanup.defer(() => (page.status = "closing"));
+  cleanup.defer(() => void (page.status = "closing"));
   keepHeapHeadroom();
-  return { ready: node.address, ended: node.ended, log, close: cleanup.run };
+  return { ready: node.address, ended: node.ended, log, close: () => cleanup.disposeAsync() };
 }
 
 /** A repair blocks its thread. If that also answers the server's `/healthz`, a liveness probe kills it halfway. */
@@ -218,8 +218,7 @@ async function startRun(
   const config = address === undefined ? baseConfig : onPortOf(address, baseConfig);
   const storeMeter = new StoreMeter();
   const onRead = (read: keyof StoreMeter["reads"]): void => void (storeMeter.reads[read] += 1);
-  let endRun: (runEnd: RunEnd) => void = noop;
-  const ended = new Promise<RunEnd>((resolve) => (endRun = resolve));
+  const { promise: ended, resolve: endRun } = Promise.withResolvers<RunEnd>();
   const spare = {
     dataDirectory: config.dataDirectory,
     spareStore,

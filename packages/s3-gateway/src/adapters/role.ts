@@ -203,11 +203,11 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
   });
   cleanup.defer(() => gateway.close());
   status = "serving";
-  cleanup.defer(() => (status = "closing"));
+  cleanup.defer(() => void (status = "closing"));
   started.port = Number(gateway.address.slice(gateway.address.lastIndexOf(":") + 1));
   // The setting is for the whole process, so a DataNode beside the gateway makes it.
   if (!host.isShared) keepHeapHeadroom();
-  return { ready: gateway.address, log, close: cleanup.run };
+  return { ready: gateway.address, log, close: () => cleanup.disposeAsync() };
 }
 
 /**

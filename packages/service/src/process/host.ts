@@ -37,16 +37,13 @@ export function hostRole(
   /** Why it ends, if that is known before it has. */
   let outcome: "left" | QuorumError | undefined;
   let stopping: Promise<void> | undefined;
-  let onClosed: (error: QuorumError) => void = noop;
-  let onReady: (address: string) => void = noop;
+  const { promise: closed, resolve: onClosed } = Promise.withResolvers<QuorumError>();
+  const { promise: ready, resolve: onReady, reject: failStart } = Promise.withResolvers<string>();
   const gone = new AbortController();
-  const exited = Promise.race([carrier.exited, new Promise<QuorumError>((resolve) => (onClosed = resolve))])
+  const exited = Promise.race([carrier.exited, closed])
     .then((error) => outcome ?? error)
     .finally(() => gone.abort());
-  const ready = new Promise<string>((resolve, reject) => {
-    onReady = resolve;
-    void exited.then((exit) => reject(QuorumError.from(exit)));
-  });
+  void exited.then((exit) => failStart(QuorumError.from(exit)));
   ready.catch(noop);
 
   const isGoneWithin = (waitMs: number) => pause(clock, waitMs, gone.signal).then(() => gone.signal.aborted);

@@ -1,7 +1,7 @@
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { Connection, NamedKeys } from "@quorumfs/console";
-import { type KmsSettings, noop, type QuorumError } from "@quorumfs/core";
+import { type KmsSettings, noop } from "@quorumfs/core";
 import {
   DiskKey,
   doubledFile,
@@ -73,13 +73,13 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
     ],
   ],
   configOf,
-  start: async (config, _mayServe, { isShared, clock, cleanup, print }) => {
+  start: async (config, _mayServe, { isShared, clock, cleanup, locks, print }) => {
     const diskKey = await DiskKey.read(config.encryption);
     const secret = config.secretFile === undefined ? undefined : ClusterSecret.read(config.secretFile, diskKey);
     requireOwnData(config.dataDirectory, ["LOCK", "control", "control-copy", "authority"]);
     releaseBallastIfFull(config.dataDirectory);
     const releaseDirectory = ownDirectory(config.dataDirectory, { stores: [join(config.dataDirectory, "control")] });
-    if (isShared) cleanup.defer(releaseDirectory);
+    locks?.defer(releaseDirectory);
     const log = createLog({
       component: "supernode",
       id: config.superNode.port,
@@ -92,7 +92,7 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
     if (!hasParent() && !isShared) void keepBallast(config.dataDirectory, log);
     const exposure = config.secretFile && closeSecretFile(config.secretFile);
     if (exposure) log.warn("secret.exposed", { reason: exposure });
-    let fail: (error: QuorumError) => void = noop;
+    const { promise: ended, resolve: leave, reject: fail } = Promise.withResolvers<void>();
     const system = { clock, random: systemRandom(), log };
     const { dataDirectory, copyDirectories: directories } = config;
     const keyRing = await openKeys(config, { diskKey, log });
@@ -105,14 +105,9 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
       disks,
       diskKey,
       keyRing,
-      onDamage: (error) => fail(error),
+      onDamage: fail,
     });
     cleanup.defer(() => disk.close());
-    let leave: () => void = noop;
-    const ended = new Promise<void>((onLeft, reject) => {
-      leave = onLeft;
-      fail = reject;
-    });
     // An error during startup fails the start itself, so this rejection may have no other handler.
     ended.catch(noop);
     // The SuperNodes that this one knows from its store. Without such a record, only `--join` tells of others.
@@ -172,8 +167,8 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
       keyHolder: config.namedKeys && keyHolderOf(() => namedKeys, config.namedKeys),
       insecure: config.tls.insecure,
       hostName: hostname(),
-      onLeft: () => leave(),
-      onFatal: (error) => fail(error),
+      onLeft: leave,
+      onFatal: fail,
     });
     cleanup.defer(() => superNode.close());
     const { address, clusterId } = superNode;
@@ -202,6 +197,6 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
         print,
       }));
     cleanup.defer(() => consoleServer?.close());
-    return { ready: address, ended, log, close: cleanup.run };
+    return { ready: address, ended, log, close: () => cleanup.disposeAsync() };
   },
 };

@@ -6,7 +6,6 @@ import type { Parsed, ParseOptions } from "../../settings/adapters/parse-setting
 import { checkSettings, type GivenSettings, withMentionedOrigins } from "../../settings/origins.js";
 import { Secret } from "../../settings/secret.js";
 import { type Settings, withDefaults } from "../../settings/settings.js";
-import { Cleanup } from "../cleanup.js";
 import { type Guest, guestOf } from "../guest.js";
 import { closeTimeoutMs as closeTimeoutMsDefault } from "../host.js";
 import { type Launch, linkOf, onlyRole, type Values } from "../messages.js";
@@ -36,8 +35,10 @@ export interface Host extends Pick<Launch, "slot" | "admit"> {
   readonly isShared: boolean;
   /** Its pace belongs to this service. */
   readonly clock: Clock;
-  /** A process that outlives a failed start runs this, to free the service's ports and stores. */
-  readonly cleanup: Cleanup;
+  /** A process that outlives a failed start disposes of this, to free the service's ports and stores. */
+  readonly cleanup: AsyncDisposableStack;
+  /** Released only after all of `cleanup` has succeeded, so that a store which stays open keeps its lock. */
+  readonly locks?: DisposableStack;
   /** Prints a line for the person or program that has started the service. A secret first makes their file private. */
   readonly print: (line: string | Secret) => void;
 }
@@ -99,7 +100,7 @@ export async function runBinary<S extends Settings, Config>(binary: Binary<S, Co
     // Keep the process alive: the clock's timers do not, and a binary may be waiting only for a retry or a signal.
     setInterval(() => undefined, 2 ** 30);
     const ofHost = { values, slot: order?.slot, admit: guest?.admit };
-    const host = { ...ofHost, isShared: false, clock: processClock(), cleanup: new Cleanup(), print };
+    const host = { ...ofHost, isShared: false, clock: processClock(), cleanup: new AsyncDisposableStack(), print };
     await serve(await binary.start(config, guest?.mayServe ?? Promise.resolve(), host), signalWatch, guest);
     // Exit explicitly, since timers and sockets in libraries could keep the process alive.
     process.exit(0);

@@ -1,7 +1,6 @@
 /** Runs one of our binaries inside this process, beside others, so that a supervisor can treat it like a child. */
 import { type Clock, noop, type QuorumError } from "@quorumfs/core";
 import { type Settings, withDefaults } from "../../settings/settings.js";
-import { Cleanup } from "../cleanup.js";
 import { stoppedError } from "../host.js";
 import type { Launch } from "../messages.js";
 import type { Supervised } from "../supervisor.js";
@@ -20,7 +19,8 @@ export function hostHere<S extends Settings, Config>(
   clock: Clock,
 ): Supervised {
   let name = "quorumfs";
-  const cleanup = new Cleanup();
+  const cleanup = new AsyncDisposableStack();
+  const locks = new DisposableStack();
   const stopping = new AbortController();
   const stopped = new Promise<QuorumError>((resolve) => {
     stopping.signal.onabort = () => resolve(stoppedError());
@@ -33,7 +33,7 @@ export function hostHere<S extends Settings, Config>(
     const config = binary.configOf({ ...values, ...withDefaults(binary.settings, values) });
     stopping.signal.throwIfAborted();
     const unlessStopped = mayServe.then(() => (stopping.signal.aborted ? new Promise<void>(noop) : undefined));
-    return binary.start(config, unlessStopped, { isShared: true, clock, cleanup, print: noop });
+    return binary.start(config, unlessStopped, { isShared: true, clock, cleanup, locks, print: noop });
   };
   const onStuck = (thrown: unknown): void => {
     if (!stopping.signal.aborted) exitWithError(name, thrown);
@@ -45,7 +45,7 @@ export function hostHere<S extends Settings, Config>(
     .then(({ ended }) => Promise.race([stopped, ended?.then(() => "left" as const) ?? stopped]))
     .catch((thrown: unknown) => (stopping.signal.aborted ? stopped : printError(name, thrown)))
     .then(async (exit) => {
-      await closeInTime({ close: cleanup.run }).catch(onStuck);
+      await closeInTime({ close: () => cleanup.disposeAsync().then(() => locks.dispose()) }).catch(onStuck);
       return exit;
     });
   const ready = started.then((running) => running.ready ?? "");
