@@ -108,7 +108,7 @@ async function medianTimes(client: S3Client, durationMs: number): Promise<Map<st
   const time = async (name: string, request: () => Promise<void>): Promise<void> => {
     const sinceMs = performance.now();
     await request();
-    samples.set(name, [...(samples.get(name) ?? []), performance.now() - sinceMs]);
+    samples.getOrInsert(name, []).push(performance.now() - sinceMs);
   };
   for (const endMs = performance.now() + durationMs; performance.now() < endMs;) {
     for (const [size, content] of Object.entries(contents)) {

@@ -24,8 +24,7 @@ await runBinary({
     const log = createLog({ component: "catalog", id: config.schema, ...logging });
     const fs = await connect({ endpoints, log, failFast: false });
     const stop = new AbortController();
-    let onWriting = noop;
-    const writing = new Promise<void>((resolve) => (onWriting = resolve));
+    const { promise: writing, resolve: onWriting } = Promise.withResolvers<void>();
     const ended = runCatalog({
       config,
       fs,

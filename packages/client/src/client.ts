@@ -111,7 +111,6 @@ import { Transfers } from "./transfer/transfers.js";
 import type { Snapshots } from "./model/snapshot.js";
 import { SnapshotNames } from "./snapshots/names.js";
 import { snapshotsOf } from "./snapshots/snapshots.js";
-import { toHex } from "./model/hex.js";
 import { type Sites, sitesOf } from "./admin/sites.js";
 import { DataKeys } from "./keys/data-keys.js";
 
@@ -502,7 +501,7 @@ export class Client implements QuorumFs {
     const { tracer, ids, clock } = this.#deps;
     if (!trace && !tracer.enabled) return undefined;
     const operationId = requestId ?? ids.next();
-    const attributes = { "quorumfs.file": name, "quorumfs.operation_id": toHex(operationId) };
+    const attributes = { "quorumfs.file": name, "quorumfs.operation_id": operationId.toHex() };
     const span = tracer.enabled ? tracer.start(verb, { role: "client", attributes }) : undefined;
     return new OperationTracer({ clock, operationId, recordsSteps: trace, span });
   }

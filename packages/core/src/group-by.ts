@@ -1,4 +1,4 @@
-/** An item may be in several groups, or in none. The groups are in the order in which they first appear. */
+/** Like `Map.groupBy`, but an item may be in several groups, or in none, and the type says that no group is empty. */
 export function groupBy<Item, Key>(items: readonly Item[], keysOf: (item: Item) => readonly Key[]) {
   const groups = new Map<Key, [Item, ...Item[]]>();
   for (const item of items) {

@@ -1,6 +1,6 @@
 /** One machine that has failed is one problem, however many processes ran on it. */
 import type { NodeInfo, Placement } from "@quorumfs/client";
-import { countText, deadHosts, groupBy, hostsOf, listensOn } from "@quorumfs/core";
+import { countText, deadHosts, hostsOf, listensOn } from "@quorumfs/core";
 
 interface Process {
   readonly address: string;
@@ -46,7 +46,7 @@ export function isOnDeadMachine(server: Parameters<typeof listensOn>[1], nodes: 
 
 /** The zones of several machines whose DataNodes are all down. None if that goes for the whole cluster. */
 export function deadZones(nodes: readonly NodeInfo[]): ReadonlyMap<string, readonly NodeInfo[]> {
-  const zones = [...groupBy(nodes, ({ zone }) => [zone])];
+  const zones = [...Map.groupBy(nodes, ({ zone }) => zone)];
   const dead = zones.filter(([, own]) => hostsOf(own).length > 1 && own.every(({ state }) => state === "down"));
   return new Map(dead.length < zones.length ? dead : []);
 }

@@ -9,6 +9,6 @@ import { nameBytesMax } from "./metadata.js";
  */
 export function conflictPathOf(path: string, random: Random): string | undefined {
   const extension = /\.[^./]+$/.exec(path)?.[0] ?? "";
-  const result = `${path}.conflict-${Buffer.from(random.bytes(4)).toString("hex")}${extension}`;
+  const result = `${path}.conflict-${random.bytes(4).toHex()}${extension}`;
   return Buffer.byteLength(result.slice(result.lastIndexOf("/") + 1)) <= nameBytesMax ? result : undefined;
 }

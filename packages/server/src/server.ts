@@ -42,8 +42,8 @@ export class Server {
   readonly #roles: Roles;
   readonly #check: MachineCheck;
   readonly #health: SharedCheck<Obstacle>;
-  #letRolesJoin: () => void = noop;
-  #letGatewayServe: () => void = noop;
+  readonly #mayJoin = Promise.withResolvers<void>();
+  readonly #bootstrapped = Promise.withResolvers<void>();
   /** Undefined once the machine has caught up. */
   #waitingFor: Obstacle = "its start";
   #loggedAtMs = 0;
@@ -55,8 +55,8 @@ export class Server {
     this.#roles = new Roles({
       ...this.#options,
       changes: this.#changes,
-      mayJoin: new Promise((resolve) => (this.#letRolesJoin = resolve)),
-      bootstrapped: new Promise((resolve) => (this.#letGatewayServe = resolve)),
+      mayJoin: this.#mayJoin.promise,
+      bootstrapped: this.#bootstrapped.promise,
       hasBeenReady: () => this.#hasBeenReady,
       onFailure: () => (this.#waitingFor = this.#roles.failure),
     });
@@ -75,11 +75,11 @@ export class Server {
       this.#roles.start();
       // No other SuperNode could answer, and the first change is that this one serves.
       if (isNewCluster || config.isAlone) await pause(clock, ownSuperNodeWaitMs, this.#changes.next);
-      this.#letRolesJoin();
+      this.#mayJoin.resolve();
       if (directory.disks) void tendDisks({ ...this.#options, disks: directory.disks });
 
       await this.#waitFor(() => this.#bootstrap());
-      this.#letGatewayServe();
+      this.#bootstrapped.resolve();
 
       await this.#catchUp({ isNewCluster });
       this.#hasBeenReady = true;

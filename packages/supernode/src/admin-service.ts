@@ -102,8 +102,7 @@ const usesByView = new WeakMap<Cluster, readonly SchemeUse[]>();
 function schemesFor(principal: Principal | undefined, state: ClusterState): SchemeUses | undefined {
   const { cluster, layout, buckets } = state;
   if (!layout || !buckets.some(({ store }) => store)) return undefined;
-  const all = usesByView.get(cluster) ?? schemeUses(state, layout);
-  usesByView.set(cluster, all);
+  const all = usesByView.getOrInsertComputed(cluster, () => schemeUses(state, layout));
   const visible = all.map((use) => ({ ...use, buckets: use.buckets.filter((name) => maySee(principal, name)) }));
   return { uses: visible.filter((use) => use.buckets.length > 0) };
 }

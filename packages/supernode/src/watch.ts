@@ -38,9 +38,7 @@ export const sharedWatchLayout: Method<WatchLayoutRequest, WatchLayoutResponse> 
   ...ClusterServiceService.watchLayout,
   responseSerialize: (message) => {
     const key = message.update?.value ?? message;
-    const bytes = encodings.get(key) ?? ClusterServiceService.watchLayout.responseSerialize(message);
-    encodings.set(key, bytes);
-    return bytes;
+    return encodings.getOrInsertComputed(key, () => ClusterServiceService.watchLayout.responseSerialize(message));
   },
 };
 

@@ -25,8 +25,7 @@ export async function contentOf(files: ContentFiles, place: string): Promise<Buf
 }
 
 export async function placesOf(files: ContentFiles): Promise<string[]> {
-  const places: string[] = [];
-  for await (const place of files.list()) places.push(place);
+  const places = await Array.fromAsync(files.list());
   return places.sort();
 }
 

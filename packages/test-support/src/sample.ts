@@ -23,8 +23,7 @@ export async function* inPieces(content: Uint8Array, pieceBytes: number): AsyncG
 
 /** Reads the rest of a stream. */
 export async function readAll(body: AsyncIterable<Uint8Array>): Promise<Buffer> {
-  const pieces: Uint8Array[] = [];
-  for await (const piece of body) pieces.push(piece);
+  const pieces = await Array.fromAsync(body);
   return Buffer.concat(pieces);
 }
 

@@ -154,9 +154,7 @@ export class LocalDigests {
   }
 
   #isTrusted({ device, path }: StampedFile): boolean {
-    const isTrusted = this.#trustedDevices.get(device) ?? (this.#options.hasOwnCtime ?? hasOwnCtime)(path);
-    this.#trustedDevices.set(device, isTrusted);
-    return isTrusted;
+    return this.#trustedDevices.getOrInsertComputed(device, () => (this.#options.hasOwnCtime ?? hasOwnCtime)(path));
   }
 }
 

@@ -1,5 +1,5 @@
 import type { StopRisk, StopVerdict } from "@quorumfs/client";
-import { groupBy, pause, QuorumError } from "@quorumfs/core";
+import { pause, QuorumError } from "@quorumfs/core";
 import { command } from "../command.js";
 import type { Context } from "../context.js";
 import { nodesText } from "../output/wording.js";
@@ -86,7 +86,7 @@ function refusalText({ absent, downSuperNodes }: StopVerdict, risks: readonly St
       : "see quorumfs doctor";
     return `${cost}; waiting would not help: ${advice}`;
   }
-  const nodes = [...groupBy(absent, ({ state }) => [state])].map(
+  const nodes = [...Map.groupBy(absent, ({ state }) => state)].map(
     ([state, group]) => `${absences[state]}: DataNodes ${nodesText(group.map(({ node }) => node))}`,
   );
   return [cost, ...nodes, ...downSuperNodes.map((address) => `down: SuperNode ${address}`)].join("; ");

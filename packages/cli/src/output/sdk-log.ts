@@ -14,9 +14,7 @@ export function retryNotices(clock: Clock, print: (line: string) => void): Log {
   const refusedAtMs = new Map<unknown, number>();
   const firstRefusalMs = (operation: unknown, nowMs: number): number => {
     if (refusedAtMs.size >= refusedMax) refusedAtMs.clear();
-    const atMs = refusedAtMs.get(operation) ?? nowMs;
-    refusedAtMs.set(operation, atMs);
-    return atMs;
+    return refusedAtMs.getOrInsert(operation, nowMs);
   };
   const log: Log = {
     debug(event: string, fields?: LogFields) {

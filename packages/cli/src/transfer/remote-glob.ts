@@ -21,7 +21,7 @@ export function remoteGlob(pattern: string): RemoteGlob | undefined {
     const literal = escaped ?? (/^[*?]/.test(text) ? undefined : text);
     if (literal === undefined) isLiteral = false;
     else if (isLiteral) prefix += literal;
-    source += literal === undefined ? wildcardSource(text) : literal.replace(/[.+*?^${}()|[\]\\/]/gu, "\\$&");
+    source += literal === undefined ? wildcardSource(text) : RegExp.escape(literal);
   }
   if (isLiteral) return undefined;
   const expression = new RegExp(`^${source}$`, "su");

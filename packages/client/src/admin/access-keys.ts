@@ -334,7 +334,7 @@ async function* watchKeys(
   watch: AccessKeyWatch,
   { confirms, ...call }: OperationOptions & { readonly confirms?: boolean },
 ): AsyncGenerator<AccessKeySet, void, undefined> {
-  const watcherId = confirms ? Buffer.from(watch.random.bytes(16)).toString("hex") : undefined;
+  const watcherId = confirms ? watch.random.bytes(16).toHex() : undefined;
   const responses = resumedStream({
     ...watch,
     call,

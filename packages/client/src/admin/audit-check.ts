@@ -18,7 +18,6 @@ import {
 } from "@quorumfs/security";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import type { AuditFinding } from "../model/audit.js";
-import { toHex } from "../model/hex.js";
 
 /** More findings than this would not be useful. */
 const findingsMax = 100;
@@ -160,7 +159,7 @@ export class AuditChecker {
     this.#start = start;
     this.#end = start;
     this.#pendingHeads = this.#evidence.heads
-      .filter(({ log, entries }) => toHex(log) === start.log && entries > start.entries)
+      .filter(({ log, entries }) => log.toHex() === start.log && entries > start.entries)
       .sort((a, b) => a.entries - b.entries || a.atMs - b.atMs);
   }
 
@@ -196,7 +195,7 @@ export class AuditChecker {
     for (let head = this.#pendingHeads[0]; head && head.entries < entries; head = this.#pendingHeads[0]) {
       if (head.entries > this.#end.entries) return;
       this.#pendingHeads.shift();
-      if (head.entries === this.#end.entries && this.#hashes.has(toHex(head.hash))) {
+      if (head.entries === this.#end.entries && this.#hashes.has(head.hash.toHex())) {
         this.#provedUntilMs = Math.max(this.#provedUntilMs, head.atMs);
         this.#provedEntries = head.entries;
         continue;
@@ -229,8 +228,8 @@ export class AuditChecker {
       this.#report("removed", { entries: [0, 0], ms: [0, 0] }, message);
     }
     for (const { node: reportingNode, log, entries, atMs } of newestHeads(heads)) {
-      if (reportingNode !== node || toHex(log) === this.log) continue;
-      const count = entries - expiredEntriesOf(toHex(log), expired);
+      if (reportingNode !== node || log.toHex() === this.log) continue;
+      const count = entries - expiredEntriesOf(log.toHex(), expired);
       const message = hasLeft
         ? `the node has left the cluster, and its log of ${entriesText(count)} or more is missing`
         : `a whole log of ${entriesText(count)} is missing`;
@@ -257,7 +256,7 @@ export class AuditChecker {
 
 /** The last head of each log. It names the node that has the log now. */
 export function newestHeads(heads: readonly AuditHead[]): readonly AuditHead[] {
-  return [...new Map(heads.toSorted((a, b) => a.atMs - b.atMs).map((head) => [toHex(head.log), head])).values()];
+  return [...new Map(heads.toSorted((a, b) => a.atMs - b.atMs).map((head) => [head.log.toHex(), head])).values()];
 }
 
 function covers(gap: AuditGap, { node, log }: Pick<AuditHead, "node" | "log">, [from, to]: Span): boolean {
@@ -267,7 +266,7 @@ function covers(gap: AuditGap, { node, log }: Pick<AuditHead, "node" | "log">, [
 }
 
 function expiredEntriesOf(name: string, expired: readonly ExpiredAudit[]): number {
-  return Math.max(0, ...expired.filter(({ log }) => toHex(log) === name).map(({ entries }) => entries));
+  return Math.max(0, ...expired.filter(({ log }) => log.toHex() === name).map(({ entries }) => entries));
 }
 
 function alteredEntriesText(first: number, last: number): string {

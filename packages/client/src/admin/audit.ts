@@ -7,7 +7,6 @@ import { AuditGap, AuditServiceService, ListAuditHeadsResponse, type RecordRefus
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { type AuditCheck, type AuditEntry, type AuditFinding, toAcceptedFinding } from "../model/audit.js";
-import { toHex } from "../model/hex.js";
 import { toCallOptions } from "../operation/call-options.js";
 import type { AuditQuery, MaintenanceOptions, OperationOptions } from "../options.js";
 import { AuditChecker, type FindingRange, newestHeads } from "./audit-check.js";
@@ -94,11 +93,11 @@ export function auditOf(sources: AuditSources): Audit {
 async function gapOf({ control, nodes }: AuditSources, query: AuditQuery): Promise<string | undefined> {
   const { heads, formerNodes, leftAtMs } = await listHeads(control, query);
   // A node that was reset with a new store continues its log under a new id.
-  const keptLogs = new Set(heads.filter(({ node }) => nodes().has(node)).map(({ log }) => toHex(log)));
+  const keptLogs = new Set(heads.filter(({ node }) => nodes().has(node)).map(({ log }) => log.toHex()));
   const hasLostEntries = (node: number): boolean => {
     const own = heads.filter((head) => head.node === node);
     if (own.length === 0) return true;
-    return own.some(({ log, entries }) => !keptLogs.has(toHex(log)) && (entries > 0 || formerNodes.includes(node)));
+    return own.some(({ log, entries }) => !keptLogs.has(log.toHex()) && (entries > 0 || formerNodes.includes(node)));
   };
   const departed = [...new Set([...formerNodes, ...heads.map(({ node }) => node)])]
     .filter((node) => !nodes().has(node) && (leftAtMs.get(node) ?? Infinity) >= (query.since ?? 0))
@@ -130,7 +129,7 @@ async function checkLogs(
   const nodeByLog = new Map(answers.map(({ node, answer }) => [answer?.log, node]));
   const reassignedHeads = newestHeads(heads).map((head) => ({
     ...head,
-    node: nodeByLog.get(toHex(head.log)) ?? head.node,
+    node: nodeByLog.get(head.log.toHex()) ?? head.node,
   }));
   for (const node of nodesToCheck.filter((id) => departedNodes.has(id))) {
     answers.push({

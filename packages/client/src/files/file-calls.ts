@@ -31,7 +31,6 @@ import {
   toVoteInfo,
   type VoteInfo,
 } from "../model/file.js";
-import { toHex } from "../model/hex.js";
 import { required } from "../model/required.js";
 import { checkTimeout } from "../operation/call-options.js";
 import type { Answer, OperationSpec, Request } from "../operation/operation-spec.js";
@@ -154,7 +153,7 @@ export class FileCalls {
         },
       },
       replicas,
-      requestId: toHex(mutation.requestId),
+      requestId: mutation.requestId.toHex(),
       prepare: () => this.#setSeenVersion(name, bucketId, mutation),
       timeoutMs,
       signal,
@@ -292,7 +291,7 @@ export class FileCalls {
       name,
       request: { $case: "delete", value: { bucket, path, mutation, evenIfAbsent } },
       replicas,
-      requestId: toHex(mutation.requestId),
+      requestId: mutation.requestId.toHex(),
       prepare: () => this.#setSeenVersion(name, bucketId, mutation),
       timeoutMs,
       signal,
@@ -317,7 +316,7 @@ export class FileCalls {
       name,
       request: { $case: "changeVersion", value: { bucket, path, mutation, ...request } },
       replicas,
-      requestId: toHex(mutation.requestId),
+      requestId: mutation.requestId.toHex(),
       prepare: () => this.#setSeenVersion(name, bucketId, mutation),
       timeoutMs,
       signal,

@@ -23,7 +23,6 @@ import type { ClusterView } from "../cluster/cluster-view.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import type { FileInfo } from "../model/file.js";
 import { backoffMs } from "../retry/backoff.js";
-import { toHex } from "../model/hex.js";
 
 export interface FileKey {
   readonly dataKey: Uint8Array;
@@ -193,7 +192,7 @@ export class DataKeys {
       throw new QuorumError({
         code: "unknown_outcome",
         message: `cannot tell whether ${name} has the content of this attempt or of an earlier one (${message}); read it, or write it with a new id`,
-        details: { requestId: toHex(attempt.requestId) },
+        details: { requestId: attempt.requestId.toHex() },
         cause,
       });
     });

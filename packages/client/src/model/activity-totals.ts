@@ -2,7 +2,7 @@
  * Counts, rates and latency histograms add up across nodes. Percentiles do not, so they are recomputed from the merged
  * histogram. Over time, counts add up and rates are averaged.
  */
-import { addLatencies, assert, groupBy, latencyPercentile } from "@quorumfs/core";
+import { addLatencies, assert, latencyPercentile } from "@quorumfs/core";
 import type {
   ActivityFigures,
   ActivitySample,
@@ -85,7 +85,7 @@ export function addBuckets(
   sources: readonly { readonly buckets: readonly BucketActivity[]; readonly weight: number }[],
 ): readonly BucketActivity[] {
   const weighted = sources.flatMap(({ buckets, weight }) => buckets.map((figures) => ({ figures, weight })));
-  return [...groupBy(weighted, ({ figures }) => [figures.bucket])]
+  return [...Map.groupBy(weighted, ({ figures }) => figures.bucket)]
     .map(([bucket, parts]) => ({
       bucket,
       reads: total(parts, ({ reads }) => reads),

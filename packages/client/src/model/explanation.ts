@@ -11,7 +11,6 @@ import {
 } from "@quorumfs/proto";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import { type DurabilityClass, toDurability } from "./durability.js";
-import { toHex } from "./hex.js";
 
 /** The number under which a coordinator proposes; compared by counter, then node, then incarnation. */
 export interface BallotInfo {
@@ -195,7 +194,7 @@ function toVersion({ version, ballot, size, etag, modifiedAtMs, deleted, chunks 
     version,
     ballot: { counter, node, incarnation },
     size,
-    etag: toHex(etag),
+    etag: etag.toHex(),
     modifiedAt: wallDate(modifiedAtMs),
     deleted,
     chunks,
@@ -225,7 +224,7 @@ function toCopy(copy: WireCopy): ReplicaCopy {
     committed: toBallot(committed),
     version: accepted ? version : undefined,
     size,
-    etag: toHex(etag),
+    etag: etag.toHex(),
     modifiedAt: accepted ? wallDate(modifiedAtMs) : undefined,
     deleted,
     floor,

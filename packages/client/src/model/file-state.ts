@@ -1,7 +1,6 @@
 import { splitPaths } from "@quorumfs/core";
 import type { FilePage, StateSummary as WireSummary } from "@quorumfs/proto";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
-import { toHex } from "./hex.js";
 
 /** What the DataNodes say about one file. */
 export interface FileState {
@@ -74,7 +73,7 @@ export function* filesOf({ bucket, files, placements, placementOf }: FilePage): 
   const modified = viewOf(files.modifiedAtMs);
   const placementIndices = viewOf(placementOf);
   // Converting all etags at once is many times faster than converting each one.
-  const etags = toHex(files.etags);
+  const etags = files.etags.toHex();
   const paths = splitPaths(utf8.decode(files.paths));
   for (let index = 0; index < paths.length; index += 1) {
     const path = paths[index] ?? "";

@@ -4,7 +4,6 @@ import type { FileInfo as WireFile, VersionLock, Vote } from "@quorumfs/proto";
 import { lockFromWire } from "@quorumfs/rpc";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import { type DurabilityClass, toDurability } from "./durability.js";
-import { toHex } from "./hex.js";
 import { required } from "./required.js";
 
 export type { ByteSink, ByteSource } from "@quorumfs/core";
@@ -168,7 +167,7 @@ export function toFileInfo(bucket: string, file: WireFile): FileInfo {
     path: file.path,
     version: file.version,
     size: file.size,
-    etag: toHex(file.etag),
+    etag: file.etag.toHex(),
     modifiedAt: wallDate(file.modifiedAtMs),
     // fromEntries defines properties rather than assigning them, so that `__proto__` is a name like any other.
     attributes: file.attributes.size === 0 ? noAttributes : Object.fromEntries(file.attributes),

@@ -6,7 +6,6 @@
  * condition, a lock, or nothing to delete). Anything else ends as `unknown_outcome`, never as a failure.
  */
 import { QuorumError } from "@quorumfs/core";
-import { toHex } from "../model/hex.js";
 
 export interface RetryPolicyOptions {
   /** For messages: `put files/x`. */
@@ -217,7 +216,7 @@ export class RetryPolicy {
     const { operationId } = this.#options;
     // `not_found` is a normal, very frequent answer, so it is not copied.
     if (error.code === "not_found" && !this.#isMutation) return error;
-    const requestId = this.#options.requestId ?? toHex(operationId);
+    const requestId = this.#options.requestId ?? operationId.toHex();
     if (requestId === "" || error.details.requestId !== undefined) return error;
     const { code, message, details, cause } = error;
     return new QuorumError({ code, message, details: { ...details, requestId }, cause });

@@ -36,8 +36,9 @@ export class NodeRoute {
     const channelOf = (way: Way): Channel => {
       const relay = way === "relayed" ? this.#relay() : undefined;
       const { address } = relay ?? options;
-      const channel = channels.get(address) ?? this.#network.connect({ ...options, address, isRelayed: !!relay });
-      channels.set(address, channel);
+      const channel = channels.getOrInsertComputed(address, () =>
+        this.#network.connect({ ...options, address, isRelayed: !!relay }),
+      );
       if (isClosed) channel.close();
       return channel;
     };

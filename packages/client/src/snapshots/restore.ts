@@ -14,7 +14,6 @@ import {
 } from "@quorumfs/core";
 import { sha256 } from "../files/content-hash.js";
 import type { Versions } from "../files/versions.js";
-import { toHex } from "../model/hex.js";
 import type { RestoreSnapshotOptions, SnapshotDifference, SnapshotRestore } from "../model/snapshot.js";
 import type { OperationOptions } from "../options.js";
 import type { QuorumFs } from "../quorumfs.js";
@@ -75,7 +74,7 @@ async function restoreIntact(
 
 async function undosOf(fs: QuorumFs, { bucket, name }: { bucket: string; name: string }, call: OperationOptions) {
   const fits = fitsBucketName({ bucket, snapshot: `undo${undoNumberMax}-${name}` });
-  const suffix = fits ? name : toHex(sha256(Buffer.from(name))).slice(0, 6);
+  const suffix = fits ? name : sha256(Buffer.from(name)).toHex().slice(0, 6);
   const numberOf = (one: { readonly name: string }): number => {
     const [, number, rest] = /^undo(\d+)-(.+)$/.exec(one.name) ?? [];
     return rest === suffix ? Number(number) : 0;

@@ -8,7 +8,6 @@ import {
   type TraceStepKind,
 } from "@quorumfs/core";
 import { type OperationTrace as WireTrace, TraceKind, type TraceStep as WireStep } from "@quorumfs/proto";
-import { toHex } from "../model/hex.js";
 
 // Enough for several attempts at a coordinator that reports every step.
 const stepsMax = 1024;
@@ -51,7 +50,7 @@ export class OperationTracer {
   /** The steps so far; undefined if the caller did not ask for them. */
   get trace(): OperationTrace | undefined {
     if (!this.recordsSteps) return undefined;
-    return { operationId: toHex(this.operationId), steps: [...this.#steps], leftOut: this.#omittedSteps };
+    return { operationId: this.operationId.toHex(), steps: [...this.#steps], leftOut: this.#omittedSteps };
   }
 
   recordAttempt(node: number, sentAtMs: number, verb: string): void {

@@ -2,7 +2,6 @@
 import { invalidArgument, QuorumError, Semaphore } from "@quorumfs/core";
 import { type FileChunks, toFileChunks } from "../model/file-chunks.js";
 import type { ByteSource, FileContent, FileHandle, GetResult, PutResult, ReadResult } from "../model/file.js";
-import { toHex } from "../model/hex.js";
 import { checkTimeout } from "../operation/call-options.js";
 import type { OperationDeps } from "../operation/operation-deps.js";
 import { QueueLimit } from "../operation/queue-limit.js";
@@ -119,7 +118,7 @@ export class Transfers {
       const cause = QuorumError.from(thrown);
       const couldEncrypt = cause.details.neededEncryption && !options.ciphertext && !this.#context.dataKeys.obstacle;
       const failure = couldEncrypt ? overtakenError(name, cause) : cause;
-      const error = withRequestId(failure, toHex(options.mutation.requestId));
+      const error = withRequestId(failure, options.mutation.requestId.toHex());
       throw errorOfRepeatedPut(name, error, options);
     });
   }

@@ -1,5 +1,5 @@
 /** Reads file content from its packs. */
-import { type ByteSource, groupBy, noop, Semaphore } from "@quorumfs/core";
+import { type ByteSource, noop, Semaphore } from "@quorumfs/core";
 import { free, hashed, streamingHash } from "@quorumfs/platform";
 import type { LRUCache } from "lru-cache";
 import { inParallel } from "../in-parallel.js";
@@ -81,7 +81,7 @@ export async function readContents(
   const limit = new Semaphore({ unitsMax: run.parallel });
   const memory = new Semaphore({ unitsMax: packsAtOnce * packBytesMax });
   await inParallel(
-    groupBy(entries, ({ content }) => [content[0]?.pack]),
+    Map.groupBy(entries, ({ content }) => content[0]?.pack),
     run,
     async ([pack, group]) => {
       // Copies of one large file share their first pack, and each loads the remaining packs, so read them one at a time.

@@ -102,8 +102,7 @@ export class Copier {
     const { run, cluster } = this.#deps;
     const files = totalOf(pages, "files");
     if (files > relistedFilesMax) return undefined;
-    const saved: Entry[] = [];
-    for await (const entry of this.#entriesOf(pages)) saved.push(entry);
+    const saved = await Array.fromAsync(this.#entriesOf(pages));
     if (saved.length < files || saved.some(({ lacksAttributes }) => lacksAttributes)) return undefined;
     const isListedAsSaved = async (): Promise<boolean> => {
       let count = 0;

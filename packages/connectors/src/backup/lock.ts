@@ -35,7 +35,7 @@ export async function withLock<Result>(
   act: (lock: Lock) => Promise<Result>,
 ): Promise<Result> {
   const { place, clock, random } = run;
-  const name = `locks/${Buffer.from(random.bytes(16)).toString("hex")}.json`;
+  const name = `locks/${random.bytes(16).toHex()}.json`;
   let renewed = { wallMs: clock.wallMs(), nowMs: clock.nowMs() };
   let isBroken = false;
   const check = (): void => {

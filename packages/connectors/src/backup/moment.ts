@@ -70,7 +70,7 @@ export class Moments {
       if (live === false) throw new QuorumError({ code: "precondition_failed", message });
       return { ...(await copy()), live: { reason, isFailure } };
     };
-    const snapshot = snapshotNameFor(bucket, Buffer.from(run.random.bytes(4)).toString("hex"));
+    const snapshot = snapshotNameFor(bucket, run.random.bytes(4).toHex());
     if (live) return copyLive("--live was given", false);
     if (snapshot === undefined) return copyLive("its name leaves no room for that of a snapshot", false);
     const obstacle = lastingObstacleOf(info);

@@ -80,7 +80,7 @@ export class ClusterVersions<Options extends VersionsOptions = VersionsOptions> 
       ...((retention ?? legalHold) && { lock: { legalHold, ...(retention && { retention: retentionOf(retention) }) } }),
       // DataNodes read the class from the id under which the content is uploaded.
       ...(storageClass !== "STANDARD" && {
-        requestId: Buffer.from(withStorageClass(random.bytes(16), storageClass)).toString("hex"),
+        requestId: withStorageClass(random.bytes(16), storageClass).toHex(),
       }),
     });
     return file;

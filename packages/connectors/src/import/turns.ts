@@ -19,7 +19,7 @@ export class Turns {
 
   constructor(destination: Destination, random: Random) {
     this.#destination = destination;
-    this.#id = Buffer.from(random.bytes(16)).toString("hex");
+    this.#id = random.bytes(16).toHex();
   }
 
   /** Aborted once another import is known to have taken over a bucket. */

@@ -49,9 +49,7 @@ export async function countKeyUse(
   const counts = new Map<string, KeyVersionCount>();
   const countOf = (key: string, wrapped: string): KeyVersionCount => {
     const version = keyVersionOf(wrapped);
-    const count = counts.get(`${key} ${version}`) ?? { key, version, ...noUse };
-    counts.set(`${key} ${version}`, count);
-    return count;
+    return counts.getOrInsertComputed(`${key} ${version}`, () => ({ key, version, ...noUse }));
   };
   const objects = wrappedObjects(record.options, { ...options, snapshots: "first" });
   for await (const { envelope, keyName, isInSnapshot, siteBucket } of objects) {

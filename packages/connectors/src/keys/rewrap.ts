@@ -97,7 +97,7 @@ async function countAndRetire(
   onListed: () => void,
 ): Promise<readonly KeyVersionCount[]> {
   const { cluster, clock, call } = record.options;
-  const run = Buffer.from(random.bytes(8)).toString("hex");
+  const run = random.bytes(8).toHex();
   const changingEach = (change: (one: RecordedVersion) => RecordedVersion) => (keys: RecordedKeys) => ({
     ...keys,
     versions: keys.versions.map(change),

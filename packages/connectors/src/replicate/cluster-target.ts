@@ -36,8 +36,7 @@ export async function clusterTarget(bucket: ClusterBucket, random: Random): Prom
       if (refusal) throw refusal;
       // For a file of several chunks, the task keeps the put's request id, so that a later attempt can resume it.
       const resume = task.upload !== undefined;
-      if (file.size > chunkBytesMax)
-        task.upload ??= { id: Buffer.from(random.bytes(16)).toString("hex"), version: file.version };
+      if (file.size > chunkBytesMax) task.upload ??= { id: random.bytes(16).toHex(), version: file.version };
       // An empty file hides nothing.
       const encrypts =
         file.size > 0 && !hasEnvelope(file) && client.buckets.encryptionOf(bucket.place.bucket) !== undefined;

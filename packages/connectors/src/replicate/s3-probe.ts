@@ -26,7 +26,7 @@ export class S3Probe {
 
   constructor(s3: S3Client, prefix: string, random: Random) {
     this.#s3 = s3;
-    this.root = `${prefix}${probePrefix}${Buffer.from(random.bytes(4)).toString("hex")}-`;
+    this.root = `${prefix}${probePrefix}${random.bytes(4).toHex()}-`;
   }
 
   /** Whether objects of these names can exist together, each listed as it was named. @param names in byte order */
@@ -41,14 +41,12 @@ export class S3Probe {
 
   #probeOnce(names: readonly string[], headers: S3Headers): Promise<boolean> {
     const cacheKey = JSON.stringify([names, headers]);
-    const result =
-      this.#results.get(cacheKey) ??
+    return this.#results.getOrInsertComputed(cacheKey, () =>
       this.#runProbe(names, headers).catch((error: unknown) => {
         this.#results.delete(cacheKey);
         throw error;
-      });
-    this.#results.set(cacheKey, result);
-    return result;
+      }),
+    );
   }
 
   async #runProbe(names: readonly string[], headers: S3Headers): Promise<boolean> {

@@ -137,10 +137,9 @@ export class Identities {
   }
 
   #policy(name: string): Policy {
-    const policy =
-      this.#policies.get(name) ?? compileStoredPolicy(this.#texts.get(`policy/${name}`), { title: `policy ${name}` });
-    this.#policies.set(name, policy);
-    return policy;
+    return this.#policies.getOrInsertComputed(name, () =>
+      compileStoredPolicy(this.#texts.get(`policy/${name}`), { title: `policy ${name}` }),
+    );
   }
 
   #group(name: string): { readonly rules: readonly AccessRule[]; readonly policies: readonly Policy[] } {

@@ -100,8 +100,10 @@ export function shardsByScheme<Piece extends PiecePlace>(
   for (const piece of pieces) {
     const { shard } = piece;
     if (!shard) continue;
-    const group = groups.get(schemeName(shard)) ?? { scheme: shard, shards: new Map<number, Piece>() };
-    groups.set(schemeName(shard), group);
+    const group = groups.getOrInsertComputed(schemeName(shard), () => ({
+      scheme: shard,
+      shards: new Map<number, Piece>(),
+    }));
     if (!group.shards.has(shard.number)) group.shards.set(shard.number, piece);
   }
   return [...groups.values()];

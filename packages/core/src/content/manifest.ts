@@ -104,8 +104,9 @@ const endsOfExtents = new WeakMap<readonly Extent[], Float64Array>();
 function seek(extents: readonly Extent[], offset: number): { readonly index: number; readonly start: number } {
   if (offset === 0 || extents.length <= walkedExtentsMax) return { index: 0, start: 0 };
   let total = 0;
-  const ends = endsOfExtents.get(extents) ?? Float64Array.from(extents, (extent) => (total += extentBytes(extent)));
-  endsOfExtents.set(extents, ends);
+  const ends = endsOfExtents.getOrInsertComputed(extents, () =>
+    Float64Array.from(extents, (extent) => (total += extentBytes(extent))),
+  );
   let [index, start] = [0, 0];
   for (let high = ends.length; index < high;) {
     const middle = (index + high) >>> 1;

@@ -138,7 +138,7 @@ export function lossText(loss: Loss): string {
 
 /** The zones whose loss would cost something even if all other nodes were up, by name. None if there is only one. */
 export function vitalZones(cluster: PlacedCluster): { readonly zone: string; readonly losses: readonly Loss[] }[] {
-  const zones = groupBy(cluster.nodes, ({ zone }) => [zone]);
+  const zones = Map.groupBy(cluster.nodes, ({ zone }) => zone);
   if (zones.size < 2) return [];
   return [...zones]
     .map(([zone, nodes]) => ({
@@ -279,7 +279,7 @@ function toleranceOf<Member>(
     let least = groups.length === 0 ? 0 : Infinity;
     for (const { members, needed } of groups) {
       // In the worst case, the domains with the most members of the group fail first.
-      const sizes = [...groupBy(members, (member) => [domains.get(member)]).values()].map(({ length }) => length);
+      const sizes = [...Map.groupBy(members, (member) => domains.get(member)).values()].map(({ length }) => length);
       let left = members.length;
       least = Math.min(least, sizes.sort((a, b) => b - a).filter((size) => (left -= size) >= needed).length);
     }

@@ -222,12 +222,7 @@ function decisiveAmong(nodes: ReadonlyMap<NodeId, unknown>): (voters: Electorate
   const cache = new Map<Electorate, boolean>();
   const has = (node: NodeId): boolean => nodes.has(node);
   return (voters) => {
-    let isDecisive = cache.get(voters);
-    if (isDecisive === undefined) {
-      isDecisive = hasQuorum(voters, "read", has) && hasQuorum(voters, "write", has);
-      cache.set(voters, isDecisive);
-    }
-    return isDecisive;
+    return cache.getOrInsertComputed(voters, () => hasQuorum(voters, "read", has) && hasQuorum(voters, "write", has));
   };
 }
 

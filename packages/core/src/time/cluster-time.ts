@@ -104,9 +104,7 @@ export function memoryAfterRestart({ state, timeMs, memory }: TimeVerdict): Time
  */
 export function byClock<Node extends OnHost & OnMachine>(nodes: readonly Node[]): readonly (readonly Node[])[] {
   const nameOf: (node: Node) => string = hostsOf(nodes).length > 1 ? hostOf : machineOf;
-  const groups = new Map<string, readonly Node[]>();
-  for (const node of nodes) groups.set(nameOf(node), [...(groups.get(nameOf(node)) ?? []), node]);
-  return [...groups.values()];
+  return [...Map.groupBy(nodes, nameOf).values()];
 }
 
 /** The time by which things expire: while the clock is in doubt, one that is before every deadline. */

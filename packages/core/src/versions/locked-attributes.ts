@@ -16,6 +16,6 @@ export function changesOnlyTagsAndAcl(version: Value, after: Attributes): boolea
 
 /** The ETag, checksum and parts that S3 clients get for this content with these attributes. */
 function factsText({ etag: hash }: Value, attributes: Attributes): string {
-  const etag = Array.from(hash, (byte) => byte.toString(16).padStart(2, "0")).join("");
+  const etag = hash.toHex();
   return JSON.stringify({ ...s3FactsOf({ etag, attributes: Object.fromEntries(attributes) }), of: undefined });
 }

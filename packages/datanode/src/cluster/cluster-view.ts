@@ -294,9 +294,7 @@ export class ClusterView {
   #votersOf(assignment: PartitionAssignment, bucket: BucketView): Electorate {
     const { replicas, read, write } = bucket.quorums;
     const key = `${replicas} ${read} ${write} ${keyOf(assignment)}`;
-    const voters = this.#electorates.get(key) ?? votersOf(assignment, bucket.quorums);
-    this.#electorates.set(key, voters);
-    return voters;
+    return this.#electorates.getOrInsertComputed(key, () => votersOf(assignment, bucket.quorums));
   }
 
   /** Whether an unfinished recovery may have lost acknowledged writes to this file. */
@@ -310,9 +308,9 @@ export class ClusterView {
   }
 
   #riskyPartitionsOf(bucket: BucketView): ReadonlySet<number> {
-    const partitions = this.#partitionsAtRisk.get(bucket.id) ?? partitionsAtRisk(this.layout?.recovery, bucket.quorums);
-    this.#partitionsAtRisk.set(bucket.id, partitions);
-    return partitions;
+    return this.#partitionsAtRisk.getOrInsertComputed(bucket.id, () =>
+      partitionsAtRisk(this.layout?.recovery, bucket.quorums),
+    );
   }
 
   /** The quorums that occur among the buckets, in a group of this size. */

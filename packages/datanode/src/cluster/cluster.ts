@@ -5,7 +5,6 @@ import {
   type Log,
   type Network,
   type NodeId,
-  noop,
   QuorumError,
   type Random,
   type Route,
@@ -259,8 +258,8 @@ export class Cluster {
 
   /** Watches the layout. Once the node may vote, accepts calls, sends heartbeats and calls `onVoting`. */
   start(onVoting: () => void): void {
-    let startHeartbeats: () => void = noop;
-    this.#membership?.start(new Promise((resolve) => (startHeartbeats = resolve)));
+    const { promise: mayBeat, resolve: startHeartbeats } = Promise.withResolvers<void>();
+    this.#membership?.start(mayBeat);
     this.#check.whenCleared(() => {
       startHeartbeats();
       onVoting();

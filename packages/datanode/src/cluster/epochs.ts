@@ -69,8 +69,7 @@ export class Epochs {
 
   #pause(bucket: BucketId, epoch: number): void {
     const { clock, log } = this.#options;
-    let resume: () => void;
-    const ended = new Promise<void>((resolve) => (resume = resolve));
+    const { promise: ended, resolve: resume } = Promise.withResolvers<void>();
     const cancelTimer = clock.after(pauseMsMax, () => {
       log.warn("snapshot.pause-given-up", { bucket, epoch });
       this.#pausedEpochs.delete(bucket);

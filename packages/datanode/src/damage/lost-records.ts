@@ -164,8 +164,7 @@ export class LostRecords {
   async #findLoss(signal: CancelSignal): Promise<Loss> {
     const { spare, replica } = this.#options;
     await spare?.putBackAll(signal);
-    const keys: Buffer[] = [];
-    for await (const key of this.#lostKeys(signal)) keys.push(key);
+    const keys = await Array.fromAsync(this.#lostKeys(signal));
     const files = keys
       .filter((key) => replica.repair.classify(key).kind !== "stray")
       .flatMap((key) => fileOfKey(key) ?? []);

@@ -7,6 +7,6 @@ export class Hex {
   }
 
   toJSON(): string {
-    return Buffer.from(this.#bytes.buffer, this.#bytes.byteOffset, this.#bytes.byteLength).toString("hex");
+    return this.#bytes.toHex();
   }
 }

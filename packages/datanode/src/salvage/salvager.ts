@@ -171,7 +171,7 @@ export class Salvager {
         await draft.append(bytes);
       }
       if (holes.bytes > 0 && holes.bytes === record.size) return await lost("its chunks are damaged or missing");
-      const etag = Buffer.from(record.etag).toString("hex");
+      const etag = record.etag.toHex();
       if (holes.bytes > 0 || (isContentHash(etag) && hash.digest("hex") !== etag)) {
         const reason = holes.bytes > 0 ? holesText(holes) : "its content does not match its SHA-256";
         const place = await draft.keep({ ...file, folder: "_damaged" });
@@ -230,8 +230,7 @@ export class Salvager {
       const isUnneeded = found ? found.isFromCurrentStore : isOwn && records.isKnownAbsent(key);
       if (isUnneeded && !records.areCommitsLost) continue;
       const name = uploadKeyBytes(owner, upload).toString("latin1");
-      const files = uploads.get(name) ?? [];
-      uploads.set(name, files);
+      const files = uploads.getOrInsert(name, []);
       files.push(file);
     }
     return uploads;
@@ -255,7 +254,7 @@ export class Salvager {
         await draft.append(bytes);
         length += bytes.length;
       }
-      const upload = Buffer.from(files[0].key.upload).toString("hex");
+      const upload = files[0].key.upload.toHex();
       const place = await draft.keep({ name: `${name}@${upload}`, folder: "_unverified" });
       const reason = "it has no record, so this may be a part of it, or a version that was replaced or deleted";
       const damage = holes.bytes > 0 ? `; ${holesText(holes)}` : "";

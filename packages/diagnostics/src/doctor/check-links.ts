@@ -1,6 +1,6 @@
 /** Names the broken links between machines, and their likely cause. */
 import type { LinkInfo } from "@quorumfs/client";
-import { countText, groupBy, type LinkState, splitAddress } from "@quorumfs/core";
+import { countText, type LinkState, splitAddress } from "@quorumfs/core";
 import { sortedNamesText } from "../many-machines.js";
 import { type CheckResult, error, ok, warning } from "./finding.js";
 import { hostIn, isBroken, type LinkFacts, Reach } from "./reach.js";
@@ -119,5 +119,5 @@ function distinct(texts: readonly string[]): readonly string[] {
 }
 
 function groupsOf<Item>(items: readonly Item[], keyOf: (item: Item) => unknown): readonly (readonly Item[])[] {
-  return [...groupBy(items, (item) => [keyOf(item)]).values()];
+  return [...Map.groupBy(items, keyOf).values()];
 }

@@ -289,7 +289,7 @@ export function checkPorts(facts: Facts): readonly CheckResult[] {
 export function checkVersions({ status, version }: Facts): readonly CheckResult[] {
   const processesByVersion = new Map<string, string[]>();
   const add = (release: string, processName: string): void =>
-    void processesByVersion.set(release, [...(processesByVersion.get(release) ?? []), processName]);
+    void processesByVersion.getOrInsert(release, []).push(processName);
   add(status.version, "SuperNode");
   for (const node of status.nodes) add(node.version, `node ${node.id}`);
   add(version, "this command");

@@ -5,7 +5,6 @@ import {
   byMachine,
   firstLayout,
   formatBytes,
-  groupBy,
   hostOf,
   isInternalBucket,
   type Loss,
@@ -28,7 +27,7 @@ const samplePartitions = 16;
 
 export function checkZones(facts: Facts): readonly CheckResult[] {
   const { replicas } = facts.status;
-  const zones = groupBy(activeNodes(facts), ({ zone }) => [zone]);
+  const zones = Map.groupBy(activeNodes(facts), ({ zone }) => zone);
   if (zones.size <= 1) {
     return [
       ok("not used: all DataNodes are in one zone; if racks or rooms can fail as a whole, name them with --zone"),

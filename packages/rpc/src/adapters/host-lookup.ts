@@ -111,14 +111,14 @@ class Race {
   readonly #waiting = new Map<Socket, string>();
   readonly #cancelDeadline: CancelTimer;
   #cancelNext: CancelTimer = noop;
-  #resolve: (winner: string | undefined) => void = noop;
+  readonly #outcome = Promise.withResolvers<string | undefined>();
 
   constructor(ips: readonly string[], clock: Clock, open: (ip: string) => Socket) {
     this.#untried = [...ips];
     this.#clock = clock;
     this.#open = open;
     this.#headStartMs = Math.min(headStartMs, lastStartMs / ips.length);
-    this.winner = new Promise((resolve) => (this.#resolve = resolve));
+    this.winner = this.#outcome.promise;
     this.#cancelDeadline = afterListening(clock, raceMsMax, () => this.end(undefined));
     this.#tryNext();
   }
@@ -128,7 +128,7 @@ class Race {
     this.#cancelNext();
     for (const socket of this.#waiting.keys()) socket.destroy();
     this.#waiting.clear();
-    this.#resolve(winner);
+    this.#outcome.resolve(winner);
   }
 
   #tryNext(): void {

@@ -29,10 +29,9 @@ export class StandardServices {
   }
 
   #once(name: string, load: () => Promise<void>): Promise<void> {
-    const loading =
-      this.#loading.get(name) ?? load().catch((error: unknown) => this.#log.error(`rpc.${name}-failed`, { error }));
-    this.#loading.set(name, loading);
-    return loading;
+    return this.#loading.getOrInsertComputed(name, () =>
+      load().catch((error: unknown) => this.#log.error(`rpc.${name}-failed`, { error })),
+    );
   }
 
   async #addHealth(): Promise<void> {

@@ -306,9 +306,7 @@ export class LeaderChannel implements Channel {
   #channelTo(address: string): Channel {
     const { network, connection } = this.#options;
     if (this.#closed.signal.aborted) throw notSentError("cancelled", "the channel to the SuperNodes was closed");
-    const channel = this.#channels.get(address) ?? network.connect({ ...connection, address });
-    this.#channels.set(address, channel);
-    return channel;
+    return this.#channels.getOrInsertComputed(address, () => network.connect({ ...connection, address }));
   }
 }
 

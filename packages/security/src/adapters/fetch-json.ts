@@ -25,7 +25,7 @@ export async function fetchFromIssuer(address: string, options: RequestInit = {}
       signal,
     });
     const body = await readSmallStream(response, { name: "the answer", bytesMax });
-    const headers = Object.entries(response.headers).map(([name, value]) => [name, String(value)]);
+    const headers = Object.entries(response.headers).map(([name, value]): [string, string] => [name, String(value)]);
     return new Response(body.length > 0 ? body : null, { status: response.statusCode ?? 0, headers });
   } catch (cause) {
     throw signal.aborted ? signal.reason : new TypeError("the request failed", { cause });

@@ -27,7 +27,7 @@ export class ClusterSecret {
 
   /** The text of a new secret. */
   static generate(random: Random): string {
-    return `qfs-secret-${Buffer.from(random.bytes(32)).toString("hex")}`;
+    return `qfs-secret-${random.bytes(32).toHex()}`;
   }
 
   /** Whatever is one line as UTF-8 may be a cluster's secret already, even if it is random bytes or looks like UTF-16. */

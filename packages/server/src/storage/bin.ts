@@ -9,8 +9,7 @@ import { conserveMemory, followParent, guestOf, linkOf } from "@quorumfs/service
 import { startHere } from "../adapters/start-here.js";
 import type { Role } from "../flags.js";
 
-let stopAll: () => void = noop;
-const allStop = new Promise<void>((resolve) => (stopAll = resolve));
+const { promise: allStop, resolve: stopAll } = Promise.withResolvers<void>();
 const channel = parentPort
   ? { events: parentPort, post: (message: object) => parentPort?.postMessage(message) }
   : followParent(stopAll);

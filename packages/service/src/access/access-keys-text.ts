@@ -15,7 +15,7 @@ export function accessKeysText(set: AccessKeySet): string {
     credentials: credentials.map(({ rules, dayKeys, ...credential }) => ({
       ...credential,
       rules: rules.map(formatAccessRule),
-      ...(dayKeys && { dayKeys: [...dayKeys].map(([day, key]) => [day, Buffer.from(key).toString("hex")] as const) }),
+      ...(dayKeys && { dayKeys: [...dayKeys].map(([day, key]) => [day, key.toHex()] as const) }),
     })),
     anonymousRules: anonymousRules.map(formatAccessRule),
     documents,

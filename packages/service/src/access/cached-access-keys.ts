@@ -47,7 +47,7 @@ export class CachedAccessKeys {
   readonly #running: Promise<void>;
   /** Aborting this skips the pause that follows the current attempt. */
   #skipPause = new AbortController();
-  #becomeReady: () => void = () => undefined;
+  readonly #readiness = Promise.withResolvers<void>();
   readonly #writes = new Semaphore({ unitsMax: 1 });
   #currentSet: AccessKeySet | undefined;
   /** The rights of the current set, once they have been packed or received. */
@@ -60,7 +60,7 @@ export class CachedAccessKeys {
   constructor(options: CachedAccessKeysOptions) {
     this.#options = options;
     this.#unconfirmedSinceMs = options.clock.nowMs();
-    this.ready = new Promise((resolve) => (this.#becomeReady = resolve));
+    this.ready = this.#readiness.promise;
     this.#running = this.#run();
   }
 
@@ -154,7 +154,7 @@ export class CachedAccessKeys {
     this.reconnectNow();
     await this.#running;
     await this.#writes.settled();
-    this.#becomeReady();
+    this.#readiness.resolve();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -237,7 +237,7 @@ export class CachedAccessKeys {
     this.#keys.install(set);
     this.#currentSet = set;
     this.#packed = undefined;
-    this.#becomeReady();
+    this.#readiness.resolve();
     this.#options.onChange?.();
   }
 

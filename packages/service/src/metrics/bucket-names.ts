@@ -20,8 +20,7 @@ export function withoutBucketNames(page: string): string {
       continue;
     }
     const series = kept.length === 0 ? `${name}` : `${name}{${kept.join(",")}}`;
-    const sum = sums.get(series) ?? { index: lines.length, value: 0 };
-    sums.set(series, sum);
+    const sum = sums.getOrInsertComputed(series, () => ({ index: lines.length, value: 0 }));
     sum.value += Number(value);
     lines[sum.index] = `${series} ${sum.value}`;
   }

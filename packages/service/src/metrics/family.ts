@@ -53,8 +53,7 @@ export class Family<Name extends string, Child> {
     const usedValues = isFull ? values.map(() => otherLabel) : values;
     const key = usedValues.join("\0");
     const labels = Object.fromEntries(this.#labelNames.map((name, index) => [name, usedValues[index] ?? ""]));
-    const entry = this.#children.get(key) ?? { labels, child: this.#createChild() };
-    this.#children.set(key, entry);
+    const entry = this.#children.getOrInsertComputed(key, () => ({ labels, child: this.#createChild() }));
     return entry.child;
   }
 }

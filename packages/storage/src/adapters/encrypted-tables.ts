@@ -82,12 +82,10 @@ export class EncryptedTables implements Tables {
   }
 
   table(name: string): Table {
-    let table = this.#tables.get(name);
-    if (!table) {
-      table = new EncryptedTable({ name, state: this.#stateOf(name), tree: this.#tree, rows: this.#rows });
-      this.#tables.set(name, table);
-    }
-    return table;
+    return this.#tables.getOrInsertComputed(
+      name,
+      () => new EncryptedTable({ name, state: this.#stateOf(name), tree: this.#tree, rows: this.#rows }),
+    );
   }
 
   apply(writes: readonly LmdbWrite[]): Promise<void> {

@@ -187,12 +187,10 @@ class JournaledDisk implements Disk, Rewritable {
   }
 
   table(name: string): Table {
-    let table = this.#layeredTables.get(name);
-    if (!table) {
-      table = new LayeredTable(this.#tables.table(name), () => this.#layers);
-      this.#layeredTables.set(name, table);
-    }
-    return table;
+    return this.#layeredTables.getOrInsertComputed(
+      name,
+      () => new LayeredTable(this.#tables.table(name), () => this.#layers),
+    );
   }
 
   commit(writes: readonly TableWrite[]): Promise<void> {

@@ -124,8 +124,7 @@ export class Layer {
 
   #index(writes: Iterable<FramedWrite>): void {
     for (const { table, key, value } of writes) {
-      let entries = this.#indexed.get(table);
-      if (!entries) this.#indexed.set(table, (entries = new SortedEntries()));
+      const entries = this.#indexed.getOrInsertComputed(table, () => new SortedEntries());
       entries.set(key, value);
     }
   }

@@ -69,7 +69,7 @@ function* suspects(
 }
 
 function maskOf(salt: Uint8Array, offset: number): Buffer {
-  return hash("sha256", `${Buffer.from(salt).toString("hex")} ${offset}`, "buffer");
+  return hash("sha256", `${salt.toHex()} ${offset}`, "buffer");
 }
 
 /** XORs all blocks before `parityAt` into the one there. `bytes` must own its memory, so that words are aligned. */

@@ -166,12 +166,10 @@ export class StoreReader {
 
   #reader(table: string): TreeReader {
     const { snapshot, trees, readers } = this.#commitView;
-    let reader = readers.get(table);
-    if (!reader) {
-      reader = new TreeReader(snapshot, trees.get(table) ?? emptyTree, this.#options.rowChecks[table]);
-      readers.set(table, reader);
-    }
-    return reader;
+    return readers.getOrInsertComputed(
+      table,
+      () => new TreeReader(snapshot, trees.get(table) ?? emptyTree, this.#options.rowChecks[table]),
+    );
   }
 
   #readNewestCommit(previous: Snapshot | undefined): CommitView {

@@ -63,13 +63,12 @@ export function partsOfTables<Shared>(
     draft.run = undefined;
   };
   for (const { table, key: keyBytes, value: bytes, place = {}, isFinal } of writes) {
-    const draft: TableDraft<Shared> = drafts.get(table) ?? {
+    const draft: TableDraft<Shared> = drafts.getOrInsertComputed(table, () => ({
       leaves: [],
       kept: new Map(),
       others: new Map(),
       run: undefined,
-    };
-    drafts.set(table, draft);
+    }));
     const key = Buffer.from(keyBytes).toString("latin1");
     const shared = bytes && place.value !== undefined ? tree.share(place.value, bytes) : undefined;
     const value = shared ?? (bytes && Buffer.from(bytes));

@@ -261,8 +261,7 @@ class EncryptedSalvage {
   }
 
   *#unreachedIn(rows: SalvagedTable): Generator<number> {
-    let ids = this.#rowNumbers.get(rows);
-    if (!ids) this.#rowNumbers.set(rows, (ids = rowNumbersIn(rows)));
+    const ids = this.#rowNumbers.getOrInsertComputed(rows, () => rowNumbersIn(rows));
     for (const id of ids.from(0)) if (!this.#reached.has(id)) yield id;
   }
 

@@ -99,9 +99,8 @@ export function findValues(wanted: Iterable<WantedRow>, values: Iterable<Unreach
   const lengths = new Set<number>();
   for (const { key, bytes, sha256 } of wanted) {
     const hash = Buffer.from(sha256).toString("base64");
-    const keys = keysByHash.get(hash) ?? [];
+    const keys = keysByHash.getOrInsert(hash, []);
     keys.push(Buffer.from(key));
-    keysByHash.set(hash, keys);
     lengths.add(bytes);
   }
   const found = new Map<string, LeafRow>();

@@ -90,9 +90,7 @@ export class TreeUpdate {
     const byChild = new Map<number, TreeChange[]>();
     for (const change of changes) {
       const index = branch.childFor(change.key);
-      const own = byChild.get(index);
-      if (own) own.push(change);
-      else byChild.set(index, [change]);
+      byChild.getOrInsert(index, []).push(change);
     }
     const updated = new Map([...byChild].map(([index, own]) => [index, this.#update(childAt(index), own)]));
     // A child keeps its row, so most changes leave the branch as it is.

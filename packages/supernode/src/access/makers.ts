@@ -88,7 +88,7 @@ export function madeBy(
   for (const { key } of state.keys.values()) {
     const { parent, parentCreatedAtMs: createdAtMs = 0 } = key.identity ?? {};
     const id = parent && idOf({ name: parent, createdAtMs });
-    if (id) accounts.set(id, [...(accounts.get(id) ?? []), idOf(key)]);
+    if (id) accounts.getOrInsert(id, []).push(idOf(key));
   }
   // A loop over a set also visits what is added to it meanwhile.
   const reached = new Set([idOf(maker)]);

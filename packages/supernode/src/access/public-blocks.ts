@@ -25,9 +25,10 @@ export function blockTestOf(
   return (name) => {
     const bucket = state.bucket(name);
     if (!bucket) return false;
-    const isBlocked = known.get(bucket) ?? settingsOf(bucket).publicAccessBlock?.restrictPublicBuckets === true;
-    known.set(bucket, isBlocked);
-    return isBlocked;
+    return known.getOrInsertComputed(
+      bucket,
+      () => settingsOf(bucket).publicAccessBlock?.restrictPublicBuckets === true,
+    );
   };
 }
 

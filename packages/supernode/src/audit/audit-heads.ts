@@ -95,9 +95,7 @@ export class AuditHeads {
   }
 
   #recentOf(node: number): AuditHead[] {
-    const heads = this.#recent.get(node) ?? [];
-    this.#recent.set(node, heads);
-    return heads;
+    return this.#recent.getOrInsert(node, []);
   }
 }
 
@@ -130,7 +128,7 @@ export function headOf({ head }: RecordAuditHeadRequest): AuditHead {
 
 /** Leaves out the node, because a recreated node may continue the same log under another node id. */
 function logNameOf({ log }: AuditHead): string {
-  return Buffer.from(log).toString("hex");
+  return log.toHex();
 }
 
 function logKeyOf({ node, log }: Pick<AuditHead, "node" | "log">): Buffer {

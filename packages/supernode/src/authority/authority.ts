@@ -60,7 +60,7 @@ export class Authority {
 
   async issue({ role, id, hosts, publicKey, days = nodeCertificateDays }: IssueOptions): Promise<IssuedCertificate> {
     const { own, clusterId, clock, random } = this.#options;
-    const name: CertificateName = { clusterId, role, id: id ?? Buffer.from(random.bytes(idBytes)).toString("hex") };
+    const name: CertificateName = { clusterId, role, id: id ?? random.bytes(idBytes).toHex() };
     // This module takes 200 ms to load, so it is loaded only in clusters with TLS.
     const { issueCertificate } = await import("./adapters/certificates.js");
     const chain = await issueCertificate(own, { name, hosts, publicKey, days, wallMs: clock.wallMs() });

@@ -20,7 +20,6 @@ import type { FormerAuditModes } from "../audit/former-modes.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import type { Member } from "../cluster/member.js";
 import type { RequestLog } from "../cluster/request-log.js";
-import { hex } from "../cluster/stored-row.js";
 import type { Notice } from "../events/event-log.js";
 import { dataNodes } from "../layout/reason.js";
 import type { StateQueries } from "../state/state-queries.js";
@@ -92,7 +91,7 @@ export class Deletion {
       if (requests.isDone(requestId)) return undefined;
       const bucket = state.requireBucket(name);
       // A retry of the request that is still running must not be refused: that request may yet succeed.
-      if (requestId && this.#inProgress.get(name) === hex(requestId)) {
+      if (requestId && this.#inProgress.get(name) === requestId.toHex()) {
         throw new QuorumError({ code: "unknown_outcome", message: `bucket ${name} is still being deleted` });
       }
       if (this.#inProgress.has(name)) {
@@ -108,7 +107,7 @@ export class Deletion {
         down.map(({ id }) => id),
       );
       const marked = { ...bucket, deleting: true };
-      this.#inProgress.set(name, requestId && hex(requestId));
+      this.#inProgress.set(name, requestId && requestId.toHex());
       try {
         await state.apply({ buckets: [marked] });
       } catch (error) {

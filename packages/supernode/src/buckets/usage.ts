@@ -102,8 +102,10 @@ export class BucketUsage {
     totalsOf: (bucket: Bucket) => Promise<BucketTotals>,
   ): Promise<void> {
     const { state, stopping, clock, log } = this.#options;
-    const measurement = this.#measurements.get(bucket.id) ?? { endedAtMs: -Infinity, elapsedMs: 0 };
-    this.#measurements.set(bucket.id, measurement);
+    const measurement = this.#measurements.getOrInsertComputed(bucket.id, () => ({
+      endedAtMs: -Infinity,
+      elapsedMs: 0,
+    }));
     const beganMs = clock.nowMs();
     if (beganMs - measurement.endedAtMs < measurement.elapsedMs * pauseFactor) return;
     measurement.running ??= totalsOf(bucket)

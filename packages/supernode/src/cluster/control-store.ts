@@ -142,7 +142,7 @@ export class ControlStore {
     const { disk, random, replicas, survives = 0 } = options;
     await migrate(disk);
     const stored = ControlStore.identityOn(disk) ?? {
-      clusterId: Buffer.from(random.bytes(16)).toString("hex"),
+      clusterId: random.bytes(16).toHex(),
       replicas: replicas === 0 ? Math.max(replicasDefault, replicasToSurvive(survives)) : replicas,
       starts: 0,
       changes: 0,

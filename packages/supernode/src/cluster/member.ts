@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { hostOf, type NodeId, nodeId, oldestClusterVersion } from "@quorumfs/core";
 import { type JoinRequest, NodeRole } from "@quorumfs/proto";
-import { hex, StoredRow } from "./stored-row.js";
+import { StoredRow } from "./stored-row.js";
 
 /**
  * - `active`: holds its share of the partitions, or gets it with the next layout.
@@ -71,7 +71,7 @@ export interface FormerNode {
 }
 
 export function encodeMember({ storeId, runId, ...rest }: Member): Uint8Array {
-  return Buffer.from(JSON.stringify({ ...rest, storeId: hex(storeId), runId: hex(runId) }));
+  return Buffer.from(JSON.stringify({ ...rest, storeId: storeId.toHex(), runId: runId.toHex() }));
 }
 
 /** @throws QuorumError `corrupt` */
@@ -107,7 +107,7 @@ export function decodeMember(bytes: Uint8Array): Member {
 }
 
 export function encodeFormer({ storeId, ...rest }: FormerNode): Uint8Array {
-  return Buffer.from(JSON.stringify({ ...rest, storeId: hex(storeId) }));
+  return Buffer.from(JSON.stringify({ ...rest, storeId: storeId.toHex() }));
 }
 
 /** @throws QuorumError `corrupt` */

@@ -3,7 +3,6 @@ import { LRUCache } from "lru-cache";
 import type { ClusterState } from "./cluster-state.js";
 import type { ControlChange } from "./control-store.js";
 import { RowQueue } from "./row-queue.js";
-import { hex } from "./stored-row.js";
 
 const idBytes = 16;
 /** This is more changes than the SuperNodes can commit in the few seconds during which a client retries a request. */
@@ -19,13 +18,13 @@ export class RequestLog {
   constructor(options: { readonly state: ClusterState; readonly disk: Disk; readonly log: Log }) {
     this.#state = options.state;
     this.#rows = new RowQueue({ ...options, table: "requests", rowsMax, bytesMax: rowsMax * idBytes });
-    for (const id of this.#rows.values) this.#done.set(hex(id), true);
+    for (const id of this.#rows.values) this.#done.set(id.toHex(), true);
   }
 
   /** @throws QuorumError `invalid_argument` */
   isDone(requestId: Uint8Array | undefined): boolean {
     if (requestId && requestId.length !== idBytes) throw invalidArgument(`a request id must be ${idBytes} bytes long`);
-    return requestId !== undefined && this.#done.has(hex(requestId));
+    return requestId !== undefined && this.#done.has(requestId.toHex());
   }
 
   /** Stores the change and the ids of its requests in one commit. */
@@ -35,6 +34,6 @@ export class RequestLog {
       change,
       ids.flatMap((id) => this.#rows.add(Buffer.from(id))),
     );
-    for (const requestId of ids) this.#done.set(hex(requestId), true);
+    for (const requestId of ids) this.#done.set(requestId.toHex(), true);
   }
 }

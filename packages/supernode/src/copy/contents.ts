@@ -92,7 +92,7 @@ export function sealRow(seal: Seal | undefined): ControlRow {
 
 function decodeSeal(bytes: Uint8Array): Seal {
   const row = new StoredRow("the seal", bytes);
-  const digest = BigInt(`0x0${Buffer.from(row.bytes("digest")).toString("hex")}`);
+  const digest = BigInt(`0x0${row.bytes("digest").toHex()}`);
   return {
     sequence: row.count("sequence"),
     starts: row.count("starts"),

@@ -309,9 +309,7 @@ class Obstacles {
   readonly #partitions = new Map<string, number[]>();
 
   add(partition: number, why: string): void {
-    const partitions = this.#partitions.get(why);
-    if (partitions) partitions.push(partition);
-    else this.#partitions.set(why, [partition]);
+    this.#partitions.getOrInsert(why, []).push(partition);
   }
 
   get texts(): readonly string[] {

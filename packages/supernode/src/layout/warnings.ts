@@ -49,7 +49,7 @@ function quorumWarnings({ layout, quorumsAt }: PlanView, { replicas }: Omit<Plan
     const spare = replicas - Math.max(read, write);
     const outcome = spare === 0 ? "every replica has to be up" : `${countText(spare, "replica")} can be down`;
     const text = `R=${before[index]?.read} W=${before[index]?.write} become R=${read} W=${write}, so that ${outcome}`;
-    names.set(text, [...(names.get(text) ?? []), name]);
+    names.getOrInsert(text, []).push(name);
   }
   return [
     `N goes from ${layout.replicas} to ${replicas}${replicas === 1 ? ": losing a disk will lose its files" : ""}`,

@@ -20,7 +20,6 @@ import { outdatedMessage } from "../cluster/identity.js";
 import { admit, senderOf } from "../cluster/joining.js";
 import { layoutToWire } from "../cluster/layout-wire.js";
 import { isUnchanged, type Member } from "../cluster/member.js";
-import { hex } from "../cluster/stored-row.js";
 import type { Notice } from "../events/event-log.js";
 import type { SuperNodeInstruments } from "../metrics.js";
 import { firstCoding } from "../protection/default-store.js";
@@ -114,7 +113,7 @@ export class Joins {
     const { state, heartbeats, silences } = this.#options;
     // A single machine moves together with its SuperNode, and nobody else could serve while it waits.
     if (isSingleMachine(state.cluster) && !heartbeats.hasHeardFrom(id)) return undefined;
-    return whyTaken(heartbeats.noteClaim(id, hex(runId)), claim, silences);
+    return whyTaken(heartbeats.noteClaim(id, runId.toHex()), claim, silences);
   }
 
   async #markOutdated(node: NodeId, address: string): Promise<void> {

@@ -151,10 +151,10 @@ function weakerBuckets(buckets: readonly Bucket[], prospect: Prospect, goal: Fai
     const store = bucket.store ?? defaultStoreWith(undefined);
     return [store, ...store.classes].some(({ scheme }) => {
       const key = `${schemeText(scheme)} ${Math.max(quorums.read, quorums.write)}`;
-      const verdict =
-        verdicts.get(key) ?? !meets(protectionOf(prospect, quorums, scheme && tableFor(prospect, scheme)), goal);
-      verdicts.set(key, verdict);
-      return verdict;
+      return verdicts.getOrInsertComputed(
+        key,
+        () => !meets(protectionOf(prospect, quorums, scheme && tableFor(prospect, scheme)), goal),
+      );
     });
   };
   return buckets.filter((bucket) => !isInternalBucket(bucket.name) && isWeaker(bucket)).map(({ name }) => name);

@@ -67,7 +67,7 @@ export class Roles {
         throw invalidArgument("--users needs --settings, since the bucket's policy is a part of their rights");
       return {
         ...(site ?? {
-          family: Buffer.from(random.bytes(8)).toString("hex"),
+          family: random.bytes(8).toHex(),
           generation: 0,
           turn,
           isForced: false,

@@ -42,8 +42,9 @@ export class NodeChannels {
   /** Reaches a DataNode through the follower at this address. */
   through(address: string, node: number): Pick<Channel, "unary"> {
     const { network, hasTls } = this.#options;
-    const channel = this.#followers.get(address) ?? network.connect({ ...peerConnection(hasTls), address });
-    this.#followers.set(address, channel);
+    const channel = this.#followers.getOrInsertComputed(address, () =>
+      network.connect({ ...peerConnection(hasTls), address }),
+    );
     return {
       async unary(method, request, options) {
         const relayed = { node, path: method.path, message: method.requestSerialize(request) };

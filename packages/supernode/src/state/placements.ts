@@ -18,11 +18,10 @@ export class Placements {
 
   add(place: Place): void {
     const key = `${place.holders.join()}|${place.behind.join()}`;
-    let index = this.#byKey.get(key);
-    if (index === undefined) {
-      index = this.#list.push({ holders: [...place.holders], behind: [...place.behind] }) - 1;
-      this.#byKey.set(key, index);
-    }
+    const index = this.#byKey.getOrInsertComputed(
+      key,
+      () => this.#list.push({ holders: [...place.holders], behind: [...place.behind] }) - 1,
+    );
     this.#indexes.push(index);
   }
 

@@ -24,8 +24,7 @@ export class QuerySlots {
   /** @returns the function that releases the slot. @throws QuorumError `resource_exhausted`, `cancelled` */
   async acquire({ user, isOperator }: Sharer, signal: CancelSignal): Promise<() => void> {
     if (isOperator()) return this.#all.acquire(1, signal);
-    const own = this.#byUser.get(user) ?? queueOf(queriesMax / 2);
-    this.#byUser.set(user, own);
+    const own = this.#byUser.getOrInsertComputed(user, () => queueOf(queriesMax / 2));
     const releases: (() => void)[] = [];
     const release = () => {
       for (const one of releases) one();

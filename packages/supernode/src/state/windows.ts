@@ -161,9 +161,9 @@ export class Windows {
     if (files === undefined) return { kind: "retry" };
     if (typeof files === "string") return this.#cut(files);
     if (retriesIfLayoutChanged && layout() !== plan.layout) return this.#retry();
-    const lacking = new Map<string, readonly NodeId[]>();
+    const lacking = new Map<string, NodeId[]>();
     for (const { node, lackingPaths } of reports)
-      for (const path of lackingPaths) lacking.set(path, [...(lacking.get(path) ?? []), node]);
+      for (const path of lackingPaths) lacking.getOrInsert(path, []).push(node);
     const mergedFiles = files.map((file) => withLackingNodes(file, lacking.get(file.path)));
     return { kind: "compared", window: { plan, differing, reports, mergedFiles, isLast: until === "" }, until };
   }
@@ -205,9 +205,8 @@ export class Windows {
     const parts = new Map<NodeId, Uint8Array>();
     for (const partition of differing) {
       for (const node of plan.views[partition]?.reachable ?? []) {
-        const requested = parts.get(node) ?? new Uint8Array(plan.views.length);
+        const requested = parts.getOrInsertComputed(node, () => new Uint8Array(plan.views.length));
         requested[partition] = ScanPart.SCAN_PART_COPIES;
-        parts.set(node, requested);
       }
     }
     const answers = await this.#askAll([...parts.keys()], (node) => this.#request(range, parts.get(node)));
@@ -323,7 +322,5 @@ function markerAsFile(entry: RangeEntry): RangeEntry {
 }
 
 function addTo(byPath: Map<string, Copy[]>, node: NodeId, entry: RangeEntry): void {
-  const copies = byPath.get(entry.path);
-  if (copies) copies.push({ node, entry });
-  else byPath.set(entry.path, [{ node, entry }]);
+  byPath.getOrInsert(entry.path, []).push({ node, entry });
 }

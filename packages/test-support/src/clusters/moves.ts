@@ -69,8 +69,7 @@ export async function recordsPlaced(cluster: LocalCluster, client: QuorumFs): Pr
 /** Starts uploading a large file, and holds back its second half until `finish` is called. */
 export function slowUpload(client: QuorumFs, name: string) {
   const content = sample(2 * largeBytes, 77);
-  let resume: () => void = () => undefined;
-  const halfway = new Promise<void>((resolve) => (resume = resolve));
+  const { promise: halfway, resolve: resume } = Promise.withResolvers<void>();
   async function* body(): AsyncGenerator<Uint8Array> {
     yield content.subarray(0, largeBytes);
     await halfway;

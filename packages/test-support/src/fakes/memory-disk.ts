@@ -81,9 +81,7 @@ export class MemoryDisk implements Disk {
   }
 
   table(name: string): MemoryTable {
-    const table = this.#tables.get(name) ?? new MemoryTable(name);
-    this.#tables.set(name, table);
-    return table;
+    return this.#tables.getOrInsertComputed(name, () => new MemoryTable(name));
   }
 
   commit(writes: readonly TableWrite[]): Promise<void> {

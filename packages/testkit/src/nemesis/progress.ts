@@ -17,8 +17,7 @@ export class Progress {
   readonly #clock: Clock;
   readonly #printLine: (line: string) => void;
   readonly #waits = new Set<Wait>();
-  readonly #rejectsOnGiveUp: Promise<never>;
-  #reject: (error: QuorumError) => void = noop;
+  readonly #givingUp = Promise.withResolvers<never>();
   #cancelReport: () => void = noop;
   #phase = "starting";
   #isGivenUp = false;
@@ -26,8 +25,7 @@ export class Progress {
   constructor(options: { readonly clock: Clock; readonly printLine: (line: string) => void }) {
     this.#clock = options.clock;
     this.#printLine = options.printLine;
-    this.#rejectsOnGiveUp = new Promise((_, reject) => (this.#reject = reject));
-    this.#rejectsOnGiveUp.catch(noop);
+    this.#givingUp.promise.catch(noop);
     this.#scheduleReport();
   }
 
@@ -41,7 +39,7 @@ export class Progress {
    */
   phase(name: string, work: () => Promise<void>): Promise<void> {
     this.#phase = name;
-    return Promise.race([this.#rejectsOnGiveUp, work()]);
+    return Promise.race([this.#givingUp.promise, work()]);
   }
 
   /** @param condition the text that follows "waiting until ..."; a function is called anew for each report */
@@ -62,7 +60,7 @@ export class Progress {
   giveUp(reason: string): void {
     this.#isGivenUp = true;
     const message = [`gave up while ${this.#phase}: ${reason}`, ...this.#describeWaits(0)].join("\n  ");
-    this.#reject(new QuorumError({ code: "unavailable", message }));
+    this.#givingUp.reject(new QuorumError({ code: "unavailable", message }));
   }
 
   close(): void {

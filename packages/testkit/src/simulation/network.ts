@@ -82,12 +82,7 @@ export class Network {
 
   #linkPrng(from: number, to: number): Prng {
     const link = linkOf(from, to);
-    let prng = this.#prngByLink.get(link);
-    if (!prng) {
-      prng = new Prng(this.#plan.seed * 4099 + link + 1);
-      this.#prngByLink.set(link, prng);
-    }
-    return prng;
+    return this.#prngByLink.getOrInsertComputed(link, () => new Prng(this.#plan.seed * 4099 + link + 1));
   }
 }
 

@@ -8,7 +8,6 @@
  * A `create` is a put, a delete (which creates a delete marker), or a restore of the version `source`. A `purge`
  * deletes one version for good. An `amend` sets an attribute of one version, its label, to a unique value.
  */
-import { groupBy } from "@quorumfs/core";
 import type { SeenVersion, VersionOperation } from "./history.js";
 
 export interface VersionViolation {
@@ -33,9 +32,9 @@ interface Lifetime {
 const perFileMax = 3;
 
 export function findVersionViolations(history: readonly VersionOperation[]): readonly VersionViolation[] {
-  return [...groupBy(history, ({ file }) => [file]).values()].flatMap((operations) => {
+  return [...Map.groupBy(history, ({ file }) => file).values()].flatMap((operations) => {
     const violations = new FileCheck(operations).violations;
-    return [...groupBy(violations, ({ kind }) => [kind]).values()].flatMap((ofKind) => ofKind.slice(0, perFileMax));
+    return [...Map.groupBy(violations, ({ kind }) => kind).values()].flatMap((ofKind) => ofKind.slice(0, perFileMax));
   });
 }
 
@@ -53,7 +52,7 @@ class FileCheck {
     const changes = this.#operations.filter(
       (operation) => mayHaveChanged(operation) && operation.request.kind !== "create",
     );
-    this.#changes = groupBy(changes, (change) => [targetIdOf(change)]);
+    this.#changes = Map.groupBy(changes, (change) => targetIdOf(change));
     for (const operation of operations.filter(isDone).sort((a, b) => a.endedAt - b.endedAt))
       this.#recordEvidence(operation);
     this.#checkOrigins();
@@ -67,14 +66,13 @@ class FileCheck {
 
   #recordEvidence(operation: VersionOperation): void {
     for (const id of idsShownBy(operation)) {
-      const lifetime = this.#lifetimes.get(id) ?? {
+      const lifetime = this.#lifetimes.getOrInsertComputed(id, () => ({
         id,
         firstProof: operation,
         goneAfter: undefined,
         isNull: false,
         value: undefined,
-      };
-      this.#lifetimes.set(id, lifetime);
+      }));
       if (operation.request.kind !== "purge") continue;
       if (lifetime.goneAfter)
         this.#report("resurrected", operation, `removed version ${id}, and so did ${describe(lifetime.goneAfter)}`);

@@ -77,7 +77,7 @@ async function checkBucket(config: WorkloadConfig, runId: string): Promise<boole
 }
 
 export function newRunId(): string {
-  return Buffer.from(systemRandom().bytes(4)).toString("hex");
+  return systemRandom().bytes(4).toHex();
 }
 
 /** @returns undefined if it was stopped before it ran */

@@ -1,4 +1,4 @@
-import { groupBy, QuorumError } from "@quorumfs/core";
+import { QuorumError } from "@quorumfs/core";
 import type { Operation } from "./operation.js";
 import { makeProblem } from "./problem.js";
 import { hasLinearization } from "./search.js";
@@ -29,7 +29,7 @@ export type Verdict =
  *   are too many orders to try
  */
 export function checkLinearizable(history: readonly Operation[]): Verdict {
-  for (const [file, operations] of groupBy(history, ({ file }) => [file])) {
+  for (const [file, operations] of Map.groupBy(history, ({ file }) => file)) {
     if (!isLinearizable(operations, memoryMax))
       return { ok: false, file, minimal: shrink(operations, violationFinder()) };
   }

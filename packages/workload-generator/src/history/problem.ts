@@ -2,7 +2,6 @@
  * Prepares one file's history for the search: numbers the values, drops operations that carry no information, and fills
  * in what can be deduced without searching.
  */
-import { groupBy } from "@quorumfs/core";
 import { type MutationOperation, type Operation, type ReadOperation, type WriteOperation } from "./operation.js";
 import { type Change, type Observed, type Test, absent } from "./register-state.js";
 
@@ -47,7 +46,7 @@ export interface Problem {
 /** Undefined if the operations contradict each other in a way that needs no search. */
 export function makeProblem(operations: readonly Operation[]): Problem | undefined {
   const writes = operations.filter((operation): operation is WriteOperation => mayWrite(operation));
-  const writesByValue = groupBy(writes, ({ value }) => [value]);
+  const writesByValue = Map.groupBy(writes, ({ value }) => value);
   const versions = versionsRead(operations, writesByValue);
   if (!versions) return undefined;
 
@@ -185,7 +184,5 @@ function addUncertainChange(
   change: Change,
   startedAt: number,
 ): void {
-  const group = uncertainGroups.get(key);
-  if (group) group.startsAt.push(startedAt);
-  else uncertainGroups.set(key, { change, startsAt: [startedAt] });
+  uncertainGroups.getOrInsert(key, { change, startsAt: [] }).startsAt.push(startedAt);
 }

@@ -53,9 +53,7 @@ export class LiveCounts {
   }
 
   #countsOf(kind: OperationKind): LiveKind {
-    let counts = this.#kinds.get(kind);
-    if (!counts) this.#kinds.set(kind, (counts = emptyCounts(kind)));
-    return counts;
+    return this.#kinds.getOrInsertComputed(kind, () => emptyCounts(kind));
   }
 }
 

@@ -94,12 +94,12 @@ export class Measurements {
   }
 
   #measurementsOf(kind: OperationKind): KindMeasurements {
-    let kindMeasurements = this.kinds.get(kind);
-    if (!kindMeasurements) {
-      kindMeasurements = { latency: latencyHistogram(), corrected: latencyHistogram(), missed: 0, failed: 0 };
-      this.kinds.set(kind, kindMeasurements);
-    }
-    return kindMeasurements;
+    return this.kinds.getOrInsertComputed(kind, () => ({
+      latency: latencyHistogram(),
+      corrected: latencyHistogram(),
+      missed: 0,
+      failed: 0,
+    }));
   }
 
   /** Sorted by time; complete once the run has ended. */

@@ -41,10 +41,7 @@ export function drive<Operation>(options: DriveOptions<Operation>): Drive {
   let startsInTurn = 0;
   let stopped = false;
   let cancelTimer = (): void => undefined;
-  let resolveEnded = (): void => undefined;
-  const ended = new Promise<void>((resolve) => {
-    resolveEnded = resolve;
-  });
+  const { promise: ended, resolve: resolveEnded } = Promise.withResolvers<void>();
   const cancelDuration = durationMs === undefined ? () => undefined : clock.after(durationMs, stop);
 
   function stop(): void {

@@ -2,7 +2,6 @@ import { attributesAfter, type Extent, isContentHash, QuorumError, chunkBytesMax
 import type { Condition } from "@quorumfs/proto";
 import type { IHasher } from "hash-wasm";
 import { attributesOf } from "../../files/mutation-request.js";
-import { toHex } from "../../model/hex.js";
 import { locateChunks, readChunks } from "../read/download.js";
 import type { TransferContext, TransferScope } from "../context.js";
 import { findWithKey, type OpenedFile } from "../read/decryption.js";
@@ -94,7 +93,7 @@ export class AppendBase {
     const range = { offset: 0, length: file.size };
     await readChunks(this.#context, { ...this.#scope, ...chunks, range }, (piece) => hash.update(piece));
     // The etag of a file uploaded in several parts is not its SHA-256, so there is nothing to compare with.
-    if (!isContentHash(file.etag) || toHex(hash.digest()) === file.etag) return hash;
+    if (!isContentHash(file.etag) || hash.digest().toHex() === file.etag) return hash;
     const message = `the content of ${file.name} does not match its SHA-256; nothing was appended`;
     throw new QuorumError({ code: "corrupt", message });
   }
@@ -168,7 +167,7 @@ export class SavedSha256 {
     } catch {
       return undefined;
     }
-    return toHex(hash.digest()) === etag ? hash : undefined;
+    return hash.digest().toHex() === etag ? hash : undefined;
   }
 
   update(bytes: Uint8Array): void {

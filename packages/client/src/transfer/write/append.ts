@@ -25,7 +25,6 @@ import { storedMarkOf } from "@quorumfs/platform";
 import { attributesOf, mutationOf } from "../../files/mutation-request.js";
 import type { ByteSink, ByteSource, FileContent, PutResult } from "../../model/file.js";
 import type { AppendOptions } from "../../options.js";
-import { toHex } from "../../model/hex.js";
 import type { Lifetime } from "../lifetime.js";
 import { type ChunkOwner, ownerOf, type TransferContext } from "../context.js";
 import { Progress } from "../progress.js";
@@ -123,7 +122,7 @@ class Append {
       // An append cannot be resumed.
       const upload = this.#uploads.get(this.#uploadId);
       if (upload) await freeFailedUpload(this.#context, upload.options, error);
-      throw withRequestId(error, toHex(this.#requestId));
+      throw withRequestId(error, this.#requestId.toHex());
     } finally {
       for (const [id, { options }] of this.#uploads)
         if (id !== this.#uploadId) await freeUpload(this.#context, options);

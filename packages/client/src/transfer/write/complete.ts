@@ -14,7 +14,6 @@ import {
 } from "@quorumfs/core";
 import type { Mutation } from "@quorumfs/proto";
 import type { FileInfo, PutResult } from "../../model/file.js";
-import { toHex } from "../../model/hex.js";
 import type { UploadedPart } from "../../model/uploaded-part.js";
 import type { TransferContext } from "../context.js";
 import { repairChunks } from "./repair.js";
@@ -46,7 +45,7 @@ export async function completeUpload(
 function hasOtherContent(file: FileInfo, parts: readonly UploadedPart[], { ciphertext }: CheckedPutOptions): boolean {
   if (file.size !== parts.reduce((sum, { size }) => sum + size, 0)) return true;
   const isComparable = file.size > inlineBytesMax && !ciphertext && parts.every(({ etag }) => isContentHash(etag));
-  return isComparable && file.etag !== toHex(etagOfParts(parts));
+  return isComparable && file.etag !== etagOfParts(parts).toHex();
 }
 
 async function voteOnParts(
@@ -128,7 +127,7 @@ async function findInlineCompletion(
   const body = { kind: "inline", bytes: new Uint8Array(0) } as const;
   const result = await calls.put(name, { ...call, body, attributes, mutation: { ...call.mutation, condition } });
   // If the file has been overwritten since, the answer describes the empty content of this request.
-  return result.file.size > 0 ? result : { ...result, file: { ...result.file, size, etag: toHex(etag) } };
+  return result.file.size > 0 ? result : { ...result, file: { ...result.file, size, etag: etag.toHex() } };
 }
 
 function errorForLostChunk(

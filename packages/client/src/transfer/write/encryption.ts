@@ -29,7 +29,6 @@ import type { Lifetime } from "../lifetime.js";
 import { readStored } from "../read/get.js";
 import { Content } from "./content.js";
 import { type CheckedPutOptions, putContent } from "./put.js";
-import { toHex } from "../../model/hex.js";
 import { encryptingOf, keepsKey } from "./target-key.js";
 
 interface PutScope {
@@ -175,7 +174,7 @@ async function putUnderKey(
       const part = { number: 0, size: plaintextBytesIn(written.size) };
       const wanted =
         typeof attributes === "function"
-          ? attributes({ size: part.size, etag: toHex(write().contentHash) })
+          ? attributes({ size: part.size, etag: write().contentHash.toHex() })
           : Object.fromEntries(attributes);
       return encryptedAttributes(wanted, key, [part], writeMarkOf(key.dataKey, write()));
     },

@@ -44,7 +44,7 @@ export async function fetchInventory(
       const { chunks, shards } = await bulk.channel.unary(ChunkServiceService.statChunks, request, call);
       answers.set(node, chunks);
       for (const stored of shards?.shards ?? []) {
-        shardsByPosition.set(stored.chunk, [...(shardsByPosition.get(stored.chunk) ?? []), { ...stored, node }]);
+        shardsByPosition.getOrInsert(stored.chunk, []).push({ ...stored, node });
       }
     } catch (thrown) {
       const error = QuorumError.from(thrown);

@@ -28,7 +28,7 @@ import {
 import { ContentProof } from "@quorumfs/security";
 import { attributesOf, lockOf, mutationOf } from "../../files/mutation-request.js";
 import type { ByteSink, PutResult } from "../../model/file.js";
-import { fromHex, toHex } from "../../model/hex.js";
+import { fromHex } from "../../model/hex.js";
 import type { AbortedUpload, UnfinishedUploads } from "../../model/unfinished-upload.js";
 import type { UploadedPart } from "../../model/uploaded-part.js";
 import { checkTimeout } from "../../operation/call-options.js";
@@ -207,10 +207,10 @@ async function storePart(
     const list = checksums && (await upload.writeBytes(checksums, first + extent.checksums.length));
     const proof = contentProof.text ?? listProof.text;
     const size = extent ? extentBytes(extent) : 0;
-    const etag = toHex(await sha256.digest());
+    const etag = (await sha256.digest()).toHex();
     return {
       number,
-      uploadId: toHex(scope.upload),
+      uploadId: scope.upload.toHex(),
       size,
       etag,
       chunks: describeChunks(extent, list),
@@ -289,7 +289,7 @@ async function completeEncrypted(
   };
   const result = await completeUpload(context, scope, parts, { ...call, ciphertext: true, attributes });
   const { etag, attributes: stored } = result.file;
-  const hasTheseParts = stored[s3EnvelopeAttribute] !== key.envelope && etag === toHex(etagOfParts(parts));
+  const hasTheseParts = stored[s3EnvelopeAttribute] !== key.envelope && etag === etagOfParts(parts).toHex();
   const attempt = { requestId: scope.upload, ...write, envelope: key.envelope };
   if (!hasTheseParts) await dataKeys.requireSameContent(result.file, attempt, call);
   return { ...result, file: withPlaintextSize(result.file) };

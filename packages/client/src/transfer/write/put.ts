@@ -19,7 +19,6 @@ import { attributesOf } from "../../files/mutation-request.js";
 import type { ByteSink, ByteSource, FileContent, FileInfo, PutResult } from "../../model/file.js";
 import type { PutOptions, StoredContent, WantedAttributes } from "../../options.js";
 import type { OperationTracer } from "../../tracing/operation-tracer.js";
-import { toHex } from "../../model/hex.js";
 import type { Lifetime } from "../lifetime.js";
 import { ownerOf, type TransferContext } from "../context.js";
 import { Progress } from "../progress.js";
@@ -75,7 +74,7 @@ export function putBytes(
 /** A DataNode compares only chunks that an earlier attempt has also sent: no further ones, and nothing in a record. */
 function requireEtag(result: PutResult, etag: Uint8Array): PutResult {
   const { file } = result;
-  if (file.etag === toHex(etag)) return result;
+  if (file.etag === etag.toHex()) return result;
   throw invalidArgument(`an earlier write with this id has stored other content as ${file.name}; use a new id`);
 }
 
@@ -103,7 +102,7 @@ function computeAttributes(
   { size, etag }: { readonly size: number; readonly etag: Uint8Array },
 ): Readonly<Record<string, string>> {
   try {
-    return attributes({ size, etag: toHex(etag) });
+    return attributes({ size, etag: etag.toHex() });
   } catch (cause) {
     // Wrap even a QuorumError, so that callers always find what they threw in `cause`.
     const { code, message } = QuorumError.from(cause);
@@ -226,7 +225,7 @@ export async function precheckCondition(
       if (test.value && file) throw conditionError({ kind: "absent" });
       return;
     case "ifMatch":
-      if (file?.etag !== toHex(test.value)) throw conditionError({ kind: "etag", etag: test.value });
+      if (file?.etag !== test.value.toHex()) throw conditionError({ kind: "etag", etag: test.value });
       return;
   }
 }

@@ -15,7 +15,7 @@ import { ChunkServiceService, type HeldUpload, type AbortUploadResponse } from "
 import { wallDate } from "../../adapters/wall-date.js";
 import { type NodeAnswer, askNodes } from "../../cluster/ask-nodes.js";
 import type { FileInfo } from "../../model/file.js";
-import { fromHex, toHex } from "../../model/hex.js";
+import { fromHex } from "../../model/hex.js";
 import type { AbortedUpload, UnfinishedUpload, UnfinishedUploads } from "../../model/unfinished-upload.js";
 import type { ListUploadsOptions, OperationOptions, UploadOptions } from "../../options.js";
 import type { QuorumFs } from "../../quorumfs.js";
@@ -38,7 +38,7 @@ export async function listUploads(
   const { answers, unreachable } = splitReplies(await listUploadsOnNodes(context, owner, options));
   const uploadsByKey = new Map<string, UnfinishedUpload>();
   for (const { path, upload, storedBytes, activeAtMs } of answers.flat()) {
-    const [name, uploadId] = [`${bucket}/${path}`, toHex(upload)];
+    const [name, uploadId] = [`${bucket}/${path}`, upload.toHex()];
     const subtotal = uploadsByKey.get(uploadId + name);
     uploadsByKey.set(uploadId + name, {
       name,
@@ -88,7 +88,7 @@ export async function abortUpload(
   return {
     freedBytes: answers.reduce((sum, { freedBytes }) => sum + freedBytes, 0),
     keptBytes: answers.reduce((sum, { keptBytes }) => sum + keptBytes, 0),
-    isS3: await closeS3Upload(context, owner, toHex(upload), options),
+    isS3: await closeS3Upload(context, owner, upload.toHex(), options),
     unreachable,
   };
 }

@@ -37,8 +37,7 @@ export function directoryPlace(directory: string): Place {
       if (path !== root && dirname(path) !== root) await requireFolder(dirname(path), heir);
       await makeDirectory(path, heir);
     };
-    const making = folders.get(path) ?? make();
-    folders.set(path, making);
+    const making = folders.getOrInsertComputed(path, make);
     making.catch(() => folders.delete(path));
     return making;
   }

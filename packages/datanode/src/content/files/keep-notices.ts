@@ -113,15 +113,15 @@ export class KeepNotices {
   /** @param done called once, with whether the node has applied this notice or a newer one */
   notify(node: NodeId, notice: KeepNotice, done: Done = noop): void {
     if (this.#closed) return done(false);
-    let queue = this.#queues.get(node);
-    if (!queue) {
-      queue = new NoticeQueue({
-        clock: this.#options.clock,
-        send: (notices) => this.#options.pieces.keepAll(node, notices),
-        onDropped: (droppedNotice, reason) => this.#onDropped(node, droppedNotice, reason),
-      });
-      this.#queues.set(node, queue);
-    }
+    const queue = this.#queues.getOrInsertComputed(
+      node,
+      () =>
+        new NoticeQueue({
+          clock: this.#options.clock,
+          send: (notices) => this.#options.pieces.keepAll(node, notices),
+          onDropped: (droppedNotice, reason) => this.#onDropped(node, droppedNotice, reason),
+        }),
+    );
     queue.add(notice, done);
   }
 
@@ -150,8 +150,7 @@ export class KeepNotices {
     });
     for (const node of view.place(bucket, owner.path)?.voters.members ?? []) {
       if (view.nodes.get(node)?.state === "down") continue;
-      const confirmations = this.#confirmations.get(node) ?? [];
-      this.#confirmations.set(node, confirmations);
+      const confirmations = this.#confirmations.getOrInsert(node, []);
       if (confirmations.push(confirmation) === confirmationsMax) this.#sendConfirmations(node);
     }
   }

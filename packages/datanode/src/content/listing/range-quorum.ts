@@ -20,7 +20,6 @@ import {
   type ListingGap,
   type NodeFailure,
   type NodeId,
-  noop,
   type PartitionId,
   QuorumError,
   quorumShortfall,
@@ -126,8 +125,7 @@ class RangeRound {
   readonly #askedNodes = new Set<NodeId>();
   #abort: CancelSource | undefined;
   /** This node's rows; undefined if the local read fails or is late, in which case the others must send the values. */
-  readonly #localRows: Promise<RangeRows | undefined>;
-  #resolveLocalRows: (rows: RangeRows | undefined) => void = noop;
+  readonly #localRows = Promise.withResolvers<RangeRows | undefined>();
   #hasHedged = false;
   /** Some node has a newer layout. */
   #isOutdated = false;
@@ -147,7 +145,6 @@ class RangeRound {
     this.#options = options;
     this.#query = query;
     this.#onEnd = onEnd;
-    this.#localRows = new Promise((resolve) => (this.#resolveLocalRows = resolve));
     this.#voters = bucketVotersOf(query.view, query.bucket);
   }
 
@@ -159,7 +156,7 @@ class RangeRound {
     const busyMs = Math.min(hedgeMaxMs, hedgeFactor * latency.expectedMs(clock.nowMs()));
     this.#cancelHedge = clock.after(Math.max(busyMs, hedgeBaseMs + keys * hedgePerEntryMs), () => {
       this.#hasHedged = true;
-      this.#resolveLocalRows(undefined);
+      this.#localRows.resolve(undefined);
       this.#askRest();
       this.#finishIfDecided();
     });
@@ -203,7 +200,7 @@ class RangeRound {
         const { code, message } = error;
         if (code === "corrupt") this.#lossError = error;
         if (code === "precondition_failed") this.#isOutdated = true;
-        if (this.#options.isLocal(node)) this.#resolveLocalRows(undefined);
+        if (this.#options.isLocal(node)) this.#localRows.resolve(undefined);
         this.#failures.push({ node, reason: message });
         if (!this.#ended) this.#askRest();
         this.#finishIfDecided();
@@ -222,7 +219,7 @@ class RangeRound {
       const page = await scans.rangeRead(range);
       // Check again, because the layout may have changed during the read.
       await checkRangeLayout(context, view.layoutNumber);
-      this.#resolveLocalRows(page.rows);
+      this.#localRows.resolve(page.rows);
       return page;
     }
     const peer = peers.find(node);
@@ -236,7 +233,7 @@ class RangeRound {
     const response = await this.#call(peer, request, timeoutMs);
     latency.measured(clock.nowMs() - sinceMs, clock.nowMs());
     if (!takesSharedVotes) return rangePageFromWire(response);
-    const localRows = await this.#localRows;
+    const localRows = await this.#localRows.promise;
     return localRows ? rangePageFromWire(response, localRows) : this.#pageOf(node, false);
   }
 
@@ -333,8 +330,7 @@ const votersCache = new WeakMap<ClusterView, Map<BucketId, BucketVoters>>();
 
 /** Cached per view, since there may be a thousand sets of voters, and by id, since each call has a twin of its own. */
 function bucketVotersOf(view: ClusterView, bucket: BucketView): BucketVoters {
-  const byBucket = votersCache.get(view) ?? new Map<BucketId, BucketVoters>();
-  votersCache.set(view, byBucket);
+  const byBucket = votersCache.getOrInsertComputed(view, () => new Map<BucketId, BucketVoters>());
   const cached = byBucket.get(bucket.id);
   if (cached) return cached;
   const assignments = assignmentsOf(view.layout);
@@ -347,8 +343,7 @@ function bucketVotersOf(view: ClusterView, bucket: BucketView): BucketVoters {
       .map(({ members, read }) => `${read} of ${members.toSorted((a, b) => a - b).join()}`)
       .join(";");
     for (const node of voters.members) {
-      const voter = byNode.get(node) ?? { electorates: [], partitions: 0 };
-      byNode.set(node, voter);
+      const voter = byNode.getOrInsertComputed(node, () => ({ electorates: [], partitions: 0 }));
       voter.partitions += 1;
       if (!distinct.has(key)) voter.electorates.push(voters);
     }

@@ -422,7 +422,7 @@ export class SpareRecords implements RecordChanges {
   }
 
   get #storeId(): string {
-    return Buffer.from(this.#options.local.identity.storeId).toString("hex");
+    return this.#options.local.identity.storeId.toHex();
   }
 
   async #copyChanges(spare: Disk, { isLast = false } = {}): Promise<void> {
@@ -444,7 +444,7 @@ export class SpareRecords implements RecordChanges {
       ceiling: replica().repair.ceiling ?? 0,
       completeRun: isLast && wasComplete && !this.#coverage.from ? local.identity.incarnation : undefined,
       logRow,
-      comparison: coverage.from && { kind: coverage.kind, from: Buffer.from(coverage.from).toString("hex") },
+      comparison: coverage.from && { kind: coverage.kind, from: coverage.from.toHex() },
       position: positionOf(this.#progress),
     };
     await spare.commit([...rows, ...(hasViewChanged ? this.#copier.viewWrites(spare) : []), stateWrite(spare, state)]);

@@ -38,14 +38,14 @@ export interface StoreProgress {
 
 export function positionOf({ starts, commits }: StoreProgress): SpareState["position"] {
   const run = starts.at(-1);
-  return run && { incarnation: run.incarnation, runId: asBuffer(run.runId).toString("hex"), commits };
+  return run && { incarnation: run.incarnation, runId: run.runId.toHex(), commits };
 }
 
 /** Whether the spare has seen commits that its store lacks, so that the store is an old copy. */
 export function isAhead({ position }: SpareState, { starts, commits }: StoreProgress): boolean {
   // The history of a store does not reach back for ever.
   if (!position || (starts[0]?.incarnation ?? Infinity) > position.incarnation) return false;
-  const at = starts.findIndex(({ runId }) => asBuffer(runId).toString("hex") === position.runId);
+  const at = starts.findIndex(({ runId }) => runId.toHex() === position.runId);
   return at < 0 || (starts[at + 1]?.commits ?? commits) < position.commits;
 }
 

@@ -139,8 +139,12 @@ export async function readWindow(
       const { bucket, path } = record;
       if (endsAt && compareNames(record, endsAt) > 0) break;
       const name = `${bucket}/${path}`;
-      let file = files.get(name);
-      if (!file) files.set(name, (file = { bucket, path, partition: partitionOf(record), held: new Map() }));
+      const file = files.getOrInsertComputed(name, () => ({
+        bucket,
+        path,
+        partition: partitionOf(record),
+        held: new Map(),
+      }));
       file.held.set(node, record);
     }
     if (endsAt || !nodeFloors) continue;

@@ -222,8 +222,7 @@ export class BucketTotals {
   }
 
   #addTo(bucket: BucketId, partition: number, change: Tally): void {
-    let totals = this.#buckets.get(bucket);
-    if (!totals) this.#buckets.set(bucket, (totals = new Totals()));
+    const totals = this.#buckets.getOrInsertComputed(bucket, () => new Totals());
     totals.add(partition, change);
     if (totals.fileCount === 0) this.#buckets.delete(bucket);
   }

@@ -66,7 +66,7 @@ export class AuditLog {
 
   static async open(options: AuditLogOptions): Promise<AuditLog> {
     const { files, random, log } = options;
-    const newName = () => Buffer.from(random.bytes(16)).toString("hex");
+    const newName = () => random.bytes(16).toHex();
     const existingLog = await findAudit(files, { newName, log });
     const audit = new AuditLog(options, existingLog, existingLog?.log ?? newName());
     if (existingLog?.isClosed === false) {

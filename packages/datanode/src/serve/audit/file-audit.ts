@@ -1,6 +1,5 @@
 /** Records who did what to which file, in buckets that have auditing enabled. */
 import { auditNameOf, parseAuditName, type CallContext, type Clock, type Principal, QuorumError } from "@quorumfs/core";
-import { asBuffer } from "@quorumfs/platform";
 import type { ChangeVersionRequest, FileInfo, OmittedRefusals, RecordRefusalsRequest } from "@quorumfs/proto";
 import { type OnRefused, RefusalLimit } from "@quorumfs/security";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
@@ -159,7 +158,7 @@ export class FileAudit {
     return (
       `{"at":${this.#options.clock.wallMs()},${caller.text(actsFor)}"op":"${nameOf(operation)}","bucket":"${value.bucket}",` +
       `"path":${JSON.stringify(path)},"outcome":"${result ? "ok" : QuorumError.from(error).code}"` +
-      `${result ? versionTextOf(result) : ""}${id.length === 0 ? "" : `,"request":"${asBuffer(id).toString("hex")}"`}}`
+      `${result ? versionTextOf(result) : ""}${id.length === 0 ? "" : `,"request":"${id.toHex()}"`}}`
     );
   }
 }

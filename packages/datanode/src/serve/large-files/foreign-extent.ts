@@ -1,4 +1,4 @@
-import { type Extent, groupBy, sameBytes } from "@quorumfs/core";
+import { type Extent, sameBytes } from "@quorumfs/core";
 import { uploadName } from "../../store/chunks/chunk-key.js";
 
 /**
@@ -14,7 +14,7 @@ export function foreignExtentIn(
   options: { readonly own: Uint8Array; readonly current: readonly Extent[] },
 ): Extent | undefined {
   const { own, current } = options;
-  const byUpload = groupBy(current, (extent) => [uploadName(extent.upload)]);
+  const byUpload = Map.groupBy(current, (extent) => uploadName(extent.upload));
   return extents.find((extent) => {
     if (sameBytes(extent.upload, own)) return false;
     return !(byUpload.get(uploadName(extent.upload)) ?? []).some((whole) => contains(whole, extent));

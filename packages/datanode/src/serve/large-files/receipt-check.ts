@@ -106,8 +106,7 @@ export class ReceiptCheck {
   }
 
   #remember(node: NodeId, key: KnownKey): void {
-    const keys = this.#keys.get(node) ?? new Map<number, KnownKey>();
-    this.#keys.set(node, keys);
+    const keys = this.#keys.getOrInsertComputed(node, () => new Map<number, KnownKey>());
     if (!keys.has(key.id)) keys.set(key.id, key);
     // These were out of use before this question. So if a later one returns such a key, it is for later receipts only.
     for (const { id, asked } of keys.values()) if (key.asked.nowMs - asked.nowMs >= receiptMemoryMs) keys.delete(id);

@@ -102,7 +102,7 @@ export class ChunkDamage {
 
 /** The fields that identify a chunk in logs. */
 export function logFieldsOf({ owner, upload, index, shard }: ChunkKey) {
-  const fields = { bucket: owner.bucket, path: owner.path, upload: Buffer.from(upload).toString("hex"), index };
+  const fields = { bucket: owner.bucket, path: owner.path, upload: upload.toHex(), index };
   return shard ? { ...fields, shard: `${shard.number} of ${schemeName(shard)}` } : fields;
 }
 

@@ -124,5 +124,5 @@ export function ownerOfRecord(bucket: BucketId, path: string): FileOwner {
 
 /** An upload id as used in messages, logs and lookups: 32 hexadecimal digits. */
 export function uploadName(upload: Uint8Array): string {
-  return Buffer.from(upload.buffer, upload.byteOffset, upload.byteLength).toString("hex");
+  return upload.toHex();
 }

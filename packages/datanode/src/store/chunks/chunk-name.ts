@@ -9,7 +9,6 @@
  * Each file thus says which records it belongs with, even if directories of different stores or ages are mixed. Up to
  * 0.2.0 the hash had 24 bytes, so those files look like another store's.
  */
-import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import type { Random } from "@quorumfs/core";
 
@@ -24,7 +23,7 @@ export interface StoreMoment {
 }
 
 export function newFileName(chunkKey: Uint8Array, { storeId, commits }: StoreMoment, random: Random): string {
-  const unique = Buffer.from(random.bytes(8)).toString("hex");
+  const unique = random.bytes(8).toHex();
   return `${keyHashOf(chunkKey)}${tagOf(storeId)}${commits.toString(16).padStart(12, "0")}${unique}`;
 }
 
@@ -45,5 +44,5 @@ export function originOf(place: string, { storeId, commits }: StoreMoment): "ear
 }
 
 function tagOf(storeId: Uint8Array): string {
-  return Buffer.from(storeId).toString("hex", 0, 6);
+  return storeId.toHex();
 }

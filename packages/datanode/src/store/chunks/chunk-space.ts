@@ -46,8 +46,7 @@ async function leasesByBucket(index: ChunkIndex, nowMs: number): Promise<Readonl
   for await (const { key, value } of index.scan(index.tables.leases, wholeTable)) {
     const lease = openLeaseRow(key, value);
     if (!lease || lease.bytes <= 0) continue;
-    const sum = sums.get(bucketPartOf(key)) ?? { ...noLeases };
-    sums.set(bucketPartOf(key), sum);
+    const sum = sums.getOrInsertComputed(bucketPartOf(key), () => ({ ...noLeases }));
     if (lease.untilMs > nowMs) {
       sum.runningBytes += lease.bytes;
       sum.untilMs = Math.max(sum.untilMs, lease.untilMs);

@@ -144,8 +144,7 @@ export class ChunkSummary {
     const slices = new Map<number, { readonly key: Buffer; readonly row: Buffer }>();
     const rowOf = (group: number, slice: number): Buffer => {
       const name = group * slicesPerGroup + slice;
-      const entry = slices.get(name) ?? this.#slice(group, slice);
-      slices.set(name, entry);
+      const entry = slices.getOrInsertComputed(name, () => this.#slice(group, slice));
       return entry.row;
     };
     const buckets = this.#areRowsStored ? change.buckets : new Map([...this.#buckets, ...change.buckets]);

@@ -430,8 +430,7 @@ export class IndexChange {
     const name = latin1(key);
     const write = this.#pendingWrites.get(table)?.get(name);
     if (write) return write.value && asBuffer(write.value);
-    let rows = this.#storedRows.get(table);
-    if (!rows) this.#storedRows.set(table, (rows = new Map<string, Buffer | undefined>()));
+    const rows = this.#storedRows.getOrInsertComputed(table, () => new Map<string, Buffer | undefined>());
     if (!rows.has(name)) {
       const bytes = table.get(key);
       rows.set(name, bytes && asBuffer(bytes));
@@ -440,8 +439,7 @@ export class IndexChange {
   }
 
   #put(table: Table, key: Buffer, value: Buffer | undefined): void {
-    let rows = this.#pendingWrites.get(table);
-    if (!rows) this.#pendingWrites.set(table, (rows = new Map<string, TableWrite>()));
+    const rows = this.#pendingWrites.getOrInsertComputed(table, () => new Map<string, TableWrite>());
     rows.set(latin1(key), { table, key, value });
     this.#unknownUpload = undefined;
   }

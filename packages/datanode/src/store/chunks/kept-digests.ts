@@ -153,8 +153,7 @@ export class KeptDigests {
   }
 
   #toChange(group: number, slice: number): { readonly slice: Buffer; readonly sum: Buffer } {
-    const digests = this.#digests.get(group) ?? Buffer.from(noDigests);
-    this.#digests.set(group, digests);
+    const digests = this.#digests.getOrInsertComputed(group, () => Buffer.from(noDigests));
     return { slice: this.sliceOf(group, slice), sum: digests.subarray(groupDigestOffset) };
   }
 }

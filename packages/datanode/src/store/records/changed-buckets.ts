@@ -19,7 +19,7 @@ export class ChangedBuckets implements RecordChanges {
 
   constructor(options: { readonly next: RecordChanges; readonly runId: Uint8Array }) {
     this.#next = options.next;
-    this.#run = `${Buffer.from(options.runId).toString("hex")}:`;
+    this.#run = `${options.runId.toHex()}:`;
   }
 
   changed(file: FileState, before: StoredRecord | undefined): void {

@@ -4,7 +4,6 @@ import {
   CancelSource,
   invalidArgument,
   type Log,
-  noop,
   QuorumError,
   type Route,
   type ServedDuplex,
@@ -81,10 +80,10 @@ class ServedConnection implements FrameHandler {
   /** Calls that have ended, but whose last frame has not been written to the kernel yet. */
   #unsentAnswers = 0;
   #isDraining = false;
-  #onClosed: () => void = noop;
+  readonly #closing = Promise.withResolvers<void>();
 
   constructor(socket: Socket, peer: string, routes: ReadonlyMap<string, BulkRoute>) {
-    this.closed = new Promise((resolve) => (this.#onClosed = resolve));
+    this.closed = this.#closing.promise;
     this.#routes = routes;
     this.#caller = { peer, proved: provedOf(socket) };
     this.#frames = new FramedSocket(socket.setKeepAlive(true, keepAliveMs), alignedBuffers, this);
@@ -114,7 +113,7 @@ class ServedConnection implements FrameHandler {
   onClose(): void {
     clearTimeout(this.#idleTimer);
     this.#call?.onDisconnect();
-    this.#onClosed();
+    this.#closing.resolve();
   }
 
   #begin({ path, metadata }: BulkCall): void {

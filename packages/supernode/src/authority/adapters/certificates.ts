@@ -118,5 +118,5 @@ function kindOf(name: string): "url" | "ip" | "dns" {
 function newSerialNumber(): string {
   const bytes = webcrypto.getRandomValues(new Uint8Array(16));
   bytes[0] = ((bytes[0] ?? 0) & 0x7f) | 0x40;
-  return Buffer.from(bytes).toString("hex");
+  return bytes.toHex();
 }

@@ -3,7 +3,7 @@
  * guarantee that was broken. Most rely on versions: they grow with each mutation of a file, and a read after an
  * acknowledgement must see that version or a newer one. S3 exposes no versions, so the other rules rely on time alone.
  */
-import { bisect, groupBy } from "@quorumfs/core";
+import { bisect } from "@quorumfs/core";
 import type { DeleteOperation, Operation, ReadOperation } from "@quorumfs/workload-generator";
 
 export const violationKinds = [
@@ -51,7 +51,7 @@ interface KnownState {
 
 /** @param finalFrom reads that start at or after this time see the healed cluster, so anything they miss is lost */
 export function findViolations(history: readonly Operation[], finalFrom: number): readonly Violation[] {
-  return [...groupBy(history, ({ file }) => [file])].flatMap(([file, operations]) => {
+  return [...Map.groupBy(history, ({ file }) => file)].flatMap(([file, operations]) => {
     const all = [
       ...findCorruptReads(file, operations),
       ...findOutdatedReads(file, operations, finalFrom),

@@ -165,8 +165,7 @@ export class ClaimProbes {
   #judgeUp(nodes: readonly NodeInfo[], replicas: Pick<FileState, "holders" | "behind">): void {
     const { clock, onFalseClaim } = this.#options;
     for (const { id, state } of nodes) {
-      const watch = this.#ups.get(id) ?? new GreenWatch();
-      this.#ups.set(id, watch);
+      const watch = this.#ups.getOrInsertComputed(id, () => new GreenWatch());
       watch.noteCheck(state === "up", clock.nowMs());
       const isStored = replicas.holders.includes(id);
       if ((isStored || replicas.behind.includes(id)) && watch.noteRequest(isStored, clock.nowMs())) {

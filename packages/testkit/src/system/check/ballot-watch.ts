@@ -1,4 +1,3 @@
-import { Buffer } from "node:buffer";
 import { type Ballot, blockOf, type Value } from "@quorumfs/core";
 import { requestFromWire } from "@quorumfs/datanode";
 import { type ExchangeRequest, ReplicaServiceService } from "@quorumfs/proto";
@@ -53,6 +52,6 @@ function isExchange(message: unknown): message is ExchangeRequest {
 function fingerprint(value: Value): string {
   const { kind, version, size, etag, ring } = value;
   const ballot = `${version.counter}.${version.node}.${version.incarnation}`;
-  const marks = ring.map(({ requestId, counter }) => `${Buffer.from(requestId).toString("hex")}:${counter}`).join();
-  return `${kind} ${ballot} ${size} ${Buffer.from(etag).toString("hex")} ${marks} ${JSON.stringify(blockOf(value))}`;
+  const marks = ring.map(({ requestId, counter }) => `${requestId.toHex()}:${counter}`).join();
+  return `${kind} ${ballot} ${size} ${etag.toHex()} ${marks} ${JSON.stringify(blockOf(value))}`;
 }

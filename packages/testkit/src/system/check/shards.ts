@@ -45,7 +45,7 @@ export function findShardMismatch(
         index: key.readUInt32BE(chunkKeyEnd - 4),
       };
       const chunk = key.toString("hex", 0, chunkKeyEnd);
-      byChunk.set(chunk, [...(byChunk.get(chunk) ?? []), { node: nodeId, ...name, bytes, shard }]);
+      byChunk.getOrInsert(chunk, []).push({ node: nodeId, ...name, bytes, shard });
     }
   }
   if (byChunk.size !== chunks) return `there are ${byChunk.size} chunks, but versions reference ${chunks}`;

@@ -75,12 +75,7 @@ export class Links {
 
   #linkBetween(from: Machine, to: Machine): Link {
     const name = `${from.name}>${to.name}`;
-    let link = this.#links.get(name);
-    if (!link) {
-      link = new Link();
-      this.#links.set(name, link);
-    }
-    return link;
+    return this.#links.getOrInsertComputed(name, () => new Link());
   }
 
   get world(): World {

@@ -71,12 +71,7 @@ export class Volume {
   }
 
   rows(table: string): Rows {
-    let rows = this.tables.get(table);
-    if (!rows) {
-      rows = new Rows();
-      this.tables.set(table, rows);
-    }
-    return rows;
+    return this.tables.getOrInsertComputed(table, () => new Rows());
   }
 
   /** The content files that the DataNode has not put into its quarantine. */

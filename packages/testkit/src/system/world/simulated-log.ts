@@ -39,7 +39,7 @@ function jsonReplacer(this: unknown, _key: string, value: unknown): unknown {
 }
 
 function shortHex(bytes: Uint8Array): string {
-  const hex = Buffer.from(bytes.subarray(0, 12)).toString("hex");
+  const hex = bytes.subarray(0, 12).toHex();
   return bytes.length > 12 ? `${hex}…(${bytes.length})` : hex;
 }
 

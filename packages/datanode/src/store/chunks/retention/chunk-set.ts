@@ -22,8 +22,7 @@ export class ChunkSet {
     const byUpload = new Map<string, { readonly upload: Uint8Array; readonly spans: Span[] }>();
     for (const { upload, first, count } of ranges) {
       const hexId = uploadName(upload);
-      const entry = byUpload.get(hexId) ?? { upload, spans: [] };
-      byUpload.set(hexId, entry);
+      const entry = byUpload.getOrInsertComputed(hexId, () => ({ upload, spans: [] }));
       entry.spans.push({ first, end: first + count });
     }
     for (const [hexId, { spans }] of byUpload) this.#spans.set(hexId, mergeSpans(spans));
