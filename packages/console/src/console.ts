@@ -166,6 +166,7 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
     port,
     whenTaken: "next",
     names,
+    allowsRewrittenHost: authentication.needs !== "nothing",
     handler,
     tls,
     allowsPlaintext: (request) =>

@@ -44,7 +44,7 @@ export async function runningGateways({ client, request, signal }: RequestContex
     }));
 }
 
-/** Behind a proxy that ends TLS, only the header Origin has the right scheme. `serveHttp` has checked its host. */
+/** Behind a proxy, only the header Origin has the right scheme, name and port. Other sites' pages get no answer. */
 export function originOf(request: IncomingMessage): string {
   return request.headers.origin ?? `${isEncrypted(request) ? "https" : "http"}://${request.headers.host}`;
 }

@@ -9,6 +9,8 @@ const ownersSockets = new WeakSet<Socket>();
 /** @throws Refusal 403 */
 export async function requireOwner(socket: Socket): Promise<void> {
   if (ownersSockets.has(socket) || (await isFromOwner(socket))) return void ownersSockets.add(socket);
-  const message = "this console serves only the user who has started it; for others, set --console-token-file";
+  const message =
+    "this console serves only the user who has started it; to let others in, start it with a token in " +
+    "--console-token-file or QUORUMFS_CONSOLE_TOKEN";
   throw new Refusal(403, "permission_denied", message);
 }

@@ -191,7 +191,7 @@ function discardRemainingBody(request: IncomingMessage, response: ServerResponse
 
 /**
  * Protects against cross-site request forgery: rejects requests from other sites' pages, and changes that an HTML form
- * could have sent.
+ * could have sent. Another site cannot add our header, since the console grants no CORS preflight.
  *
  * @throws Refusal 403
  */

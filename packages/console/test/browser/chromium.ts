@@ -24,7 +24,7 @@ const args = [
   `--disable-features=${disabledFeatures.join()}`,
   // Whatever features a later version adds, they reach no other host.
   "--no-proxy-server",
-  "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.*",
+  "--host-resolver-rules=MAP console.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.*",
 ];
 
 /** Enough to update the package lists and install 100 MB. */

@@ -13,26 +13,40 @@ export interface HostHeaders {
   /** The headers as received. */
   readonly host: string | undefined;
   readonly origin: string | undefined;
+  /** `Sec-Fetch-Site` */
+  readonly fetchSite?: string | undefined;
 }
 
-/**
- * @param names additional host names of the server; if there are none and it does not listen on loopback, any name is
- *   accepted
- * @returns a human-readable reason to reject the request; undefined if it is acceptable
- */
-export function foreignRequestReason(
-  { host, origin }: HostHeaders,
-  server: { readonly listensOn: string; readonly names: readonly string[] },
-): string | undefined {
+export interface OwnHost {
+  readonly listensOn: string;
+  /** Its further host names. If there are none and it does not listen on loopback, any name is accepted. */
+  readonly names: readonly string[];
+  /** See `ServeHttpOptions`. */
+  readonly allowsRewrittenHost?: boolean | undefined;
+}
+
+/** @returns a human-readable reason to reject the request; undefined if it is acceptable */
+export function foreignRequestReason({ host, origin, fetchSite }: HostHeaders, server: OwnHost): string | undefined {
   if (host === undefined) return "the request has no Host header";
   const name = hostNameOf(host);
   const { listensOn, names } = server;
   const isOwnName = isLoopback(name) || names.includes(name) || (!isLoopback(listensOn) && names.length === 0);
-  if (!isOwnName) return "this server does not answer to the name in the Host header";
-  if (origin === undefined) return undefined;
-  if (!URL.canParse(origin) || new URL(origin).host !== hostOf(host))
-    return "the request comes from a page on another site";
-  return undefined;
+  if (!isOwnName)
+    return "this server does not answer to the name in the Host header; for a console, add it with --console-name";
+  if (!isOfOtherHost({ host, origin })) return undefined;
+  if (server.allowsRewrittenHost && mayBeOwnPage({ origin, fetchSite })) return undefined;
+  return "the request comes from a page on another site, or through a proxy that changes the Host header";
+}
+
+function isOfOtherHost({ host = "", origin }: Partial<HostHeaders>): boolean {
+  return origin !== undefined && URL.parse(origin)?.host !== hostOf(host);
+}
+
+/** Browsers say whether the page is the server's own, except over plain HTTP to another machine. */
+function mayBeOwnPage({ origin = "", fetchSite }: Omit<HostHeaders, "host">): boolean {
+  if (fetchSite !== undefined) return fetchSite === "same-origin";
+  const page = URL.parse(origin);
+  return page?.protocol === "http:" && !isLoopback(page.hostname);
 }
 
 /** A proxy on this machine connects from loopback too, but adds headers, or passes on the name that its client used. */
@@ -42,10 +56,11 @@ export function isDirectFromLoopback({ socket, headers }: IncomingMessage): bool
   return isLoopbackAddress(socket.remoteAddress) && isOwnName && !isProxied(headers);
 }
 
-/** Like {@link claimedAddressesIn}, but also counts a proxy on this machine that shows only in the Host header. */
+/** Like {@link claimedAddressesIn}, but also counts a proxy on this machine that shows only in Host or Origin. */
 export function claimedClientsOf(request: IncomingMessage): readonly string[] {
   const claims = claimedAddressesIn(request.headers);
-  const isUnnamed = isLoopbackAddress(request.socket.remoteAddress) && !isDirectFromLoopback(request);
+  const isDirect = isDirectFromLoopback(request) && !isOfOtherHost(request.headers);
+  const isUnnamed = isLoopbackAddress(request.socket.remoteAddress) && !isDirect;
   return claims.length === 0 && isUnnamed ? [""] : claims;
 }
 

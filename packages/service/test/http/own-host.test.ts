@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import { foreignRequestReason, isLoopback } from "../../src/http/own-host.js";
+import { claimedClientsOf, foreignRequestReason, isLoopback } from "../../src/http/own-host.js";
 
 describe("Host and Origin checks", () => {
   test.each(["localhost", "127.0.0.1", "127.8.9.10", "::1", "[::1]", "LOCALHOST"])(
@@ -45,5 +45,28 @@ describe("Host and Origin checks", () => {
     ["a name that was not given", "other.example.com", undefined, named],
   ])("rejects: %s", (_what, host, origin, server) => {
     expect(foreignRequestReason({ host, origin }, server)).not.toBeUndefined();
+  });
+
+  test.each([
+    ["https://store.example:8443", "same-origin", true],
+    ["http://localhost:8080", "same-origin", true],
+    ["http://store.example:8080", undefined, true],
+    ["https://evil.example", "cross-site", false],
+    ["http://store.example:3000", "same-site", false],
+    ["https://evil.example", undefined, false],
+    ["http://localhost:3000", undefined, false],
+    ["null", undefined, false],
+  ])("behind a proxy that rewrites Host, a page at %s that is called %s passes: %s", (origin, fetchSite, passes) => {
+    for (const host of ["store.example", "127.0.0.1:9001"]) {
+      const reason = foreignRequestReason({ host, origin, fetchSite }, { ...everywhere, allowsRewrittenHost: true });
+      expect(reason === undefined).toBe(passes);
+      expect(foreignRequestReason({ host, origin, fetchSite }, everywhere)).toContain("proxy");
+    }
+  });
+
+  test("a proxy on this machine that shows only in Origin does not count as a local caller", () => {
+    const from = (origin) => ({ socket: { remoteAddress: "127.0.0.1" }, headers: { host: "127.0.0.1:9001", origin } });
+    expect(claimedClientsOf(from("http://127.0.0.1:9001"))).toEqual([]);
+    expect(claimedClientsOf(from("http://store.example"))).toEqual([""]);
   });
 });

@@ -50,6 +50,12 @@ export interface ServeHttpOptions {
   readonly handler?: HttpHandler;
   /** Host names that the server answers to, besides the loopback names. */
   readonly names?: readonly string[];
+  /**
+   * Lets a page through whose Origin differs from Host, as behind many proxies, unless the browser shows that it is on
+   * another site. Over plain HTTP it does not, so the handler must require a login, and for each change a header that
+   * other sites cannot send. Default false.
+   */
+  readonly allowsRewrittenHost?: boolean;
   readonly limits?: Partial<HttpLimits>;
   /** Also serves TLS on the same port, with the source's current certificate. Default: plaintext only. */
   readonly tls?: TlsSource | undefined;
@@ -130,8 +136,8 @@ async function handleRequest(
   try {
     if (target.length > urlBytesMax) return refuse(response, 414, "the URL is too long");
     const rejectionReason = foreignRequestReason(
-      { host: headers.host, origin: headers.origin },
-      { listensOn: host, names },
+      { host: headers.host, origin: headers.origin, fetchSite: headers["sec-fetch-site"] },
+      { listensOn: host, names, allowsRewrittenHost: options.allowsRewrittenHost },
     );
     if (rejectionReason !== undefined) return refuse(response, 403, rejectionReason);
     if (!target.startsWith("/") || !URL.canParse(`http://localhost${target}`)) {
