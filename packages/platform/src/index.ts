@@ -6,7 +6,8 @@ export {
   pageBytes,
   plainBuffers,
 } from "./adapters/buffer-pool.js";
-export { certificateFromFiles, type CertificateFromFiles } from "./adapters/certificate-from-files.js";
+export type { CertificateFromFiles } from "./adapters/certificate-from-files.js";
+export { servedCertificates } from "./adapters/served-certificates.js";
 export { closeDataDirectory, closeDirectory, closeEntries, closeNewFiles } from "./adapters/closed-directory.js";
 export { isFromOwner } from "./adapters/connection-owner.js";
 export { decodeText } from "./adapters/decode-text.js";

@@ -166,6 +166,11 @@ export const flags = {
     defaultDescription: "none",
     describe: "PEM file with the key of --tls-cert",
   },
+  "tls-cert-dir": {
+    type: "string",
+    defaultDescription: "none",
+    describe: "Directory whose folders have a public.crt and private.key each, for clients that ask for their names",
+  },
   "tls-name": {
     type: "string",
     array: true,
@@ -356,6 +361,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
       join: values.join === "" ? undefined : new Secret(values.join),
       certificateFile: values["tls-cert"],
       keyFile: values["tls-key"],
+      directory: values["tls-cert-dir"],
       names: parseTlsNames(values["tls-name"]),
     },
     processes,

@@ -24,6 +24,7 @@ const contents = {
   "certs/public.crt": "",
   "certs/private.key": "",
   "certs/CAs/ours.crt": "",
+  "certs/other.example/public.crt": "",
   "half/public.crt": "",
   "old2/.minio.sys/format.json": "{}",
   "folders/full/file": "",
@@ -160,6 +161,8 @@ test("with certificates, other machines must use HTTPS", async () => {
   const { s3, supernode, minio } = await configOf("server ~/data -S ~/certs");
   expect(s3).toContain(`--tls-cert=${root}/certs/public.crt`);
   expect(supernode).toContain(`--console-key=${root}/certs/private.key`);
+  expect(s3).toContain(`--tls-cert-dir=${root}/certs`);
+  expect(supernode).toContain(`--console-cert-dir=${root}/certs`);
   expect([...s3, ...supernode].join(" ")).not.toContain("allow-http");
   expect(minio.notices).toEqual([expect.stringContaining("NODE_EXTRA_CA_CERTS")]);
 });

@@ -16,6 +16,8 @@ export interface TlsSource {
   readonly authority: string;
   /** Undefined if the process is only a client and has no certificate. */
   readonly own: OwnCertificate | undefined;
+  /** A server presents one of these instead to a client that asks for one of its host names (SNI). */
+  readonly further?: readonly OwnCertificate[] | undefined;
   /** @returns a function that unsubscribes */
   onChange(listener: () => void): () => void;
 }

@@ -6,6 +6,7 @@ const refused = [
   ...["advertise", "join", "supernode", "spare", "initial-nodes", "node-id", "machine", "zone", "disks", "processes"],
   ...["tls", "tls-cert", "tls-key", "tls-name", "authority-dir", "copy-dir", "secret-file", "encrypt-with", "old-key"],
   ...[
+    "tls-cert-dir",
     "reseed-from",
     "reseed-lost",
     "generation",

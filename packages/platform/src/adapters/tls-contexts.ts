@@ -16,10 +16,11 @@ export class TlsContexts {
   readonly #source: TlsSource;
   readonly #unsubscribe: () => void;
   #context: SecureContext | undefined;
+  #named: readonly { readonly certificate: X509Certificate; readonly context: SecureContext }[] | undefined;
 
   constructor(source: TlsSource) {
     this.#source = source;
-    this.#unsubscribe = source.onChange(() => (this.#context = undefined));
+    this.#unsubscribe = source.onChange(() => (this.#context = this.#named = undefined));
   }
 
   get options(): SecureContextOptions {
@@ -29,6 +30,19 @@ export class TlsContexts {
 
   get context(): SecureContext {
     return (this.#context ??= createSecureContext({ ...this.options, minVersion: "TLSv1.3" }));
+  }
+
+  /** For a client that asks for this host name; an exact name beats a wildcard. @returns undefined for the usual one */
+  contextFor(hostName: string): SecureContext | undefined {
+    const { own, further = [] } = this.#source;
+    if (!own || further.length === 0) return undefined;
+    const named = (this.#named ??= [own, ...further].map(({ chain, privateKey }) => ({
+      certificate: new X509Certificate(chain),
+      context: createSecureContext({ ciphers, cert: chain, key: privateKey }),
+    })));
+    const matching = (wildcards: boolean) =>
+      named.find(({ certificate }) => certificate.checkHost(hostName, { wildcards }) !== undefined);
+    return (matching(false) ?? matching(true))?.context;
   }
 
   /** Idempotent. */

@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { createServer, type TLSSocket } from "node:tls";
+import { createServer, type TlsOptions, type TLSSocket } from "node:tls";
 import type { Log, ProvedCaller, TlsSource } from "@quorumfs/core";
 import { checkCaller, TlsContexts } from "./tls-contexts.js";
 
@@ -80,6 +80,7 @@ export class TlsPort {
       requestCert: asksForCertificates,
       rejectUnauthorized: false,
       handshakeTimeout: handshakeTimeoutMs,
+      ...(source.further?.length && { SNICallback: this.#chooseContext }),
     };
     this.#server = createServer({ ...context(), ...handshakeOptions, ALPNProtocols: [...protocols] }, (socket) => {
       setProved(socket, callerOf(socket, source.authority));
@@ -91,6 +92,11 @@ export class TlsPort {
     });
     this.#unsubscribe = source.onChange(() => this.#server.setSecureContext(context()));
   }
+
+  /** What this throws would end the process, so it only ends the handshake. */
+  readonly #chooseContext: NonNullable<TlsOptions["SNICallback"]> = (hostName, done) => {
+    Promise.try(() => this.#contexts.contextFor(hostName)).then((context) => done(null, context), done);
+  };
 
   /** Takes a connection on which nothing has been read yet. */
   take(socket: Socket): void {

@@ -1,7 +1,7 @@
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { addressOf, invalidArgument, type Log, type TlsSource } from "@quorumfs/core";
-import { certificateFromFiles, type DiskKey, systemClock, systemRandom } from "@quorumfs/platform";
+import { type DiskKey, servedCertificates, systemClock, systemRandom } from "@quorumfs/platform";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { certificateFiles, certificateHosts, type CertificateKeeper, nodeCertificate } from "@quorumfs/security";
 import type { Secret } from "@quorumfs/service/settings";
@@ -11,6 +11,8 @@ export interface GatewayTlsSettings {
   /** If both are empty, the certificate issued by the cluster is used. */
   readonly certificateFile: string;
   readonly keyFile: string;
+  /** With further certificates in its folders. */
+  readonly directory?: string | undefined;
   readonly names: readonly string[];
 }
 
@@ -47,8 +49,9 @@ export async function openGatewayTls(
   { diskKey, log }: { readonly diskKey: DiskKey; readonly log: Log },
 ): Promise<GatewayTls> {
   const { tls, endpoints, dataDirectory, gateway, metrics } = config;
-  const { certificateFile, keyFile } = tls;
+  const { certificateFile, keyFile, directory } = tls;
   if ((certificateFile === "") !== (keyFile === "")) throw invalidArgument("--tls-cert and --tls-key belong together");
+  if (directory && certificateFile === "") throw invalidArgument("--tls-cert-dir needs --tls-cert and --tls-key");
   const clock = systemClock();
   const domains = [...gateway.domains, ...(gateway.websiteDomains ?? [])].flatMap((domain) => [domain, `*.${domain}`]);
   let superNodes = () => endpoints;
@@ -70,7 +73,7 @@ export async function openGatewayTls(
     log.warn("tls.name-unused", { reason: "--tls-name needs a certificate from the cluster; start once with --join" });
   }
   const fileCertificate =
-    certificateFile === "" ? undefined : await certificateFromFiles({ certificateFile, keyFile, clock, log });
+    certificateFile === "" ? undefined : await servedCertificates({ certificateFile, keyFile, directory, clock, log });
   return {
     forCluster: clusterCertificate,
     forClients: fileCertificate ?? clusterCertificate,

@@ -224,8 +224,9 @@ async function openDiskKey({ encryption, dataDirectory }: BinaryConfig): Promise
 }
 
 function copyOf(source: TlsSource | undefined): Certificate | undefined {
-  const own = source?.own;
-  return source && { authority: source.authority, own: own && { chain: own.chain, privateKey: own.privateKey } };
+  if (!source) return undefined;
+  const { authority, own, further } = source;
+  return { authority, own: own && { chain: own.chain, privateKey: own.privateKey }, further };
 }
 
 async function openMetricsPage(

@@ -103,6 +103,8 @@ export function translateMinio(
     ...(certificate
       ? { "tls-cert": certificate, "tls-key": key, "console-cert": certificate, "console-key": key }
       : { "allow-http": "true", "console-allow-http": "true" }),
+    "tls-cert-dir": certificates.furtherIn,
+    "console-cert-dir": certificates.furtherIn,
     "public-url": variables.take("SERVER_URL"),
     // Elsewhere, the console answers to every name unless some are listed.
     "console-name": isLoopback(consoleHost) ? consoleUrl?.hostname : undefined,
@@ -235,12 +237,17 @@ function certificatesOf({ flags }: MinioCommand, { files, homeDirectory }: Minio
   if (found.length === 1) throw invalidArgument(`${directory} needs both public.crt and private.key`);
   // Kubernetes keeps the files of a secret in directories such as `..data`.
   const folders = names.filter((name) => !name.startsWith(".") && (files.list(join(directory, name))?.length ?? 0) > 0);
-  const notices = folders.map((name) => {
-    const advice = name === "CAs" ? "name its file in NODE_EXTRA_CA_CERTS" : "only public.crt beside it is served";
-    return `${join(directory, name)} is ignored: ${advice}`;
-  });
+  const isServed = (name: string) =>
+    found.length > 0 && name !== "CAs" && files.list(join(directory, name))?.includes("public.crt") === true;
+  const notices = folders
+    .filter((name) => !isServed(name))
+    .map((name) => {
+      const lack = found.length > 0 ? "it has no public.crt" : "HTTPS also needs public.crt and private.key beside it";
+      return `${join(directory, name)} is ignored: ${name === "CAs" ? "name its file in NODE_EXTRA_CA_CERTS" : lack}`;
+    });
   if (found.length === 0 && flags["certs-dir"]) notices.push(`${directory} has no public.crt, so S3 uses plain HTTP`);
-  return { directory, pair: found.length > 0 ? pair : undefined, notices };
+  const furtherIn = folders.some(isServed) ? directory : undefined;
+  return { directory, pair: found.length > 0 ? pair : undefined, furtherIn, notices };
 }
 
 /** @throws QuorumError `invalid_argument` if one of our variables in the environment file would change nothing */

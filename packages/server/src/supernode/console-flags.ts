@@ -54,5 +54,10 @@ export const consoleFlags = {
     describe: "File with the private key of --console-cert",
     defaultDescription: "none",
   },
+  "console-cert-dir": {
+    type: "string",
+    describe: "Directory whose folders have a public.crt and private.key each, for browsers that ask for their names",
+    defaultDescription: "none",
+  },
   ...gatewayKmsFlags,
 } as const;

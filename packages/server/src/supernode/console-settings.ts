@@ -22,6 +22,8 @@ export interface ConsoleSettings {
 export interface CertificateSettings {
   readonly certificateFile: string;
   readonly keyFile: string;
+  /** With further certificates in its folders. */
+  readonly directory?: string | undefined;
 }
 
 export interface ConsoleFlags {
@@ -37,6 +39,7 @@ export interface ConsoleFlags {
   /** File paths. */
   readonly certificate: string | undefined;
   readonly key: string | undefined;
+  readonly directory?: string | undefined;
 }
 
 /**
@@ -81,6 +84,7 @@ export function consoleSettingsOf(values: FlagValues<typeof consoleFlags>): Cons
     login: values["console-login"] === "key" ? undefined : values["console-login"],
     certificate: values["console-cert"],
     key: values["console-key"],
+    directory: values["console-cert-dir"],
   });
   return (
     settings && {
@@ -101,9 +105,10 @@ function readToken(path: string): string {
   }
 }
 
-function certificateSettings({ certificate, key }: ConsoleFlags): CertificateSettings | undefined {
+function certificateSettings({ certificate, key, directory }: ConsoleFlags): CertificateSettings | undefined {
+  if (certificate !== undefined && key !== undefined) return { certificateFile: certificate, keyFile: key, directory };
+  if (directory !== undefined) throw invalidArgument("--console-cert-dir needs --console-cert and --console-key");
   if (certificate === undefined && key === undefined) return undefined;
-  if (certificate !== undefined && key !== undefined) return { certificateFile: certificate, keyFile: key };
   throw invalidArgument("--console-cert and --console-key must be given together");
 }
 

@@ -9,7 +9,7 @@ import { once } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { get, type IncomingMessage } from "node:http";
 import { networkInterfaces, tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { connect as connectTls } from "node:tls";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import * as aws from "@aws-sdk/client-s3";
@@ -244,6 +244,8 @@ const twoMachines: Cases = {
   "old-key": [at("key"), async () => expect(await read("small")).toBe("Bring milk.")],
   "tls-cert": [at("s3/public.crt"), () => expectCertificate(s3Port(), "s3")],
   "tls-key": [at("s3/private.key"), () => expectCertificate(s3Port(), "s3")],
+  "tls-cert-dir": [at("s3"), () => expectCertificate(s3Port(), "other.test", "other.test")],
+  "console-cert-dir": [at("s3"), () => expectCertificate(consolePort(), "other.test", "other.test")],
   "console-cert": [at("console/public.crt"), () => expectCertificate(consolePort(), "console")],
   "console-key": [at("console/private.key"), () => expectCertificate(consolePort(), "console")],
 };
@@ -265,7 +267,13 @@ const afterALoss: Cases = {
 const likeMinio: Cases = {
   address: [() => `127.0.0.1:${s3Port()}`, () => expectStatus(200, { path: "/minio/health/cluster" })],
   "console-address": [() => `127.0.0.1:${port + 182}`, () => expectStatus(200, { port: port + 182 })],
-  "certs-dir": [at("s3"), () => expectCertificate(s3Port(), "s3")],
+  "certs-dir": [
+    at("s3"),
+    async () => {
+      await expectCertificate(s3Port(), "s3");
+      for (const served of [s3Port(), port + 182]) await expectCertificate(served, "other.test", "other.test");
+    },
+  ],
   json: [true, () => expect(server.stderr).toMatch(/^\{.*server\.minio-setting/m)],
   "kms-auto-encryption": [
     true,
@@ -323,7 +331,8 @@ beforeAll(async () => {
   // Marks a plain directory as a disk.
   writeFileSync(at("disk/join"), "");
   writeFileSync(at("settings.json"), JSON.stringify({ zone: "from-the-file" }));
-  for (const name of ["s3", "console"]) {
+  for (const name of ["s3", "console", "s3/other.test"]) {
+    mkdirSync(at(name), { recursive: true });
     const key = [
       "-newkey",
       "ec",
@@ -333,9 +342,13 @@ beforeAll(async () => {
       "-keyout",
       at(`${name}/private.key`),
     ];
-    execFileSync("openssl", ["req", "-x509", ...key, "-subj", `/CN=${name}`, "-out", at(`${name}/public.crt`)], {
-      stdio: "ignore",
-    });
+    execFileSync(
+      "openssl",
+      ["req", "-x509", ...key, "-subj", `/CN=${basename(name)}`, "-out", at(`${name}/public.crt`)],
+      {
+        stdio: "ignore",
+      },
+    );
   }
 }, buildTimeoutMs);
 
@@ -493,14 +506,14 @@ function untilSiteAnswers(options: Record<string, unknown>) {
   return until("the site has its index", async () => (await request(options)).statusCode === 200);
 }
 
-async function certificateAt(servedPort: number): Promise<X509Certificate> {
-  const socket = connectTls({ host: "127.0.0.1", port: servedPort, rejectUnauthorized: false });
+async function certificateAt(servedPort: number, servername?: string): Promise<X509Certificate> {
+  const socket = connectTls({ host: "127.0.0.1", port: servedPort, servername, rejectUnauthorized: false });
   await once(socket, "secureConnect");
   const certificate = new X509Certificate(socket.getPeerCertificate().raw);
   socket.destroy();
   return certificate;
 }
 
-async function expectCertificate(servedPort: number, name: string): Promise<void> {
-  expect((await certificateAt(servedPort)).subject).toBe(`CN=${name}`);
+async function expectCertificate(servedPort: number, name: string, servername?: string): Promise<void> {
+  expect((await certificateAt(servedPort, servername)).subject).toBe(`CN=${name}`);
 }

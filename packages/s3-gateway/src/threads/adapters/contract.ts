@@ -22,7 +22,7 @@ import type { PortKind, Traffic } from "../../http/adapters/s3-server.js";
 import type { Load } from "../scaling.js";
 import type { PackedError } from "./remote.js";
 
-export type Certificate = Pick<TlsSource, "authority" | "own">;
+export type Certificate = Pick<TlsSource, "authority" | "own" | "further">;
 
 /** Sent whole, whenever a part of it changes. */
 export interface Secrets {

@@ -39,6 +39,10 @@ class CopiedCertificate implements TlsSource {
     return this.#certificate.own;
   }
 
+  get further(): TlsSource["further"] {
+    return this.#certificate.further;
+  }
+
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);

@@ -5,7 +5,7 @@
 import { hostname } from "node:os";
 import { checkConsoleConfig, type Console, type ConsoleOptions, startConsole } from "@quorumfs/console";
 import { addressOf, type Clock, isWildcard, type Log } from "@quorumfs/core";
-import { type CertificateFromFiles, certificateFromFiles } from "@quorumfs/platform";
+import { type CertificateFromFiles, servedCertificates } from "@quorumfs/platform";
 import { type ClusterSecret, openKeyService } from "@quorumfs/security";
 import { isLoopback } from "@quorumfs/service/http";
 import { type Metrics, processMetrics } from "@quorumfs/service/metrics";
@@ -20,7 +20,7 @@ export async function consoleCertificate(
   { security, clock, log }: { readonly security: DemandedTls | undefined; readonly clock: Clock; readonly log: Log },
 ): Promise<CertificateFromFiles | undefined> {
   checkConsoleConfig(consoleConfig(settings), { needsKey: security !== undefined });
-  return settings.certificate && certificateFromFiles({ ...settings.certificate, clock, log });
+  return settings.certificate && servedCertificates({ ...settings.certificate, clock, log });
 }
 
 /** The host names under which browsers may reach the console, for the SuperNode's certificate. */
