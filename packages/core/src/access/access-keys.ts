@@ -70,6 +70,13 @@ export class AccessKeys {
     return credential?.identity?.trust ? undefined : credential;
   }
 
+  /** The pair that {@link find} would return if its key were enabled. Only who proves its secret may learn of it. */
+  findDisabled(accessKey: string, wallMs: number): AccessCredential | undefined {
+    const credential = this.#credentials.get(accessKey);
+    if (!credential || credential.isEnabled || credential.identity?.trust) return undefined;
+    return this.#isValid({ ...credential, isEnabled: true }, wallMs) ? credential : undefined;
+  }
+
   /** Like {@link find}, for the pair that a session is derived from, which may be that of a role. */
   issuer(accessKey: string, wallMs: number): AccessCredential | undefined {
     const credential = this.#credentials.get(accessKey);

@@ -68,6 +68,17 @@ export function checkPassword({ hasDefaultPassword }: Facts): readonly CheckResu
   return [warning("the user minioadmin has the default password, which everybody knows", advice)];
 }
 
+/** A start with another root user, or with a password in place of the default one, disables them. */
+export function checkRootAccounts({ earlierRootAccounts = [] }: Facts): readonly CheckResult[] {
+  if (earlierRootAccounts.length === 0) return [];
+  return [
+    warning(
+      `service accounts from before root's new name or password are disabled: ${sortedNamesText(earlierRootAccounts)}`,
+      "run quorumfs key enable NAME for each that you know, and delete the others",
+    ),
+  ];
+}
+
 function isOnThisMachine(address: string): boolean {
   return isLoopback(address.replace(/:\d+$/, "").replace(/^\[(.*)\]$/, "$1"));
 }

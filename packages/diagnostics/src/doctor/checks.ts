@@ -26,7 +26,7 @@ import { checkLinks } from "./check-links.js";
 import { checkPolicies } from "./check-policies.js";
 import { checkQuarantine } from "./check-quarantine.js";
 import { checkShards } from "./check-shards.js";
-import { checkPassword, checkTls } from "./check-tls.js";
+import { checkPassword, checkRootAccounts, checkTls } from "./check-tls.js";
 import { checkZones } from "./check-zones.js";
 import type { Facts } from "./facts.js";
 import type { Finding, CheckResult } from "./finding.js";
@@ -58,7 +58,7 @@ const checks: Readonly<Record<string, (facts: Facts) => readonly CheckResult[]>>
   load: checkLoad,
   files: checkFileDescriptors,
   tls: checkTls,
-  password: checkPassword,
+  password: (facts) => [...checkPassword(facts), ...checkRootAccounts(facts)],
   policies: checkPolicies,
   minio: checkMinioRules,
   versions: checkVersions,

@@ -2,6 +2,7 @@ import { setMaxListeners } from "node:events";
 import { type Clock, isDisplaced, QuorumError } from "@quorumfs/core";
 import { findMinioSurprises, type MinioSurprise } from "./check-minio-rules.js";
 import type {
+  AccessKeyInfo,
   ClusterEvent,
   ClusterStatus,
   GatewayInfo,
@@ -49,6 +50,8 @@ export interface Facts {
   readonly policies?: readonly { readonly title: string; readonly text: string }[];
   /** Whether MinIO's default user and password work from other machines. */
   readonly hasDefaultPassword?: boolean;
+  /** The disabled service accounts of the key `root` that are older than its name or password. */
+  readonly earlierRootAccounts?: readonly string[];
   /** Errors of the last hour, newest first. */
   readonly errors: readonly ClusterEvent[];
 }
@@ -178,7 +181,7 @@ export async function gatewaysOf(cluster: QuorumFs, call: OperationOptions): Pro
 async function accessFactsOf(
   cluster: QuorumFs,
   call: OperationOptions,
-): Promise<Pick<Facts, "policies" | "hasDefaultPassword">> {
+): Promise<Pick<Facts, "policies" | "hasDefaultPassword" | "earlierRootAccounts">> {
   try {
     const [named, keys] = await Promise.all([cluster.access.policies(call), cluster.keys.list(call)]);
     const policies = [
@@ -191,11 +194,19 @@ async function accessFactsOf(
     );
     // Secrets cannot be read, but a dry run tells whether this one would be a change.
     const trial = user && (await cluster.keys.set(user.name, { ...call, pair, dryRun: true }));
-    return { policies, hasDefaultPassword: trial?.changed.length === 0 };
+    return { policies, hasDefaultPassword: trial?.changed.length === 0, earlierRootAccounts: earlierAccountsIn(keys) };
   } catch (thrown) {
     if (isNotOffered(thrown)) return {};
     throw thrown;
   }
+}
+
+function earlierAccountsIn(keys: readonly AccessKeyInfo[]): readonly string[] {
+  const [pair] = keys.find(({ name }) => name === "root")?.pairs ?? [];
+  if (!pair) return [];
+  return keys
+    .filter(({ parent, enabled, createdAt }) => parent === "root" && !enabled && createdAt < pair.createdAt)
+    .map(({ name }) => name);
 }
 
 function isNotOffered(thrown: unknown): boolean {

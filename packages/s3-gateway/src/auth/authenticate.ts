@@ -4,6 +4,7 @@ import { S3Error } from "../s3-error.js";
 import { chunkSignerOf, type PayloadSignature } from "./payload-signature.js";
 import { hoistedHeaders } from "./hoisted-headers.js";
 import { anonymousIdentity, type Credentials, type Identity, identityOf, withSession } from "./identity.js";
+import { disabledAccessKey } from "./refusals.js";
 import { checkSelectorV2, isPresignedV2, isSignedV2, verifyHeaderV2, verifyPresignedV2 } from "./signature-v2.js";
 import {
   isPresignedV4,
@@ -43,6 +44,26 @@ export interface Authentication {
  * @throws S3Error
  */
 export function authenticate(head: RequestHead, options: AuthenticateOptions): Authentication {
+  try {
+    return identify(head, options);
+  } catch (thrown) {
+    const isUnknown = thrown instanceof S3Error && thrown.code === "InvalidAccessKeyId";
+    const accessKey = isUnknown ? disabledSignerOf(head, options) : undefined;
+    throw accessKey === undefined ? thrown : disabledAccessKey(accessKey);
+  }
+}
+
+/** @returns undefined unless the request has a valid signature of a disabled key */
+function disabledSignerOf(head: RequestHead, options: AuthenticateOptions): string | undefined {
+  const find: Credentials["find"] = (accessKey, wallMs) => options.credentials.findDisabled?.(accessKey, wallMs);
+  try {
+    return identify(head, { ...options, credentials: { find, anonymousRules: [] } }).identity.accessKey;
+  } catch {
+    return undefined;
+  }
+}
+
+function identify(head: RequestHead, options: AuthenticateOptions): Authentication {
   const authorization = head.headers["authorization"] ?? "";
   const isPresigned = isPresignedV4(head) || isPresignedV2(head);
   if (isPresigned && hasSignatureHeader(head)) {

@@ -16,6 +16,8 @@ import { S3Error } from "../s3-error.js";
 export interface Credentials {
   /** @returns undefined if the key is not currently valid for signing */
   find(accessKey: string, wallMs: number): AccessCredential | undefined;
+  /** @returns undefined unless the key would be valid if it were enabled */
+  findDisabled?(accessKey: string, wallMs: number): AccessCredential | undefined;
   readonly anonymousRules: readonly AccessRule[];
   /** Without it, keys have only their rules, and there are no sessions. */
   readonly directory?: Directory | undefined;

@@ -1,11 +1,17 @@
 /** Errors for rejected signatures. They use S3's exact wording, because some clients match on it. */
 import { S3Error } from "../s3-error.js";
 
-/** Unknown, disabled and expired keys all get this error. */
+/** Unknown, disabled and expired keys all get this error, so that nobody can find out which keys exist. */
 export function unknownAccessKey(accessKey: string): S3Error {
   return new S3Error("InvalidAccessKeyId", "The AWS Access Key Id you provided does not exist in our records.", {
     elements: { AWSAccessKeyId: accessKey },
   });
+}
+
+/** Only for a caller that has proved the key's secret. */
+export function disabledAccessKey(accessKey: string): S3Error {
+  const message = "This access key is disabled; an operator can turn it on again with quorumfs key enable.";
+  return new S3Error("InvalidAccessKeyId", message, { elements: { AWSAccessKeyId: accessKey } });
 }
 
 /** @param stringToSign helps users debug their client; contains no secret */

@@ -106,12 +106,13 @@ describe("SigV4 in the header", () => {
     expect(outcome("GET /b/k", signed, nowMs - 16 * minute - 1)).toBe("RequestTimeTooSkewed 403");
   });
 
-  it("treats a disabled or expired key as unknown", () => {
-    const head = headOf("GET /b/k", signed);
-    for (const change of [{ isEnabled: false }, { expiresAtMs: nowMs }]) {
-      const credentials = keysOf({ ...exampleKey, ...change });
-      expect(() => authenticate(head, { credentials, nowMs, domains: [] })).toThrow("does not exist");
-    }
+  it("treats an expired key as unknown, and a disabled one too unless the request proves its secret", () => {
+    const attempt = (change) => () =>
+      authenticate(headOf("GET /b/k", signed), { ...options, credentials: keysOf({ ...exampleKey, ...change }) });
+    expect(attempt({ expiresAtMs: nowMs })).toThrow("does not exist");
+    expect(attempt({ isEnabled: false })).toThrow(/is disabled.*key enable/);
+    for (const change of [{ secretKey: "another" }, { expiresAtMs: nowMs }, { revokedAtMs: nowMs }])
+      expect(attempt({ isEnabled: false, ...change })).toThrow("does not exist");
   });
 
   it("a new secret takes effect at once", () => {

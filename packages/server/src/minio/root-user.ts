@@ -86,7 +86,8 @@ export async function setRootUser({ keys }: QuorumFs, root: RootUser, log: Log):
       for (const { name } of accounts) await keys.disable(name);
       log.warn("server.accounts-disabled", {
         keys: accounts.map(({ name }) => name).join(),
-        reason: "they belong to the earlier root user; check for other keys that it has made with `quorumfs key list`",
+        reason: "they belong to the earlier root user, or anybody could have made them with the default password",
+        advice: "run `quorumfs key enable NAME` for each that you know, and look for strangers in `quorumfs key list`",
       });
     }
     await keys.set(keyName, { allow, pair, expiresAt: "never" });

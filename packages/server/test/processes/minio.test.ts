@@ -9,7 +9,7 @@ import { networkInterfaces, tmpdir } from "node:os";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import {
   DeleteBucketCommand,
   GetBucketLocationCommand,
@@ -413,26 +413,31 @@ test(
   async () => {
     await using cluster = await clientOf(ClusterSecret.read(`${directory}/data/_quorumfs/secret`).key);
     await cluster.keys.create("deputy", { parent: "root" });
+    const warn = jest.fn();
     const survives = async (accessKey: string, password: string) => {
       await cluster.keys.enable("deputy");
       await setRootUser(
         cluster,
         { accessKey, secretKey: new Secret(password), isEnabled: true, isDefault: false },
-        silentLog,
+        { ...silentLog, warn },
       );
       return (await cluster.keys.list()).find(({ name }) => name === "deputy")?.enabled;
     };
     expect(await survives(root.accessKey, "third password")).toBe(true);
     expect(await survives("minioadmin", "minioadmin")).toBe(false);
     expect(await survives("minioadmin", "minioadmin")).toBe(true);
-    const warnsOfPassword = async (MINIO_ROOT_PASSWORD: string) => {
+    const passwordWarnings = async (MINIO_ROOT_PASSWORD: string) => {
       const { stdout } = await besideServer("doctor --no-disk", { MINIO_ROOT_USER: "minioadmin", MINIO_ROOT_PASSWORD });
       expect(stdout).toMatch(/ tls /);
-      return /^warning +password /m.test(stdout);
+      return stdout.match(/^warning +password .*\n.*/gm);
     };
-    expect(await warnsOfPassword("minioadmin")).toBe(true);
+    expect(await passwordWarnings("minioadmin")).toEqual([expect.stringContaining("default password")]);
     expect(await survives("minioadmin", "a real password")).toBe(false);
-    expect(await warnsOfPassword("a real password")).toBe(false);
+    expect(warn).toHaveBeenLastCalledWith(
+      "server.accounts-disabled",
+      expect.objectContaining({ advice: expect.stringContaining("key enable") }),
+    );
+    expect(await passwordWarnings("a real password")).toEqual([expect.stringMatching(/deputy\n.*key enable/)]);
     expect(await survives("minioadmin", "another password")).toBe(true);
   },
   startMs,
