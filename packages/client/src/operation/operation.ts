@@ -211,8 +211,12 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
     const { clock, dataNodes } = this.#deps;
     // A lane fails calls with `cancelled` when this client is closed, and also when its node has left the cluster.
     const nodeHasLeft = reason.code === "cancelled" && !dataNodes.closed;
+    const advice = dataNodes.closedPortAdvice(attempt.target.id, reason);
     const { message, details } = reason;
-    const error = nodeHasLeft ? new QuorumError({ code: "unavailable", message, details, cause: reason }) : reason;
+    const error =
+      nodeHasLeft || advice
+        ? new QuorumError({ code: "unavailable", message: message + advice, details, cause: reason })
+        : reason;
     attempt.recordFailure(error);
     if (timedOut) attempt.target.latency[this.kind].missed(clock.nowMs() - attempt.sentAtMs);
     const step = this.#policy.onNoAnswer(error, timedOut);

@@ -1,4 +1,4 @@
-import type { Clock, Network, Random } from "@quorumfs/core";
+import type { Clock, Network, QuorumError, Random } from "@quorumfs/core";
 import type { Loads } from "@quorumfs/proto";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import { BulkPeer } from "./bulk-peer.js";
@@ -105,6 +105,16 @@ export class DataNodes {
   /** Whether the SuperNode says that one of these nodes is down. No ids mean all nodes. */
   isAnyDown(ids: readonly number[]): boolean {
     return [...this.#targets.values()].some(({ id, isDown }) => isDown && (ids.length === 0 || ids.includes(id)));
+  }
+
+  /**
+   * Words to append to the failure of a call to this node, if the way to it may be closed, as when only the SuperNode's
+   * port is forwarded. Empty otherwise.
+   */
+  closedPortAdvice(id: number, { code, details }: QuorumError): string {
+    const isUnsent = code === "unavailable" && details.mayHaveRun === false;
+    if (!isUnsent || !this.#options.isViewLive() || !this.#targets.get(id)?.isUpButUnreached) return "";
+    return "; clients need the DataNodes' ports as well as the SuperNode's, so check that they are open or forwarded";
   }
 
   /** @returns undefined if the node is no longer a member, or the client was closed */

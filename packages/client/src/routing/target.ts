@@ -79,6 +79,7 @@ export class Target {
   /** Whether the node was unreachable or did not answer, and has shown no sign of life since. */
   #isFailing = false;
   #isProbing = false;
+  #hasConnected = false;
   /** Ejects a slow node: for a while it ranks as slow, so that new operations prefer other nodes. */
   readonly #ejection: OutlierEjection;
   readonly #lateReads: LateRequestDetector;
@@ -160,6 +161,11 @@ export class Target {
   /** Whether this client has found it unreachable, and has seen no sign of life since. */
   get isFailing(): boolean {
     return this.#isFailing;
+  }
+
+  /** Whether the SuperNode reports it as up, but this client has never had a session with it. */
+  get isUpButUnreached(): boolean {
+    return this.#reportedTier === 0 && !this.#hasConnected;
   }
 
   rank(nowMs: number): Rank {
@@ -318,6 +324,7 @@ export class Target {
 
   /** The session has connected or disconnected. */
   connectionChanged(up: boolean): void {
+    this.#hasConnected ||= up;
     this.#isFailing = !up;
   }
 

@@ -40,6 +40,20 @@ describe("failover", () => {
     expect(coordinatorsOf(cluster)[1]).not.toBe(first);
   });
 
+  it("names the DataNodes' ports if only the SuperNode was ever reached", async () => {
+    const cluster = new FakeCluster();
+    const early = await open(cluster);
+    await cluster.clock.settle(
+      Promise.all(["a", "b", "c", "d", "e", "f"].map((name) => early.put(`files/${name}`, "1"))),
+    );
+    for (const node of [1, 2, 3]) cluster.killNode(node);
+    await using late = await cluster.connect();
+    const failureOf = (work) => cluster.clock.settle(work.catch(({ message }) => message));
+    expect(await failureOf(late.get("files/a"))).toMatch(/DataNodes' ports .* forwarded/);
+    expect(await failureOf(late.put("files/large", new Uint8Array(1_000_000)))).toMatch(/DataNodes' ports/);
+    expect(await failureOf(early.get("files/a"))).not.toMatch(/ports/);
+  });
+
   it("put: retries with the same request id and may_have_run after a lost connection", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);

@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { connect } from "@quorumfs/client";
+import { connect, logIn } from "@quorumfs/client";
 import { FileServiceService, MaintenanceServiceService } from "@quorumfs/proto";
 import { silentLog } from "@quorumfs/core";
 import { grpcNetwork } from "@quorumfs/rpc";
@@ -74,6 +74,13 @@ describeWithOtherUser("beside npm start, another user", () => {
     expect((await fetch(`http://${other.address}${path}`)).status).toBe(403);
     expect((await fetch(`http://${other.address}${path}`, deletion)).status).toBe(403);
     expect(await (await fetch(`http://127.0.0.1:${port + 2}${path}`)).text()).toBe(content);
+  });
+
+  test("is told by a login that this cluster has none, and whom it serves", async () => {
+    using other = await connectAsOtherUser(`127.0.0.1:${port}`);
+    await expect(logIn(other.address, { accessKey: "other", secretKey: "a secret key" })).rejects.toThrow(
+      /^\S+ answers without TLS; .*only the user who has started it.*--insecure/,
+    );
   });
 
   test("reads no stored file", () => {

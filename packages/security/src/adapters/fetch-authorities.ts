@@ -24,12 +24,7 @@ export function fetchAuthorities(address: string): Promise<readonly string[]> {
     };
     const fail = (cause: NodeJS.ErrnoException): void => {
       close();
-      const advice =
-        cause.code === "ECONNREFUSED"
-          ? "the server runs; a single machine opens this port to others only with --host or --listen"
-          : "the cluster has TLS";
-      const message = `${address} cannot be reached over TLS (${cause.message}); check the address, and that ${advice}`;
-      reject(new QuorumError({ code: "unavailable", message, cause }));
+      reject(new QuorumError({ code: "unavailable", message: failureText(address, cause), cause }));
     };
     // Certificates name nodes, not hosts, so any server name will do. TLS forbids an IP address as one.
     // Without `ca`, Node.js would first parse all public authorities, which takes 0.1 s.
@@ -43,6 +38,21 @@ export function fetchAuthorities(address: string): Promise<readonly string[]> {
       socket = secure.on("error", fail);
     });
   });
+}
+
+function failureText(address: string, { code, message }: NodeJS.ErrnoException): string {
+  // OpenSSL takes an answer in plain text for a record of an unknown version.
+  if (code === "ERR_SSL_WRONG_VERSION_NUMBER") {
+    return (
+      `${address} answers without TLS; if the address is right, this cluster has no logins, ` +
+      "and serves only the user who has started it, or with --insecure everybody"
+    );
+  }
+  const advice =
+    code === "ECONNREFUSED"
+      ? "the server runs; a single machine opens this port to others only with --host or --listen"
+      : "the cluster has TLS";
+  return `${address} cannot be reached over TLS (${message}); check the address, and that ${advice}`;
 }
 
 function authoritiesOf(certificate: DetailedPeerCertificate): readonly string[] {

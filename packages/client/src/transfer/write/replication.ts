@@ -301,11 +301,15 @@ export class ChunkUpload implements ChunkStorage, Straggler {
     const fullNodes = new Map([...this.#failures].filter(([, { code }]) => code === "resource_exhausted"));
     const isFull = isQuorumImpossible(placement, (node) => fullNodes.has(node));
     const { needed, got } = weakestGroup(placement, (node) => this.#storedOn.has(node));
+    const { dataNodes } = this.#context;
+    const advice = [...this.#failures]
+      .map(([node, failure]) => dataNodes.closedPortAdvice(node, failure))
+      .find(Boolean);
     return new QuorumError({
       code: isFull ? "resource_exhausted" : "quorum_unavailable",
       message: isFull
         ? `${title} needs ${needed} DataNodes, but too many are refusing new content (${[...fullNodes.values()][0]?.message ?? ""})`
-        : `${title} needs ${needed} DataNodes but only ${got} stored it; no progress for ${Math.round(timeoutMs)} ms`,
+        : `${title} needs ${needed} DataNodes but only ${got} stored it; no progress for ${Math.round(timeoutMs)} ms${advice ?? ""}`,
       details: { ...details, needed, got, nodes: reasons },
     });
   }
