@@ -105,6 +105,7 @@ await runBinary({
     }),
     kms: kmsVariablesOf(values),
   }),
+  storageOf: ({ dataDir = defaultDataDir, ephemeral }) => ({ directories: ephemeral ? [] : [dataDir] }),
   start,
 });
 

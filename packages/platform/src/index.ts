@@ -14,6 +14,7 @@ export { decodeText } from "./adapters/decode-text.js";
 export { lockDirectory, ownDirectory } from "./adapters/directory-lock.js";
 export { DiskKey, type EncryptionSettings } from "./adapters/disk-key.js";
 export { doubledFile } from "./adapters/doubled-file.js";
+export { Drives, imageVolumesVariable, type MissingDrive, missingText, realPathOf } from "./adapters/drives.js";
 export { lockFile, LockHeld } from "./adapters/file-lock.js";
 export { tryRecordLock } from "./adapters/kernel-lock.js";
 export {
@@ -95,6 +96,7 @@ export {
   storedSegmentBytesMax,
   verifyFirstSegment,
 } from "./encryption/segments.js";
+export { driveOf, isBareRoot, isWithin, type Mount, mountsAbove, parseMounts } from "./mounts.js";
 export { encodeShards } from "./erasure/encode.js";
 export { computeShards } from "./erasure/reed-solomon.js";
 export { type ChecksumAlgorithm, checksumAlgorithms, parseChecksumAlgorithm } from "./s3/checksum-algorithm.js";

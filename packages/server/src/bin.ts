@@ -2,7 +2,14 @@ import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { resolve } from "node:path";
 import { addressOf, isLoopback } from "@quorumfs/core";
-import { closeSecretFile, installedVersion, outerAddress, systemClock, systemRandom } from "@quorumfs/platform";
+import {
+  closeSecretFile,
+  imageVolumesVariable,
+  installedVersion,
+  outerAddress,
+  systemClock,
+  systemRandom,
+} from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
 import { askGateway, healthRoute, serveHttp } from "@quorumfs/service/http";
 import { createLog } from "@quorumfs/service/log";
@@ -28,7 +35,6 @@ import {
   withCharter,
 } from "./config.js";
 import { flags } from "./flags.js";
-import { imageVolumesVariable } from "./image-volume.js";
 import { quoted } from "./join-command.js";
 import { FolderBuckets } from "./minio/adapters/folder-buckets.js";
 import { SecretExchange } from "./minio/adapters/secret-exchange.js";
@@ -71,6 +77,10 @@ await runBinary({
   },
   prepare: async (values) => void (machine = await lookUpOwnNames(values)),
   configOf: (values) => checkRoles(onMountedVolume(serverConfigOf(values, machine, minioSettings))),
+  storageOf: ({ dataDirectory, metadataDirectory, disks, minio }) => ({
+    directories: [dataDirectory, metadataDirectory],
+    disks: [...new Set([...disks, ...(minio?.drives ?? [])])],
+  }),
   start,
 });
 

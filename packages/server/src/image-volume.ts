@@ -7,14 +7,11 @@
  */
 import { dirname, join } from "node:path";
 import { invalidArgument } from "@quorumfs/core";
+import { imageVolumesVariable, isWithin, type Mount, mountsAbove } from "@quorumfs/platform";
 import { storeName } from "./minio/drives.js";
 
-/** Set by the image: its two paths, with a comma between them. */
-export const imageVolumesVariable = "QUORUMFS_IMAGE_VOLUMES";
-
 export interface ContainerFiles {
-  /** The text of /proc/self/mountinfo. */
-  readonly mounts: string;
+  readonly mounts: readonly Mount[];
   readonly user: number | undefined;
   exists(path: string): boolean;
   mayWrite(path: string): boolean;
@@ -67,10 +64,6 @@ export function chooseVolume(wanted: string, imagePaths: readonly string[], file
   return moveTo(join(other, storeName), `no volume is mounted at ${own}`);
 }
 
-export function isWithin(path: string, directory: string): boolean {
-  return `${path}/`.startsWith(directory === "/" ? directory : `${directory}/`);
-}
-
 /** Looks where our command, MinIO's, and the Helm chart put it. */
 function storeIn(directory: string, files: ContainerFiles): string | undefined {
   const isStore = (path: string) => ["cluster-id", "datanode"].some((name) => files.exists(join(path, name)));
@@ -85,20 +78,12 @@ function storeIn(directory: string, files: ContainerFiles): string | undefined {
 const anonymousSource = /\/[\da-f]{64}(\/_data|\/userdata\/mounts\/[^/]+)?$|\/kubernetes\.io~empty-dir\//;
 
 /** `lasts`: the path is on something that a person has mounted, and that outlasts the container. */
-function mountOf(path: string, mounts: string): { readonly lasts: boolean; readonly isReadOnly: boolean } {
-  const covering = mounts
-    .split("\n")
-    .map((line) => {
-      const [, , , source = "", point = "?", options = ""] = line.split(" ");
-      return { source, point, options, type: line.split(" - ")[1]?.split(" ")[0] };
-    })
-    .filter(({ point }) => isWithin(path, point));
-  // The deepest mount counts, and of several at one point, the last.
-  const mount = covering.sort((a, b) => a.point.length - b.point.length).at(-1);
+function mountOf(path: string, mounts: readonly Mount[]): { readonly lasts: boolean; readonly isReadOnly: boolean } {
+  const mount = mountsAbove(path, mounts).at(-1);
   if (!mount) return { lasts: false, isReadOnly: false };
-  const isOwnTmpfs = mount.type === "tmpfs" && mount.source === "/";
+  const isOwnTmpfs = mount.type === "tmpfs" && mount.root === "/";
   return {
-    lasts: mount.point !== "/" && !isOwnTmpfs && !anonymousSource.test(mount.source),
-    isReadOnly: mount.options.split(",").includes("ro"),
+    lasts: mount.point !== "/" && !isOwnTmpfs && !anonymousSource.test(mount.root),
+    isReadOnly: mount.isReadOnly,
   };
 }

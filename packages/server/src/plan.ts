@@ -5,8 +5,8 @@
  * and a disk that hangs stops its whole thread. So a store is kept away from any role that could work without it.
  */
 import { join } from "node:path";
+import { isWithin } from "@quorumfs/platform";
 import type { Role } from "./flags.js";
-import { isWithin } from "./image-volume.js";
 
 export type Place =
   /** The server's main thread. */

@@ -17,8 +17,16 @@ const copy = (clusterId: string, generation: number): ServerCopy => ({
   isAlone: true,
   files: {},
 });
-const empty: DiskState = { path: "/a", exists: true, volume: 1, isMountPoint: false, isUsed: false, copy: undefined };
-const mounted = { ...empty, path: "/b", volume: 2, isMountPoint: true, isUsed: true };
+const empty: DiskState = {
+  path: "/a",
+  exists: true,
+  volume: 1,
+  isMountPoint: false,
+  innerPath: "/mnt/a",
+  isUsed: false,
+  copy: undefined,
+};
+const mounted = { ...empty, path: "/b", volume: 2, innerPath: "/", isMountPoint: true, isUsed: true };
 
 test("a damaged copy is not used", () => {
   const text = formatServerCopy(copy("a", 1));
@@ -43,13 +51,15 @@ test("a disk from a peer does not give this machine the peer's name", () => {
 });
 
 test.each<[string, Partial<DiskState>, Partial<EmptyDiskContext>, boolean]>([
-  ["a swapped disk", { isMountPoint: true }, { usedAs: "mount", areDrives: false }, true],
+  ["a swapped disk", { isMountPoint: true, innerPath: "/" }, { usedAs: "mount", areDrives: false }, true],
   ["a disk that is not mounted", {}, { usedAs: "mount" }, false],
+  ["a container's disk that its host lacks", { isMountPoint: true }, { usedAs: "mount" }, false],
   ["a disk with a store", { isMountPoint: true, isUsed: true }, { usedAs: "mount" }, false],
   ["a new drive that is not mounted, beside mounted ones", {}, {}, false],
   ["a new directory beside others", { exists: false }, { disks: [empty] }, true],
-  ["a new entry of --disks", { isMountPoint: true }, { areDrives: false }, false],
+  ["a new entry of --disks", { isMountPoint: true, innerPath: "/" }, { areDrives: false }, false],
   ["a directory whose disk is not mounted", { exists: false }, { usedAs: "directory" }, false],
+  ["a directory that a swapped disk lacks", { exists: false, innerPath: "/" }, { usedAs: "directory" }, true],
   ["a deleted directory beside others", { exists: false, volume: 2 }, { usedAs: "directory" }, true],
 ])("whether the server fills %s", (_, disk, context, expected) => {
   expect(mayFill({ ...empty, ...disk }, { disks: [mounted], usedAs: undefined, areDrives: true, ...context })).toBe(

@@ -1,4 +1,5 @@
 import { expect, test } from "@jest/globals";
+import { parseMounts } from "@quorumfs/platform";
 import { chooseVolume } from "../src/image-volume.js";
 
 const [ours, minio] = ["/var/lib/quorumfs", "/data"];
@@ -17,12 +18,13 @@ const kinds = {
 type Mounts = Readonly<Record<string, keyof typeof kinds>>;
 
 function choose(wanted: string, mounts: Mounts, files: readonly string[] = []) {
-  const lines = Object.entries(mounts).map(([point, kind]) => {
+  const lines = Object.entries(mounts).map(([point, kind], index) => {
     const [source, options, type] = kinds[kind];
-    return `2 1 8:1 ${source} ${point} ${options} shared:1 - ${type} /dev/sda1 rw`;
+    const parent = Object.keys(mounts).findIndex((other) => point.startsWith(`${other}/`));
+    return `${index + 2} ${parent + 2} 8:1 ${source} ${point} ${options} shared:1 - ${type} /dev/sda1 rw`;
   });
   return chooseVolume(wanted, [ours, minio], {
-    mounts: ["1 0 0:40 / / rw - overlay overlay rw", ...lines, ""].join("\n"),
+    mounts: parseMounts(["1 0 0:40 / / rw - overlay overlay rw", ...lines, ""].join("\n")),
     user: 1000,
     exists: (path) => files.some((file) => `${file}/`.startsWith(`${path}/`)),
     mayWrite: () => true,

@@ -93,6 +93,9 @@ export const dataNodeRole: Binary<typeof flags, BinaryConfig> = {
     ["$0 --supernode s1:7000 --host n1 --disks /mnt/a,/mnt/b,/mnt/c", "Use three disks of this machine"],
   ],
   configOf: binaryConfigOf,
+  // The process of a disk does not wait. It reports a missing drive, so that the other disks need not wait for it.
+  storageOf: ({ dataDirectory, metadataDirectory, disks }, slot) =>
+    slot && disks.length > 0 ? { directories: [] } : { directories: [dataDirectory, metadataDirectory], disks },
   start: (config, _mayServe, host) => startMachine(config, host, (ofSlot, slot) => startNode(ofSlot, slot, host)),
 };
 

@@ -15,7 +15,7 @@ const modeBits = 0o7777;
 /** What the servers keep at the top of a data directory or a disk. Copies and drafts have a suffix after a dot. */
 const dataNames = [
   ...["lock", "LOCK", "ballast", "logs", "tls", "cluster", "cluster-id", "secret", "sockets", "webhooks", "mirror"],
-  ...["supernode(-\\w+)?", "datanode(-\\d+)?", "s3", "_server", "encryption"],
+  ...["supernode(-\\w+)?", "datanode(-\\d+)?", "s3", "_server", "encryption", "\\.quorumfs-drives-\\d+"],
   ...["control", "control-copy", "authority", "admin-login", "joining"],
   ...["records", "spare-records", "chunks", "audit", "set-aside-\\d+", "process-\\d+", "data-keys", "data-dir"],
   ...["machine", "disk-roster", "join", "probe", "access-keys", "bucket-settings", "issuer-keys"],

@@ -1,6 +1,6 @@
 import { chmodSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { addressOf, type Log } from "@quorumfs/core";
-import { imageVolumesVariable } from "../image-volume.js";
+import { imageVolumesVariable } from "@quorumfs/platform";
 
 /** A container with a read-only file system has only the first, and one with `--ipc=none` only the second. */
 const folders = ["/dev/shm", "/tmp"];

@@ -1,11 +1,9 @@
-import { accessSync, constants, existsSync, readFileSync } from "node:fs";
+import { accessSync, constants, existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { invalidArgument } from "@quorumfs/core";
-import { isNodeError } from "@quorumfs/platform";
+import { Drives, imageVolumesVariable, isNodeError, isWithin } from "@quorumfs/platform";
 import type { ServerConfig } from "../config.js";
-import { chooseVolume, imageVolumesVariable, isWithin } from "../image-volume.js";
-
-const mountsFile = "/proc/self/mountinfo";
+import { chooseVolume } from "../image-volume.js";
 
 /**
  * In our image, moves the data directory, and the logs in it, to the volume that is mounted.
@@ -18,7 +16,7 @@ export function onMountedVolume(config: ServerConfig): ServerConfig {
   const isOnDisks = config.areDisksDrives || config.disks.some((disk) => imagePaths.includes(disk));
   if (imagePaths.length !== 2 || isOnDisks) return config;
   const { dataDirectory, notice } = chooseVolume(config.dataDirectory, imagePaths, {
-    mounts: existsSync(mountsFile) ? readFileSync(mountsFile, "utf8") : "",
+    mounts: new Drives().mounts,
     user: process.getuid?.(),
     exists: existsSync,
     mayWrite,

@@ -27,6 +27,8 @@ export const peersToRebuildMin = 3;
 
 export interface Drives {
   readonly dataDirectory: string;
+  /** All of this machine, whether they are used or not. */
+  readonly paths: readonly string[];
   /** Empty if only one drive is used. */
   readonly disks: readonly string[];
   /** Empty for a single machine. */
@@ -62,7 +64,9 @@ export function drivesOf(patterns: readonly string[], files: LocalFiles, homeDir
   if (first === undefined) throw invalidArgument("name a directory for the data, as in `server /data`");
   if (paths.length > 1 && paths.some((path) => path.includes(",")))
     throw invalidArgument("a drive's path cannot have a comma");
-  for (const path of paths) refuseMinioData(path, files);
+  // Whatever lies on a bare mount point must not decide anything.
+  const mounted = paths.filter((path) => !files.lacksDrive(path));
+  for (const path of mounted) refuseMinioData(path, files);
   const peers = hosts.length > 1 ? hosts : [];
   const command = `quorumfs-server${peers.length > 0 ? ` --peers ${peers.join(",")} --secret-file FILE` : ""}`;
   const isUniform = distinct(({ host, path }) => host + path).length === hosts.length * paths.length;
@@ -73,33 +77,34 @@ export function drivesOf(patterns: readonly string[], files: LocalFiles, homeDir
   }
   const has = (path: string, name: string) => files.list(path)?.includes(name) === true;
   const isOneVolume = new Set(paths.map((path) => files.volumeOf(path))).size === 1;
-  const used = paths.find((path) => has(path, copyDirectoryName));
+  const used = mounted.find((path) => has(path, copyDirectoryName));
   if (used !== undefined && paths.length === 1)
     throw invalidArgument(`${used} is one of several drives; list them all`);
   // A drive that has a whole store stays the only one. Several machines use one directory of a single file system.
   const single =
-    paths.find((path) => has(path, "cluster-id") || has(join(path, storeName), "cluster-id")) ??
+    mounted.find((path) => has(path, "cluster-id") || has(join(path, storeName), "cluster-id")) ??
     (paths.length === 1 || (peers.length > 0 && isOneVolume && used === undefined) ? first : undefined);
   // A server that was started with --data-dir keeps its files where they are.
   const isDataDirectory = single !== undefined && has(single, "cluster-id");
-  const hasOwnFiles = single === undefined ? paths.some((path) => has(path, "records")) : isDataDirectory;
+  const hasOwnFiles = single === undefined ? mounted.some((path) => has(path, "records")) : isDataDirectory;
   const drive = single ?? first;
   const folders = hasOwnFiles ? [] : foldersIn(drive, files);
   const unserved = folders.filter(({ isEmpty }) => !isEmpty);
   const store = single === undefined || isDataDirectory ? single : join(single, storeName);
-  if (store !== undefined)
+  if (store !== undefined && mounted.includes(drive))
     refuseMixedDrives(
       store,
-      paths.filter((path) => path !== single),
+      mounted.filter((path) => path !== single),
       files,
     );
   const dataDirectory =
     store ??
     (peers.length >= peersToRebuildMin
-      ? dataDirectoryAmong(paths, files)
+      ? dataDirectoryAmong(mounted.length > 0 ? mounted : paths, files)
       : join(files.stateDirectory(homeDirectory), `quorumfs-server-${hash("sha256", first).slice(0, 12)}`));
   return {
     dataDirectory,
+    paths,
     disks: single === undefined ? paths : [],
     peers,
     port: drives[0]?.port || undefined,

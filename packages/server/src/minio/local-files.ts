@@ -8,4 +8,6 @@ export interface LocalFiles {
   stateDirectory(homeDirectory: string): string;
   /** Identifies the file system that has the path, or would have it if it were created. */
   volumeOf(path: string): number;
+  /** Whether the path belongs on a drive that is not mounted. */
+  lacksDrive(path: string): boolean;
 }

@@ -34,6 +34,8 @@ export interface MinioSettings {
   readonly roles: readonly OpenIdRole[];
   /** One machine of several that lacks the variables must not end the logins of the whole cluster. */
   readonly keepsRoles: boolean;
+  /** The paths of this machine's drives. */
+  readonly drives: readonly string[];
   readonly usesSeveralDrives: boolean;
   /** Set if a single machine uses several drives: the data directory unless `--data-dir` names one. */
   readonly workingDirectory: string | undefined;
@@ -163,6 +165,7 @@ export function translateMinio(
       webhooks,
       roles,
       keepsRoles: hasPeers && !mentionsOpenId(variables),
+      drives: drives.paths,
       usesSeveralDrives: drives.disks.length > 0,
       workingDirectory:
         drives.disks.length > 0 && drives.peers.length < peersToRebuildMin ? drives.dataDirectory : undefined,

@@ -256,7 +256,7 @@ function toleratedFailuresOf(replicas: number): number {
 }
 
 function isDestructive(name: Fault["name"]): boolean {
-  return ["bit-flip", "lose-disk", "swap-disk", "lose-directory", "no-volume"].includes(name);
+  return ["bit-flip", "lose-disk", "swap-disk", "lose-directory"].includes(name);
 }
 
 /** Yields fault kinds in random order: each once in the first round, then as often as its weight says. */

@@ -1,9 +1,9 @@
 /** Disk checks of a child process under `--disks`: an inspection before it starts, and regular probes afterwards. */
-import { existsSync, readFileSync, realpathSync, rmSync, statSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { readdir, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { type Clock, pause, QuorumError, within } from "@quorumfs/core";
-import { type DiskKey } from "@quorumfs/platform";
+import { type DiskKey, Drives, missingText, realPathOf } from "@quorumfs/platform";
 import { type DiskFacts, joinFile } from "../disks.js";
 import { hasStore, mainStore } from "./machine-directory.js";
 
@@ -14,12 +14,17 @@ const hangsAfterMs = 60_000;
 
 /** @throws QuorumError `unavailable` */
 export async function inspectDisk(path: string): Promise<DiskFacts> {
+  const realPath = await realPathOf(path);
+  const drives = new Drives();
+  const missing = drives.missingAt(realPath);
+  if (missing) throw new QuorumError({ code: "unavailable", message: missingText(missing) });
+  await drives.remember(realPath);
   try {
     const { dev, ino } = statSync(path, { bigint: true });
     return {
       volume: String(dev),
       inode: String(ino),
-      isMountPoint: statSync(dirname(realpathSync(path)), { bigint: true }).dev !== dev,
+      isMountPoint: statSync(dirname(realPath), { bigint: true }).dev !== dev,
       hasStore: hasStore(path),
       hasJoinFile: existsSync(join(path, joinFile)),
       writeFailure: await tryWrite(path),

@@ -6,12 +6,12 @@
  * Any call on a disk may hang. So each disk has at most one task at a time, and nothing waits long for it.
  */
 import { existsSync } from "node:fs";
-import { lstat, mkdir, readdir, realpath, rename, rm, stat } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { lstat, mkdir, readdir, rename, rm, stat } from "node:fs/promises";
+import { dirname, join, relative } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { type Clock, invalidArgument, type Log, noop, QuorumError, Semaphore, within } from "@quorumfs/core";
 import { joinFile, parseRoster } from "@quorumfs/datanode/config";
-import { DiskKey, doubledFile, ignoreMissing, privateFile } from "@quorumfs/platform";
+import { DiskKey, doubledFile, driveOf, Drives, ignoreMissing, privateFile, realPathOf } from "@quorumfs/platform";
 import { ownWhenFree } from "../../adapters/own-when-free.js";
 import type { ServerConfig } from "../../config.js";
 import { systemFiles } from "../../minio/adapters/system-files.js";
@@ -273,9 +273,11 @@ export class DiskSet {
     return mayFill(disk, { disks, usedAs: this.#usedAs(disk.path), areDrives: this.#config.areDisksDrives });
   }
 
-  #inspect(): Promise<readonly DiskState[]> {
+  async #inspect(): Promise<readonly DiskState[]> {
     const disks = this.#config.disks.map((path) => ({ path }));
-    return this.#onEach(disks, ({ path }) => inspect(path));
+    const drives = new Drives();
+    const states = await this.#onEach(disks, ({ path }) => inspect(path, drives));
+    return states.filter((state) => state !== undefined);
   }
 
   /** @returns the results of the disks whose task has succeeded in time */
@@ -313,14 +315,19 @@ export async function removeCopies({ dataDirectory, disks }: ServerConfig): Prom
   await removeFrom(dataDirectory);
 }
 
-async function inspect(path: string): Promise<DiskState> {
+/** A bare mount point counts as a disk that does not answer, whatever lies there. */
+async function inspect(path: string, drives: Drives): Promise<DiskState | undefined> {
+  const realPath = await realPathOf(path);
+  if (drives.missingAt(realPath)) return undefined;
   const found = await stat(path).catch(ignoreMissing);
   const names = found ? await readdir(path) : [];
+  const { root = "/", point = "/" } = driveOf(realPath, drives.mounts) ?? {};
   return {
     path,
     exists: found !== undefined,
     volume: found?.dev ?? systemFiles.volumeOf(path),
-    isMountPoint: found !== undefined && (await stat(dirname(await realpath(path)))).dev !== found.dev,
+    isMountPoint: found !== undefined && (await stat(dirname(realPath))).dev !== found.dev,
+    innerPath: join(root, relative(point, realPath)),
     isUsed: names.includes("records") || names.includes("tls"),
     copy: await readCopy(path),
   };

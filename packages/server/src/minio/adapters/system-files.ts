@@ -1,7 +1,8 @@
-import { accessSync, constants, existsSync, readdirSync, statSync } from "node:fs";
+import { accessSync, constants, existsSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { QuorumError } from "@quorumfs/core";
+import { Drives } from "@quorumfs/platform";
 import { readTextFile } from "@quorumfs/service/settings";
 import type { LocalFiles } from "../local-files.js";
 
@@ -26,6 +27,10 @@ export const systemFiles: LocalFiles = {
       ? join(homeDirectory, ".local", "state")
       : ([tmpdir(), "/dev/shm"].find(isWritable) ?? tmpdir()),
   volumeOf: (path) => (existsSync(path) ? statSync(path).dev : systemFiles.volumeOf(dirname(path))),
+  lacksDrive(path) {
+    const realPath = existsSync(path) ? realpathSync(path) : path;
+    return new Drives().missingAt(realPath) !== undefined;
+  },
 };
 
 function isWritable(directory: string): boolean {

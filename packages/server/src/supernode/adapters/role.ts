@@ -73,6 +73,7 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
     ],
   ],
   configOf,
+  storageOf: ({ dataDirectory }) => ({ directories: [dataDirectory] }),
   start: async (config, _mayServe, { isShared, clock, cleanup, locks, print }) => {
     const diskKey = await DiskKey.read(config.encryption);
     const secret = config.secretFile === undefined ? undefined : ClusterSecret.read(config.secretFile, diskKey);

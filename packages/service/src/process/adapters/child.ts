@@ -10,6 +10,7 @@ import { createInterface } from "node:readline";
 import { assert, type ErrorCode, errorCodes, exitCodeOf, noop, QuorumError } from "@quorumfs/core";
 import {
   frugalRuntime,
+  imageVolumesVariable,
   isMemoryScarce,
   keepDescriptorsFromChildren,
   serverRuntime,
@@ -190,9 +191,10 @@ export function startChild(script: string, args: readonly string[], options: Chi
   };
 }
 
-/** Children get their settings from the parent, and must not inherit its `QUORUMFS_` variables. */
+/** Children get their settings from the parent, and must not inherit its `QUORUMFS_` variables. The image's is no setting. */
 function inheritedEnvironment(): NodeJS.ProcessEnv {
-  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("QUORUMFS_")));
+  const isInherited = (name: string) => !name.startsWith("QUORUMFS_") || name === imageVolumesVariable;
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => isInherited(name)));
 }
 
 /** For example `code 2: the reason`. */

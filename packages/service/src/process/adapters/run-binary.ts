@@ -9,6 +9,7 @@ import { type Settings, withDefaults } from "../../settings/settings.js";
 import { type Guest, guestOf } from "../guest.js";
 import { closeTimeoutMs as closeTimeoutMsDefault } from "../host.js";
 import { type Launch, linkOf, onlyRole, type Values } from "../messages.js";
+import { DriveWait, type Storage } from "./drive-wait.js";
 import { closeInheritedStores, followParent, hasParent } from "./parent.js";
 import { SignalWatch } from "./signal-watch.js";
 import { conserveMemory } from "./thread-memory.js";
@@ -59,12 +60,14 @@ export interface Binary<S extends Settings, Config> extends ParseOptions<S> {
   readonly prepare?: (values: InferredOptionTypes<S>) => Promise<void>;
   /** Validates the settings, and changes nothing; `--print-config` prints the result. May throw a QuorumError. */
   readonly configOf: (values: InferredOptionTypes<S>) => Config;
+  /** The start waits until the drives of these paths are mounted. */
+  readonly storageOf?: (config: Config, slot: Host["slot"]) => Storage;
   /** @param mayServe resolves when the parent process, if there is one, has prepared the cluster for clients */
   readonly start: (config: Config, mayServe: Promise<void>, host: Host) => Promise<Running>;
 }
 
 /**
- * The lifecycle of all our binaries: parse settings, start, print `ready`, wait for a signal to stop, close,
+ * The lifecycle of all our binaries: parse settings, wait for drives, start, print `ready`, wait for a signal to stop, close,
  * exit 0. A second signal ends the process at once. An error prints one line on stderr and exits with the status for
  * its error code. Under a host, the settings come parsed, and the host is told of each step.
  */
@@ -85,18 +88,10 @@ export async function runBinary<S extends Settings, Config>(binary: Binary<S, Co
   const order = await guest?.start;
   let settings: GivenSettings = { values: {}, origins: {} };
   try {
-    const given = { args: process.argv.slice(2), environment: process.env };
-    const parsed = order && given.args.length === 0 ? undefined : await parse(binary, given);
-    if (parsed?.kind === "text") return print(parsed.text);
-    const values = { ...parsed?.values, ...withDefaults(binary.settings, { ...parsed?.values, ...order?.values }) };
-    const origins = parsed?.origins ?? {};
-    await binary.prepare?.(values);
-    const config = checkSettings(binary.settings, { values, origins }, binary.configOf);
-    settings = { values, origins };
-    if (parsed?.printConfig) return print(JSON.stringify(config, undefined, 2));
-    require64Bits();
-    if (binary.storesData) closeNewFiles();
-    signalWatch.begin();
+    const settled = await settle(binary, order, signalWatch);
+    if (typeof settled === "string") return print(settled);
+    const { values, config } = settled;
+    settings = settled;
     // Keep the process alive: the clock's timers do not, and a binary may be waiting only for a retry or a signal.
     setInterval(() => undefined, 2 ** 30);
     const ofHost = { values, slot: order?.slot, admit: guest?.admit };
@@ -110,6 +105,32 @@ export async function runBinary<S extends Settings, Config>(binary: Binary<S, Co
     // The host logs the reason. A dead disk fails again and again, and must not fill a JSON log with plain lines.
     if (order?.slot !== undefined && error.code !== "internal") process.exit(exitCodeOf(error.code));
     exitWithError(binary.name, withMentionedOrigins(error, settings));
+  }
+}
+
+/** Reads the settings, and again whenever a drive arrives. @returns a text if the command only prints one */
+async function settle<S extends Settings, Config>(
+  binary: Binary<S, Config>,
+  order: Awaited<Guest["start"]> | undefined,
+  signalWatch: SignalWatch,
+) {
+  const given = { args: process.argv.slice(2), environment: process.env };
+  const drives = binary.storageOf && new DriveWait(binary.name);
+  for (let isFirst = true; ; isFirst = false) {
+    const parsed = order && given.args.length === 0 ? undefined : await parse(binary, given);
+    if (parsed?.kind === "text") return parsed.text;
+    const values = { ...parsed?.values, ...withDefaults(binary.settings, { ...parsed?.values, ...order?.values }) };
+    const origins = parsed?.origins ?? {};
+    await binary.prepare?.(values);
+    const config = checkSettings(binary.settings, { values, origins }, binary.configOf);
+    if (parsed?.printConfig) return JSON.stringify(config, undefined, 2);
+    if (isFirst) {
+      require64Bits();
+      if (binary.storesData) closeNewFiles();
+      signalWatch.begin();
+    }
+    const storage = binary.storageOf?.(config, order?.slot);
+    if (!storage || (await drives?.wait(storage, values["log-format"])) === "ready") return { values, origins, config };
   }
 }
 

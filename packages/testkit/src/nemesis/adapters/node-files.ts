@@ -31,6 +31,10 @@ export async function isLogged(logDirectory: string, text: string): Promise<bool
   return logs.some((log) => log.includes(text));
 }
 
+export async function isEmptyDirectory(directory: string): Promise<boolean> {
+  return (await readdir(directory)).length === 0;
+}
+
 /** Deletes a directory's contents. Keeps the directory itself, which may be a mount point. */
 export async function emptyDirectory(directory: string): Promise<void> {
   for (const name of await readdir(directory)) await removeDirectory(join(directory, name));

@@ -193,11 +193,6 @@ export class TestBed {
     return this.#servers?.ports.map(ofServer) ?? this.#gateways.map(({ address }) => endpoint(address));
   }
 
-  /** A single machine without its volume cannot know of its cluster. It founds a new one, which is rightly healthy. */
-  get isAnotherCluster(): boolean {
-    return this.#options.servers === 1 && this.#detached.size > 0;
-  }
-
   /** The DataNodes' numbers in the test bed. */
   get dataNodes(): readonly number[] {
     return [...this.#nodes.keys()].filter((party) => typeof party === "number");

@@ -1,7 +1,7 @@
 /** Faults of a whole machine: its power, its disk, a boot without its volume, and a clone of it. */
 import { noop, QuorumError } from "@quorumfs/core";
 import type { ProcessMember } from "@quorumfs/local-cluster";
-import { emptyDirectory } from "../adapters/node-files.js";
+import { isEmptyDirectory } from "../adapters/node-files.js";
 import { controlVolume, renewImage } from "../adapters/volumes.js";
 import { toleratedMs } from "../audit/false-claims.js";
 import type { FaultKind, FaultTools } from "./fault.js";
@@ -11,6 +11,8 @@ import { namesOf, pickHealthy } from "./processes.js";
 const outageMs = toleratedMs + 15_000;
 /** Twice the time after which a silent node counts as down. */
 const originalPausedMs = 5_000;
+/** By then, a server that does not wait for its volume has written something. */
+const bootMs = 3_000;
 
 /** The file system stops without writing what it has cached, so only what was synced survives. */
 export const powerLoss: FaultKind = {
@@ -59,64 +61,36 @@ export const freeze: FaultKind = {
   },
 };
 
-/** A machine boots once on its empty mount point, and then with its volume again. */
+/** A machine boots on its empty mount point. It must leave that empty, and start by itself when its volume comes. */
 export const noVolume: FaultKind = {
   name: "no-volume",
   category: "lasting",
   weight: 1,
   isExclusive: true,
   plan: (tools, targets) => {
-    const { bed, health, random, timeScale } = tools;
+    const { bed, random, timeScale } = tools;
     const node = pickHealthy(tools, targets);
     if (node === undefined) return undefined;
-    const { address, member } = bed.node(node);
-    let oldIds: readonly number[] = [];
-    let isDetached = false;
+    const { directory } = bed.node(node).member;
+    let starting: Promise<void> | undefined;
     return {
       ...{ name: "no-volume", what: `DataNode ${node} boots without its volume`, impairs: [node], mayExit: [node] },
-      holdMs: timeScale * random.between(2_000, 8_000),
+      holdMs: bootMs + timeScale * random.between(2_000, 8_000),
       inject: async () => {
-        oldIds = await health.idsAt(address);
         await bed.stop(node);
         await bed.detachVolume(node);
-        isDetached = true;
-        // A machine may refuse to start like this. A server joins, but is not ready while a bucket with R = 1 needs
-        // an operator's word that the old store is lost, and here it is not.
-        let hasStarted = false;
-        void bed
-          .start(node)
-          .catch(noop)
-          .then(() => (hasStarted = true));
-        // There is nothing to join: it waits for its own SuperNode, and must not found a second cluster.
-        if (bed.hasOnlySuperNode(node)) return;
-        const hasJoined = async () =>
-          (await health.nodes()).some((one) => one.address === address && !oldIds.includes(one.id));
-        await health.until(`DataNode ${node} has joined with an empty store`, async () => hasStarted || hasJoined());
+        starting = bed.start(node);
+        starting.catch(noop);
       },
       heal: async () => {
-        await bed.stop(node);
-        if (isDetached) await emptyDirectory(member.directory);
+        const isUsed = !(await isEmptyDirectory(directory));
         await bed.attachVolume(node);
-        // A server may not be ready before its stand-in is removed.
-        await Promise.all([bed.start(node), removeStandIns(tools, address, oldIds)]);
+        await (starting ?? bed.start(node));
+        if (isUsed) throw new QuorumError({ code: "internal", message: `DataNode ${node} used its bare mount point` });
       },
     };
   },
 };
-
-/** As RECOVERY.md says, an operator removes the nodes whose stores are gone. */
-async function removeStandIns({ bed, health }: FaultTools, address: string, oldIds: readonly number[]): Promise<void> {
-  await health.until(`the old store is back at ${address}`, async () =>
-    (await health.nodes()).some((node) => node.address === address && node.state === "up" && oldIds.includes(node.id)),
-  );
-  const addresses = bed.dataNodes.map((party) => bed.node(party).address);
-  const standIns = (await health.nodes()).filter((node) => !addresses.includes(node.address));
-  if (standIns.length > 0)
-    await health.untilReplaced(
-      address,
-      standIns.map(({ id }) => id),
-    );
-}
 
 /** A copy of a running machine boots at another address, and then the original stalls. */
 export const clone: FaultKind = {

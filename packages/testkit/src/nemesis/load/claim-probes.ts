@@ -92,7 +92,7 @@ export class ClaimProbes {
       noteWrite(failure?.code);
     };
     const check = async ({ url, watch }: (typeof watches)[number]): Promise<void> =>
-      watch.noteCheck((await isGreen(url, timeoutMs)) && !bed.isAnotherCluster, clock.nowMs());
+      watch.noteCheck(await isGreen(url, timeoutMs), clock.nowMs());
     for (let round = 0; !signal.aborted; round += 1) {
       // Neither rejects, and the end of a run does not wait for them.
       void Promise.all([write(round), ...watches.map(check)]);

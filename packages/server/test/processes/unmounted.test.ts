@@ -1,0 +1,167 @@
+/** Servers that boot without their drives, on real mounts in a namespace of the test's own. It needs Linux and root. */
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { afterEach, beforeAll, beforeEach, expect, jest, test } from "@jest/globals";
+import { freePorts } from "@quorumfs/local-cluster";
+import { systemRandom } from "@quorumfs/platform";
+import { binary, buildOnce, buildTimeoutMs, Program } from "@quorumfs/test-support";
+import { describeIf } from "@quorumfs/test-support/needs";
+import { canRunContainers, Container, credentials } from "../support/container.js";
+
+jest.setTimeout(600_000);
+
+const ready = /^ready /m;
+const waits = (point: string) => new RegExp(`waiting-for-drive .*the drive of \\S*${point} is not mounted`);
+
+describeIf(canRunContainers, "the right to make namespaces")("without its drive", () => {
+  let directory: string;
+  let port: number;
+  let namespace: ReturnType<typeof spawn>;
+
+  beforeAll(buildOnce, buildTimeoutMs);
+
+  beforeEach(async () => {
+    directory = mkdtempSync(join(tmpdir(), "quorumfs-unmounted-"));
+    port = await freePorts({ host: "127.0.0.1", count: 182, random: systemRandom() });
+    namespace = spawn("unshare", ["--mount", "sh", "-c", "echo; exec cat"]);
+    await once(namespace.stdout, "data");
+    const enter = `#!/bin/sh\nexec nsenter --target ${namespace.pid} --mount env --chdir="${directory}" "$@"\n`;
+    writeFileSync(join(directory, "enter"), enter, { mode: 0o755 });
+    writeFileSync(join(directory, "node"), `#!/bin/sh\nexec ./enter "${process.execPath}" "$@"\n`, { mode: 0o755 });
+    await sh(`mkdir -p home var-tmp drives/{1,2,3,new} mnt/disk{1,2,3};  touch fstab
+      mount --bind fstab /etc/fstab;  mount --bind var-tmp /var/tmp
+      for drive in drives/*; do mount -t tmpfs -o size=1g drive $drive; done`);
+  });
+
+  afterEach(async () => {
+    namespace.stdin.end();
+    await once(namespace, "close");
+    rmSync(directory, { recursive: true, force: true });
+  });
+
+  async function sh(script: string): Promise<string> {
+    return (await promisify(execFile)("./enter", ["bash", "-ec", script], { cwd: directory })).stdout.trim();
+  }
+
+  function start(name: "server" | "datanode" | "supernode", line: string, variables = {}): Program {
+    const ports = [`--port=${port}`, ...(name === "server" ? [`--s3-port=${port + 181}`] : [])];
+    const environment = {
+      TEST_NODE: join(directory, "node"),
+      HOME: join(directory, "home"),
+      XDG_STATE_HOME: "",
+      MINIO_ROOT_USER: credentials.user,
+      MINIO_ROOT_PASSWORD: credentials.password,
+      ...variables,
+    };
+    return new Program(binary(name), [...line.split(" "), ...ports], environment, directory);
+  }
+
+  const s3 = (path: string, flags = "") =>
+    sh(`curl -fsS --aws-sigv4 aws:amz:us-east-1:s3 -u ${credentials.user}:${credentials.password} \
+      -H x-amz-content-sha256:UNSIGNED-PAYLOAD ${flags} http://127.0.0.1:${port + 181}/${path}`);
+
+  async function storeNote(server: Program): Promise<void> {
+    await using _stopped = server;
+    await server.said(ready);
+    await s3("notes", "-X PUT");
+    await s3("notes/a", "-X PUT -d milk");
+  }
+
+  const filesOnSystemDisk = () => sh("find mnt -mindepth 2");
+
+  test("a server with one drive and no home waits, answers nothing, and serves its objects when the drive comes", async () => {
+    const startServer = () => start("server", "server mnt/disk1/data", { HOME: "/proc/none" });
+    await sh("mount --bind drives/1 mnt/disk1");
+    await storeNote(startServer());
+    await sh("umount mnt/disk1");
+
+    await using server = startServer();
+    await server.said(waits("mnt/disk1"));
+    for (const check of [`${port + 90}/readyz`, `${port + 181}/minio/health/live`])
+      await expect(fetch(`http://127.0.0.1:${check}`)).rejects.toThrow("fetch failed");
+    expect(await filesOnSystemDisk()).toBe("");
+    await sh("mount --bind drives/1 mnt/disk1");
+    await server.said(ready);
+    expect(await s3("notes/a")).toBe("milk");
+  });
+
+  test("a server with several drives waits for one with its store, and takes the others as they come", async () => {
+    const startServer = () => start("server", "server mnt/disk{1...3}/data");
+    await sh("for n in 1 2 3; do mount --bind drives/$n mnt/disk$n; done");
+    await storeNote(startServer());
+    // What 0.8.0 may have left below a drive must not be served.
+    await sh("umount mnt/disk?;  mkdir -p mnt/disk3/data/_quorumfs;  echo 1 > mnt/disk3/data/_quorumfs/cluster-id");
+    const before = await filesOnSystemDisk();
+
+    await using server = startServer();
+    await server.said(waits("mnt/disk2"));
+    await sh("mount --bind drives/1 mnt/disk1;  mount --bind drives/2 mnt/disk2");
+    await server.said(ready);
+    await server.said(/process-exited .*the drive of \S+disk3 is not mounted/);
+    expect(await s3("notes/a")).toBe("milk");
+    expect(await sh("find mnt/disk3 -mindepth 1")).toBe(before);
+
+    await sh("mount --bind drives/new mnt/disk3");
+    await server.said(/server\.disk-filling .*disk3/);
+  });
+
+  test("a SuperNode waits, but not on a new drive, an emptied one, or once its note is deleted", async () => {
+    const startSuperNode = () => start("supernode", "--data-dir link/data --console-port off");
+    await sh("ln -s mnt/disk1/top link;  mkdir drives/{1,new}/top");
+    for (const change of [
+      "mount --bind drives/1 mnt/disk1",
+      "rm -r link/data",
+      "umount mnt/disk1;  mount --bind drives/new mnt/disk1",
+    ]) {
+      await sh(change);
+      await using started = startSuperNode();
+      await started.said(ready);
+      expect(started.stderr).not.toContain("waiting-for-drive");
+    }
+
+    await sh("umount mnt/disk1");
+    await using superNode = startSuperNode();
+    await superNode.said(waits("mnt/disk1"));
+    await sh(`mkdir mnt/disk1/top;  rm ${/ delete ([^\s"]+)/.exec(superNode.stderr)[1]}`);
+    await superNode.said(ready);
+  });
+
+  test.each([
+    ["server", "--data-dir mnt/disk1/data"],
+    ["datanode", "--data-dir node --disks mnt/disk1,mnt/disk2 --supernode 127.0.0.1:1"],
+  ] as const)("a %s with %s that remembers nothing waits for what /etc/fstab names", async (name, line) => {
+    await sh('echo "LABEL=a $PWD/mnt/disk1 xfs nofail" > fstab;  mount --bind drives/new mnt/disk2');
+    await using service = start(name, line);
+    await service.said(waits("mnt/disk1"));
+    expect(service.stderr).toContain("take it out of /etc/fstab");
+    expect(await filesOnSystemDisk()).toBe("");
+  });
+
+  test("a container that Compose has recreated ends, so that a restart can bring the drive", async () => {
+    // To a container, a missing drive shows as a longer path to its directory.
+    const [onDrive, bare, anonymous] = ["data", `mnt/disk1${directory}/data`, "anonymous"].map((name) =>
+      join(directory, name),
+    );
+    await sh(`mkdir -p ${onDrive} ${bare} ${anonymous}`);
+    const run = (drive: string) =>
+      new Container({
+        scratch: directory,
+        volumes: { "/data": drive, "/var/lib/quorumfs": anonymous },
+        command: ["server", "/data"],
+        variables: { MINIO_ROOT_USER: credentials.user, MINIO_ROOT_PASSWORD: credentials.password },
+      });
+    {
+      await using first = run(onDrive);
+      await first.said(ready);
+    }
+    await using second = run(bare);
+    await second.said(waits("/data"));
+    expect(await second.ended).not.toBe(0);
+    expect(second.output).toContain("only after a restart");
+    expect(await sh(`ls -A ${bare}`)).toBe("");
+  });
+});
