@@ -208,7 +208,7 @@ export function serverConfigOf(values: ServerValues, machine: Machine, minio?: M
     s3Port,
     publicUrl: values["public-url"] as string | undefined,
     replicas,
-    firstProtection: firstProtectionOf(values, { replicas, domains, unit }),
+    firstProtection: firstProtectionOf({ ...values, parity: minio?.parity }, { replicas, domains, unit }),
     rebalances: values.rebalance,
     secretFile: secretFile === undefined ? undefined : resolve(secretFile),
     encryption: encryptionOf(values),

@@ -63,6 +63,7 @@ export const ownFlags = {
   rebalance: {
     type: "boolean",
     default: false,
+    defaultDescription: "on with MinIO's command",
     describe:
       "When this machine or one of its disks is new, run `quorumfs layout apply` automatically, and raise the copies to --replicas",
   },

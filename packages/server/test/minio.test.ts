@@ -326,6 +326,10 @@ test.each([
   ["http://minio{1...12}~/data", "STORAGE_CLASS_STANDARD=EC:4", { replicas: 9, survive: 4, "survive-implied": false }],
   ["~/disk{1...6}", "", { replicas: 3, survive: 0 }],
   ["~/disk{1...6}", "STORAGE_CLASS_STANDARD=EC:2", { replicas: 5, survive: 2 }],
+  // Too few for a majority without that many: a copy of each record on all, and that much parity.
+  ["http://minio{1...4}~/disk{1...4}", "STORAGE_CLASS_STANDARD=EC:4", { replicas: 4, survive: 4 }],
+  ["~/disk{1...4}", "STORAGE_CLASS_STANDARD=EC:2", { replicas: 4, survive: 2, "survive-implied": true }],
+  ["http://minio{1...16}~/data", "STORAGE_CLASS_STANDARD=EC:8", { replicas: 15, survive: 7 }],
 ])("server %s with %j founds a cluster with %j", async (line, variables, expected) => {
   const config = await configOf(`server ${line}`, `${user} ${variables}`);
   expect(superNodeSettings(config, { isFounding: true, secretFile: "s" })).toMatchObject(expected);
@@ -334,7 +338,8 @@ test.each([
 });
 
 test.each([
-  ["http://minio{1...4}~/data", "EC:2", /EC:2\) needs 5 machines, since .*; with 4, choose at most 1/],
+  ["http://minio{1...4}~/data --replicas 3", "EC:2", "EC:2 needs --replicas 4"],
+  ["http://minio{1...4}~/data --survive 2", "EC:2", /--survive 2 needs 5 machines, since .*; with 4, choose at most 1/],
   ["http://minio{1...6}~/data --replicas 3", "EC:2", "needs --replicas 5"],
   ["~/data", "EC:1", "remove the setting"],
   ["~/data", "two", "such as EC:2"],

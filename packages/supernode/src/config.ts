@@ -47,7 +47,7 @@ export interface SuperNodeConfig {
    * and the N unless `replicas` is given. Default: 0, which means N copies.
    */
   readonly survives?: number;
-  /** Whether nobody has asked for `survives`, so that an existing cluster need not meet it. */
+  /** Whether nobody has asked for `survives`, so that neither N nor an existing cluster need meet it. */
   readonly isSurvivesImplied?: boolean;
   /** The number of partitions; fixed at creation. Fewer are cheaper, but spread the files less evenly. */
   readonly partitions: number;
@@ -136,7 +136,7 @@ export function superNodeConfig(given: Partial<SuperNodeConfig> = {}): SuperNode
   }
   const { survives = 0 } = config;
   requireWholeNumber("number of failures to survive", survives, { min: 0, max: survivesMax });
-  if (config.replicas !== 0 && config.replicas < replicasToSurvive(survives)) {
+  if (!config.isSurvivesImplied && config.replicas !== 0 && config.replicas < replicasToSurvive(survives)) {
     throw invalidArgument(`--survive ${survives} needs --replicas ${replicasToSurvive(survives)} or more`);
   }
   checkGroupSettings(config);

@@ -36,6 +36,8 @@ export interface MinioSettings {
   readonly keepsRoles: boolean;
   /** The paths of this machine's drives. */
   readonly drives: readonly string[];
+  /** The n of `EC:n`. */
+  readonly parity: number | undefined;
   readonly usesSeveralDrives: boolean;
   /** Set if a single machine uses several drives: the data directory unless `--data-dir` names one. */
   readonly workingDirectory: string | undefined;
@@ -95,12 +97,14 @@ export function translateMinio(
     throw invalidArgument("MINIO_PROMETHEUS_AUTH_TYPE must be jwt or public");
   }
   const encryptsByDefault = variables.peek("KMS_AUTO_ENCRYPTION") && variables.takeSwitch("KMS_AUTO_ENCRYPTION");
+  const parity = parityOf(variables);
   const ours = {
     "data-dir": drives.dataDirectory,
     disks: drives.disks.join(","),
     peers: drives.peers.join(","),
     "first-bucket": "false",
-    survive: parityOf(variables),
+    // MinIO writes to a new pool at once.
+    rebalance: environment[environmentName("rebalance")] ?? "true",
     "s3-port": String(s3Port),
     ...(certificate
       ? { "tls-cert": certificate, "tls-key": key, "console-cert": certificate, "console-key": key }
@@ -135,7 +139,7 @@ export function translateMinio(
     ...(metricsAuth === "jwt" && consolePort !== "off" ? [ownMetricsNotice] : []),
     ...variables.notices,
     ...drives.notices,
-    ...(drives.hasParity && !ours.survive && drives.peers.length < twoFailures.machinesMin ? [copiesNotice] : []),
+    ...(drives.hasParity && !parity && drives.peers.length < twoFailures.machinesMin ? [copiesNotice] : []),
     ...certificates.notices,
     ...domains.notices,
     ...corsOrigins.notices,
@@ -166,6 +170,7 @@ export function translateMinio(
       roles,
       keepsRoles: hasPeers && !mentionsOpenId(variables),
       drives: drives.paths,
+      parity,
       usesSeveralDrives: drives.disks.length > 0,
       workingDirectory:
         drives.disks.length > 0 && drives.peers.length < peersToRebuildMin ? drives.dataDirectory : undefined,
@@ -183,14 +188,14 @@ const ownMetricsNotice =
   "MINIO_PROMETHEUS_AUTH_TYPE protects only the S3 port; /metrics on the console's port needs no token";
 
 /** How many drives may fail. `EC:0` asks for nothing, and is left untaken, so that it is named as ignored. */
-function parityOf(variables: Variables): string | undefined {
+function parityOf(variables: Variables): number | undefined {
   const name = "STORAGE_CLASS_STANDARD";
   const text = variables.peek(name);
   if (text === undefined || text === "EC:0" || isOff(text)) return undefined;
   variables.take(name);
   const [, parity] = /^EC:(\d+)$/.exec(text) ?? [];
   if (parity === undefined) throw invalidArgument(`MINIO_${name} must be EC: and a number, such as EC:2`);
-  return parity;
+  return Number(parity);
 }
 
 function namedKeysOf(variables: Variables) {

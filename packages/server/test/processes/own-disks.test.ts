@@ -183,6 +183,17 @@ describe("three drives", () => {
   });
 
   soakTest("the refilled disk stands in for another", () => without("disk2", drives, expectAllServed));
+
+  test("a second pool gets its share of the objects by itself", async () => {
+    await stop();
+    const pools = [drives, "pool{1...1}"].map((pool) => pathOf(pool));
+    await start(["server", ...pools, "--address", `127.0.0.1:${port + 181}`]);
+    await until("the new drive holds partitions", async () => {
+      const added = (await cluster.nodes()).find(({ disk }) => disk === pathOf("pool1"));
+      return (await cluster.layout.show()).shares.some(({ node, partitions }) => node === added?.id && partitions > 0);
+    });
+    await expectAllServed();
+  });
 });
 
 test("of two drives, an empty one refills by itself, and so does the one that it stood in for", async () => {

@@ -12,7 +12,8 @@ export function defaultStoreWith(scheme: Scheme | undefined): BucketStore {
 
 /**
  * What goes with the first layout, so that no bucket is ever created without it. The cluster also survives a zone if
- * that is cheap. With too few machines, as on a single one, the goal counts disks.
+ * that is cheap. With too few machines, as on a single one, the goal counts disks. If N is too small for
+ * that as well, the scheme still has that much parity.
  *
  * @param survives how many machines; 0 for N copies
  */
@@ -26,9 +27,11 @@ export function firstCoding(
   const tableOptions = tableOptionsFor(state, layout, { targets, replicas: layout.replicas });
   const prospect = { members: state.members, targets, tableOptions, tables: [] };
   const { records } = protectionIn(prospect, undefined);
-  const goal = { disks: survives, machines: Math.min(survives, records?.machines ?? 0), zones: 0 };
-  const forZone = records?.zones ? chooseTable(prospect, { ...goal, zones: 1 }) : undefined;
-  const table = forZone && protectionIn(prospect, forZone).cost <= costMax ? forZone : chooseTable(prospect, goal);
+  const capped = (survived = 0) => Math.min(survives, survived);
+  const goal = { disks: capped(records?.disks), machines: capped(records?.machines), zones: 0 };
+  const forZone = records?.zones ? chooseTable(prospect, { ...goal, zones: 1 }, survives) : undefined;
+  const table =
+    forZone && protectionIn(prospect, forZone).cost <= costMax ? forZone : chooseTable(prospect, goal, survives);
   return table && { defaultStore: defaultStoreWith(table.scheme), shardTables: { tables: [table] } };
 }
 

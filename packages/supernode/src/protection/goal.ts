@@ -29,12 +29,13 @@ const candidates: readonly Scheme[] = [1, 2, 3, 4, 5, 6, 7, 8]
 /**
  * Prefers a scheme that leaves a machine to spare, on which the shards of a dead one can be rebuilt.
  *
+ * @param parityMin may ask more of the shards than the records survive
  * @returns undefined if only N copies meet the goal
  */
-export function chooseTable(prospect: Prospect, goal: Failures): ShardTable | undefined {
+export function chooseTable(prospect: Prospect, goal: Failures, parityMin = mostOf(goal)): ShardTable | undefined {
   const { tableOptions } = prospect;
   const machines = new Set(tableOptions.nodes.map(({ host }) => host)).size;
-  const fitting = candidates.filter((scheme) => scheme.parity >= mostOf(goal) && fits(scheme, tableOptions));
+  const fitting = candidates.filter((scheme) => scheme.parity >= parityMin && fits(scheme, tableOptions));
   const roomy = fitting.filter(
     (scheme) => widthOf(scheme) < (machines > 1 ? machines : tableOptions.nodes.length) && costOf(scheme) <= costMax,
   );

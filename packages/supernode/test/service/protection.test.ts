@@ -45,6 +45,18 @@ test.each([
   expect(protection.content.zones).toBeGreaterThanOrEqual(zones);
 });
 
+test("four machines with four disks each get the parity that N = 4 cannot match, and survive a machine", async () => {
+  fixture = new Fixture({ initialNodes: 4, partitions: 32, replicas: 4, survives: 4, isSurvivesImplied: true });
+  await fixture.start();
+  for (let index = 0; index < 16; index += 1) {
+    const says = { machine: `m${index % 4}`, processes: 4, disk: `/mnt/${index}` };
+    await Object.assign(fixture.newNode(), { says }).start();
+  }
+  await fixture.clock.advance(600);
+  const [{ protection }] = (await fixture.channel.unary(admin.getStatus, {}, {})).schemes.uses;
+  expect(protection).toMatchObject({ scheme: "8+4", content: { disks: 4, machines: 1 }, records: { machines: 1 } });
+});
+
 test("the setting does not change a cluster that exists", async () => {
   await begin("aabbcc");
   await fixture.restart({ survives: 2 });
