@@ -219,6 +219,18 @@ export default defineConfig({
         "no-restricted-properties": ["error", ...worldProperties],
       },
     },
+    {
+      files: ["packages/console/web/src/**/*.ts"],
+      rules: {
+        "no-restricted-properties": [
+          "error",
+          ...["getOrInsert", "getOrInsertComputed", "toHex", "fromHex", "toBase64", "fromBase64"].map((property) => ({
+            property,
+            message: "The oldest browsers that we support lack it.",
+          })),
+        ],
+      },
+    },
     { files: ["**/test/**/*.ts"], rules: { "no-restricted-imports": ["error", { patterns: [sharedByPath] }] } },
     { files: ["**/test/**/*.ts"], rules: { "no-restricted-properties": ["error", ...unsupportedInTests] } },
     { files: [testSupport], rules: { "no-restricted-imports": "off" } },
