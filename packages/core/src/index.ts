@@ -740,3 +740,13 @@ export {
 export { bisect } from "./bisect.js";
 export { groupBy } from "./group-by.js";
 export type { ByteSink, ByteSource } from "./byte-source.js";
+export {
+  allowedLosses,
+  type CopyLoss,
+  type CopyPart,
+  type CopyRemark,
+  CopyJudgement,
+  losableParts,
+  lossError,
+  partOfSetting,
+} from "./whole-copy.js";
