@@ -44,5 +44,5 @@ export function originOf(place: string, { storeId, commits }: StoreMoment): "ear
 }
 
 function tagOf(storeId: Uint8Array): string {
-  return storeId.toHex();
+  return storeId.subarray(0, 6).toHex();
 }
