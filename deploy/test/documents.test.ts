@@ -12,6 +12,7 @@ const repositoryRoot = new URL("../../", import.meta.url);
 const read = (path: string): string => readFileSync(new URL(path, repositoryRoot), "utf8");
 const documents = [
   "README.md",
+  "CHANGELOG.md",
   "CONTRIBUTING.md",
   ...readdirSync(new URL("docs", repositoryRoot), { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".md"))
