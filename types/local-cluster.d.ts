@@ -703,7 +703,7 @@ interface SuperNodeConfig {
    * and the N unless `replicas` is given. Default: 0, which means N copies.
    */
   readonly survives?: number;
-  /** Whether nobody has asked for `survives`, so that an existing cluster need not meet it. */
+  /** Whether nobody has asked for `survives`, so that neither N nor an existing cluster need meet it. */
   readonly isSurvivesImplied?: boolean;
   /** The number of partitions; fixed at creation. Fewer are cheaper, but spread the files less evenly. */
   readonly partitions: number;

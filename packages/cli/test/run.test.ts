@@ -47,7 +47,7 @@ describe("command line", () => {
     [["ln", "a", "b"], 'unknown command "ln"; see quorumfs --help'],
     [["bucket", "creat", "x"], 'unknown command "creat"; did you mean create? see quorumfs bucket --help'],
     [["put", "--foo", "a", "b"], "unknown argument: foo; see quorumfs put --help"],
-    [["ls", "--timeout", "soon"], '"soon" is not a duration; write it as 500ms, 30s, 5m or 1h30m'],
+    [["ls", "--timeout", "soon"], '"soon" is not a duration; write it as 500ms, 30s, 5m or 1h30m (from --timeout)'],
     [["ls", "--parallel", "0"], "--parallel must be a whole number from 1 to 256, got 0"],
   ])("rejects %j", async (args, message) => {
     await expect(parse(args)).rejects.toMatchObject({ code: "invalid_argument", message });

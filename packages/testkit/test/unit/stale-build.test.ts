@@ -25,7 +25,8 @@ test("Jest runs the hook before the projects that start our commands", () => {
 
 test("the hook builds when a source has changed, and ends the run if that fails", () => {
   // A clone with nothing to install, whose build runs its only source.
-  for (const script of [hook, "scripts/setup.mjs"]) write(script, readFileSync(join(clone, script), "utf8"));
+  for (const script of [hook, "scripts/setup.mjs", "packages/platform/bin/check-node.cjs"])
+    write(script, readFileSync(join(clone, script), "utf8"));
   const source = "packages/one/src/index.mjs";
   write("scripts/build.mjs", `import "../${source}";`);
   write("node_modules/npx", "#!/bin/sh\n");

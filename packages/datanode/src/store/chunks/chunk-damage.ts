@@ -1,4 +1,4 @@
-import { Buffer } from "node:buffer";
+import type { Buffer } from "node:buffer";
 import { type Log, QuorumError, schemeName } from "@quorumfs/core";
 import type { ChunkIndex } from "./chunk-index.js";
 import { type ChunkKey, chunkKeyOf, uploadPartOf } from "./chunk-key.js";
