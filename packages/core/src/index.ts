@@ -197,7 +197,7 @@ export {
   trustsSubject,
 } from "./access/identities.js";
 export { checkNoLockout, machinesNeedKey, operableUntilMs } from "./access/lockout.js";
-export { isLoopbackAddress, loopbackOnlyText } from "./access/loopback-only.js";
+export { isLoopbackAddress, isMinioDefaultPair, loopbackOnlyText, minioDefaultPair } from "./access/loopback-only.js";
 export {
   auditNameOf,
   decideFor,

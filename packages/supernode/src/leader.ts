@@ -432,6 +432,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       void watchQuotas({ ...quotas, dataNodes });
       void usage.record();
       void policies.follow(stopping.signal);
+      void keys.closeDefaultPair(stopping.signal);
       void followBlocks({ state, access: keys.state, changes, stopping: stopping.signal });
       void new SnapshotUpkeep({ ...snapshotOptions, snapshots }).run();
       void scheduler.run();

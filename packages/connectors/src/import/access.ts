@@ -10,6 +10,7 @@ import {
   checkKeyPair,
   compileStoredPolicy,
   isKeyName,
+  isMinioDefaultPair,
   isStandIn,
   type KeyPair,
   minioPolicies,
@@ -231,6 +232,7 @@ class AccountPlanner {
   /** @returns whether the cluster will have the key, as the source's */
   #planKey(key: Key, subject: string): boolean {
     const { ledger } = this.#options;
+    if (key.pairs.some(isMinioDefaultPair)) sayTo(this.#options.remarks, subject)(defaultPairRemark(key.name));
     const existing = this.#present.keys.get(key.name);
     const states = [existing && { ...existing, enabled: false }, { ...key, enabled: false }];
     const item = {
@@ -265,7 +267,13 @@ class AccountPlanner {
 
   #dated(key: Key): ExportedAccessKey {
     const { nowMs: createdAtMs } = this.#options;
-    const pairs = key.pairs.map((pair) => ({ ...pair, createdAtMs, expiresAtMs: key.expiresAtMs ?? 0 }));
+    // A SuperNode of 0.8.0 does not mark the default pair by itself.
+    const pairs = key.pairs.map((pair) => ({
+      ...pair,
+      createdAtMs,
+      expiresAtMs: key.expiresAtMs ?? 0,
+      ...(isMinioDefaultPair(pair) && { loopbackOnly: true }),
+    }));
     return { ...key, pairs, createdAtMs, revokedAtMs: 0 };
   }
 
@@ -344,6 +352,13 @@ class AccountPlanner {
     say(`it is named ${other} here, because its name is ${isValid ? "taken" : "not a valid one"}`);
     return other;
   }
+}
+
+function defaultPairRemark(name: string): string {
+  return (
+    "it has the default password, which works only from a server's own loopback address; " +
+    `\`quorumfs key rotate ${name} --grace 0s\` replaces it`
+  );
 }
 
 function keepsUserName(name: string, accessKey: string): boolean {

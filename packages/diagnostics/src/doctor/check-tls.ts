@@ -62,9 +62,12 @@ function plainHttpWarning(addresses: readonly string[]): readonly CheckResult[] 
   ];
 }
 
-export function checkPassword({ hasDefaultPassword }: Facts): readonly CheckResult[] {
-  if (!hasDefaultPassword) return [];
-  const advice = "restart each machine with MINIO_ROOT_USER and MINIO_ROOT_PASSWORD";
+export function checkPassword({ defaultPassword }: Facts): readonly CheckResult[] {
+  if (!defaultPassword) return [];
+  const { key, isRootUser } = defaultPassword;
+  const advice = isRootUser
+    ? "restart each machine with MINIO_ROOT_USER and MINIO_ROOT_PASSWORD"
+    : `run quorumfs key rotate ${key} --grace 0s, and look for service accounts that you do not know in quorumfs key list`;
   return [warning("the user minioadmin has the default password, which everybody knows", advice)];
 }
 

@@ -1,5 +1,12 @@
 import { setMaxListeners } from "node:events";
-import { type Clock, isDisplaced, QuorumError } from "@quorumfs/core";
+import {
+  type Clock,
+  isAllowedInCluster,
+  isDisplaced,
+  minioDefaultPair,
+  parseAccessRule,
+  QuorumError,
+} from "@quorumfs/core";
 import { findMinioSurprises, type MinioSurprise } from "./check-minio-rules.js";
 import type {
   AccessKeyInfo,
@@ -48,8 +55,8 @@ export interface Facts {
   readonly minioSurprises?: readonly MinioSurprise[];
   /** The named policies, and those of service accounts. */
   readonly policies?: readonly { readonly title: string; readonly text: string }[];
-  /** Whether MinIO's default user and password work from other machines. */
-  readonly hasDefaultPassword?: boolean;
+  /** The key with MinIO's default user and password, unless it is a server's root user that works only on loopback. */
+  readonly defaultPassword?: { readonly key: string; readonly isRootUser: boolean } | undefined;
   /** The disabled service accounts of the key `root` that are older than its name or password. */
   readonly earlierRootAccounts?: readonly string[];
   /** Errors of the last hour, newest first. */
@@ -181,24 +188,35 @@ export async function gatewaysOf(cluster: QuorumFs, call: OperationOptions): Pro
 async function accessFactsOf(
   cluster: QuorumFs,
   call: OperationOptions,
-): Promise<Pick<Facts, "policies" | "hasDefaultPassword" | "earlierRootAccounts">> {
+): Promise<Pick<Facts, "policies" | "defaultPassword" | "earlierRootAccounts">> {
   try {
     const [named, keys] = await Promise.all([cluster.access.policies(call), cluster.keys.list(call)]);
     const policies = [
       ...named.map(({ name, policy }) => ({ title: `policy ${name}`, text: policy })),
       ...keys.flatMap(({ name, limit }) => (limit ? [{ title: `the limit of ${name}`, text: limit }] : [])),
     ];
-    const pair = { accessKey: "minioadmin", secretKey: "minioadmin" };
-    const user = keys.find(
-      ({ enabled, pairs }) => enabled && pairs.some((one) => one.accessKey === pair.accessKey && !one.loopbackOnly),
-    );
-    // Secrets cannot be read, but a dry run tells whether this one would be a change.
-    const trial = user && (await cluster.keys.set(user.name, { ...call, pair, dryRun: true }));
-    return { policies, hasDefaultPassword: trial?.changed.length === 0, earlierRootAccounts: earlierAccountsIn(keys) };
+    const defaultPassword = await defaultPasswordIn(keys, cluster, call);
+    return { policies, defaultPassword, earlierRootAccounts: earlierAccountsIn(keys) };
   } catch (thrown) {
     if (isNotOffered(thrown)) return {};
     throw thrown;
   }
+}
+
+async function defaultPasswordIn(
+  keys: readonly AccessKeyInfo[],
+  cluster: QuorumFs,
+  call: OperationOptions,
+): Promise<Facts["defaultPassword"]> {
+  const pairOf = ({ pairs }: AccessKeyInfo) => pairs.find(({ accessKey }) => accessKey === minioDefaultPair.accessKey);
+  const key = keys.find((one) => one.enabled && pairOf(one));
+  if (!key) return undefined;
+  // An imported root user may have that name too, but it cannot operate.
+  const isRootUser = key.name === "root" && isAllowedInCluster(key.allow.map(parseAccessRule), "operate");
+  if (isRootUser && pairOf(key)?.loopbackOnly) return undefined;
+  // Secrets cannot be read, but a dry run tells whether this one would be a change.
+  const { changed } = await cluster.keys.set(key.name, { ...call, pair: minioDefaultPair, dryRun: true });
+  return changed.length === 0 ? { key: key.name, isRootUser } : undefined;
 }
 
 function earlierAccountsIn(keys: readonly AccessKeyInfo[]): readonly string[] {

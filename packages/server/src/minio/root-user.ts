@@ -1,9 +1,16 @@
 /** MinIO's root user is the access key `root`, with every right. */
 import type { AccessKeyInfo, QuorumFs } from "@quorumfs/client";
-import { checkKeyPair, invalidArgument, type KeyPair, type Log, QuorumError } from "@quorumfs/core";
+import {
+  checkKeyPair,
+  invalidArgument,
+  isMinioDefaultPair,
+  type KeyPair,
+  type Log,
+  minioDefaultPair,
+  QuorumError,
+} from "@quorumfs/core";
 import { Secret } from "@quorumfs/service/settings";
 import { readFrom } from "./origins.js";
-import { migrateRootKey } from "./root-migration.js";
 import type { Variables } from "./variables.js";
 
 export interface RootUser {
@@ -18,7 +25,7 @@ export interface RootUser {
 
 const keyName = "root";
 const allow = ["all,bypass,observe,operate:*"];
-const byDefault = "minioadmin";
+const byDefault = minioDefaultPair.accessKey;
 
 /** @throws QuorumError `invalid_argument` */
 export function rootUserOf(variables: Variables, { hasPeers }: { readonly hasPeers: boolean }): RootUser {
@@ -61,14 +68,12 @@ function given(variables: Variables, name: string, oldName: string) {
 /** Makes the key match the settings. If the cluster refuses the pair, the key is disabled, so that no old one works. */
 export async function setRootUser({ keys }: QuorumFs, root: RootUser, log: Log): Promise<void> {
   const [accessKey, secretKey] = [root.accessKey, root.secretKey.reveal()];
-  const isWellKnown = accessKey === byDefault && secretKey === byDefault;
+  const isWellKnown = isMinioDefaultPair({ accessKey, secretKey });
   const pair = { accessKey, secretKey, ...(isWellKnown && { loopbackOnly: root.isDefault }) };
   const all = await keys.list();
   const existing = all.find(({ name }) => name === keyName);
-  if (existing && root.keepsExisting && root.isEnabled) {
-    await migrateRootKey(keys, existing);
+  if (existing && root.keepsExisting && root.isEnabled)
     return log.info("server.key-not-set", { key: keyName, reason: "this machine has no MINIO_ROOT_USER" });
-  }
   const refuse = async (reason: string) => {
     log.error("server.key-not-set", { key: keyName, reason });
     if (existing?.enabled) await keys.disable(keyName);
@@ -116,5 +121,5 @@ async function hasPair(keys: QuorumFs["keys"], pair: KeyPair): Promise<boolean> 
 async function isOtherRoot(keys: QuorumFs["keys"], { pairs }: AccessKeyInfo, pair: KeyPair): Promise<boolean> {
   if (pairs.every(({ accessKey }) => accessKey !== pair.accessKey)) return true;
   if (pair.accessKey !== byDefault || pair.secretKey === byDefault) return false;
-  return hasPair(keys, { accessKey: byDefault, secretKey: byDefault });
+  return hasPair(keys, minioDefaultPair);
 }

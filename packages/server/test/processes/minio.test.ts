@@ -439,6 +439,16 @@ test(
     );
     expect(await passwordWarnings("a real password")).toEqual([expect.stringMatching(/deputy\n.*key enable/)]);
     expect(await survives("minioadmin", "another password")).toBe(true);
+
+    await survives(root.accessKey, root.secretKey);
+    await cluster.keys.delete("deputy");
+    await cluster.keys.create("old", { allow: ["all:*"], pair: { accessKey: "minioadmin", secretKey: "minioadmin" } });
+    const { stdout } = await besideServer("doctor --no-disk", {
+      MINIO_ROOT_USER: root.accessKey,
+      MINIO_ROOT_PASSWORD: root.secretKey,
+    });
+    expect(stdout).toMatch(/^warning +password .*\n.*key rotate old /m);
+    await cluster.keys.delete("old");
   },
   startMs,
 );
@@ -449,7 +459,6 @@ test("a machine without the variables keeps the default pair on loopback, unless
     await setRootUser(cluster, rootUserOf(new Variables(variables, systemFiles), { hasPeers: true }), silentLog);
     return (await cluster.keys.list()).find(({ name }) => name === "root").pairs[0].loopbackOnly;
   };
-  // As release 0.7.0 has stored it.
   await cluster.keys.set("root", { pair: { accessKey: "minioadmin", secretKey: "minioadmin" } });
   expect(await loopbackOnlyWith({})).toBe(true);
   expect((await cluster.keys.export()).find(({ name }) => name === "root").pairs).toMatchObject([

@@ -11,6 +11,7 @@
 import { isDeepStrictEqual } from "node:util";
 import {
   anonymousName,
+  type CancelSignal,
   checkAnonymousRules,
   checkKeyName,
   checkKeyPair,
@@ -19,6 +20,7 @@ import {
   type KeyPair,
   newKeyPair,
   parseAccessRule,
+  pause,
   QuorumError,
   type Random,
   refused,
@@ -43,6 +45,7 @@ import { roleTrustOf } from "@quorumfs/security";
 import type { Notice } from "../events/event-log.js";
 import { requireRevision } from "../revisions.js";
 import { AccessState, type AccessStateOptions, type StoredKey, withoutClientSecret } from "./access-state.js";
+import { withDefaultPairOnLoopback } from "./default-pair.js";
 import { changedIdentity, changeTo } from "./key-identity.js";
 import { storedRules } from "./key-store.js";
 import { KeyUse } from "./key-use.js";
@@ -53,6 +56,7 @@ import { planRevocation, type RevocationOutcome, type RevocationTerms, revokedUp
 /** Kept low, so that an old pair that is still in use gets noticed: it has the same rights as the newest. */
 const pairsMax = 5;
 const roleHasNoSecret = "a role cannot be given a secret, since only its sessions sign requests";
+const retryMs = 1000;
 const graceMsMax = 365 * 24 * 60 * 60 * 1000;
 
 type Labels = Pick<AccessKey, "label" | "description">;
@@ -206,9 +210,11 @@ export class AccessKeys {
       for (const { accessKey } of key.pairs)
         if (!before?.secrets.has(accessKey)) this.#requireUnusedAccessKey(accessKey);
       const wallMs = this.#options.clock.wallMs();
-      // A pair dated in the future would survive a revocation.
+      // A pair dated in the future would survive a revocation. And another cluster's choice to open MinIO's default pair
+      // does not count here.
       const pairs = key.pairs
         .map((pair) => ({ ...pair, createdAtMs: Math.min(pair.createdAtMs, wallMs) }))
+        .map(({ loopbackOnly, ...pair }) => ({ ...pair, ...(loopbackOnly && { loopbackOnly }) }))
         .filter(({ createdAtMs }) => createdAtMs > revokedAtMs);
       const stored = withoutExpired(
         { key: { ...key, rules, pairs, identity, revokedAtMs, lastUsedAtMs: undefined }, secrets },
@@ -462,6 +468,14 @@ export class AccessKeys {
       else this.#recordEvent("key.changed", anonymousName, `had its rules for bucket ${bucket} removed`, by);
       return removed;
     });
+  }
+
+  /** Mends the keys that an earlier release has stored with MinIO's default pair open. Watchers need a new revision. */
+  async closeDefaultPair(stopping: CancelSignal): Promise<void> {
+    const { changes, clock } = this.#options;
+    const openKeys = () => new Map([...this.#keys].filter(([, key]) => withDefaultPairOnLoopback(key) !== key));
+    while (!stopping.aborted && openKeys().size > 0)
+      await changes.run(() => this.state.commit({ keys: openKeys() })).catch(() => pause(clock, retryMs, stopping));
   }
 
   /** Records a gateway's new certificate. @throws QuorumError `not_found` */

@@ -20,6 +20,7 @@ import {
 } from "@quorumfs/core";
 import { type AccessKey, AccessKeySecrets } from "@quorumfs/proto";
 import { takesNothingAway } from "./change-effect.js";
+import { withDefaultPairOnLoopback } from "./default-pair.js";
 import { type AccessChange, documentKeyOf, type Tombstone, KeyStore } from "./key-store.js";
 
 /** A key with the secret of each of its pairs. */
@@ -146,9 +147,11 @@ export class AccessState {
   }
 
   /** Call only while holding the `changes` lock. @throws QuorumError `resource_exhausted`; `precondition_failed` */
-  async commit(change: AccessChange<StoredKey>): Promise<void> {
+  async commit(given: AccessChange<StoredKey>): Promise<void> {
     const { disk, commit = (writes) => disk.commit(writes), clock } = this.#options;
-    const { keys = new Map<string, undefined>(), document } = change;
+    const keys = new Map(Array.from(given.keys ?? [], ([name, key]) => [name, key && withDefaultPairOnLoopback(key)]));
+    const change = { ...given, keys };
+    const { document } = change;
     if (!change.isRevocation) this.#checkConditions(change);
     const bytes = { ...this.#bytes };
     for (const [name, key] of keys) bytes.keys += bytesOfKey(key) - bytesOfKey(this.#keys.get(name));

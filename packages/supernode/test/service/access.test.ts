@@ -1,12 +1,13 @@
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import type { Log, LogFields } from "@quorumfs/core";
 import {
-  type AccessKeySecrets,
+  AccessKeySecrets,
   AccessServiceService,
   AdminServiceService,
   SetAccessKeyRequest,
   type WatchAccessKeysResponse,
 } from "@quorumfs/proto";
+import { SealedTable } from "@quorumfs/storage";
 import { settle } from "@quorumfs/test-support/fakes";
 import { Fixture } from "./fixture.js";
 
@@ -285,5 +286,49 @@ describe("export and import", () => {
     await expect(imported({ key: named("anonymous"), secrets })).rejects.toThrow("at most 0");
     await expect(imported()).rejects.toMatchObject({ code: "invalid_argument" });
     expect(await list()).toHaveLength(1);
+  });
+});
+
+describe("MinIO's default pair", () => {
+  const pair = { accessKey: "minioadmin", secretKey: "minioadmin" };
+  const exported = (loopbackOnly?: boolean) =>
+    AccessKeySecrets.fromPartial({
+      key: { name: "old", rules: ["all:*"], enabled: true, pairs: [{ ...pair, createdAtMs: 1, loopbackOnly }] },
+      secrets: new Map([[pair.accessKey, pair.secretKey]]),
+    });
+  const set = (fields) =>
+    fixture.channel.unary(AccessServiceService.setAccessKey, SetAccessKeyRequest.fromPartial(fields), {});
+  const importKey = (key) => fixture.channel.unary(AccessServiceService.importAccessKey, { key }, {});
+  const loopbackOnly = async () => (await watchedKeys()).keys[0].key.pairs[0].loopbackOnly;
+
+  test.each([
+    ["created", () => create("old", ["all:*"], pair)],
+    ["set", () => create("old").then(() => set({ name: "old", ...pair }))],
+    ["imported", () => importKey(exported())],
+    ["imported from a cluster that had opened it", () => importKey(exported(false))],
+  ])("works only on loopback if it is %s", async (_, arrive) => {
+    await arrive();
+    expect(await loopbackOnly()).toBe(true);
+  });
+
+  test("is closed, with a new revision, if 0.8.0 has stored it open", async () => {
+    await create("old");
+    const { revision } = await watchedKeys();
+    const row = AccessKeySecrets.encode(exported()).finish();
+    await fixture.disk.commit([new SealedTable(fixture.disk.table("access-keys")).write(Buffer.from("old"), row)]);
+    await fixture.restart();
+    await settle();
+    expect(await loopbackOnly()).toBe(true);
+    expect((await watchedKeys()).revision).toBeGreaterThan(revision);
+  });
+
+  test("works everywhere if the server's settings name it, as does that user with another password", async () => {
+    await create("old");
+    await set({ name: "old", ...pair, loopbackOnly: false });
+    await fixture.restart();
+    await settle();
+    expect(await loopbackOnly()).toBe(false);
+    await set({ name: "old", ...pair, secretKey: "a real password" });
+    expect(await loopbackOnly()).toBeUndefined();
   });
 });

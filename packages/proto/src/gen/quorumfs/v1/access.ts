@@ -66,7 +66,7 @@ export interface AccessKeyPair {
   createdAtMs: number;
   /** The pair is rejected from this time on; 0 means that it does not expire. */
   expiresAtMs: number;
-  /** Only callers on loopback may use it, because nobody has chosen its secret. Absent if that was never said. */
+  /** Only callers on loopback may use it, because everybody knows its secret. Absent if that was never said. */
   loopbackOnly?: boolean | undefined;
 }
 
