@@ -7,7 +7,7 @@ import { binary, fastStart, waitUntil } from "@quorumfs/test-support";
 
 export const host = "127.0.0.1";
 export const root = { accessKey: "root-user", secretKey: "root-password" };
-const startMsMax = 180_000;
+export const startMsMax = 180_000;
 /** Our server's other ports lie up to 181 above `QUORUMFS_PORT`. S3 gets the last one. */
 const portCount = 184;
 
@@ -42,11 +42,23 @@ export async function startStore(
   const firstPort = await freePorts({ host, count: portCount, random: systemRandom() });
   const port = firstPort + portCount - 1;
   const { args, variables } = await startOf({ port, directory });
+  const start = { args, variables: { QUORUMFS_PORT: String(firstPort), ...variables } };
+  const { hasEnded, output } = cleanUp.use(spawnStore(name, start, { directory }));
+  await waitUntil(`${name} serves or ends`, async () => hasEnded() || (await isHealthy(port)), startMsMax);
+  const kept = cleanUp.move();
+  return { port, isServing: !hasEnded(), output, [Symbol.asyncDispose]: () => kept.disposeAsync() };
+}
+
+/** Waits for nothing. `enter` is a command that runs the store in other namespaces. */
+export function spawnStore(
+  name: StoreName,
+  { args, variables }: Start,
+  { directory, enter = [] }: { readonly directory: string; readonly enter?: readonly string[] },
+) {
   const env = {
     ...fastStart,
     PATH: process.env["PATH"],
     HOME: directory,
-    QUORUMFS_PORT: String(firstPort),
     MINIO_ROOT_USER: root.accessKey,
     MINIO_ROOT_PASSWORD: root.secretKey,
     MINIO_BROWSER: "off",
@@ -55,17 +67,16 @@ export async function startStore(
     MINIO_CALLHOME_ENABLE: "off",
     ...variables,
   };
-  const [program, ...before] = programs[name];
-  const child = spawn(program, [...before, ...args], { cwd: directory, env, stdio: ["ignore", "pipe", "pipe"] });
-  const ended = once(child, "close");
-  cleanUp.defer(async () => void (child.kill(name === "minio" ? "SIGKILL" : "SIGTERM"), await ended));
-  let output = "";
+  const [program, ...rest] = [...enter, ...programs[name], ...args];
+  const child = spawn(program, rest, { cwd: directory, env, stdio: ["ignore", "pipe", "pipe"] });
+  let [output, hasEnded] = ["", false];
+  const ended = once(child, "close").finally(() => (hasEnded = true));
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (text) => (output += text));
-  const hasEnded = () => (child.exitCode ?? child.signalCode) !== null;
-  await waitUntil(`${name} serves or ends`, async () => hasEnded() || (await isHealthy(port)), startMsMax);
-  if (hasEnded()) await ended;
-  const kept = cleanUp.move();
-  return { port, isServing: !hasEnded(), output: () => output, [Symbol.asyncDispose]: () => kept.disposeAsync() };
+  return {
+    output: () => output,
+    hasEnded: () => hasEnded,
+    [Symbol.asyncDispose]: async () => void (child.kill(name === "minio" ? "SIGKILL" : "SIGTERM"), await ended),
+  };
 }
 
 function isHealthy(port: number): Promise<boolean> {
