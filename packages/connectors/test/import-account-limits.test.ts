@@ -20,7 +20,7 @@ async function check({ present = [], verdict = "write", ...source }) {
     source: { policies, groups: [], users: [user("app")], serviceAccounts: [], ...source },
     sourcePair: user("root"),
     otherBuckets: [],
-    remarks: [],
+    findings: [],
     nowMs: 1,
   });
   changes.checkLimits();

@@ -11,7 +11,7 @@ import { pageOf } from "../src/import/source-listing.js";
 import { readSourceSettings } from "../src/import/source-settings.js";
 
 /** @param answers by the name in the query: a document, or the status of an error */
-async function read(answers: Record<string, string | number>, { isEncrypted = true } = {}) {
+async function read(answers: Record<string, string | number>, { areDisksEncrypted = true } = {}) {
   const server = createServer(({ url }, response) => {
     const answer = answers[/\?([\w-]+)/.exec(url)?.[1]] ?? 404;
     if (typeof answer === "number") response.writeHead(answer).end();
@@ -29,8 +29,8 @@ async function read(answers: Record<string, string | number>, { isEncrypted = tr
       signal: new AbortController().signal,
     });
     const said: string[] = [];
-    const say = (message: string) => void said.push(message);
-    const settings = await readSourceSettings({ store, bucket: "logs", say, ownKey: "admin", isEncrypted });
+    const say = (message: string, part?: string) => void said.push(part ? `${message} [${part}]` : message);
+    const settings = await readSourceSettings({ store, bucket: "logs", say, ownKey: "admin", areDisksEncrypted });
     // One to recognize the store, and one for all settings.
     expect(connections).toBe(2);
     return { said, settings };
@@ -68,7 +68,7 @@ test("a lifecycle rule keeps its expiry without its transition, and one bad rule
   expect(said).toEqual([
     'lifecycle rule "both" moves files to another tier, which is not carried over',
     'lifecycle rule "cold" moves files to another tier, which is not carried over',
-    'lifecycle rule "odd" is not carried over: the element Weeks is not supported',
+    'lifecycle rule "odd" is not carried over: the element Weeks is not supported [lifecycle]',
   ]);
 });
 
@@ -91,10 +91,12 @@ test("MinIO's listing shows an object with more metadata entries than fit", () =
   expect([faultWith(126), faultWith(130)]).toEqual([undefined, expect.stringContaining("4 more metadata entries")]);
 });
 
-test("a bucket whose new versions get an event hold is refused", async () => {
+test("a bucket whose new versions get an event hold would lose its locks", async () => {
   const rule = xml("Rule/DefaultRetention", xml("Mode", "COMPLIANCE"), xml("DefaultEventHold/Days", "30"));
   const lock = xml("ObjectLockConfiguration", xml("ObjectLockEnabled", "Enabled"), rule);
-  await expect(read({ "object-lock": lock })).rejects.toThrow("the cluster has no default event hold");
+  expect((await read({ "object-lock": lock })).said).toEqual([
+    expect.stringMatching(/no default event hold.*\[locks]$/),
+  ]);
 });
 
 test("a public access block is read under Ceph's name for it", async () => {
@@ -134,11 +136,11 @@ test("default encryption is set only where it would not refuse every write", asy
   );
   expect(await read({ encryption })).toMatchObject({
     settings: { encryption: "AES256" },
-    said: [expect.stringContaining("KMS")],
+    said: [expect.stringMatching(/in place of its named key.*\[settings]$/)],
   });
-  expect(await read({ encryption }, { isEncrypted: false })).toMatchObject({
+  expect(await read({ encryption }, { areDisksEncrypted: false })).toMatchObject({
     settings: { encryption: undefined },
-    said: [expect.stringContaining("will not be here")],
+    said: [expect.stringMatching(/would be plaintext.*\[encryption]$/)],
   });
 });
 
@@ -150,7 +152,7 @@ test("replication, grants to other accounts and users in a policy are named", as
   });
   expect(settings.acl).toBeUndefined();
   expect(said.join("\n")).toMatch(
-    /names arn:aws:iam:::user\/app.*\n.*READ for partner.*\n.*replication is not carried over/,
+    /names arn:aws:iam:::user\/app.*\n.*READ for partner.*\[acl]\n.*replication is not carried over.*\[settings]/,
   );
 });
 
@@ -166,7 +168,19 @@ test.each([
   expect(said[0]).toContain("only admin can use it until you set a policy");
 });
 
-test("a store that fails, or hides its Object Lock, is not taken for one without the setting", async () => {
-  await expect(read({ "object-lock": 403 })).rejects.toThrow("cannot read the Object Lock of bucket logs");
+test.each([
+  ["versioning", "content"],
+  ["object-lock", "locks"],
+  ["encryption", "encryption"],
+  ["lifecycle", "lifecycle"],
+  ["acl", "acl"],
+  ["tagging", "tags"],
+  ...["policy", "publicAccessBlock", "cors", "notification", "website", "replication"].map((one) => [one, "settings"]),
+])("if the key may not read ?%s, that is a loss of %s, but not if the store lacks it", async (resource, part) => {
+  expect((await read({ [resource]: 403 })).said).toEqual([expect.stringContaining(`403 Forbidden [${part}]`)]);
+  expect((await read({ [resource]: 501 })).said).toEqual([]);
+});
+
+test("a store that fails is not taken for one without the setting", async () => {
   await expect(read({ policy: 503 })).rejects.toMatchObject({ code: "unavailable" });
 });

@@ -25,7 +25,7 @@ const parts = {
   /** Earlier versions, and delete markers. */
   versions: { protects: false, flag: "allow-loss" },
   "version-ids": { protects: false, flag: "allow-loss" },
-  /** Headers, user metadata, checksums and the sizes of parts. */
+  /** Headers, user metadata, checksums, the sizes of parts, and the details of a lock or an encryption that is kept. */
   metadata: { protects: false, flag: "allow-loss" },
 
   // Of a file or a bucket.
@@ -106,6 +106,8 @@ export interface CopyRemark {
 /** Its message says what is missing, why, and how to cure that. The judgement adds the outcome and the flag. */
 export interface CopyLoss extends CopyRemark {
   readonly part: CopyPart;
+  /** Whether an earlier run has made the copy, so that it is too late to leave it out. */
+  readonly isWritten?: boolean;
 }
 
 /**
@@ -115,10 +117,10 @@ export interface CopyLoss extends CopyRemark {
  */
 export type LossVerdict = "allowed" | "listed" | "left out";
 
-/** Where a judgement prints. */
+/** Where a judgement prints. `fields` says the same, for output as JSON. */
 export interface JudgementOutput {
-  note(text: string): void;
-  problem(error: QuorumError): void;
+  note(text: string, fields: CopyRemark): void;
+  problem(error: QuorumError, fields: CopyRemark): void;
 }
 
 export class CopyJudgement {
@@ -153,25 +155,33 @@ export class CopyJudgement {
     const verdict = this.verdictOn(part);
     if (verdict !== "allowed") {
       this.#lossCount += 1;
-      this.#output.problem(lossError(loss));
+      const outcome = isLeftOut(loss) ? "left out: " : "";
+      this.#output.problem(lossError(loss), { subject, message: `${outcome}${message}${adviceFor(part)}` });
     } else if (!this.#allowedAndTold.has(part)) {
       this.#allowedAndTold.add(part);
-      this.#output.note(`${subject}: ${message} (${flagFor(part)} accepts this, and any further such loss)`);
+      this.remark({ subject, message: `${message} (${flagFor(part)} accepts this, and any further such loss)` });
     }
     return verdict;
   }
 
   remark({ subject, message }: CopyRemark): void {
-    this.#output.note(`${subject}: ${message}`);
+    this.#output.note(`${subject}: ${message}`, { subject, message });
   }
 }
 
 /** How a loss that is not accepted is listed, or thrown by a command that cannot go on. */
-export function lossError({ part, subject, message }: CopyLoss): QuorumError {
+export function lossError(loss: CopyLoss): QuorumError {
+  const message = `${loss.subject}${isLeftOut(loss) ? " is left out" : ""}: ${loss.message}${adviceFor(loss.part)}`;
+  return new QuorumError({ code: "precondition_failed", message });
+}
+
+function isLeftOut({ part, isWritten }: CopyLoss): boolean {
+  return partTable[part].protects && !isWritten;
+}
+
+function adviceFor(part: CopyPart): string {
   const flag = flagFor(part);
-  const outcome = partTable[part].protects ? " is left out" : "";
-  const advice = flag === undefined ? "" : ` (${flag} accepts this loss)`;
-  return new QuorumError({ code: "precondition_failed", message: `${subject}${outcome}: ${message}${advice}` });
+  return flag === undefined ? "" : ` (${flag} accepts this loss)`;
 }
 
 function flagFor(part: CopyPart): string | undefined {

@@ -23,6 +23,13 @@ test("remarks and accepted losses leave the copy whole, and each part is told on
   expect(judgement.isWhole).toBe(true);
 });
 
+test("what an earlier run has written is not said to be left out", () => {
+  const { judgement, lines, lose } = judge();
+  lose("locks");
+  judgement.lose({ part: "locks", subject: "b/a", message: "it is refused", isWritten: true });
+  expect(lines).toEqual(["b/a is left out: it is refused", "b/a: it is refused"]);
+});
+
 test.each(["content", "locks", "encryption", "denials"])("--allow-loss never lets a file go without its %s", (part) => {
   expect(() => judge({ "allow-loss": [part] })).toThrow(`users; not "${part}"`);
   expect(judge({ "allow-loss": losableParts }).lose(part)).toBe("left out");

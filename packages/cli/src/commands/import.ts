@@ -1,5 +1,6 @@
 import { kmsFlags } from "@quorumfs/service/flags";
 import { command } from "../command.js";
+import { allowLossOption } from "../transfer/judgement.js";
 
 const text = { type: "string", requiresArg: true } as const;
 const toggle = { type: "boolean", default: false } as const;
@@ -27,6 +28,8 @@ export const importCommand = command({
     "skip-unreadable": { ...toggle, describe: "Go on with the newer versions of a key after one that cannot be read" },
     "accept-damaged": { ...toggle, describe: "Copy content that does not match the store's ETag or checksum" },
     "allow-plaintext": { ...toggle, describe: "Without named keys, store encrypted objects as plaintext" },
+    "allow-exposure": { ...toggle, describe: "Copy objects although they lack tags or a policy that a Deny needs" },
+    ...allowLossOption,
     "accept-losses": {
       type: "number",
       default: 0,

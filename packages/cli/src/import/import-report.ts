@@ -1,45 +1,73 @@
-/** Prints what an import finds: one line for each event, as text or as JSON. */
+/** Judges and prints what an import finds: one line for each event, as text or as JSON. */
 import type { ImportEvent } from "@quorumfs/connectors/import";
-import { countText, formatBytes } from "@quorumfs/core";
+import { CopyJudgement, type CopyPart, type CopyRemark, countText, formatBytes } from "@quorumfs/core";
 import type { Printer } from "../output/printer.js";
 import { printable } from "../output/wording.js";
 
 // Each pass finds the same things again. Beyond this many, they are also printed again.
 const rememberedMax = 10_000;
 
+type Judged = { readonly event: "remark" | "problem"; readonly versionId?: string | undefined } & CopyRemark;
+type Line = Exclude<ImportEvent, { event: "finding" }> | Judged;
+
 export class ImportReport {
-  /** Since {@link beginPass}, including those that were printed earlier. */
-  problems = 0;
+  /** Since {@link beginPass}, including what was printed earlier. */
+  judgement: CopyJudgement;
   remarks = 0;
   /** What the plan has found to copy. */
   readonly planned = { versions: 0, bytes: 0 };
   readonly #printer: Printer;
+  readonly #allowed: ReadonlySet<CopyPart>;
   readonly #printed = new Set<string>();
+  /** What the judgement has just said. It cannot wait for the printer. */
+  readonly #said: Judged[] = [];
 
-  constructor(printer: Printer) {
+  constructor(printer: Printer, allowed: ReadonlySet<CopyPart>) {
     this.#printer = printer;
+    this.#allowed = allowed;
+    this.judgement = this.#newJudgement();
+  }
+
+  get problems(): number {
+    return this.judgement.lossCount;
   }
 
   beginPass(): void {
-    this.problems = 0;
+    this.judgement = this.#newJudgement();
     this.remarks = 0;
   }
 
   async add(event: ImportEvent): Promise<void> {
-    if (event.event === "problem") this.problems += 1;
-    if (event.event === "remark") this.remarks += 1;
     if (event.event === "bucket") {
       this.planned.versions += event.missing;
       this.planned.bytes += event.missingBytes;
     }
-    const text = printable(textOf(event));
+    if (event.event !== "finding") return this.#print(event);
+    const { part, versionId } = event;
+    if (part) this.judgement.lose({ ...event, part });
+    else this.judgement.remark(event);
+    for (const line of this.#said.splice(0)) await this.#print({ ...line, ...(versionId && { versionId }) });
+  }
+
+  #newJudgement(): CopyJudgement {
+    return new CopyJudgement(this.#allowed, {
+      note: (_, fields) => {
+        this.remarks += 1;
+        this.#said.push({ event: "remark", ...fields });
+      },
+      problem: (_, fields) => this.#said.push({ event: "problem", ...fields }),
+    });
+  }
+
+  async #print(line: Line): Promise<void> {
+    const text = printable(textOf(line));
     if (this.#printed.has(text)) return;
     if (this.#printed.size < rememberedMax) this.#printed.add(text);
-    await this.#printer.line(event, text);
+    await this.#printer.line(line, text);
   }
 }
 
-function textOf(event: ImportEvent): string {
+function textOf(event: Line): string {
   switch (event.event) {
     case "bucket": {
       const { name, exists, versioning, objectLock, settings, versions, markers, bytes, missing, gone } = event;

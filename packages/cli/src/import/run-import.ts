@@ -1,13 +1,21 @@
 /** Turns the flags of `quorumfs import` into passes of the connector, and their results into output and exit codes. */
 import { Import, s3CredentialsOf, s3StoreOf } from "@quorumfs/connectors/import";
-import { countText, formatBytes, invalidArgument, type KeyService, pause, QuorumError } from "@quorumfs/core";
+import {
+  allowedLosses,
+  countText,
+  formatBytes,
+  invalidArgument,
+  type KeyService,
+  pause,
+  QuorumError,
+} from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { tuneHeap } from "../adapters/heap.js";
 import type { Context } from "../context.js";
 import { parseInterval } from "../options/moment.js";
 import { progressLine } from "../output/progress-line.js";
 import { reporterOf } from "../output/reporter.js";
-import { partialSuccess, Reported } from "../transfer/for-each-file.js";
+import { requireWhole } from "../transfer/judgement.js";
 import { TransferMeter } from "../transfer/transfer-meter.js";
 import { ImportReport } from "./import-report.js";
 
@@ -21,7 +29,9 @@ type Arguments = Readonly<
       buckets: readonly string[];
       kms: KeyService | undefined;
       accounts: boolean | undefined;
+      "allow-loss": readonly string[] | undefined;
       "allow-plaintext": boolean;
+      "allow-exposure": boolean;
       "accept-losses": number;
       "accept-source": string | undefined;
       "s3-region": string | undefined;
@@ -51,16 +61,17 @@ export async function runImport(context: Context, values: Arguments): Promise<vo
   const store = s3StoreOf(environment, { endpoint: url, region: values["s3-region"] });
   const accounts = values.accounts ?? buckets.length === 0;
   if (!verify) tuneHeap("small requests");
-  const report = new ImportReport(printer);
+  const report = new ImportReport(printer, allowedLosses(values));
   const work = new Import({
     source: { ...store, credentials: s3CredentialsOf(environment), ...call },
     cluster: await context.cluster({ failFast: false }),
     buckets,
     accounts,
+    requiresAccounts: values.accounts === true,
     again: values.again,
     consent,
     kms: values.kms,
-    allowsPlaintext: values["allow-plaintext"],
+    verdicts: report.judgement,
     skipsUnreadable: values["skip-unreadable"],
     acceptsDamage: values["accept-damaged"],
     parallel: config.parallel,
@@ -82,8 +93,7 @@ export async function runImport(context: Context, values: Arguments): Promise<vo
   } finally {
     await printer.flush();
   }
-  if (report.problems > 0)
-    throw new Reported(new QuorumError({ code: "precondition_failed", message: "there are problems" }), partialSuccess);
+  requireWhole(report.judgement);
 }
 
 async function plan({ context: { printer }, work, report }: Run): Promise<void> {

@@ -23,7 +23,7 @@ import { type Account, type AccountWrite, checkAccountLimits } from "./account-l
 import { isSame, type Item, type Ledger } from "./ledger.js";
 import type { MinioAccounts, MinioServiceAccount, MinioUser } from "./minio-accounts.js";
 import { accountPolicyOf, policyRefusingAll } from "./policies.js";
-import { reasonOf, type Remark, type Say, sayTo } from "./remark.js";
+import { type Finding, reasonOf, type Say, sayTo } from "./finding.js";
 
 const rootName = "root";
 const reservedKeyName = new RegExp(`^(${rootName}|${anonymousName}|gateway-.*)$`);
@@ -51,7 +51,7 @@ interface AccountsOptions extends Destination {
   readonly isSession: boolean;
   /** The cluster's buckets that have files, and do not come from the source. */
   readonly otherBuckets: readonly string[];
-  readonly remarks: Remark[];
+  readonly findings: Finding[];
   readonly nowMs: number;
 }
 
@@ -117,11 +117,11 @@ class AccountPlanner {
   }
 
   #planPolicy(sourceName: string, document: unknown, isAttached: boolean): void {
-    const { cluster, call, remarks, otherBuckets } = this.#options;
+    const { cluster, call, findings, otherBuckets } = this.#options;
     // A cluster provides MinIO's own policies when they are first attached.
     if (!isAttached && isBuiltIn(sourceName, document)) return;
     const subject = `policy ${sourceName}`;
-    const say = sayTo(remarks, subject);
+    const say = sayTo(findings, subject);
     const text = accountPolicyOf(document, say);
     if (text === undefined) return say("it is not carried over, since it would allow nothing");
     const { policies } = this.#present;
@@ -138,7 +138,7 @@ class AccountPlanner {
   }
 
   #planGroup({ name: sourceName, enabled, policies }: MinioAccounts["groups"][number]): void {
-    const { cluster, call, remarks } = this.#options;
+    const { cluster, call, findings } = this.#options;
     const subject = `group ${sourceName}`;
     const wanted = { allow: [], policies: this.#policyNames(policies), disabled: !enabled };
     const stateOf = (name: string) => {
@@ -146,7 +146,7 @@ class AccountPlanner {
       return group && { allow: group.allow, policies: group.policies, disabled: group.disabled ?? false };
     };
     // A bucket's policy may name a group of the cluster, so even an equal one is not joined.
-    const name = this.#nameFor("group", sourceName, sayTo(remarks, subject), (one) => !stateOf(one));
+    const name = this.#nameFor("group", sourceName, sayTo(findings, subject), (one) => !stateOf(one));
     this.#groups.set(sourceName, name);
     const write = () => cluster.access.setGroup(name, wanted, call);
     this.#add({ id: `group/${name}`, subject, present: stateOf(name), wanted, account: wanted, write });
@@ -154,9 +154,9 @@ class AccountPlanner {
 
   /** The export lacks the root user. It is known only if the import signs with its key, which is no other account's. */
   #planRoot(): void {
-    const { source, sourcePair, isSession, ledger, remarks } = this.#options;
+    const { source, sourcePair, isSession, ledger, findings } = this.#options;
     const { accessKey } = sourcePair;
-    const say = sayTo(remarks, "root user");
+    const say = sayTo(findings, "root user");
     if (isSession || [...source.users, ...source.serviceAccounts].some((account) => account.accessKey === accessKey)) {
       return say("it is not carried over, because the import does not sign with its key");
     }
@@ -175,9 +175,9 @@ class AccountPlanner {
   }
 
   #planUser({ accessKey, secretKey, enabled, policies }: MinioUser): void {
-    const { source, remarks } = this.#options;
+    const { source, findings } = this.#options;
     const subject = `user ${accessKey}`;
-    const say = sayTo(remarks, subject);
+    const say = sayTo(findings, subject);
     if (!isValidPair({ accessKey, secretKey }, say)) return;
     const name = this.#keyName(accessKey, say);
     const groups = source.groups.filter(({ members }) => members.includes(accessKey));
@@ -185,7 +185,7 @@ class AccountPlanner {
       callerName.test(this.#policies.get(policy)?.text ?? ""),
     );
     const doubt = !keepsUserName(name, accessKey) && usesName;
-    if (enabled && doubt) say("it is disabled, because its policies depend on its name");
+    if (enabled && doubt) say("it is disabled, because its policies depend on its name", "users");
     const key = {
       name,
       allow: [],
@@ -200,16 +200,17 @@ class AccountPlanner {
   #planServiceAccount(account: MinioServiceAccount): boolean {
     const { accessKey, secretKey, policy, expiresAtMs, label, description } = account;
     const subject = `service account ${accessKey}`;
-    const say = sayTo(this.#options.remarks, subject);
+    const say = sayTo(this.#options.findings, subject);
     if (!isValidPair(account, say)) return false;
     const parent = account.isOfProvider ? undefined : this.#parentName(account.parent);
     if (parent === undefined) {
-      say(`it is not carried over, because its user ${account.parent} is not`);
+      say(`it is not carried over, because its user ${account.parent} is not`, "users");
       return false;
     }
     const limit = policy === undefined ? undefined : (accountPolicyOf(policy, say) ?? policyRefusingAll);
     const isInDoubt = !keepsUserName(parent, account.parent) && callerName.test(limit ?? "");
-    if (account.enabled && isInDoubt) say("it is disabled, because its policy depends on the name of its user");
+    if (account.enabled && isInDoubt)
+      say("it is disabled, because its policy depends on the name of its user", "users");
     const key = {
       name: this.#keyName(accessKey, say),
       allow: [],
@@ -232,7 +233,7 @@ class AccountPlanner {
   /** @returns whether the cluster will have the key, as the source's */
   #planKey(key: Key, subject: string): boolean {
     const { ledger } = this.#options;
-    if (key.pairs.some(isMinioDefaultPair)) sayTo(this.#options.remarks, subject)(defaultPairRemark(key.name));
+    if (key.pairs.some(isMinioDefaultPair)) sayTo(this.#options.findings, subject)(defaultPairRemark(key.name));
     const existing = this.#present.keys.get(key.name);
     const states = [existing && { ...existing, enabled: false }, { ...key, enabled: false }];
     const item = {
@@ -307,7 +308,7 @@ class AccountPlanner {
       deletion.catch((thrown: unknown) => {
         const { code, message } = QuorumError.from(thrown);
         if (code !== "precondition_failed") throw thrown;
-        this.#options.remarks.push({ subject, message: `the source no longer has it, but it stays: ${message}` });
+        this.#options.findings.push({ subject, message: `the source no longer has it, but it stays: ${message}` });
       });
     return {
       keys: [...removable.filter(({ parent }) => parent), ...removable.filter(({ parent }) => !parent)].flatMap((key) =>
@@ -375,7 +376,7 @@ function isValidPair(pair: KeyPair, say: Say): boolean {
     checkKeyPair(pair);
     return true;
   } catch (thrown) {
-    say(`it is not carried over: ${reasonOf(thrown)}`);
+    say(`it is not carried over: ${reasonOf(thrown)}`, "users");
     return false;
   }
 }

@@ -3,28 +3,51 @@ import { comparePaths, KeyedQueue, QuorumError } from "@quorumfs/core";
 import { inParallel } from "../in-parallel.js";
 import { pairedHistories, withHistories } from "../history/walk.js";
 import { History } from "../history/history.js";
+import { encryptionLosses, type Encryptors } from "./encryption.js";
+import { type Lack, leavesOut, type Verdicts } from "./finding.js";
 import type { SourceBucket } from "./source-bucket.js";
+import type { Description } from "./source-object.js";
 import type { TargetBucket } from "./target-bucket.js";
-import type { Histories, SourceVersion } from "../history/version.js";
+import type { Copy, Histories, SourceVersion } from "../history/version.js";
 
 /** Beyond these, a key is counted twice. */
 const doneEarlyMax = 100_000;
 
-export interface BucketPass {
+interface Subject {
+  readonly key: string;
+  readonly id?: string;
+}
+
+export interface BucketPass extends Encryptors {
   readonly source: SourceBucket;
   readonly target: TargetBucket;
-  /** Whether what the source has encrypted needs a named key here: the disks are plain, and plaintext is not allowed. */
-  readonly needsNamedKey: boolean;
+  readonly verdicts: Verdicts;
   /** Keys to work on at once. */
   readonly parallel: number;
   /** Once it is aborted, no further key is begun. */
   readonly stopping: AbortSignal;
   /** Reports a version, or a whole key, that is not in the cluster as it is in the source. */
-  readonly fail: (what: { readonly key: string; readonly id?: string }, message: string) => Promise<void>;
-  /** Whether this pass has reported the key. */
+  readonly fail: (what: Subject, message: string) => Promise<void>;
+  /** Reports the parts that a version lacks in the cluster, or would lack. */
+  readonly lose: (what: Subject, losses: readonly Lack[]) => Promise<void>;
+  /** Whether this pass has reported that the key has failed or is left out. */
   readonly hasFailed: (key: string) => boolean;
   /** Counts a version for a remark about its bucket. `text` follows "3 versions". */
   readonly remark: (text: string) => void;
+}
+
+/**
+ * @param copy undefined if the version has not been copied yet
+ * @returns whether it may be copied with these losses
+ */
+export async function reportLosses(
+  pass: BucketPass,
+  version: SourceVersion,
+  { description, copy }: { readonly description: Description; readonly copy?: Copy },
+): Promise<boolean> {
+  const losses = [...encryptionLosses(pass, description.encryption?.kind, copy), ...description.losses];
+  await pass.lose(version, copy ? losses.map((loss) => ({ ...loss, isWritten: true })) : losses);
+  return !losses.some((loss) => leavesOut(pass.verdicts, loss));
 }
 
 /** A task that throws fails only its key. If a listing fails, the pass does. */

@@ -10,8 +10,10 @@ import {
   bucketsMax,
   changeSettings,
   compileStoredPolicy,
+  type CopyPart,
   notificationTargetsMax,
   parseAccessRule,
+  partOfSetting,
   QuorumError,
   settingKindsIn,
   type SettingKind,
@@ -22,7 +24,7 @@ import { unlessMissing } from "../unless-missing.js";
 import type { Destination } from "../stored-json.js";
 import { isSame, type Item, type Ledger } from "./ledger.js";
 import { policyAdmittingOnly } from "./policies.js";
-import { reasonOf, type Say } from "./remark.js";
+import { reasonOf, type Say } from "./finding.js";
 import type { SourceSettings } from "./source-settings.js";
 
 export interface SourceBucket {
@@ -199,9 +201,19 @@ export async function requireRoom({ cluster, call }: ClusterCall, buckets: reado
   );
 }
 
-export function sayKept(items: readonly SettingItem[], say: Say): void {
-  const kept = items.filter(({ verdict }) => verdict === "keep").map(({ kind }) => settingTable[kind].title);
-  if (kept.length > 0) say(`what was set in this cluster stays, and differs from the source: ${kept.join(", ")}`);
+/** Reports the settings that the import leaves as the cluster's own people have made them. */
+export function sayKept({ name, final }: SourceBucket, items: readonly SettingItem[], say: Say): void {
+  const partOf = ({ kind, present }: SettingItem): CopyPart => {
+    const isStillProtected =
+      kind === "policy"
+        ? denialsOf(final.policy, name).length === 0
+        : (kind === "objectLock" || kind === "encryption") && present !== undefined;
+    return isStillProtected ? "settings" : partOfSetting[kind];
+  };
+  for (const item of items.filter(({ verdict }) => verdict === "keep")) {
+    const message = `what was set in this cluster stays, and differs from the source: ${settingTable[item.kind].title}`;
+    say(message, item.wanted === undefined ? undefined : partOf(item));
+  }
 }
 
 /** Writes nothing. @throws QuorumError `precondition_failed` if the bucket's own settings rule {@link writeSettings} out */

@@ -4,31 +4,24 @@ import {
   type ByteSink,
   hasEnvelope,
   inlineBytesMax,
-  invalidArgument,
   numberOfVersionId,
   QuorumError,
   reservedIdsMax,
   s3EncryptionAttribute,
   s3TagsAttribute,
 } from "@quorumfs/core";
-import { bytesOf, iteratedSource } from "@quorumfs/platform";
+import { bytesOf, factsOf, iteratedSource } from "@quorumfs/platform";
 import { type Expected, expectedOf } from "../history/cluster-versions.js";
 import { alignKey } from "../history/walk.js";
 import { isOutage } from "../replicate/retries.js";
 import { S3Refusal } from "../s3/s3-refusal.js";
-import type { BucketPass } from "./bucket-pass.js";
+import { type BucketPass, reportLosses } from "./bucket-pass.js";
 import { ContentCheck } from "./content-check.js";
-import { fateOf, isLoss, type Losses } from "./losses.js";
-import {
-  clientKeyMessage,
-  conflictMessage,
-  diskKeysRemark,
-  passedMessage,
-  plaintextCopyMessage,
-  plaintextMessage,
-  unencryptedRemark,
-} from "./messages.js";
-import { needsClientKey, withObject } from "./source-object.js";
+import { fateOf, isLoss, type SourceLosses } from "./source-losses.js";
+import { clientKeyMessage, conflictMessage, newIdLoss, passedMessage } from "./messages.js";
+import { isMinioMetadata } from "./source-listing.js";
+import { needsClientKey, wantedFor, withObject } from "./source-object.js";
+import { partsCountOf } from "./source-parts.js";
 import { type Addition, describedAttributes } from "./target-bucket.js";
 import {
   type Copy,
@@ -37,7 +30,9 @@ import {
   hasNewId,
   type Histories,
   isCopyOf,
+  isRetainedTooLong,
   isSameLock,
+  keepsId,
   matchesOf,
   sortedTags,
   type SourceVersion,
@@ -54,11 +49,9 @@ export interface CopyCounts {
 
 export interface CopyPass extends BucketPass {
   readonly counts: CopyCounts;
-  readonly isEncrypted: boolean;
-  readonly hasNamedKeys: boolean;
   /** Those that were counted and judged before this pass. It follows no others. */
-  readonly losses: Losses;
-  /** Whether to ask about each imported version whose tags and lock the listing does not show. */
+  readonly sourceLosses: SourceLosses;
+  /** Whether to ask about each imported version whose tags, lock and losses the listing does not show. */
   readonly isThorough: boolean;
   /** Whether to go on with newer versions after one that the source cannot deliver. It can then never be added. */
   readonly skipsUnreadable: boolean;
@@ -67,6 +60,9 @@ export interface CopyPass extends BucketPass {
   /** Throws, and stops the pass, if another import has taken over the bucket. */
   readonly checkTurn: () => Promise<void>;
 }
+
+/** What the next write has to expect. None follows a version that is left out, which could then never be added. */
+type Outcome = Expected | "left out";
 
 const roundsMax = 3;
 // A source that numbers its versions goes on counting while it is followed.
@@ -97,7 +93,11 @@ async function align(pass: CopyPass, histories: Histories): Promise<void> {
     for await (const match of matchesOf(histories)) {
       pass.stopping.throwIfAborted();
       if (!("copy" in match)) continue;
-      if (!hasNewId(match.copy) && isLoss(await fateOf(histories.source, match)) && !pass.losses.has(match.copy)) {
+      if (
+        !hasNewId(match.copy) &&
+        isLoss(await fateOf(histories.source, match)) &&
+        !pass.sourceLosses.has(match.copy)
+      ) {
         if (pass.isThorough)
           await pass.fail(match.copy, "the source has lost it or its lock during this run; run it again");
         return;
@@ -115,13 +115,15 @@ async function align(pass: CopyPass, histories: Histories): Promise<void> {
 /** Follows what can change in a version. @returns whether it has changed the copy */
 async function update(pass: CopyPass, version: SourceVersion, copy: Copy): Promise<boolean> {
   const { extras, storageClass, isMarker } = version;
-  if (pass.needsNamedKey && s3EncryptionAttribute in copy.attributes && !hasEnvelope(copy))
-    await pass.fail(version, plaintextCopyMessage);
-  const looksSame = extras
+  if (!keepsId(version)) await pass.lose(version, [newIdLoss]);
+  const isShown = extras && !(pass.isThorough && mayHaveLosses(pass, version, copy));
+  const looksSame = isShown
     ? extras.tags === sortedTags(copy.attributes[s3TagsAttribute]) && isSameLock(extras.lock, copy.lock)
     : !pass.isThorough;
   if (isMarker || (looksSame && storageClass === copy.storageClass)) return false;
-  const { attributes, lock } = await withObject(pass.source, version, "HEAD", async (description) => description);
+  const description = await withObject(pass.source, version, "HEAD", async (found) => found);
+  await reportLosses(pass, version, { description, copy });
+  const { attributes, lock } = wantedFor(copy, description);
   const hasSameAttributes = isDeepStrictEqual({ ...attributes }, describedAttributes(copy));
   const hasSameLock = isSameLock(lock, copy.lock);
   if (hasSameAttributes && hasSameLock) return false;
@@ -131,6 +133,18 @@ async function update(pass: CopyPass, version: SourceVersion, copy: Copy): Promi
     pass.counts.updated += 1;
   });
   return true;
+}
+
+/** The last pass lists again what earlier ones have lost, since its exit code speaks for the whole import. */
+function mayHaveLosses({ source }: CopyPass, version: SourceVersion, copy: Copy): boolean {
+  const { attributes, hash } = copy;
+  return (
+    source.hidden.size > 0 ||
+    (s3EncryptionAttribute in attributes && !hasEnvelope(copy)) ||
+    Object.keys(attributes).some(isMinioMetadata) ||
+    isRetainedTooLong(version.extras?.lock ?? {}) ||
+    (partsCountOf(version) > 1 && !factsOf({ etag: hash, attributes }).parts)
+  );
 }
 
 /** Purges an imported version that the source does not list, but only on proof. @returns whether it has tried to */
@@ -171,7 +185,7 @@ async function reportingRefusal(pass: CopyPass, copy: Copy, what: string, change
 }
 
 async function addNew(pass: CopyPass, histories: Histories): Promise<void> {
-  let expected = expectedOf(histories.copies);
+  let expected: Outcome = expectedOf(histories.copies);
   const reservedIds = histories.copies.newest ? undefined : reservedIdsOf(histories.source.newest);
   const hasMarkers = histories.source.inMemory?.some(({ isMarker }) => isMarker) ?? true;
   for await (const match of matchesOf(histories)) {
@@ -180,6 +194,7 @@ async function addNew(pass: CopyPass, histories: Histories): Promise<void> {
     const { version } = match;
     if (version.extras?.encryption === "by the client's key") await pass.fail(version, clientKeyMessage);
     else if (match.kind === "passed") await pass.fail(version, passedMessage);
+    else if (expected === "left out") await pass.fail(version, "it waits for an older version that is left out");
     else
       expected = await add(pass, { version, expected, reservedIds, needsTurn: hasMarkers && "ifAbsent" in expected });
   }
@@ -191,11 +206,13 @@ function reservedIdsOf(newest: SourceVersion | undefined): number | undefined {
 }
 
 /** A failure ends the work on the key, because a version cannot be added after a newer one. */
-async function add(pass: CopyPass, addition: Addition): Promise<Expected> {
+async function add(pass: CopyPass, addition: Addition): Promise<Outcome> {
   const { version } = addition;
   try {
     if (version.isMarker && addition.needsTurn) await pass.checkTurn();
     const expected = await (version.isMarker ? pass.target.addMarker(addition) : transfer(pass, addition));
+    if (expected === "left out") return expected;
+    if (!keepsId(version)) await pass.lose(version, [newIdLoss]);
     pass.counts.copied += 1;
     return expected;
   } catch (thrown) {
@@ -216,11 +233,11 @@ function isSourceFailure(thrown: unknown): boolean {
   return thrown instanceof S3Refusal || (thrown instanceof QuorumError && isSourceFailure(thrown.cause));
 }
 
-function transfer(pass: CopyPass, addition: Addition): Promise<Expected> {
+function transfer(pass: CopyPass, addition: Addition): Promise<Outcome> {
   const { version } = addition;
   return withObject(pass.source, version, "GET", async (description, content) => {
-    const { attributes, lock, losses, encryption } = description;
-    if (encryption && pass.needsNamedKey && !pass.hasNamedKeys) throw invalidArgument(plaintextMessage);
+    if (!(await reportLosses(pass, version, { description }))) return "left out";
+    const { attributes, lock, remarks, encryption } = description;
     using check = await ContentCheck.begin(version, description);
     let verdict: Awaited<ReturnType<ContentCheck["end"]>> | undefined;
     // The SDK reports what its callbacks throw only as a cause, so the original is kept here.
@@ -256,9 +273,7 @@ function transfer(pass: CopyPass, addition: Addition): Promise<Expected> {
       .catch((thrown: unknown) => Promise.reject(QuorumError.from(failure ? failure.thrown : thrown)));
     if (verdict === "damaged") pass.remark("whose content does not match the source's ETag or checksum");
     if (verdict === "unchecked") pass.remark("with no MD5 or checksum to check the content against; --verify does");
-    if (encryption && !pass.isEncrypted && !version.extras) pass.remark(unencryptedRemark);
-    if (encryption?.kind === "kms" && pass.isEncrypted && !pass.hasNamedKeys) pass.remark(diskKeysRemark);
-    for (const loss of losses) pass.remark(loss);
+    for (const remark of remarks) pass.remark(remark);
     return expected;
   });
 }

@@ -92,8 +92,9 @@ async function headObject(connection: S3Connection, key: string): Promise<Curren
   return {
     key,
     id: header("x-amz-version-id") || undefined,
-    size: header("content-length") === "" ? undefined : Number(header("content-length")),
-    etag: header("etag").replaceAll('"', ""),
+    // Any other length may be that of an object which the store has unpacked.
+    size: header("content-length") === "0" ? 0 : undefined,
+    etag: header("etag").replaceAll(/^W\/|"/g, ""),
     modifiedMs: dateOf(header("last-modified")).getTime(),
   };
 }

@@ -1,10 +1,29 @@
 /** The source decrypts what it sends. With the gateways' named keys, an import encrypts it again. */
 import { type AcceptedKeys, holdsVersion, type NamedEncryption, reportedKeys } from "@quorumfs/client/keys";
-import { keyVersionText, parseKeyName, QuorumError } from "@quorumfs/core";
+import { hasEnvelope, keyVersionText, parseKeyName, QuorumError } from "@quorumfs/core";
+import type { Copy } from "../history/version.js";
+import type { Lack } from "./finding.js";
+import { diskKeysMessage, plaintextCopyMessage, plaintextMessage } from "./messages.js";
 
 export interface WantedEncryption extends Omit<NamedEncryption, "key"> {
   /** As the source writes it. Default: the default key. */
   readonly keyId?: string | undefined;
+}
+
+export interface Encryptors {
+  readonly hasNamedKeys: boolean;
+  readonly areDisksEncrypted: boolean;
+}
+
+/** What a version loses of the source's encryption. @param copy undefined if it has not been copied yet */
+export function encryptionLosses(
+  { hasNamedKeys, areDisksEncrypted }: Encryptors,
+  kind: WantedEncryption["kind"] | undefined,
+  copy?: Copy,
+): Lack[] {
+  if (kind === undefined || (copy ? hasEnvelope(copy) : hasNamedKeys)) return [];
+  if (!areDisksEncrypted) return [{ part: "encryption", message: copy ? plaintextCopyMessage : plaintextMessage }];
+  return kind === "kms" ? [{ part: "metadata", message: diskKeysMessage }] : [];
 }
 
 /** Of an ARN of AWS, the key's id or alias becomes the name. @throws QuorumError `invalid_argument` */

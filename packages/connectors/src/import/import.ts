@@ -23,9 +23,10 @@ import type { Consent } from "./continuity.js";
 import { type CopyCounts, copyKey } from "./copy-key.js";
 import { compareCurrent } from "./current-objects.js";
 import { requireKeyOfGateways } from "./encryption.js";
-import { Losses } from "./losses.js";
-import { autoEncryptionMessage, hiddenKeysMessage, plaintextMessage } from "./messages.js";
-import { type Remark, SettingsImport, type SettingsPlan } from "./settings.js";
+import { SourceLosses } from "./source-losses.js";
+import { type Finding, leavesOut, type Verdicts } from "./finding.js";
+import { autoEncryptionMessage, hiddenKeysMessage } from "./messages.js";
+import { SettingsImport, type SettingsPlan } from "./settings.js";
 import { type BucketFacts, SourceBucket } from "./source-bucket.js";
 import { listBuckets, type ListedBucket } from "./source-listing.js";
 import { type Survey, surveyBucket } from "./survey.js";
@@ -40,11 +41,11 @@ const failedKeysMax = 100_000;
 
 type PlannedBucket = SettingsPlan["buckets"][number];
 
-/** `remark`: something is carried over only in part. `problem`: something is missing, differs, or was not compared. */
+/** The caller hands each `finding` to its judgement. What has failed, differs or was not compared is a loss of content. */
 export type ImportEvent =
   | ({ readonly event: "bucket" } & PlannedBucket & Readonly<Survey>)
   | ({ readonly event: "accounts" } & NonNullable<SettingsPlan["accounts"]>)
-  | ({ readonly event: "remark" | "problem"; readonly versionId?: string } & Remark);
+  | ({ readonly event: "finding"; readonly versionId?: string } & Finding);
 
 export interface ImportOptions {
   readonly source: Omit<S3ConnectionOptions, "bucket">;
@@ -54,13 +55,14 @@ export interface ImportOptions {
   readonly buckets: readonly string[];
   /** Whether to include MinIO's users, groups and policies. */
   readonly accounts: boolean;
+  /** Whether they were asked for by name. */
+  readonly requiresAccounts: boolean;
   /** Whether to go on with buckets whose import has ended. */
   readonly again: boolean;
   readonly consent: Consent;
   /** The gateways' named keys. Without them, objects have only the encryption of the DataNodes. */
   readonly kms?: KeyService | undefined;
-  /** Whether to store what the source has encrypted even if neither named keys nor the DataNodes encrypt it. */
-  readonly allowsPlaintext?: boolean;
+  readonly verdicts: Verdicts;
   readonly skipsUnreadable: boolean;
   readonly acceptsDamage: boolean;
   readonly parallel: number;
@@ -75,11 +77,13 @@ export interface ImportOptions {
 interface Selection {
   readonly plan: SettingsPlan;
   readonly listed: readonly ListedBucket[];
+  /** All that were asked for, and those of them that are not left out. */
+  readonly asked: readonly string[];
   readonly names: readonly string[];
 }
 
 interface Surveyed {
-  readonly losses: Losses;
+  readonly losses: SourceLosses;
   readonly facts: BucketFacts;
 }
 
@@ -90,8 +94,6 @@ export class Import {
   readonly #options: ImportOptions;
   readonly #turns: Turns;
   readonly #keys: AcceptedKeys | undefined;
-  /** The buckets in which the plan has found something that would lose its encryption. */
-  readonly #unencrypted = new Set<string>();
   /** By bucket: what the plan, or the beginning of this pass, has found. */
   readonly #surveyed = new Map<string, Surveyed>();
 
@@ -121,26 +123,25 @@ export class Import {
     }
     if (this.#keys) await requireKeyOfGateways(this.#keys);
     const selection = await this.#select(this.#settings(accounts));
-    for (const name of selection.plan.unencrypted) this.#unencrypted.add(name);
     let isMinio = false;
     await this.#forEachBucket(selection, async (pass, bucket) => {
-      const { survey, losesEncryption } = await this.#survey(pass);
-      if (losesEncryption) this.#unencrypted.add(bucket.name);
+      const survey = await this.#survey(pass);
       await onEvent({ event: "bucket", ...bucket, ...survey });
       await this.#reportUploads(pass);
+      await this.#report(hiddenFindings(pass.source));
       isMinio ||= pass.source.isMinio;
       if (pass.source.isMinio || survey.missing === 0) return;
       const message = "the listing does not show encryption and ACLs; what they lose is reported during the copy";
-      await onEvent({ event: "remark", subject: `bucket ${bucket.name}`, message });
+      await onEvent({ event: "finding", subject: `bucket ${bucket.name}`, message });
     });
     if (selection.plan.accounts) await onEvent({ event: "accounts", ...selection.plan.accounts });
-    if (isMinio) await onEvent({ event: "remark", subject: "MinIO", message: hiddenKeysMessage });
-    await this.#report("remark", selection.plan.remarks);
+    if (isMinio) await onEvent({ event: "finding", subject: "MinIO", message: hiddenKeysMessage });
+    await this.#report(selection.plan.findings);
   }
 
   /** Follows {@link plan}, and writes nothing. @throws QuorumError `precondition_failed` if {@link copy} would stop */
   async check(): Promise<void> {
-    this.#refusePlaintext([...this.#unencrypted]);
+    this.#requireKeysForAutoEncryption();
     await this.#settings(this.#options.accounts).check([...this.#surveyed.keys()]);
   }
 
@@ -149,8 +150,7 @@ export class Import {
    *
    * @param pass `first` and `last` include the accounts. `last` also looks for changes that the listing does not show,
    *   compares the current objects, and then turns on the settings that would have disturbed the import, such as lifecycle rules.
-   * @throws QuorumError `precondition_failed`, before it changes anything, if the source may have had an accident, or
-   *   a bucket would lose its encryption
+   * @throws QuorumError `precondition_failed`, before it changes anything, if the source may have had an accident
    */
   async copy(pass: "first" | "later" | "last"): Promise<void> {
     try {
@@ -161,34 +161,24 @@ export class Import {
   }
 
   async #copy(pass: "first" | "later" | "last"): Promise<void> {
-    const { accounts, again, kms, skipsUnreadable, acceptsDamage } = this.#options;
+    const { accounts, again, skipsUnreadable, acceptsDamage } = this.#options;
     const settings = this.#settings(accounts && pass !== "later");
     const selection = await this.#select(settings);
-    const names = selection.plan.buckets.map(({ name }) => name);
-    this.#refusePlaintext([...this.#unencrypted, ...selection.plan.unencrypted]);
+    const { names } = selection;
+    this.#requireKeysForAutoEncryption();
     await this.#turns.take(names, { again });
     // The copy reports the same findings.
-    const silent = { fail: async () => {}, remark: noop };
+    const silent = { fail: async () => {}, lose: async () => {}, remark: noop };
     await this.#forEachBucket(selection, async (bucketPass, { name }) => {
       if (!this.#surveyed.has(name)) await this.#survey({ ...bucketPass, ...silent });
     });
-    await this.#report("remark", [...selection.plan.remarks, ...(await settings.prepare(selection.names))]);
-    const [counts, isEncrypted, isThorough] = [this.copyCounts, this.#canEncrypt(), pass === "last"];
+    await this.#report([...selection.plan.findings, ...(await settings.prepare(names))]);
+    const [counts, isThorough] = [this.copyCounts, pass === "last"];
     await this.#forEachBucket(selection, async (bucketPass, { name }) => {
       const checkTurn = () => this.#turns.check(name);
-      const losses = this.#surveyed.get(name)?.losses;
-      assert(losses !== undefined, "every bucket is surveyed before it is copied");
-      const copyPass = {
-        ...bucketPass,
-        losses,
-        counts,
-        isEncrypted,
-        hasNamedKeys: kms !== undefined,
-        isThorough,
-        skipsUnreadable,
-        acceptsDamage,
-        checkTurn,
-      };
+      const sourceLosses = this.#surveyed.get(name)?.losses;
+      assert(sourceLosses !== undefined, "every bucket is surveyed before it is copied");
+      const copyPass = { ...bucketPass, sourceLosses, counts, isThorough, skipsUnreadable, acceptsDamage, checkTurn };
       await forEachKey(copyPass, (histories) => copyKey(copyPass, histories));
       if (pass !== "last") return;
       const mend = (key: string) => withHistories(copyPass, key, (histories) => copyKey(copyPass, histories));
@@ -198,7 +188,7 @@ export class Import {
     });
     if (pass !== "last") return;
     for (const name of names) await this.#turns.check(name);
-    await this.#report("remark", await settings.finish(selection.names));
+    await this.#report(await settings.finish(names));
     await this.#turns.end(names);
   }
 
@@ -206,7 +196,7 @@ export class Import {
   async verify({ readsContent }: { readonly readsContent: boolean }): Promise<void> {
     const settings = this.#settings(this.#options.accounts);
     const selection = await this.#select(settings);
-    await this.#report("remark", selection.plan.remarks);
+    await this.#report(selection.plan.findings);
     let isMinio = false;
     await this.#forEachBucket(selection, async (bucketPass) => {
       const verifyPass = { ...bucketPass, counts: this.verifyCounts, readsContent };
@@ -214,42 +204,31 @@ export class Import {
       this.verifyCounts.current += await compareCurrent(bucketPass, { allowsChanges: false });
       isMinio ||= bucketPass.source.isMinio;
     });
-    if (isMinio) await this.#report("remark", [{ subject: "MinIO", message: hiddenKeysMessage }]);
-    if (this.#options.buckets.length === 0)
-      await this.#report("problem", await settings.bucketsBeyond(selection.names));
-    const unencrypted = this.#options.allowsPlaintext ? [] : selection.plan.unencrypted;
-    await this.#report(
-      "problem",
-      unencrypted.map((name) => ({ subject: `bucket ${name}`, message: plaintextMessage })),
-    );
-    await this.#report("problem", await settings.verify(selection.names));
+    if (isMinio) await this.#report([{ subject: "MinIO", message: hiddenKeysMessage }]);
+    const beyond = this.#options.buckets.length === 0 ? await settings.bucketsBeyond(selection.asked) : [];
+    const differences = [...beyond, ...(await settings.verify(selection.names))];
+    await this.#report(differences.map((difference) => ({ ...difference, part: "content" })));
   }
 
-  #refusePlaintext([bucket]: readonly string[]): void {
+  #requireKeysForAutoEncryption(): void {
     const { kms, cluster } = this.#options;
     if (!kms && cluster.buckets.autoEncryption().isOn)
       throw new QuorumError({ code: "precondition_failed", message: autoEncryptionMessage });
-    if (bucket === undefined || this.#options.allowsPlaintext) return;
-    throw new QuorumError({ code: "precondition_failed", message: `bucket ${bucket}: ${plaintextMessage}` });
-  }
-
-  #canEncrypt(): boolean {
-    return this.#options.kms !== undefined || this.#options.cluster.buckets.areEncrypted();
   }
 
   #settings(accounts: boolean): SettingsImport {
-    const { source, cluster, call, consent, kms } = this.#options;
+    const { source, cluster, call, consent, kms, verdicts, requiresAccounts } = this.#options;
     const versions = {
       tallies: () => [...this.#surveyed.values()].map(({ losses }) => losses.tally),
       hasWitness: () => this.#hasWitness(),
     };
-    return new SettingsImport({ source, cluster, call, accounts, consent, versions, kms });
+    return new SettingsImport({ source, cluster, call, accounts, requiresAccounts, verdicts, consent, versions, kms });
   }
 
   async #survey(pass: BucketPass): ReturnType<typeof surveyBucket> {
     const { facts } = pass.source;
-    const losses = new Losses(facts.name);
-    const survey = await surveyBucket(pass, { isEncrypted: this.#canEncrypt(), losses });
+    const losses = new SourceLosses(facts.name);
+    const survey = await surveyBucket(pass, losses);
     this.#surveyed.set(facts.name, { losses, facts });
     return survey;
   }
@@ -289,23 +268,17 @@ export class Import {
     const unknown = wanted.find((name) => !listed.some((bucket) => bucket.name === name));
     if (unknown !== undefined)
       throw new QuorumError({ code: "not_found", message: `${source.endpoint.origin} has no bucket ${unknown}` });
-    const names = wanted.length > 0 ? [...new Set(wanted)] : listed.map(({ name }) => name);
-    const plan = await settings.plan(names);
-    const leftOut = names.filter((name) => !plan.buckets.some((bucket) => bucket.name === name));
-    const message = "the cluster cannot have this bucket, so it lacks all of its objects";
-    await this.#report(
-      "problem",
-      leftOut.map((name) => ({ subject: `bucket ${name}`, message })),
-    );
-    return { plan, listed, names };
+    const asked = wanted.length > 0 ? [...new Set(wanted)] : listed.map(({ name }) => name);
+    const plan = await settings.plan(asked);
+    return { plan, listed, asked, names: plan.buckets.map(({ name }) => name) };
   }
 
   async #forEachBucket(
     { plan, listed }: Selection,
     walk: (pass: BucketPass, bucket: PlannedBucket) => Promise<void>,
   ): Promise<void> {
-    const { source: store, cluster, random, call, parallel, stopping, onEvent } = this.#options;
-    const needsNamedKey = !this.#options.allowsPlaintext && !cluster.buckets.areEncrypted();
+    const { source: store, cluster, random, call, parallel, stopping, kms, verdicts, onEvent } = this.#options;
+    const encryptors = { hasNamedKeys: kms !== undefined, areDisksEncrypted: cluster.buckets.areEncrypted() };
     for (const bucket of plan.buckets) {
       const { name, versioning, objectLock: hasObjectLock } = bucket;
       const info = await unlessMissing(cluster.buckets.info(name, call));
@@ -327,22 +300,28 @@ export class Import {
       const remark = (text: string): void => void remarks.set(text, (remarks.get(text) ?? 0) + 1);
       const failedKeys = new Set<string>();
       const hasFailed = (key: string): boolean => failedKeys.has(key);
-      const fail: BucketPass["fail"] = ({ key, id = "null" }, message) => {
-        if (failedKeys.size < failedKeysMax) failedKeys.add(key);
-        return onEvent({
-          event: "problem",
-          subject: `${name}/${key}`,
-          ...(id !== "null" && { versionId: id }),
-          message,
-        });
+      const lose: BucketPass["lose"] = async ({ key, id = "null" }, losses) => {
+        for (const loss of losses) {
+          if (leavesOut(verdicts, loss) && failedKeys.size < failedKeysMax) failedKeys.add(key);
+          await onEvent({
+            event: "finding",
+            subject: `${name}/${key}`,
+            ...(id !== "null" && { versionId: id }),
+            ...loss,
+          });
+        }
       };
+      const fail: BucketPass["fail"] = (what, message) => lose(what, [{ part: "content", message }]);
       try {
-        await walk({ source, target, needsNamedKey, parallel, stopping, fail, hasFailed, remark }, bucket);
+        await walk(
+          { source, target, ...encryptors, verdicts, parallel, stopping, fail, lose, hasFailed, remark },
+          bucket,
+        );
       } finally {
         source.close();
         for (const [text, count] of remarks)
           await onEvent({
-            event: "remark",
+            event: "finding",
             subject: `bucket ${name}`,
             message: `${countText(count, "version")} ${text}`,
           });
@@ -355,10 +334,19 @@ export class Import {
       (key) => key && `unfinished multipart uploads, such as that of ${key}, are not copied`,
       (thrown: unknown) => `unfinished multipart uploads, if any, are not copied: ${QuorumError.from(thrown).message}`,
     );
-    if (message) await this.#options.onEvent({ event: "remark", subject: `bucket ${source.facts.name}`, message });
+    if (message) await this.#options.onEvent({ event: "finding", subject: `bucket ${source.facts.name}`, message });
   }
 
-  async #report(event: "remark" | "problem", remarks: readonly Remark[]): Promise<void> {
-    for (const remark of remarks) await this.#options.onEvent({ event, ...remark });
+  async #report(findings: readonly Finding[]): Promise<void> {
+    for (const finding of findings) await this.#options.onEvent({ event: "finding", ...finding });
   }
+}
+
+/** The plan's forecast from the first object. The copy judges each version by itself. */
+function hiddenFindings({ hidden, facts }: SourceBucket): Finding[] {
+  return [...hidden].map((subresource) => ({
+    subject: `bucket ${facts.name}`,
+    part: subresource === "tagging" ? "denials" : "locks",
+    message: `the source's key may not read the ${subresource} of its objects; allow it s3:Get* and s3:List*`,
+  }));
 }

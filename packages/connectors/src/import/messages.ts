@@ -1,4 +1,5 @@
 /** What the plan, the copy and the comparison all have to say. */
+import type { Lack } from "./finding.js";
 
 export const clientKeyMessage =
   "it is encrypted with its owner's key (SSE-C), and cannot be read; an older version may be current in its place";
@@ -12,21 +13,21 @@ export const passedMessage =
   "to import the key again, remove it with quorumfs rm --all-versions";
 export const plaintextMessage =
   "it is encrypted in the source, and would be plaintext here; give the import the gateways' keys " +
-  "(--kms-key-file, QUORUMFS_KMS_SECRET_KEY or --kms-vault), or add --allow-plaintext";
+  "with --kms-key-file, QUORUMFS_KMS_SECRET_KEY or --kms-vault";
 export const autoEncryptionMessage =
   "the cluster has auto-encryption; give the import the gateways' keys " +
   "(--kms-key-file, QUORUMFS_KMS_SECRET_KEY or --kms-vault)";
 export const plaintextCopyMessage =
   "it is encrypted in the source, but was imported as plaintext; remove it with quorumfs rm --all-versions, " +
-  "and import --again with the gateways' keys, or add --allow-plaintext";
+  "and import --again with the gateways' keys";
+export const diskKeysMessage =
+  "it has the keys of the DataNodes here in place of its named key, for lack of --kms-key-file or --kms-vault";
 
-// Remarks follow a number of versions.
-export const newIdRemark = "with a new id, because the cluster cannot keep the source's";
-export const longRetentionRemark =
-  "retained for 100 years from the import, which is the most here, and longer in the source";
-export const eventHoldRemark =
-  "under a legal hold in place of an event hold; before you release it, set the retention that is to follow";
-export const unencryptedRemark = "encrypted in the source, but not in this cluster";
-
-export const diskKeysRemark =
-  "encrypted with the keys of the DataNodes and not with a named key, for lack of --kms-key-file or --kms-vault";
+export const newIdLoss: Lack = {
+  part: "version-ids",
+  message: "it has a new id here, because the cluster cannot keep the source's",
+};
+export const longRetentionLoss: Lack = {
+  part: "metadata",
+  message: "it is retained for 100 years from the import, which is the most here, and longer in the source",
+};

@@ -1,7 +1,7 @@
 /** Reads MinIO's users, service accounts, groups and policies from its export, a ZIP archive of JSON files. */
 import { inflateRawSync } from "node:zlib";
 import { invalidArgument, isRecord, parseIsoTime, QuorumError } from "@quorumfs/core";
-import type { Say } from "./remark.js";
+import type { Say } from "./finding.js";
 import type { SettingsStore } from "./settings-store.js";
 
 /** Ten times what the cluster can hold. */
@@ -47,7 +47,7 @@ export async function readMinioAccounts(store: SettingsStore, say: Say): Promise
   });
   if (answer.outcome !== "found") {
     const reason = answer.outcome === "refused" ? answer.error.message : "this MinIO cannot export them";
-    say(`users, groups and policies are not carried over, which needs a key with admin:ExportIAM: ${reason}`);
+    say(`users, groups and policies are not carried over, which needs a key with admin:ExportIAM: ${reason}`, "users");
     return undefined;
   }
   const files = unzip(answer.bytes);
@@ -83,6 +83,7 @@ export async function readMinioAccounts(store: SettingsStore, say: Say): Promise
   if (outsiders.length > 0) {
     say(
       `${outsiders.length} users and groups of LDAP or OpenID are not carried over; \`quorumfs role create\` lets them in`,
+      "users",
     );
   }
   return {

@@ -5,13 +5,14 @@
 import {
   cappedBucketPolicy,
   compilePolicy,
+  type CopyPart,
   fromMinioPolicy,
   invalidArgument,
   isBasicPolicy,
   isRecord,
   onlyWithoutKey,
 } from "@quorumfs/core";
-import { reasonOf, type Say } from "./remark.js";
+import { reasonOf, type Say } from "./finding.js";
 
 type Statement = Readonly<Record<string, unknown>>;
 
@@ -35,14 +36,13 @@ export function policyAdmittingOnly(key: string | undefined): string {
 /** A named policy of MinIO, or that of a service account. @returns undefined if nothing is left of it */
 export function accountPolicyOf(document: unknown, say: Say): string | undefined {
   try {
-    const statements = enforceable(
-      statementsOf(withSortedLists(document)),
-      (one) => fromMinioPolicy(policyOf([one])),
+    const statements = enforceable(statementsOf(withSortedLists(document)), (one) => fromMinioPolicy(policyOf([one])), {
       say,
-    );
+      part: "users",
+    });
     return statements.length === 0 ? undefined : fromMinioPolicy(policyOf(statements));
   } catch (thrown) {
-    say(`whoever has this policy is refused everything until you rewrite it, because ${reasonOf(thrown)}`);
+    say(`whoever has this policy is refused everything until you rewrite it, because ${reasonOf(thrown)}`, "users");
     return policyRefusingAll;
   }
 }
@@ -57,7 +57,7 @@ export function bucketPolicyOf(text: string, bucket: string, say: Say): string |
   const check = (policy: string) => compilePolicy(policy, { title, bucket });
   const document: unknown = JSON.parse(text);
   const all = statementsOf(document);
-  const statements = enforceable(all, (one) => check(policyOf([one])), say);
+  const statements = enforceable(all, (one) => check(policyOf([one])), { say, part: "settings" });
   if (statements.length === 0) return undefined;
   const named = new Set(statements.flatMap(({ Principal, NotPrincipal }) => namesIn(Principal ?? NotPrincipal)));
   named.delete("*");
@@ -82,7 +82,7 @@ export function minioBucketPolicyOf(text: string, bucket: string, say: Say): str
     const forEverybody = all.filter(({ Principal }) => namesIn(Principal).includes("*"));
     if (forEverybody.length < all.length)
       say("its policy's statements for named users are left out, as MinIO ignores them");
-    const statements = enforceable(forEverybody, (one) => check([one]), say);
+    const statements = enforceable(forEverybody, (one) => check([one]), { say, part: "settings" });
     if (statements.length === 0) return undefined;
     const isPlain = isBasicPolicy(policyOf(statements), bucket);
     const policy = isPlain
@@ -92,7 +92,7 @@ export function minioBucketPolicyOf(text: string, bucket: string, say: Say): str
     if (isPlain) say("what its policy allows without a key is allowed with any key too, but not on older versions");
     return policy;
   } catch (thrown) {
-    say(`it gets no policy, so callers without a key are refused, because ${reasonOf(thrown)}`);
+    say(`it gets no policy, so callers without a key are refused, because ${reasonOf(thrown)}`, "settings");
     return undefined;
   }
 }
@@ -102,7 +102,11 @@ function namesIn(principal: unknown): string[] {
 }
 
 /** @throws what `check` throws for a Deny */
-function enforceable(statements: readonly Statement[], check: (one: Statement) => unknown, say: Say): Statement[] {
+function enforceable(
+  statements: readonly Statement[],
+  check: (one: Statement) => unknown,
+  { say, part }: { readonly say: Say; readonly part: CopyPart },
+): Statement[] {
   return statements.filter((statement) => {
     try {
       check(statement);
@@ -113,7 +117,7 @@ function enforceable(statements: readonly Statement[], check: (one: Statement) =
       const reason = reasonOf(thrown).replace(/Statement\[0\]\.?/, "");
       const what = `${String(statement["Effect"])} of ${JSON.stringify(statement["Action"] ?? statement["NotAction"])}`;
       if (statement["Effect"] !== "Allow") throw invalidArgument(`the ${what} cannot be enforced: ${reason}`);
-      say(`the ${what} is left out of the policy: ${reason}`);
+      say(`the ${what} is left out of the policy: ${reason}`, part);
       return false;
     }
   });

@@ -74,9 +74,9 @@ export class SettingsStore {
       const isAbsent = bytes.length === 0 || document?.name === "ListBucketResult";
       return isAbsent ? { outcome: "absent" } : { outcome: "found", bytes, document };
     } catch (thrown) {
-      const { status, code } = refusalIn(thrown);
+      const { status, code, isUnset } = refusalIn(thrown);
       if (code === "NoSuchBucket") return { outcome: "no bucket" };
-      if ([404, 405, 501].includes(status) || code === "NotImplemented") return { outcome: "absent" };
+      if (isUnset || status === 404 || status === 405) return { outcome: "absent" };
       return { outcome: "refused", error: QuorumError.from(thrown) };
     }
   }

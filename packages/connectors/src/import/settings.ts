@@ -35,11 +35,9 @@ import { type Consent, isProven, requireContinuity, type Tally } from "./continu
 import type { Destination } from "../stored-json.js";
 import { isSame, type Item, Ledger } from "./ledger.js";
 import { readMinioAccounts } from "./minio-accounts.js";
-import { reasonOf, type Remark, sayTo } from "./remark.js";
+import { type Finding, leavesOut, reasonOf, sayTo, type Verdicts } from "./finding.js";
 import { SettingsStore, type StoreOptions } from "./settings-store.js";
 import { readSourceSettings } from "./source-settings.js";
-
-export type { Remark };
 
 /** Each bucket takes about 15 small requests, one after the other. */
 const parallel = 8;
@@ -48,6 +46,9 @@ export interface SettingsImportOptions extends Destination {
   readonly source: StoreOptions;
   /** Whether to import MinIO's users, service accounts, groups and policies. */
   readonly accounts: boolean;
+  /** Whether they were asked for by name, and so are missed from a store that cannot give them out. */
+  readonly requiresAccounts?: boolean;
+  readonly verdicts: Verdicts;
   readonly kms?: KeyService | undefined;
   readonly consent: Consent;
   /** What the listings have shown of the buckets' versions. They are judged together with the settings and accounts. */
@@ -59,7 +60,7 @@ export interface SettingsImportOptions extends Destination {
 }
 
 export interface SettingsPlan {
-  /** Without those that cannot be imported. */
+  /** Without those that are left out. */
   readonly buckets: readonly {
     readonly name: string;
     /** Whether the cluster has it. */
@@ -69,20 +70,22 @@ export interface SettingsPlan {
     /** The names of its other settings, for people. */
     readonly settings: readonly string[];
   }[];
-  /** The buckets that lose their default encryption. */
-  readonly unencrypted: readonly string[];
   /** Undefined if none are imported. */
   readonly accounts: AccountChanges["counts"] | undefined;
   /** All that is not carried over, is changed, or stays as the cluster has it. */
-  readonly remarks: readonly Remark[];
+  readonly findings: readonly Finding[];
+}
+
+interface ReadBucket extends SourceBucket {
+  readonly exists: boolean;
 }
 
 interface Reading {
   readonly store: SettingsStore;
   readonly ledger: Ledger;
-  readonly buckets: readonly SourceBucket[];
-  readonly unencrypted: readonly string[];
-  readonly remarks: Remark[];
+  /** Without those that are left out. */
+  readonly buckets: readonly ReadBucket[];
+  readonly findings: Finding[];
 }
 
 /** No call retries. All take the names of buckets, which are the same on both sides, and need the right to operate. */
@@ -97,29 +100,23 @@ export class SettingsImport {
   /** Writes nothing. @throws QuorumError `precondition_failed` if a bucket of the cluster is not fit for the import */
   async plan(names: readonly string[]): Promise<SettingsPlan> {
     const reading = await this.#read(names);
-    const { store, ledger, remarks } = reading;
+    const { store, findings } = reading;
     const buckets = [];
-    for (const bucket of reading.buckets) {
-      const { name, final } = bucket;
-      const present = await presentBucket(this.#options, name);
-      if (present) {
-        await admit({ ...this.#options, ledger }, bucket, present);
-        sayKept(itemsOf(ledger, present, final), sayTo(remarks, `bucket ${name}`));
-      }
+    for (const { name, final, exists } of reading.buckets) {
       // Every bucket from MinIO drops leading slashes, so that is not worth a mention.
       const { versioning, objectLock, leadingSlash: _, ...others } = final;
       const settings = Object.entries(others).flatMap(([kind, value]) =>
         value ? settingTable[kind as SettingKind].title : [],
       );
-      buckets.push({ name, exists: !!present, ...(versioning && { versioning }), objectLock: !!objectLock, settings });
+      buckets.push({ name, exists, ...(versioning && { versioning }), objectLock: !!objectLock, settings });
     }
     const accounts = await this.#accounts(reading);
     const sites = store.isMinio ? await store.admin("site-replication/info") : undefined;
     if (sites?.outcome === "found" && /"enabled":\s*true/.test(sites.bytes.toString())) {
-      remarks.push({ subject: "site replication", message: "it is not carried over; see `quorumfs replicate`" });
+      sayTo(findings, "site replication")("it is not carried over; see `quorumfs replicate`", "settings");
     }
-    this.#unsaid(remarks);
-    return { buckets, unencrypted: reading.unencrypted, accounts: accounts?.counts, remarks };
+    this.#unsaid(findings);
+    return { buckets, accounts: accounts?.counts, findings };
   }
 
   /** Writes nothing. @throws QuorumError as {@link prepare} */
@@ -130,44 +127,44 @@ export class SettingsImport {
   /**
    * Makes the buckets ready for the objects, and imports the accounts.
    *
-   * @returns the remarks that no call has returned yet
+   * @returns the findings that no call has returned yet
    * @throws QuorumError as {@link plan}, or if the source may have had an accident; before it changes anything
    */
-  prepare(names: readonly string[]): Promise<readonly Remark[]> {
+  prepare(names: readonly string[]): Promise<readonly Finding[]> {
     return this.#apply(names, "interim");
   }
 
   /** Gives the buckets all their settings, after the last object. Otherwise like {@link prepare}. */
-  finish(names: readonly string[]): Promise<readonly Remark[]> {
+  finish(names: readonly string[]): Promise<readonly Finding[]> {
     return this.#apply(names, "final");
   }
 
-  /** Writes nothing. @returns how the cluster differs from the source, apart from what cannot be carried over */
-  async verify(names: readonly string[]): Promise<readonly Remark[]> {
+  /** Writes nothing. @returns how the cluster differs from the source, apart from the losses that {@link plan} finds */
+  async verify(names: readonly string[]): Promise<readonly Finding[]> {
     const reading = await this.#read(names);
-    const differences: Remark[] = [];
+    const differences: Finding[] = [];
     const describe = ({ present, wanted }: { present: unknown; wanted: unknown }) =>
       present === undefined ? "missing here" : wanted === undefined ? "not in the source" : "not as in the source";
+    const isNews = (item: Item, verdict: SettingItem["verdict"]) =>
+      verdict === "write" || (verdict === "keep" && item.wanted === undefined);
     for (const { name, final } of reading.buckets) {
-      const say = sayTo(differences, `bucket ${name}`);
+      const say = (message: string) => differences.push({ subject: `bucket ${name}`, message });
       const present = await presentBucket(this.#options, name);
       if (!present) say("missing here");
       for (const item of present ? itemsOf(reading.ledger, present, final) : []) {
-        if (item.verdict !== "same") say(`${settingTable[item.kind].title} ${describe(item)}`);
+        if (isNews(item, item.verdict)) say(`${settingTable[item.kind].title} ${describe(item)}`);
       }
     }
     const accounts = await this.#accounts(reading);
-    if (!accounts && this.#options.accounts && reading.store.isMinio) {
-      differences.push({ subject: "accounts", message: "not compared, because the source does not give them out" });
-    }
     for (const item of accounts?.items ?? []) {
-      if (reading.ledger.verdict(item) !== "same") differences.push({ subject: item.subject, message: describe(item) });
+      if (isNews(item, reading.ledger.verdict(item)))
+        differences.push({ subject: item.subject, message: describe(item) });
     }
     return differences;
   }
 
   /** Writes nothing. @param names all that the source has @returns the other buckets that were imported from it */
-  async bucketsBeyond(names: readonly string[]): Promise<readonly Remark[]> {
+  async bucketsBeyond(names: readonly string[]): Promise<readonly Finding[]> {
     const { source, cluster, call } = this.#options;
     const ledger = await Ledger.open(this.#options, source.endpoint);
     const message =
@@ -177,16 +174,15 @@ export class SettingsImport {
       .map(({ name }) => ({ subject: `bucket ${name}`, message }));
   }
 
-  async #apply(names: readonly string[], stage: Stage): Promise<readonly Remark[]> {
+  async #apply(names: readonly string[], stage: Stage): Promise<readonly Finding[]> {
     const reading = await this.#read(names);
-    const { ledger, remarks } = reading;
+    const { ledger, findings } = reading;
     const destination = { ...this.#options, ledger };
     const { found, accountItems } = await this.#judge(reading);
     const changes: { present: PresentBucket; items: SettingItem[] }[] = [];
     for (const { bucket, present: existing } of found) {
       const present = existing ?? (await createBucket(destination, bucket));
       if (!existing) claim(ledger, bucket, present);
-      sayKept(itemsOf(ledger, present, bucket.final), sayTo(remarks, `bucket ${bucket.name}`));
       changes.push({ present, items: itemsOf(ledger, present, bucket[stage]) });
     }
     const accountWrites = accountItems.filter((item) => ledger.verdict(item) === "write");
@@ -196,7 +192,7 @@ export class SettingsImport {
       await writeAll(destination, changes);
       for (const { write } of accountWrites) await write();
     });
-    return this.#unsaid(remarks);
+    return this.#unsaid(findings);
   }
 
   /** Checks everything that can refuse a change. @returns the buckets and accounts as the cluster has them */
@@ -237,37 +233,38 @@ export class SettingsImport {
   }
 
   async #read(names: readonly string[]): Promise<Reading> {
-    const { source, cluster, call } = this.#options;
+    const { source, cluster, call, kms, verdicts } = this.#options;
     const store = await SettingsStore.open(source);
     const ledger = await Ledger.open(this.#options, source.endpoint);
     const ownKey = (await cluster.status(call)).key?.name;
-    const hasNamedKeys = this.#options.kms !== undefined;
-    const isEncrypted = cluster.buckets.areEncrypted();
-    const unencrypted: string[] = [];
-    const slots = names.map((name) => ({ name, remarks: new Array<Remark>(), read: new Array<SourceBucket>() }));
-    await inParallel(slots, { parallel, call }, async ({ name: bucket, remarks, read }) => {
-      const say = sayTo(remarks, `bucket ${bucket}`);
+    const encryptors = { hasNamedKeys: kms !== undefined, areDisksEncrypted: cluster.buckets.areEncrypted() };
+    const slots = names.map((name) => ({ name, findings: new Array<Finding>(), read: new Array<ReadBucket>() }));
+    await inParallel(slots, { parallel, call }, async ({ name, findings, read }) => {
+      const say = sayTo(findings, `bucket ${name}`);
+      const isLeftOut = () => findings.some((finding) => leavesOut(verdicts, finding));
       try {
-        checkBucketName(bucket);
+        checkBucketName(name);
       } catch (thrown) {
-        return say(`it is not carried over: ${reasonOf(thrown)}`);
+        return say(`it is left out: ${reasonOf(thrown)}`, "content");
       }
-      if (isInternalBucket(bucket)) return say("it is not carried over: names that begin with a dot are the cluster's");
-      const onPlaintext = () => void unencrypted.push(bucket);
-      const final = await readSourceSettings({ store, bucket, say, ownKey, isEncrypted, hasNamedKeys, onPlaintext });
-      if (!final) return say("the source has no such bucket");
-      read.push({ name: bucket, final, interim: interimSettings(final, { bucket, ownKey, isMinio: store.isMinio }) });
+      if (isInternalBucket(name))
+        return say("it is left out: names that begin with a dot are the cluster's", "content");
+      const final = await readSourceSettings({ store, bucket: name, say, ownKey, ...encryptors });
+      if (!final) return say("the source has no such bucket", "content");
+      if (isLeftOut()) return;
+      const bucket = { name, final, interim: interimSettings(final, { bucket: name, ownKey, isMinio: store.isMinio }) };
+      const present = await presentBucket(this.#options, name);
+      if (present) {
+        await admit({ ...this.#options, ledger }, bucket, present);
+        sayKept(bucket, itemsOf(ledger, present, final), say);
+      }
+      if (!isLeftOut()) read.push({ ...bucket, exists: present !== undefined });
     });
-    return {
-      store,
-      ledger,
-      unencrypted,
-      buckets: slots.flatMap(({ read }) => read),
-      remarks: slots.flatMap(({ remarks }) => remarks),
-    };
+    const [buckets, findings] = [slots.flatMap((slot) => slot.read), slots.flatMap((slot) => slot.findings)];
+    return { store, ledger, buckets, findings };
   }
 
-  async #accounts({ store, ledger, buckets, remarks }: Reading): Promise<AccountChanges | undefined> {
+  async #accounts({ store, ledger, buckets, findings }: Reading): Promise<AccountChanges | undefined> {
     const {
       accounts,
       cluster,
@@ -275,9 +272,11 @@ export class SettingsImport {
       source: { credentials },
     } = this.#options;
     if (!accounts) return undefined;
-    const say = sayTo(remarks, "accounts");
-    if (!store.isMinio)
-      return void say("they are not carried over, since the source is not MinIO; see `quorumfs key create`");
+    const say = sayTo(findings, "accounts");
+    if (!store.isMinio) {
+      const message = "they are not carried over, since the source is not MinIO; see `quorumfs key create`";
+      return void say(message, this.#options.requiresAccounts ? "users" : undefined);
+    }
     const source = await readMinioAccounts(store, say);
     if (!source) return undefined;
     const otherBuckets = [];
@@ -296,17 +295,18 @@ export class SettingsImport {
       sourcePair,
       isSession,
       otherBuckets,
-      remarks,
+      findings,
       nowMs,
     });
-    for (const { subject } of changes.items.filter((item) => ledger.verdict(item) === "keep")) {
-      remarks.push({ subject, message: "what was set in this cluster stays, and differs from the source" });
+    for (const { subject, wanted } of changes.items.filter((item) => ledger.verdict(item) === "keep")) {
+      const message = "what was set in this cluster stays, and differs from the source";
+      sayTo(findings, subject)(message, wanted === undefined ? undefined : "users");
     }
     return changes;
   }
 
-  #unsaid(remarks: readonly Remark[]): Remark[] {
-    return remarks.filter(({ subject, message }) => this.#said.size < this.#said.add(`${subject}: ${message}`).size);
+  #unsaid(findings: readonly Finding[]): Finding[] {
+    return findings.filter(({ subject, message }) => this.#said.size < this.#said.add(`${subject}: ${message}`).size);
   }
 }
 

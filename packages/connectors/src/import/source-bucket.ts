@@ -1,6 +1,6 @@
 /** One bucket of the store that is imported. Its connection can only read. */
 import { isDeepStrictEqual } from "node:util";
-import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { invalidArgument } from "@quorumfs/core";
 import {
   childrenOf,
   S3Connection,
@@ -29,9 +29,6 @@ const pageSize = 1000;
 const lookUpPageSize = 50;
 /** Each takes a request for every bucket. */
 const uploadLookUpsMax = 100;
-/** The answers that say that a version has no tags or no lock, or that the store has no such thing at all. */
-const absentCodes =
-  /^(NoSuchObjectLockConfiguration|ObjectLockConfigurationNotFoundError|NoSuchTagSet|NotImplemented)$/;
 
 export class SourceBucket {
   readonly facts: BucketFacts;
@@ -40,6 +37,11 @@ export class SourceBucket {
   /** It lists no folder objects among the versions. */
   isSeaweedFs = false;
   readonly connection: S3Connection;
+  /**
+   * What the key may not read of the first object. Stores leave tags and locks out of their other answers, without an
+   * error, if the key may not read them.
+   */
+  readonly hidden = new Set<"tagging" | "retention" | "legal-hold">();
   #hasVersionListing = true;
   #isGoogle = false;
   #hasCheckedRights = false;
@@ -73,8 +75,7 @@ export class SourceBucket {
     try {
       return (await this.connection.call(request)).document;
     } catch (thrown) {
-      const refusal = S3Refusal.of(thrown);
-      if (refusal && (refusal.status === 501 || absentCodes.test(refusal.code))) return undefined;
+      if (S3Refusal.of(thrown)?.isUnset) return undefined;
       throw thrown;
     }
   }
@@ -178,16 +179,14 @@ export class SourceBucket {
     }
   }
 
-  /** Stores leave tags and locks out of their answers, without an error, if the key may not read them. */
   async #checkRights({ versions }: Page): Promise<void> {
     const sample = versions.find(({ isMarker, keyFault }) => !isMarker && keyFault === undefined);
     if (this.#hasCheckedRights || !sample) return;
-    for (const subresource of this.facts.hasObjectLock ? ["tagging", "retention", "legal-hold"] : ["tagging"]) {
-      await this.ask(sample, subresource).catch((cause: unknown) => {
+    const locks = this.facts.hasObjectLock ? (["retention", "legal-hold"] as const) : [];
+    for (const subresource of ["tagging", ...locks] as const) {
+      await this.ask(sample, subresource).catch((thrown: unknown) => {
         // Any other failure concerns this version alone, and is reported when it is copied.
-        if (QuorumError.from(cause).code !== "permission_denied") return;
-        const message = `the source's key may not read the ${subresource} of objects in ${this.facts.name}; allow it s3:Get* and s3:List*`;
-        throw new QuorumError({ code: "permission_denied", message, cause });
+        if (S3Refusal.of(thrown)?.isDenial) this.hidden.add(subresource);
       });
     }
     this.#hasCheckedRights = true;

@@ -79,9 +79,9 @@ export function lockOf({ mode, until, hold }: Readonly<Record<"mode" | "until" |
   return { retention: { mode: known, untilMs }, legalHold };
 }
 
-/** Without quotes. SeaweedFS leaves out the ETag of an empty object in some answers. */
+/** Without quotes, and without the mark that a CDN adds to what it has unpacked. SeaweedFS leaves out the ETag of an empty object in some answers. */
 export function etagOf(text: string, size: number): string {
-  return text.replaceAll('"', "") || (size === 0 ? emptyMd5 : "");
+  return text.replaceAll(/^W\/|"/g, "") || (size === 0 ? emptyMd5 : "");
 }
 
 /** MinIO's second kind of metadata keeps its whole name, behind the prefix of the first. */

@@ -1,6 +1,5 @@
 /** Reads one version from the source, and describes it as the gateway would have stored it. */
 import {
-  QuorumError,
   s3AclAttribute,
   s3ClassAttribute,
   s3ClassPattern,
@@ -9,15 +8,18 @@ import {
   s3TagsAttribute,
   type VersionLock,
 } from "@quorumfs/core";
-import { type Checksum, checksumAlgorithms, free, partRunsOf } from "@quorumfs/platform";
-import { dateOf } from "../backup/adapters/host.js";
+import { type Checksum, checksumAlgorithms, partRunsOf } from "@quorumfs/platform";
 import { childrenOf, type S3Stream, textOf } from "../s3/adapters/s3-connection.js";
 import { S3Refusal } from "../s3/s3-refusal.js";
+import { cannedAclOf } from "./acl.js";
 import type { WantedEncryption } from "./encryption.js";
-import { eventHoldRemark, longRetentionRemark } from "./messages.js";
+import { type Lack, reasonOf } from "./finding.js";
+import { longRetentionLoss } from "./messages.js";
 import type { SourceBucket } from "./source-bucket.js";
-import { attributesOf, etagOf, isMinioMetadata, lockOf } from "./source-listing.js";
-import { isRetainedTooLong, sortedTags, type SourceVersion } from "../history/version.js";
+import { changedError, contentOf, openStored, requireListed } from "./source-content.js";
+import { attributesOf, isMinioMetadata, lockOf } from "./source-listing.js";
+import { partsCountOf, partSizesOf } from "./source-parts.js";
+import { type Copy, isRetainedTooLong, sortedTags, type SourceVersion } from "../history/version.js";
 
 export interface Description {
   readonly encryption?: WantedEncryption | undefined;
@@ -30,9 +32,21 @@ export interface Description {
   readonly checksums: readonly Checksum[];
   /** Undefined unless it was uploaded in parts, and the store tells their sizes. */
   readonly partSizes: readonly number[] | undefined;
-  /** What the cluster cannot keep, each as a remark that follows a number of versions. */
-  readonly losses: readonly string[];
+  /** What the cluster cannot keep, or the source has refused to show. */
+  readonly losses: readonly Lack[];
+  /** Each follows a number of versions. */
+  readonly remarks: readonly string[];
+  readonly refused: ReadonlySet<Detail>;
 }
+
+/** What takes a request and a right of its own, and what is lost without it. */
+const details = {
+  // Also the policy of a user may test them, and the import need not know that policy.
+  tags: { part: "denials", title: "its tags, on which a Deny may depend," },
+  acl: { part: "acl", title: "its ACL" },
+  lock: { part: "locks", title: "its lock" },
+} as const;
+type Detail = keyof typeof details;
 
 type Headers = S3Stream["headers"];
 
@@ -49,9 +63,12 @@ export async function withObject<Result>(
 ): Promise<Result> {
   let stream: S3Stream | undefined;
   try {
-    stream = await source.open(version, { method, headers: { "x-amz-checksum-mode": "ENABLED" } });
-    requireListed(version, stream.headers);
-    return await use(await describe(source, version, stream.headers), contentOf(source, version, stream));
+    // First, since the download must not wait for thousands of requests.
+    const partSizes = await partSizesOf(source, version);
+    stream = await openStored(source, version, method);
+    requireListed(version, stream);
+    const description = await describe(source, version, { headers: stream.headers, partSizes });
+    return await use(description, contentOf(source, version, stream));
   } catch (thrown) {
     throw S3Refusal.of(thrown)?.status === 404 ? changedError(thrown) : thrown;
   } finally {
@@ -65,65 +82,55 @@ export function needsClientKey(thrown: unknown): boolean {
   return refusal?.status === 400 && refusal.code === "InvalidRequest";
 }
 
-function requireListed({ etag, size, modifiedMs }: SourceVersion, headers: Headers): void {
-  // The header has whole seconds, and stores round in either direction.
-  const isOfOtherTime = Math.abs(dateOf(headers["last-modified"] ?? "").getTime() - modifiedMs) > 1000;
-  if (etagOf(headers["etag"] ?? "", size) !== etag || isOfOtherTime) throw changedError();
+/** What a copy is to have. It keeps what it has of the things that the source has refused to show. */
+export function wantedFor(copy: Copy, { attributes, lock, refused }: Description): Pick<Copy, "attributes" | "lock"> {
+  const kept = Object.entries(copy.attributes).filter(
+    ([name]) => (name === s3TagsAttribute && refused.has("tags")) || (name === s3AclAttribute && refused.has("acl")),
+  );
+  return { attributes: { ...attributes, ...Object.fromEntries(kept) }, lock: refused.has("lock") ? copy.lock : lock };
 }
 
-function changedError(cause?: unknown): QuorumError {
-  return new QuorumError({ code: "unavailable", message: "the source does not return it as it has listed it", cause });
-}
-
-/** Continues a broken download where it stopped, for as long as each attempt makes progress. */
-async function* contentOf(source: SourceBucket, version: SourceVersion, first: S3Stream): AsyncGenerator<Uint8Array> {
-  for (let stream = first, offset = 0; ;) {
-    const offsetBefore = offset;
-    try {
-      for await (const bytes of stream.body) {
-        offset += bytes.length;
-        yield bytes;
-        free(bytes);
-      }
-      return;
-    } catch (thrown) {
-      if (offset === offsetBefore || offset >= version.size) throw thrown;
-      const headers = { range: `bytes=${offset}-`, "if-match": `"${version.etag}"` };
-      stream = await source.open(version, { method: "GET", headers });
-      if (stream.status === 206) continue;
-      stream.discard();
-      throw thrown;
-    }
-  }
-}
-
-async function describe(source: SourceBucket, version: SourceVersion, headers: Headers): Promise<Description> {
+async function describe(
+  source: SourceBucket,
+  version: SourceVersion,
+  { headers, partSizes }: { readonly headers: Headers; readonly partSizes: Description["partSizes"] },
+): Promise<Description> {
   const attributes = attributesOf(headers);
-  const losses: string[] = [];
+  const [losses, remarks, refused] = [new Array<Lack>(), new Array<string>(), new Set<Detail>()];
+  const lose = (message: string, part: Lack["part"] = "metadata") => void losses.push({ part, message });
+  const unlessRefused = <Result>(detail: Detail, reading: Promise<Result>) =>
+    reading.catch((thrown: unknown) => {
+      const refusal = S3Refusal.of(thrown);
+      if (!refusal?.isDenial && !refusal?.isUnsupported) throw thrown;
+      refused.add(detail);
+      return lose(`${details[detail].title} cannot be read: ${reasonOf(thrown)}`, details[detail].part);
+    });
   if (Object.keys(headers).some(isMinioMetadata))
-    losses.push("with the header x-minio-meta-NAME as x-amz-meta-x-minio-meta-NAME");
-  const tags = await tagsOf(source, version, headers);
-  if (tags !== "") attributes[s3TagsAttribute] = tags;
+    lose("its header x-minio-meta-NAME is stored as x-amz-meta-x-minio-meta-NAME");
+  const tags = await unlessRefused("tags", tagsOf(source, version, headers));
+  if (tags) attributes[s3TagsAttribute] = tags;
   if (version.storageClass !== "STANDARD") attributes[s3ClassAttribute] = version.storageClass;
   if (!s3ClassPattern.test(version.storageClass))
-    losses.push(`of the class ${version.storageClass}, which S3 clients see as STANDARD`);
+    remarks.push(`of the class ${version.storageClass}, which S3 clients see as STANDARD`);
   if (headers["x-amz-server-side-encryption"]) attributes[s3EncryptionAttribute] = "AES256";
   // MinIO has no ACLs for objects.
-  const acl = source.isMinio || version.extras ? undefined : await aclOf(source, version);
-  if (acl?.canned) attributes[s3AclAttribute] = acl.canned;
-  if (acl?.hasOtherGrants) losses.push("without the grants of the ACL to other accounts");
+  const grants = source.isMinio || version.extras ? undefined : await unlessRefused("acl", source.ask(version, "acl"));
+  const acl = cannedAclOf(grants, lose);
+  if (acl) attributes[s3AclAttribute] = acl;
   const redirect = headers["x-amz-website-redirect-location"];
   if (redirect) attributes[s3RedirectAttribute] = redirect;
-  if (headers["x-amz-missing-meta"]) losses.push("without the metadata that the source cannot send as headers");
-  const partsCount = Number(/-(\d+)$/.exec(version.etag)?.[1] ?? 0);
-  const partSizes = partsCount > 0 ? await partSizesOf(source, version, partsCount) : undefined;
-  if (partsCount > 1 && !partSizes) losses.push("without the sizes of the parts, which the source does not tell");
-  if (partSizes && !partRunsOf(partSizes)) losses.push("without the sizes of the parts, which change too often");
-  const { lock, hasEventHold } = await locksOf(source, version, headers);
-  if (hasEventHold) losses.push(eventHoldRemark);
-  if (isRetainedTooLong(lock)) losses.push(longRetentionRemark);
-  const checksums = checksumsOf(headers, partsCount);
-  return { attributes, lock, hasEventHold, checksums, partSizes, losses, encryption: encryptionOf(headers) };
+  if (headers["x-amz-missing-meta"]) lose("it has metadata that the source cannot send as headers");
+  const partsCount = partsCountOf(version);
+  if (partsCount > 1 && !partSizes) remarks.push("without the sizes of the parts, which the source does not tell");
+  if (partSizes && !partRunsOf(partSizes)) lose("the sizes of its parts change too often to be stored");
+  const { lock = {}, hasEventHold = false } = (await unlessRefused("lock", locksOf(source, version, headers))) ?? {};
+  if (hasEventHold)
+    lose(
+      "it has a legal hold here in place of an event hold; before you release it, set the retention that is to follow",
+    );
+  if (isRetainedTooLong(lock)) losses.push(longRetentionLoss);
+  const [checksums, encryption] = [checksumsOf(headers, partsCount), encryptionOf(headers)];
+  return { attributes, lock, hasEventHold, checksums, partSizes, encryption, losses, remarks, refused };
 }
 
 function encryptionOf(headers: Headers): WantedEncryption | undefined {
@@ -135,7 +142,7 @@ function encryptionOf(headers: Headers): WantedEncryption | undefined {
 }
 
 async function tagsOf(source: SourceBucket, version: SourceVersion, headers: Headers): Promise<string> {
-  const listed = version.extras?.tags;
+  const listed = source.hidden.has("tagging") ? undefined : version.extras?.tags;
   const listedCount = listed ? listed.split("&").length : 0;
   if (listed !== undefined && listedCount === Number(headers["x-amz-tagging-count"] ?? 0)) return listed;
   const tags = childrenOf(childrenOf(await source.ask(version, "tagging"), "TagSet")[0], "Tag");
@@ -159,21 +166,6 @@ async function locksOf(source: SourceBucket, version: SourceVersion, headers: He
   return { lock: lockOf({ mode, until, hold: hasEventHold ? "ON" : hold }), hasEventHold };
 }
 
-async function aclOf(source: SourceBucket, version: SourceVersion) {
-  const policy = await source.ask(version, "acl");
-  const owner = textOf(childrenOf(policy, "Owner")[0], "ID");
-  const publicRights = new Set<string>();
-  let hasOtherGrants = false;
-  for (const grant of childrenOf(childrenOf(policy, "AccessControlList")[0], "Grant")) {
-    const [grantee] = childrenOf(grant, "Grantee");
-    const [group, right] = [textOf(grantee, "URI"), textOf(grant, "Permission")];
-    if (group.endsWith("/AllUsers") && (right === "READ" || right === "WRITE")) publicRights.add(right);
-    else hasOtherGrants ||= group !== "" || textOf(grantee, "ID") !== owner;
-  }
-  const ifReadable = publicRights.has("WRITE") ? "public-read-write" : "public-read";
-  return { canned: publicRights.has("READ") ? ifReadable : undefined, hasOtherGrants };
-}
-
 function checksumsOf(headers: Headers, partsCount: number): readonly Checksum[] {
   for (const algorithm of checksumAlgorithms) {
     const value = headers[`x-amz-checksum-${algorithm.toLowerCase()}`];
@@ -185,31 +177,4 @@ function checksumsOf(headers: Headers, partsCount: number): readonly Checksum[] 
     return [ofWhole, { algorithm, value: `${value}-${partsCount}`, type: "COMPOSITE" }];
   }
   return [];
-}
-
-async function partSizesOf(source: SourceBucket, version: SourceVersion, count: number) {
-  if (count === 1) return [version.size];
-  const isComplete = (sizes: readonly number[]): boolean =>
-    sizes.length === count && sizes.reduce((sum, size) => sum + size, 0) === version.size;
-  const unlessUnsupported = (thrown: unknown): undefined => {
-    const refusal = S3Refusal.of(thrown);
-    if (!refusal?.isUnsupported && refusal?.status !== 416) throw thrown;
-    return undefined;
-  };
-  // MinIO tells all sizes at once, also where the part numbers have gaps. Amazon S3 does so only with checksums.
-  if (source.isMinio || version.extras) {
-    const headers = { "x-amz-object-attributes": "ObjectParts", "x-amz-max-parts": "10000" };
-    const answer = await source.ask(version, "attributes", headers).catch(unlessUnsupported);
-    const sizes = childrenOf(childrenOf(answer, "ObjectParts")[0], "Part").map((part) => Number(textOf(part, "Size")));
-    if (isComplete(sizes)) return sizes;
-  }
-  const sizes: number[] = [];
-  while (sizes.length < count) {
-    const query = { partNumber: String(sizes.length + 1) };
-    const part = await source.open(version, { method: "HEAD", query }).catch(unlessUnsupported);
-    part?.discard();
-    if (part?.headers["x-amz-mp-parts-count"] === undefined) return undefined;
-    sizes.push(Number(part.headers["content-length"]));
-  }
-  return isComplete(sizes) ? sizes : undefined;
 }

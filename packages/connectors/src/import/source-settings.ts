@@ -2,11 +2,12 @@
 import {
   type BucketSettings,
   checkSettingsChange,
+  type CopyPart,
   invalidArgument,
   type LifecycleRule,
   type NotificationRule,
+  partOfSetting,
   publicAccessBlock,
-  type PublicAcl,
   type SettingKind,
   settingTable,
 } from "@quorumfs/core";
@@ -21,25 +22,22 @@ import {
 } from "@quorumfs/s3-gateway/documents";
 import { XmlElement } from "@rgrove/parse-xml";
 import { childrenOf, textOf } from "../s3/adapters/s3-connection.js";
+import { cannedAclOf } from "./acl.js";
+import { diskKeysMessage, plaintextMessage } from "./messages.js";
 import { bucketPolicyOf, minioBucketPolicyOf, policyAdmittingOnly } from "./policies.js";
-import { reasonOf, type Say } from "./remark.js";
+import { reasonOf, type Say } from "./finding.js";
 import type { SettingsStore, StoredDocument } from "./settings-store.js";
-import { keyNameOfSource } from "./encryption.js";
+import { type Encryptors, keyNameOfSource } from "./encryption.js";
 
 /** A setting that the source refuses to show is absent. One that it does not have is undefined. */
 export type SourceSettings = { readonly [Name in SettingKind]?: BucketSettings[Name] | undefined };
 
-export interface BucketReading {
+export interface BucketReading extends Encryptors {
   readonly store: SettingsStore;
   readonly bucket: string;
   readonly say: Say;
   /** The name of the key that imports; undefined in a cluster without TLS. */
   readonly ownKey: string | undefined;
-  /** Whether all DataNodes encrypt. */
-  readonly isEncrypted: boolean;
-  readonly hasNamedKeys?: boolean;
-  /** Called if its default encryption cannot be carried over. */
-  readonly onPlaintext?: () => void;
 }
 
 interface Translation<Setting> {
@@ -78,7 +76,7 @@ const translations: {
             `${ownKey ? `only ${ownKey}` : "no S3 client"} can use it until you set a policy`,
           ],
   },
-  acl: { resource: "acl", translate: aclOf },
+  acl: { resource: "acl", translate: ({ document }, { say }) => cannedAclOf(document, say) },
   publicAccessBlock: {
     resource: "publicAccessBlock",
     // Ceph has a name of its own for the root element.
@@ -101,26 +99,40 @@ const translations: {
   },
 };
 
-/** Features that we lack: the name in the URL's query, whether a document turns it on, and what to say then. */
-const lackedFeatures: readonly (readonly [string, (document: XmlElement | undefined) => unknown, string])[] = [
-  [
-    "replication",
-    (root) => childrenOf(root, "Rule")[0],
-    "its replication is not carried over; see `quorumfs replicate`",
-  ],
-  [
-    "logging",
-    (root) => childrenOf(root, "LoggingEnabled")[0],
-    "its access log is not carried over; see `quorumfs audit`",
-  ],
-  ["requestPayment", (root) => textOf(root, "Payer") === "Requester", "Requester Pays is not carried over"],
-  ["accelerate", (root) => textOf(root, "Status") === "Enabled", "its transfer acceleration is not carried over"],
+interface LackedFeature {
+  readonly resource: string;
+  readonly title: string;
+  readonly isOn: (document: XmlElement | undefined) => unknown;
+  readonly advice?: string;
+  /** Absent if it has no meaning here, and protects nothing. */
+  readonly part?: CopyPart;
+}
+
+const lackedFeatures: readonly LackedFeature[] = [
+  {
+    resource: "replication",
+    title: "replication",
+    isOn: (root) => childrenOf(root, "Rule")[0],
+    advice: "; see `quorumfs replicate`",
+    part: "settings",
+  },
+  {
+    resource: "logging",
+    title: "access log",
+    isOn: (root) => childrenOf(root, "LoggingEnabled")[0],
+    advice: "; see `quorumfs audit`",
+    part: "settings",
+  },
+  {
+    resource: "requestPayment",
+    title: "Requester Pays",
+    isOn: (root) => textOf(root, "Payer") === "Requester",
+    part: "settings",
+  },
+  { resource: "accelerate", title: "transfer acceleration", isOn: (root) => textOf(root, "Status") === "Enabled" },
 ];
 
-/**
- * @returns undefined if the source has no such bucket
- * @throws QuorumError if its versioning or Object Lock cannot be read, since versions and locks would be lost
- */
+/** @returns undefined if the source has no such bucket */
 export async function readSourceSettings(reading: BucketReading): Promise<SourceSettings | undefined> {
   const { store, bucket, say } = reading;
   using documents = store.settingsOf(bucket);
@@ -134,19 +146,24 @@ export async function readSourceSettings(reading: BucketReading): Promise<Source
       checkSettingsChange({ [kind]: setting }, bucket);
       settings[kind] = setting;
     } catch (thrown) {
-      if (kind === "versioning" || kind === "objectLock") {
-        throw invalidArgument(`cannot read the ${settingTable[kind].title} of bucket ${bucket}: ${reasonOf(thrown)}`);
-      }
       const [setting, consequence] = translation.fallback?.(reading) ?? [];
       if (consequence) settings[kind] = setting;
-      say(
-        `${settingTable[kind].title} not carried over${consequence ? `, so ${consequence}` : ""}: ${reasonOf(thrown)}`,
-      );
+      const what = `${settingTable[kind].title} not carried over`;
+      // Versions cannot be added later, beneath the objects that were copied without them.
+      if (kind === "versioning") say(`${what}, so it is left out: ${reasonOf(thrown)}`, "content");
+      // A fallback exposes nothing. Nor does the lack of MinIO's policy, which is all that lets callers without a key in.
+      else
+        say(
+          `${what}${consequence ? `, so ${consequence}` : ""}: ${reasonOf(thrown)}`,
+          translation.fallback ? "settings" : partOfSetting[kind],
+        );
     }
   }
-  for (const [resource, isOn, message] of lackedFeatures) {
+  for (const { resource, title, isOn, advice = "", part } of lackedFeatures) {
     const answer = await documents.read(resource);
-    if (answer.outcome === "found" && isOn(answer.document)) say(message);
+    if (answer.outcome === "found" && isOn(answer.document)) say(`its ${title} is not carried over${advice}`, part);
+    if (answer.outcome === "refused" && answer.error.code === "permission_denied" && part)
+      say(`its ${title}, if it has that, is not carried over: ${answer.error.message}`, part);
   }
   return { ...settings, ...(await quotaOf(reading)), ...(store.isMinio && { leadingSlash: "drop" }) };
 }
@@ -155,7 +172,7 @@ async function quotaOf({ store, bucket, say }: BucketReading): Promise<SourceSet
   if (!store.isMinio) return {};
   const answer = await store.admin("get-bucket-quota", { bucket });
   if (answer.outcome === "refused") {
-    say(`its quota, if it has one, is not carried over: ${answer.error.message}`);
+    say(`its quota, if it has one, is not carried over: ${answer.error.message}`, "settings");
     return {};
   }
   if (answer.outcome !== "found") return { quotaBytes: undefined };
@@ -169,46 +186,26 @@ function versioningOf({ document }: StoredDocument, { say }: BucketReading): Buc
   const excluded = childrenOf(document, "ExcludedPrefixes").map((prefix) => textOf(prefix, "Prefix"));
   if (textOf(document, "ExcludeFolders") === "true") excluded.push("folders");
   if (excluded.length > 0) {
-    say(`nothing can be excluded from versioning here, so ${excluded.join(", ")} will have versions too`);
+    say(`nothing can be excluded from versioning here, so ${excluded.join(", ")} will have versions too`, "settings");
   }
-  if (textOf(document, "MfaDelete") === "Enabled") say("MFA delete is not carried over");
+  if (textOf(document, "MfaDelete") === "Enabled") say("MFA delete is not carried over", "settings");
   const status = textOf(document, "Status");
   return status === "Enabled" ? "enabled" : status === "Suspended" ? "suspended" : undefined;
 }
 
-/** The widest canned ACL that grants no more than the source's does. */
-function aclOf({ document }: StoredDocument, { say }: BucketReading): PublicAcl | undefined {
-  const owner = textOf(childrenOf(document, "Owner")[0], "ID");
-  const grants = childrenOf(childrenOf(document, "AccessControlList")[0], "Grant").flatMap((grant) => {
-    const [grantee] = childrenOf(grant, "Grantee");
-    const who = textOf(grantee, "URI").split("/").at(-1) || textOf(grantee, "ID") || textOf(grantee, "EmailAddress");
-    return who === owner || who === "" ? [] : `${textOf(grant, "Permission")} for ${who}`;
-  });
-  const cannedAcls = [
-    ["public-read-write", ["READ for AllUsers", "WRITE for AllUsers"]],
-    ["public-read", ["READ for AllUsers"]],
-    ["authenticated-read", ["READ for AuthenticatedUsers"]],
-  ] as const;
-  const [acl, carried = []] = cannedAcls.find(([, needed]) => needed.every((one) => grants.includes(one))) ?? [];
-  const lost = grants.filter((grant) => !carried.some((one) => one === grant));
-  if (lost.length > 0) say(`its ACL loses ${lost.join(", ")}; a bucket policy can allow that`);
-  return acl;
-}
-
 function encryptionOf({ document }: StoredDocument, reading: BucketReading): BucketSettings["encryption"] {
-  const { say, isEncrypted, hasNamedKeys } = reading;
+  const { say, areDisksEncrypted, hasNamedKeys } = reading;
   const [rule] = childrenOf(document, "Rule");
   const [byDefault] = childrenOf(rule, "ApplyServerSideEncryptionByDefault");
   const [algorithm, keyId] = [textOf(byDefault, "SSEAlgorithm"), textOf(byDefault, "KMSMasterKeyID")];
   if (algorithm === "") return undefined;
   if (hasNamedKeys && algorithm !== "AES256") return keyId ? `aws:kms:${keyNameOfSource(keyId)}` : "aws:kms";
-  if (!isEncrypted && !hasNamedKeys) {
+  if (!areDisksEncrypted && !hasNamedKeys) {
     // With the setting, the gateways would refuse every write.
-    say("it is encrypted in the source and will not be here, without --kms-key-file or encrypted DataNodes");
-    reading.onPlaintext?.();
+    say(plaintextMessage, "encryption");
     return undefined;
   }
-  if (algorithm !== "AES256") say("it is encrypted with the DataNodes' keys, not with its key in a KMS");
+  if (algorithm !== "AES256") say(diskKeysMessage, "settings");
   return "AES256";
 }
 
@@ -227,7 +224,7 @@ function lifecycleOf({ document }: StoredDocument, { bucket, say }: BucketReadin
       checkSettingsChange({ lifecycle }, bucket);
       return lifecycle;
     } catch (thrown) {
-      say(`${name} is not carried over: ${reasonOf(thrown)}`);
+      say(`${name} is not carried over: ${reasonOf(thrown)}`, "lifecycle");
       return [];
     }
   });
@@ -249,17 +246,18 @@ function notificationsOf({ document }: StoredDocument, { bucket, say }: BucketRe
             const beside = event.startsWith("s3:ObjectAccessed") ? [] : broad;
             return checkSettingsChange({ notifications: [{ ...rule, events: [event, ...beside] }] }, bucket);
           } catch (thrown) {
-            say(`${event} is not sent to ${target}: ${reasonOf(thrown)}`);
+            say(`${event} is not sent to ${target}: ${reasonOf(thrown)}`, "settings");
             return false;
           }
         });
         if (events.length === 0) return [];
         say(`the address of ${target} is not carried over; \`quorumfs notify serve ${rule.target}\` sends to it`);
-        if (events.some((event) => event.startsWith("s3:ObjectAccessed"))) say(`reads are not sent to ${target}`);
+        if (events.some((event) => event.startsWith("s3:ObjectAccessed")))
+          say(`reads are not sent to ${target}`, "settings");
         return { ...rule, events };
       });
     } catch (thrown) {
-      say(`its notifications to ${target} are not carried over: ${reasonOf(thrown)}`);
+      say(`its notifications to ${target} are not carried over: ${reasonOf(thrown)}`, "settings");
       return [];
     }
   });

@@ -1,16 +1,8 @@
 /** Tells from the listings alone what an import would do with a bucket's objects. */
-import { hasEnvelope } from "@quorumfs/core";
 import { type BucketPass, forEachKey } from "./bucket-pass.js";
-import type { Losses } from "./losses.js";
-import {
-  clientKeyMessage,
-  conflictMessage,
-  longRetentionRemark,
-  newIdRemark,
-  passedMessage,
-  plaintextCopyMessage,
-  unencryptedRemark,
-} from "./messages.js";
+import type { SourceLosses } from "./source-losses.js";
+import { encryptionLosses } from "./encryption.js";
+import { clientKeyMessage, conflictMessage, longRetentionLoss, newIdLoss, passedMessage } from "./messages.js";
 import { hasForeignVersions, isRetainedTooLong, keepsId, matchesOf } from "../history/version.js";
 
 export interface Survey {
@@ -25,12 +17,8 @@ export interface Survey {
   gone: number;
 }
 
-export async function surveyBucket(
-  pass: BucketPass,
-  { isEncrypted, losses }: { readonly isEncrypted: boolean; readonly losses: Losses },
-) {
+export async function surveyBucket(pass: BucketPass, losses: SourceLosses): Promise<Survey> {
   const survey: Survey = { versions: 0, markers: 0, bytes: 0, missing: 0, missingBytes: 0, gone: 0 };
-  let losesEncryption = false;
   await forEachKey(pass, async (histories) => {
     const isForeign = await hasForeignVersions(histories);
     for await (const match of matchesOf(histories)) {
@@ -42,12 +30,15 @@ export async function surveyBucket(
       const { version } = match;
       survey[version.isMarker ? "markers" : "versions"] += 1;
       survey.bytes += version.size;
-      const isEncryptedThere = version.extras?.encryption === "by the store";
-      if (match.kind === "both") {
-        if (isEncryptedThere && pass.needsNamedKey && !hasEnvelope(match.copy))
-          await pass.fail(version, plaintextCopyMessage);
-        continue;
-      }
+      const copy = match.kind === "both" ? match.copy : undefined;
+      const encryption = version.extras?.encryption === "by the store" ? "s3" : undefined;
+      const lacks = [
+        ...encryptionLosses(pass, encryption, copy).map((loss) => ({ ...loss, isWritten: copy !== undefined })),
+        ...(keepsId(version) ? [] : [newIdLoss]),
+        ...(version.extras && isRetainedTooLong(version.extras.lock) ? [longRetentionLoss] : []),
+      ];
+      await pass.lose(version, lacks);
+      if (copy) continue;
       if (version.extras?.encryption === "by the client's key") await pass.fail(version, clientKeyMessage);
       else if (isForeign) await pass.fail(version, conflictMessage);
       else if (match.kind === "passed") await pass.fail(version, passedMessage);
@@ -57,12 +48,7 @@ export async function surveyBucket(
       if (isForeign || match.kind === "passed" || version.extras?.encryption === "by the client's key") continue;
       survey.missing += 1;
       survey.missingBytes += version.size;
-      if (!keepsId(version)) pass.remark(newIdRemark);
-      if (version.extras && isRetainedTooLong(version.extras.lock)) pass.remark(longRetentionRemark);
-      if (!isEncryptedThere || isEncrypted) continue;
-      pass.remark(unencryptedRemark);
-      losesEncryption = true;
     }
   });
-  return { survey, losesEncryption };
+  return survey;
 }

@@ -1,10 +1,10 @@
 /** Compares the two histories of a key. Whatever cannot be compared is reported as a difference. */
 import { isDeepStrictEqual } from "node:util";
-import { type ByteSink, type ByteSource, hasEnvelope, QuorumError } from "@quorumfs/core";
-import type { BucketPass } from "./bucket-pass.js";
+import { type ByteSink, type ByteSource, QuorumError } from "@quorumfs/core";
+import { type BucketPass, reportLosses } from "./bucket-pass.js";
 import { ContentCheck } from "./content-check.js";
-import { newIdRemark, plaintextCopyMessage } from "./messages.js";
-import { withObject } from "./source-object.js";
+import { newIdLoss } from "./messages.js";
+import { wantedFor, withObject } from "./source-object.js";
 import { describedAttributes } from "./target-bucket.js";
 import { type Copy, type Histories, isSameRetention, matchesOf, type SourceVersion } from "../history/version.js";
 
@@ -33,7 +33,7 @@ export async function verifyKey(pass: VerifyPass, histories: Histories): Promise
 }
 
 async function verifyVersion(pass: VerifyPass, version: SourceVersion, copy: Copy): Promise<void> {
-  if (version.id !== copy.id) pass.remark(newIdRemark);
+  if (version.id !== copy.id) await pass.lose(version, [newIdLoss]);
   let differences: readonly string[];
   try {
     differences = version.isMarker ? [] : await differencesOf(pass, version, copy);
@@ -47,10 +47,9 @@ async function verifyVersion(pass: VerifyPass, version: SourceVersion, copy: Cop
 
 function differencesOf(pass: VerifyPass, version: SourceVersion, copy: Copy): Promise<readonly string[]> {
   return withObject(pass.source, version, pass.readsContent ? "GET" : "HEAD", async (description, content) => {
-    const { attributes, lock, losses } = description;
-    for (const loss of losses) pass.remark(loss);
-    if (description.encryption && pass.needsNamedKey && !hasEnvelope(copy))
-      await pass.fail(version, plaintextCopyMessage);
+    await reportLosses(pass, version, { description, copy });
+    for (const remark of description.remarks) pass.remark(remark);
+    const { attributes, lock } = wantedFor(copy, description);
     const stored = describedAttributes(copy);
     const differences = Object.keys({ ...attributes, ...stored })
       .filter((name) => attributes[name] !== stored[name])

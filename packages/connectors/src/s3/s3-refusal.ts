@@ -41,6 +41,23 @@ export class S3Refusal implements Answer {
     return this.status === 501 || (this.status === 400 && this.errorCode === "invalid_argument");
   }
 
+  /** Whether the key lacks the right to this request. */
+  get isDenial(): boolean {
+    return this.errorCode === "permission_denied" && !this.isOfToken;
+  }
+
+  /** Whether the setting, lock, tags or ACL that was asked for is not set, or the store has no such thing at all. */
+  get isUnset(): boolean {
+    const unset =
+      /^(NoSuchObjectLockConfiguration|ObjectLockConfigurationNotFound(Error)?|NoSuchTagSet|NotImplemented)$/;
+    return this.status === 501 || unset.test(this.code) || this.isOfUniformAccess;
+  }
+
+  /** Google's answer to a request for an ACL in a bucket that has none. Its code is only `InvalidArgument`. */
+  get isOfUniformAccess(): boolean {
+    return this.status === 400 && /uniform bucket-level access/i.test(this.text);
+  }
+
   get errorCode(): ErrorCode {
     const { status, code } = this;
     if (status === 404) return "not_found";

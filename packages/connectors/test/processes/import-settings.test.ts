@@ -1,7 +1,7 @@
 /** Imports bucket settings and accounts into a cluster with TLS: from a real MinIO, and from a gateway as any S3 store. */
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { type KeyPair, publicAccessBlock } from "@quorumfs/core";
+import { CopyJudgement, type KeyPair, noop, publicAccessBlock } from "@quorumfs/core";
 import { startCluster, waitUntil } from "@quorumfs/test-support";
 import { describeWith } from "@quorumfs/test-support/needs";
 import {
@@ -19,7 +19,8 @@ import {
   startOtherStore,
   statement,
 } from "@quorumfs/test-support/s3";
-import { type Remark, SettingsImport } from "../../src/import/settings.js";
+import type { Finding } from "../../src/import/finding.js";
+import { SettingsImport } from "../../src/import/settings.js";
 
 const started: AsyncDisposable[] = [];
 let fs: QuorumFs;
@@ -43,11 +44,12 @@ function importFrom(url: string, { accessKey, secretKey }: KeyPair, cluster = fs
   const source = { endpoint: new URL(url), region: "us-east-1", credentials, ...call };
   const consent = { sourceId: undefined, lossesMax: 0 };
   const versions = { tallies: () => [], hasWitness: () => Promise.resolve(true) };
-  return new SettingsImport({ source, cluster, call, accounts: true, consent, versions });
+  const verdicts = new CopyJudgement(new Set(), { note: noop, problem: noop });
+  return new SettingsImport({ source, cluster, call, accounts: true, verdicts, consent, versions });
 }
 
-const linesOf = (remarks: readonly Remark[]) =>
-  remarks.map(({ subject, message }) => `${subject}: ${message}`).join("\n");
+const linesOf = (findings: readonly Finding[]) =>
+  findings.map(({ subject, message, part }) => `${subject}: ${message}${part ? ` [${part}]` : ""}`).join("\n");
 const ofMinio = { leadingSlash: "drop" };
 const settingsOf = async (bucket: string) => (await fs.buckets.settings(bucket)).settings;
 const policyOf = (...Statement: object[]) => JSON.stringify({ Version: "2012-10-17", Statement });
@@ -75,8 +77,8 @@ describeWith("minio", "mc")("from MinIO", () => {
       ...{ name: "reports", exists: false, versioning: "enabled", objectLock: false },
       settings: ["tags", "lifecycle", "quota"],
     });
-    const lines = linesOf(plan.remarks);
-    expect(lines).toMatch(/^bucket reports: .* tmp\/ will have versions too$/m);
+    const lines = linesOf(plan.findings);
+    expect(lines).toMatch(/^bucket reports: .* tmp\/ will have versions too \[settings]$/m);
     expect(lines).toMatch(/^policy keep-all: it is named keep-all-\w{8} here, because its name is taken$/m);
     expect(lines).toMatch(/^user admin: it is named admin-\w{8} here/m);
     expect(lines).not.toMatch(/^user suspended:/m);
@@ -139,7 +141,10 @@ describeWith("minio", "mc")("from MinIO", () => {
     await setPolicy(store, "", { user: minioKeys.odd.accessKey });
 
     const lines = linesOf(await fromMinio().finish(settingsBuckets));
-    expect(lines).toContain("bucket reports: what was set in this cluster stays, and differs from the source: tags");
+    expect(lines).toContain(
+      "bucket reports: what was set in this cluster stays, and differs from the source: tags [tags]",
+    );
+    expect(lines).toMatch(/^service account alice-retired: what was set .* \[users]$/m);
     expect((await settingsOf("reports")).tags).toEqual({ team: "ours" });
     expect(await settingsOf("site")).toEqual(ofMinio);
     const keys = new Map((await fs.keys.export()).map((key) => [key.name, key]));
@@ -147,10 +152,6 @@ describeWith("minio", "mc")("from MinIO", () => {
     expect(keys.get("alice-reader").enabled).toBe(false);
     expect(["disabled", "alice-retired"].filter((name) => keys.has(name))).toEqual([]);
     expect((await fs.access.policies()).map(({ name }) => name)).not.toContain("readonly");
-    expect(await fromMinio().verify(settingsBuckets)).toEqual([
-      { subject: "bucket reports", message: "tags not as in the source" },
-      { subject: "service account alice-retired", message: "missing here" },
-    ]);
   });
 
   test("what cannot be enforced takes rights away, and never adds any", async () => {
@@ -173,11 +174,11 @@ describeWith("minio", "mc")("from MinIO", () => {
     );
 
     const lines = linesOf(await fromMinio().finish(settingsBuckets));
-    expect(lines).toMatch(/^policy by-ldap: the Allow of \["s3:GetObject"\] is left out.*ldap:username/m);
-    expect(lines).toMatch(/^policy not-by-ldap: whoever has this policy is refused everything/m);
-    expect(lines).toMatch(/^bucket site: it gets no policy/m);
-    expect(lines).toMatch(/^user a\/ö: it is not carried over/m);
-    expect(lines).toContain("user admin: it is disabled, because its policies depend on its name");
+    expect(lines).toMatch(/^policy by-ldap: the Allow of \["s3:GetObject"\] is left out.*ldap:username.* \[users]$/m);
+    expect(lines).toMatch(/^policy not-by-ldap: whoever has this policy is refused everything.* \[users]$/m);
+    expect(lines).toMatch(/^bucket site: it gets no policy.* \[settings]$/m);
+    expect(lines).toMatch(/^user a\/ö: it is not carried over.* \[users]$/m);
+    expect(lines).toContain("user admin: it is disabled, because its policies depend on its name [users]");
     expect(await isAllowed("writer", "PutObject", "site/a")).toBe(true);
     expect(await isAllowed("writer", "GetObject", "site/a")).toBe(false);
     expect(await isAllowed("writer", "GetObject", "site/a", { "s3:ExistingObjectTag/level": "open" })).toBe(true);
@@ -188,7 +189,7 @@ describeWith("minio", "mc")("from MinIO", () => {
   test("a key that may not export the accounts removes none", async () => {
     const before = await fs.keys.export();
     const lines = linesOf(await importFrom(store.url, minioKeys.admin).finish(["reports"]));
-    expect(lines).toMatch(/^accounts: .* admin:ExportIAM/m);
+    expect(lines).toMatch(/^accounts: .* admin:ExportIAM.* \[users]$/m);
     expect(await fs.keys.export()).toEqual(before);
     expect((await settingsOf("reports")).quotaBytes).toBe(2 ** 30);
   });
@@ -282,6 +283,15 @@ describe("from another S3 store", () => {
     const isKnown = async () => (await fromStore().plan(names.slice(-1))).buckets[0]?.settings.length > 0;
     await waitUntil("the gateway has the settings", isKnown);
   }
+
+  test("a bucket is left out once the cluster's people have removed the Deny that protects its files", async () => {
+    await createInSource(["opened"], { policy: policyOf(statement("Deny", "GetObject", "opened/a", everybody)) });
+    await fromStore().finish(["opened"]);
+    await fs.buckets.setSettings("opened", { policy: null });
+    const { buckets, findings } = await fromStore().plan(["opened"]);
+    expect(buckets).toEqual([]);
+    expect(linesOf(findings)).toMatch(/^bucket opened: what was set .*: policy \[denials]$/m);
+  });
 
   test("a bucket that refuses its settings is named, and the next one gets its own", async () => {
     const tags = { team: "finance" };

@@ -76,11 +76,11 @@ describeWith("minio", "mc")("docs/FROM-MINIO.md", () => {
   }
 
   /** Runs a step of the import in this process, which has compiled its code already. */
-  async function runStep(line: string, key: KeyPair): Promise<string> {
+  async function runStep(line: string, key: KeyPair, expectedCode = 0): Promise<string> {
     const [, ...args] = line.replace("MINIO_URL", proxy.url).split(" ");
     const environment = { AWS_ACCESS_KEY_ID: key.accessKey, AWS_SECRET_ACCESS_KEY: key.secretKey };
     const { code, out, err } = await runCommand(cluster, args, environment);
-    if (code !== 0) throw new Error(out + err);
+    if (code !== expectedCode) throw new Error(out + err);
     return out;
   }
 
@@ -200,9 +200,9 @@ describeWith("minio", "mc")("docs/FROM-MINIO.md", () => {
 
     const [exportKey, dryRun] = plan.split("\n");
     expect(exportKey).toBe("export AWS_ACCESS_KEY_ID=MINIO_KEY AWS_SECRET_ACCESS_KEY=MINIO_SECRET");
-    const planned = await runStep(dryRun, reader);
+    const planned = await runStep(dryRun, reader, 9);
     expect(planned).toMatch(/^bucket photos \(new\): 9 versions .*2 delete markers[^]*^plan: /m);
-    expect(planned).toMatch(/^remark: .*root-job/m);
+    expect(planned.match(/^problem: .*/gm)).toEqual([expect.stringMatching(/root-job.*--allow-loss users/)]);
     {
       await using writer = startWriter();
       await using first = startFollowing(proxy.url);

@@ -107,7 +107,9 @@ describeWith("minio", "mc")("an import whose source has had an accident", () => 
 
   test("a key that is not told the deployment id follows a deletion, since other objects are still there", async () => {
     await source.deleteObject({ Bucket: "app", Key: "a" });
-    expect(await run(["app"], reader)).toMatchObject({ code: 0 });
+    expect(await run(["app"], reader)).toMatchObject({ code: 9 });
+    // Nor is it told the quota.
+    expect(await run(["app", "--allow-loss", "settings"], reader)).toMatchObject({ code: 0 });
     expect((await held()).versions).toHaveLength(13);
   });
 

@@ -93,18 +93,19 @@ describeWith("minio")("quorumfs import", () => {
     await put("a", "new");
     const rule = { ID: "old", Status: "Enabled", Prefix: "logs/", Filter: {}, Expiration: { Days: 7 } } as const;
     await source.putBucketLifecycleConfiguration({ Bucket, LifecycleConfiguration: { Rules: [rule] } });
-    const remark = expect.objectContaining({ message: expect.stringMatching(/^1 version retained for 100 years/) });
+    const shortened = { code: 9, problems: [expect.stringMatching(/^a: .* 100 years.*--allow-loss metadata/)] };
 
-    expect((await run("--dry-run")).events).toContainEqual(remark);
-    expect(await run()).toMatchObject({ ...succeeds, last: { copied: 2 } });
+    expect(await run("--dry-run")).toMatchObject(shortened);
+    expect(await run()).toMatchObject({ ...shortened, last: { copied: 2 } });
     const { Versions = [] } = await target.listObjectVersions({ Bucket });
     const { Retention } = await target.getObjectRetention({ Bucket, Key: "a", VersionId: Versions[1]?.VersionId });
     expect(Retention?.RetainUntilDate?.getTime()).toBeGreaterThan(Date.now() + 99.9 * 365.25 * 86_400_000);
     expect((await cluster.admin.buckets.settings(Bucket)).settings.lifecycle).toMatchObject([
       { prefix: "logs/", expireDays: 7 },
     ]);
-    expect(await run()).toMatchObject({ ...succeeds, last: { updated: 0 } });
-    expect(await run("--verify")).toMatchObject(succeeds);
+    expect(await run()).toMatchObject({ ...shortened, last: { updated: 0 } });
+    expect(await run("--verify")).toMatchObject(shortened);
+    expect(await run("--verify", "--allow-loss", "metadata")).toMatchObject(succeeds);
   });
 
   test("keys with a leading slash mean the same as in MinIO, but only in imported buckets", async () => {
@@ -296,13 +297,59 @@ describeWith("minio")("quorumfs import", () => {
     expect(await run("--verify")).toMatchObject({ code: 9, last: { compared: 1, problems: 2 } });
   });
 
-  test("a key that may not read locks is refused, instead of losing them", async () => {
-    await newBucket("locked");
-    await put("a");
+  /** Takes from the source's key the right to the requests whose URL matches, and to what the listing shows of it. */
+  function refuse(pattern: RegExp): void {
     proxy.alter = ({ url = "" }, answer) => {
-      if (url.includes("legal-hold")) Object.assign(answer, { status: 403, body: Buffer.alloc(0) });
+      if (pattern.test(url)) Object.assign(answer, { status: 403, body: Buffer.alloc(0) });
+      if (url.includes("versions")) answer.body = replaced(answer.body, /<UserTags>.*?<\/UserTags>/g, "");
     };
-    expect(await run()).toMatchObject({ events: [], stderr: expect.stringContaining("may not read the legal-hold") });
+  }
+
+  test("a version whose lock cannot be read is left out whatever the flags say, and the newer ones wait", async () => {
+    await newBucket("locked");
+    const { VersionId } = await put("a", "old");
+    for (const key of ["a", "b"]) await put(key);
+    refuse(new RegExp(`^(?=.*legal-hold).*${VersionId}`));
+    const problems = [expect.stringMatching(/^a: it waits/), expect.stringMatching(/^a: left out: its lock cannot/)];
+    expect(await run("--allow-exposure")).toMatchObject({ code: 9, problems, last: { copied: 1 } });
+    refuse(/legal-hold/);
+    expect((await run("--dry-run")).problems).toEqual([expect.stringContaining("may not read the legal-hold")]);
+    proxy.alter = undefined;
+    expect(await run()).toMatchObject({ ...succeeds, last: { copied: 2 } });
+    await expectEqual();
+  });
+
+  test("an object whose tags cannot be read is left out, and a copy keeps the tags that it has", async () => {
+    await newBucket("plain");
+    const putTagged = (Key: string) => source.putObject({ Bucket, Key, Body: Key, Tagging: "secret=yes" });
+    await putTagged("earlier");
+    expect(await run()).toMatchObject(succeeds);
+    await putTagged("later");
+    refuse(/\/(earlier|later)\?tagging/);
+    const { code, problems } = await run();
+    expect([code, ...problems]).toEqual([
+      9,
+      expect.stringContaining("may not read the tagging"),
+      expect.stringMatching(/^earlier: its tags.*--allow-exposure/),
+      expect.stringMatching(/^later: left out: its tags/),
+    ]);
+    await expect(textOf("later")).rejects.toMatchObject({ name: "NoSuchKey" });
+    expect(await run("--allow-exposure")).toMatchObject({ ...succeeds, last: { copied: 1, updated: 0 } });
+    expect((await target.getObjectTagging({ Bucket, Key: "earlier" })).TagSet).toHaveLength(1);
+    expect(await run("--verify")).toMatchObject({ code: 9 });
+  });
+
+  test("settings that cannot be read are problems, also for --verify, and keep out a bucket that they may protect", async () => {
+    await newBucket("plain");
+    await put("a");
+    refuse(/\?(encryption|lifecycle)=/);
+    const lifecycle = expect.stringMatching(/lifecycle not carried over.*--allow-loss lifecycle/);
+    const encryption = expect.stringMatching(/left out: default encryption .*--allow-plaintext/);
+    expect(await run()).toMatchObject({ code: 9, problems: [encryption, lifecycle] });
+    await expect(cluster.admin.buckets.info(Bucket)).rejects.toMatchObject({ code: "not_found" });
+    expect(await run("--allow-plaintext")).toMatchObject({ code: 9, problems: [lifecycle], last: { copied: 1 } });
+    expect(await run("--verify")).toMatchObject({ code: 9, problems: [encryption, lifecycle] });
+    expect(await run("--verify", "--allow-plaintext", "--allow-loss", "lifecycle")).toMatchObject(succeeds);
   });
 
   test("--verify finds each kind of difference, and what it could not compare", async () => {
@@ -417,9 +464,10 @@ describeWith("minio")("quorumfs import", () => {
     await newBucket("plain");
     const adding = changing(clientOf(minio.url, minio.environment), ({ headers }) => (headers["x-minio-meta-a"] = "b"));
     await put("a", "a", adding as S3).finally(() => adding.destroy());
-    const { events, ...outcome } = await run();
-    expect(outcome).toMatchObject(succeeds);
-    expect(JSON.stringify(events)).toContain("as x-amz-meta-x-minio-meta-NAME");
+    const renamed = { code: 9, problems: [expect.stringContaining("as x-amz-meta-x-minio-meta-NAME")] };
+    expect(await run()).toMatchObject({ ...renamed, last: { copied: 1 } });
+    // A run that has nothing left to copy still speaks for the whole import.
+    expect(await run()).toMatchObject(renamed);
     expect((await target.headObject({ Bucket, Key: "a" })).Metadata).toEqual({ "x-minio-meta-a": "b" });
   });
 
@@ -440,14 +488,12 @@ describeWith("minio")("quorumfs import", () => {
       answer.headers["x-amz-object-lock-event-hold"] = "ON";
       answer.headers["x-amz-object-lock-retain-until-date"] = new Date(Date.now() - 60_000).toISOString();
     };
-    const { events, ...outcome } = await run();
-    expect(outcome).toMatchObject(succeeds);
-    expect(JSON.stringify(events)).toContain("in place of an event hold");
+    expect(await run()).toMatchObject({ code: 9, problems: [expect.stringContaining("in place of an event hold")] });
     const { VersionId } = await target.headObject({ Bucket, Key: "held" });
     await expect(target.deleteObject({ Bucket, Key: "held", VersionId })).rejects.toMatchObject({
       name: "AccessDenied",
     });
-    expect(await run("--verify")).toMatchObject(succeeds);
+    expect(await run("--verify", "--allow-loss", "metadata")).toMatchObject(succeeds);
 
     proxy.alter = ({ url = "" }, answer) =>
       void (url.includes("versions") && Object.assign(answer, refusal(400, "ExpiredToken")));

@@ -184,7 +184,9 @@ describeWith("minio")("an import from MinIO", () => {
     const run = (...flags: string[]) => quorumfs(["import", minio.url, object.Bucket, ...flags], minio.environment);
     const keyFlag = `--kms-key-file=${at("keys")}`;
     await expect(run("--dry-run")).rejects.toThrow("would be plaintext");
-    await run("--allow-plaintext");
+    await expect(run()).rejects.toThrow("left out");
+    await expect(cluster.admin.stat("no-default/a")).rejects.toMatchObject({ code: "not_found" });
+    await run("--again", "--allow-plaintext");
     await run("--verify", "--allow-plaintext");
     await expect(run("--verify")).rejects.toThrow("imported as plaintext");
     await expect(run("--again", keyFlag)).rejects.toThrow("rm --all-versions");

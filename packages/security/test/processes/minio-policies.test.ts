@@ -108,8 +108,9 @@ describeWith("minio", "mc")("beside a real MinIO", () => {
     };
     const consent = { sourceId: undefined, lossesMax: 1000 };
     const versions = { tallies: () => [], hasWitness: () => Promise.resolve(true) };
+    const verdicts = { verdictOn: () => "listed" } as const;
     const settings = () =>
-      new SettingsImport({ source, cluster: cluster.admin, call, accounts: true, consent, versions });
+      new SettingsImport({ source, cluster: cluster.admin, call, accounts: true, verdicts, consent, versions });
     await settings().prepare(names);
     await settings().finish(names);
     await untilInForce();

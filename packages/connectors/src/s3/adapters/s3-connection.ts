@@ -39,6 +39,8 @@ export interface S3Request {
   readonly headers?: Readonly<Record<string, string>>;
   /** Sent with its SHA-256 and its MD5, for the store to check. */
   readonly body?: Buffer;
+  /** Gets an object with `Content-Encoding: gzip` as it is stored. A CDN may then also compress other objects. */
+  readonly acceptsGzip?: boolean;
 }
 
 export interface S3Response {
@@ -116,7 +118,7 @@ export class S3Connection {
   #exchange<Result>(request: S3Request, use: (response: IncomingMessage) => Result | Promise<Result>): Promise<Result> {
     const sendAndUse = async (store: S3Store): Promise<Result> => {
       // No compression, since a compressed response has no content length.
-      let response = await this.#send(store, request, "identity");
+      let response = await this.#send(store, request, request.acceptsGzip ? "gzip" : "identity");
       // Google unpacks an object that was stored with gzip, unless the request accepts that.
       if (response.headers["x-goog-stored-content-encoding"] === "gzip" && !response.headers["content-encoding"]) {
         response.destroy();
@@ -196,7 +198,9 @@ export class S3Connection {
     const { statusCode: status = 0, statusMessage, headers } = response;
     const code = textOf(document, "Code");
     const cause = new S3Refusal({ status, code, headers, text: body.toString("utf8", 0, refusalBytesMax) });
-    const reason = code === "" ? `${status} ${statusMessage}` : `${code}: ${textOf(document, "Message")}`;
+    // Google has the reason in the details, beside a message such as "Invalid argument."
+    const explanation = `${textOf(document, "Message")} ${textOf(document, "Details")}`.trim();
+    const reason = code === "" ? `${status} ${statusMessage}` : `${code}: ${explanation}`;
     const advice = cause.isOfToken ? " (run it again with a new AWS_SESSION_TOKEN and its key)" : "";
     const message = `${this.#options.endpoint.origin} answered ${reason}${advice}`;
     return new QuorumError({ code: cause.errorCode, message, cause });

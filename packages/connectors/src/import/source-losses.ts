@@ -23,7 +23,7 @@ export async function fateOf(source: Histories["source"], match: Match & { copy:
   return namesake.modifiedMs < copy.modifiedMs ? "rewound" : "replaced";
 }
 
-export class Losses {
+export class SourceLosses {
   /** Versions that both sides have. */
   readonly witnesses: Copy[] = [];
   readonly #bucket: string;
