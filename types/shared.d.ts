@@ -5277,7 +5277,8 @@ export interface QuorumFs extends AsyncDisposable {
    * of its source, unless a plain file has to be encrypted. It gets the named key that a put would get; without one,
    * or within a bucket that has no default, an encrypted file keeps its own.
    *
-   * @throws QuorumError the same errors as {@link read} and {@link put}
+   * @throws QuorumError the same errors as {@link read} and {@link put}; `permission_denied` also if the copy would
+   *   lack tags or an ACL that are hidden from this key, unless you give `attributes`
    */
   copy(from: string, to: string, options?: CopyOptions): Promise<PutResult>;
   /**

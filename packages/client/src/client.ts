@@ -3,6 +3,7 @@ import {
   checkBucketName,
   checkPrefix,
   type Clock,
+  hiddenFromCopy,
   ignore,
   invalidArgument,
   type Log,
@@ -347,6 +348,8 @@ export class Client implements QuorumFs {
       .catch((thrown: unknown) => Promise.reject(errorOfRepeatedPut(to, QuorumError.from(thrown), options)));
     const isCurrent = versionId === undefined && !(await this.#isInSnapshot(from));
     const keepTagsOf = isCurrent && !options.attributes ? from : undefined;
+    // The DataNode knows the hidden tags only of a current version.
+    if (source.file.hasHiddenAttributes && !isCurrent && !options.attributes) throw hiddenFromCopy(from);
     const checkedOptions = this.#checkPut(to, { attributes: source.file.attributes, keepTagsOf, ...options });
     const copying = this.#transfers.copy(source, to, checkedOptions);
     return await (checkedOptions.tracer ? checkedOptions.tracer.record(copying) : copying);

@@ -746,7 +746,9 @@ export {
   type CopyPart,
   type CopyRemark,
   CopyJudgement,
+  hiddenFromCopy,
   losableParts,
+  type LossVerdict,
   lossError,
   partOfSetting,
 } from "./whole-copy.js";

@@ -184,6 +184,12 @@ function adviceFor(part: CopyPart): string {
   return flag === undefined ? "" : ` (${flag} accepts this loss)`;
 }
 
+/** The cluster's refusal of a copy that would silently lack what is hidden from the caller. */
+export function hiddenFromCopy(source: string): QuorumError {
+  const message = `a copy of ${source} would lack its tags or its ACL; this key needs s3:GetObjectTagging and s3:GetObjectAcl`;
+  return new QuorumError({ code: "permission_denied", message });
+}
+
 function flagFor(part: CopyPart): string | undefined {
   const { flag } = partTable[part];
   return flag === "allow-loss" ? `--${flag} ${part}` : flag && `--${flag}`;

@@ -5,6 +5,7 @@ export { accountPolicyOf } from "../../connectors/src/import/policies.js";
 export { SettingsImport } from "../../connectors/src/import/settings.js";
 export { keepKey } from "../../connectors/src/keys/key-status.js";
 export { rewrapObjects } from "../../connectors/src/keys/rewrap.js";
+export { runMc } from "../../connectors/src/mc/mc.js";
 export { startingPoint } from "../../connectors/src/replicate/checkpoint.js";
 export { ClusterBucket } from "../../connectors/src/replicate/cluster-bucket.js";
 export { clusterTarget } from "../../connectors/src/replicate/cluster-target.js";

@@ -8,8 +8,8 @@ export const cp = command({
   shape: "BUCKET/PATH... BUCKET/PATH",
   describe: "Copy files within the cluster, to the same or another bucket",
   details:
-    "If the target is a bucket or ends with a slash, a file keeps its name. Attributes are copied too. Conditions\n" +
-    "apply to the target. The DataNodes copy content above 128 KiB among themselves.",
+    "If the target is a bucket or ends with a slash, a file keeps its name. Metadata, tags, the ACL and the\n" +
+    "encryption are copied too, but no earlier versions, locks or policies. Conditions apply to the target.",
   options: { ...copyOptions, ...conditionOptions },
   canBeSilent: true,
   examples: [

@@ -6,6 +6,7 @@ import { compare, type Comparison, singleFile } from "../sync/compare.js";
 import { type Pair, pairsOf } from "../sync/pairs.js";
 import { filesOf, localRootOf, placeOf } from "../sync/place.js";
 import { forEachFile, Reported } from "../transfer/for-each-file.js";
+import { allowLossOption, judgementOf } from "../transfer/judgement.js";
 import { linksOption } from "../transfer/local-file.js";
 
 const marks = { "only-source": "<", "only-target": ">", different: "!", same: "=" } as const;
@@ -16,15 +17,25 @@ export const diff = command({
   shape: "SRC DST",
   describe: "Compare two directories or two files, local or in the cluster",
   details:
-    "Local paths start with ./, ../ or /. Files are compared by size and SHA-256. Marks: < only in SRC,\n" +
-    "> only in DST, ! different content. The exit code is 0 if both sides are the same, and 1 if they differ.",
-  options: { ...filterOptions, links: linksOption },
+    "Local paths start with ./, ../ or /. Files are compared by size and SHA-256; between buckets, also by\n" +
+    "metadata, tags, ACL and encryption. Marks: < only in SRC, > only in DST, ! different.\n" +
+    "The exit code is 0 if both sides are the same, and 1 if they differ.",
+  options: {
+    ...filterOptions,
+    links: linksOption,
+    "allow-loss": {
+      ...allowLossOption["allow-loss"],
+      describe: "Do not compare these, with commas: metadata, tags, acl",
+    },
+    "allow-plaintext": { type: "boolean", default: false, describe: "Do not compare the encryption" },
+  },
   canBeSilent: true,
   examples: [
     ["$0 diff ./site files/www", "See what has changed since the last upload"],
     ["$0 diff -q files/www backups/www && echo same", "Check a copy in a script"],
   ],
   async run({ operands: [from = "", to = ""], values }, context) {
+    const judgement = judgementOf(context, values);
     const places = { source: await placeOf(from), target: await placeOf(to) };
     const options = { links: values.links, filter: await filterOf(context, values, await localRootOf(places)) };
     const [source, target] = [await singleFile(context, from), await singleFile(context, to)];
@@ -36,14 +47,14 @@ export const diff = command({
       : pairsOf(filesOf(context, places.source, options), filesOf(context, places.target, options));
     const counts = { "only-source": 0, "only-target": 0, different: 0, same: 0 };
     const rows = context.printer.rows<Comparison>({
-      line: ({ status, path }) => `${marks[status]} ${printable(path)}`,
+      line: ({ status, path, parts }) => `${marks[status]} ${printable(path)}${parts ? `  (${parts.join(", ")})` : ""}`,
       under: "differences",
     });
     const sequential = { ...context, config: { ...context.config, parallel: 1 } };
     try {
       await forEachFile(sequential, pairs, {
         act: async (pair) => {
-          const comparison = await compare(context, places, pair);
+          const comparison = await compare(context, { ...places, judgement }, pair);
           // Entries that `sync` skips, such as sockets, are not compared.
           if (!comparison) return;
           counts[comparison.status] += 1;

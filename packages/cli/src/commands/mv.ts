@@ -10,8 +10,8 @@ export const mv = command({
   shape: "BUCKET/PATH... BUCKET/PATH",
   describe: "Move or rename files within the cluster",
   details:
-    "Each file is copied as by cp, then deleted unless it has changed in the meantime. An interruption can leave\n" +
-    "a file under both names, but never under neither. Run the same command again to continue.",
+    "Each file is copied as by cp, then deleted unless it has changed or its copy lacks something. An interruption\n" +
+    "can leave a file under both names, but never under neither. Run the same command again to continue.",
   options: {
     ...copyOptions,
     yes: { alias: "y", type: "boolean", default: false, describe: "Do not ask before moving by a pattern" },

@@ -1,4 +1,5 @@
 import { command } from "../command.js";
+import { allowLossOption } from "../transfer/judgement.js";
 
 const text = { type: "string", requiresArg: true } as const;
 const toggle = { type: "boolean", default: false } as const;
@@ -26,6 +27,7 @@ export const replicate = command({
       describe: "With --once: make the target equal to the source, even if the source has lost files",
     },
     verify: { ...toggle, describe: "Read every file back from the target, and replace those that are wrong" },
+    ...allowLossOption,
     "allow-exposure": { ...toggle, describe: "Copy files although a Deny that hides them does not cover the target" },
     "allow-plaintext": { ...toggle, describe: "Copy files with AES256 although the target cannot encrypt them" },
     "compare-every": {

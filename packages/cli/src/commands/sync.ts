@@ -8,11 +8,13 @@ import { dryRunOption } from "../transfer/dry-run.js";
 import { printable } from "../output/wording.js";
 import { filterOf, filterOptions } from "../options/filter-options.js";
 import { preserveOption } from "../transfer/file-metadata.js";
+import { copyLossOptions, judgementOf } from "../transfer/judgement.js";
 
 const details = `SRC and DST are each BUCKET or BUCKET/PREFIX, or one of them is a local directory that starts with ./, ../ or /.
-Files are compared by size and SHA-256, never by time, and identical ones are skipped. Files that only DST has are
-kept, unless --delete is given. Deletions come last, and only if nothing failed before. A file in DST that somebody
-else changes in the meantime is left alone and reported. After an interruption, run the same command again to continue.`;
+Files are compared by size and SHA-256, never by time; between buckets, also by metadata, tags, ACL and encryption.
+Identical ones are skipped. Files that only DST has are kept, unless --delete is given. Deletions come last, and
+only if nothing failed before. A file in DST that somebody else changes in the meantime is left alone and reported.
+After an interruption, run the same command again to continue.`;
 
 export const sync = command({
   names: ["sync"],
@@ -37,6 +39,7 @@ export const sync = command({
     links: linksOption,
     ...filterOptions,
     ...preserveOption,
+    ...copyLossOptions,
   },
   canBeSilent: true,
   examples: [
@@ -46,6 +49,7 @@ export const sync = command({
     ["$0 sync files/www backups/www", "Copy between buckets"],
   ],
   async run({ operands: [from = "", to = ""], values }, context) {
+    const judgement = judgementOf(context, values);
     const [source, target] = [await placeOf(from), await placeOf(to)];
     await checkPlaces({ source, target });
     const canBeEmpty = values["allow-empty"];
@@ -65,6 +69,7 @@ export const sync = command({
         links: values.links,
         filter,
         preserve: values.preserve ?? true,
+        judgement,
         onAction: async (action) => {
           summary.add(action);
           if (action.action === "skip") context.printer.detail(`unchanged ${action.to}`);

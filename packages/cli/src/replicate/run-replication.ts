@@ -13,6 +13,7 @@ import type { Context } from "../context.js";
 import { parseInterval } from "../options/moment.js";
 import { reporterOf } from "../output/reporter.js";
 import { partialSuccess, Reported } from "../transfer/for-each-file.js";
+import { judgementOf, requireWhole } from "../transfer/judgement.js";
 import { copyBackAdvice } from "./copy-back.js";
 import { serveMetrics } from "./metrics.js";
 import { parseBucketPrefix, parseTarget, urlOf } from "./target-address.js";
@@ -24,7 +25,8 @@ type Arguments = Readonly<
     Record<
       "once" | "status" | "delete" | "overwrite" | "resync" | "verify" | "allow-exposure" | "allow-plaintext",
       boolean
-    >
+    > &
+    Record<"allow-loss", readonly string[] | undefined>
 >;
 
 export async function runReplication(context: Context, values: Arguments): Promise<void> {
@@ -52,8 +54,7 @@ export async function runReplication(context: Context, values: Arguments): Promi
     once: values.once,
     deletes: values.delete,
     overwrite: values.overwrite,
-    allowsExposure: values["allow-exposure"],
-    allowsPlaintext: values["allow-plaintext"],
+    judgement: judgementOf(context, values),
     resync: values.resync,
     readsBack: values.verify,
     passEveryMs: values["compare-every"] === "off" ? Infinity : parseInterval("compare-every", values["compare-every"]),
@@ -92,6 +93,7 @@ async function runAndShow(
   try {
     errors = await replication.run(stopping);
   } catch (thrown) {
+    requireWhole(options.judgement);
     throw withAdvice(QuorumError.from(thrown), options.advice);
   } finally {
     endDisplay();

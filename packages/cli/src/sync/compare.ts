@@ -1,12 +1,14 @@
 import { basename } from "node:path";
-import { QuorumError } from "@quorumfs/core";
+import { type CopyJudgement, QuorumError } from "@quorumfs/core";
 import { statOf } from "../adapters/find-local.js";
 import { localFileOf } from "../adapters/local-tree.js";
 import type { Context } from "../context.js";
+import { notWhole } from "../transfer/judgement.js";
 import { directoryOf, isLocalPath, splitRemote } from "../transfer/remote-files.js";
 import { fileNamed } from "../transfer/search-remote.js";
 import type { Pair } from "./pairs.js";
 import { isMarkerOfDirectory, remoteTreeFile, requireFiles } from "./place.js";
+import { type AttributePart, cannotCompare, differingParts } from "./same-attributes.js";
 import { areIdentical } from "./same-content.js";
 import type { Place, TreeFile } from "./tree.js";
 
@@ -16,12 +18,14 @@ export interface Comparison {
   readonly path: string;
   readonly sourceSize?: number;
   readonly targetSize?: number;
+  /** Present if the content is the same, and only these differ. */
+  readonly parts?: readonly AttributePart[];
 }
 
 /** @returns undefined for entries that `sync` skips too: sockets, and markers of directories that exist */
 export async function compare(
   context: Context,
-  places: { readonly source: Place; readonly target: Place },
+  { judgement, ...places }: { readonly source: Place; readonly target: Place; readonly judgement: CopyJudgement },
   pair: Pair,
 ): Promise<Comparison | undefined> {
   switch (pair.kind) {
@@ -41,11 +45,15 @@ export async function compare(
         return (await isMarkerOfDirectory(places.target, source))
           ? undefined
           : { status: "only-source", ...sourceFields };
-      return {
-        status: (await areIdentical(context, source, target)) ? "same" : "different",
-        ...sourceFields,
-        targetSize: target.size,
-      };
+      const fields = { ...sourceFields, targetSize: target.size };
+      if (!(await areIdentical(context, source, target))) return { status: "different", ...fields };
+      const parts = differingParts(source, target).filter((part) => judgement.verdictOn(part) !== "allowed");
+      if (parts.length > 0) return { status: "different", ...fields, parts };
+      if (cannotCompare(source, target)) {
+        const message = "its tags or its ACL were not compared; this key needs s3:GetObjectTagging and s3:GetObjectAcl";
+        if (judgement.lose({ part: "tags", subject: source.relative, message }) !== "allowed") throw notWhole();
+      }
+      return { status: "same", ...fields };
     }
   }
 }

@@ -3,7 +3,7 @@
  * come first, each on the condition that the target is unchanged since it was listed. Deletions come last, on the same
  * condition, and only if nothing failed before.
  */
-import { ignore, parseFileName, QuorumError } from "@quorumfs/core";
+import { type CopyJudgement, ignore, parseFileName, QuorumError } from "@quorumfs/core";
 import { isInTheWay, NameGuard } from "@quorumfs/platform";
 import { isDirectory } from "../adapters/find-local.js";
 import { LinkGuard } from "../adapters/link-guard.js";
@@ -22,6 +22,7 @@ import { forEachFile } from "../transfer/for-each-file.js";
 import { upload } from "../transfer/upload.js";
 import { type Pair, pairsOf } from "./pairs.js";
 import { addressIn, addressOfPlace, filesOf, isMarkerOfDirectory } from "./place.js";
+import { cannotCompare, differingParts } from "./same-attributes.js";
 import { haveSameContent } from "./same-content.js";
 import type { LocalTreeFile, Place, RemoteTreeFile, TreeFile } from "./tree.js";
 
@@ -41,6 +42,7 @@ export interface Mirror {
   readonly filter: PathFilter;
   /** Keep modes and modification times. */
   readonly preserve: boolean;
+  readonly judgement: CopyJudgement;
   readonly onAction: (action: MirrorAction) => Promise<void>;
 }
 
@@ -177,12 +179,12 @@ async function syncFile(
   { source, target }: Difference,
   meter: FileMeter,
 ): Promise<void> {
-  const { onAction, isDryRun, preserve } = options;
+  const { onAction, isDryRun, preserve, judgement } = options;
   const action = { to: addressIn(options.target, source), from: addressOf(source), bytes: source.size };
   if (options.target.kind === "local" && isDirectoryMarker(source.relative)) {
     return syncDirectory(options, source, action);
   }
-  if (target && (await haveSameContent(context, source, target))) {
+  if (target && hasAllParts(judgement, source, target) && (await haveSameContent(context, source, target))) {
     const sourceMetadata = metadataIn(source);
     const isStale = preserve && metadataDiffers(sourceMetadata, metadataIn(target));
     const isUpdated = isStale && (isDryRun || (await updateMetadata(context, target, sourceMetadata)));
@@ -192,9 +194,17 @@ async function syncFile(
   await options.linkGuard?.check(source.relative);
   const { to } = action;
   const isLocal = options.target.kind === "local";
-  const runCopy = (): Promise<void> => copy(context, { source, target, to, isLocal, meter, preserve });
+  const runCopy = (): Promise<void> => copy(context, { source, target, to, isLocal, meter, preserve, judgement });
   await (options.nameGuard?.write(source.relative, runCopy) ?? runCopy());
   await onAction({ action: verbOf(source, options.target), ...action });
+}
+
+/** A file whose tags this key cannot see is copied again, since only the cluster can then make them equal. */
+function hasAllParts(judgement: CopyJudgement, source: TreeFile, target: TreeFile): boolean {
+  // A Deny may test any tag.
+  const lacking = differingParts(source, target).map((part) => (part === "tags" ? "denials" : part));
+  if (cannotCompare(source, target)) lacking.push("denials");
+  return lacking.every((part) => judgement.verdictOn(part) === "allowed");
 }
 
 function metadataIn(file: TreeFile): FileMetadata {
@@ -236,21 +246,23 @@ interface Copy extends Difference {
   readonly isLocal: boolean;
   readonly preserve: boolean;
   readonly meter: FileMeter;
+  readonly judgement: CopyJudgement;
 }
 
-async function copy(context: Context, { source, target, to, isLocal, meter, preserve }: Copy): Promise<void> {
+async function copy(context: Context, job: Copy): Promise<void> {
+  const { source, target, to, isLocal, meter, preserve, judgement } = job;
   if (source.kind === "local") return send(context, { source, target, to, meter, preserve });
   if (isLocal) {
     const replacing = target?.kind === "local" ? target : "nothing";
     await download(context, { name: source.name, path: to, meter, replacing, preserve });
     return;
   }
-  await copyRemote(context, { from: source.name, to, meter, options: ifUnchanged(target) });
+  await copyRemote(context, { from: source.name, to, meter, options: ifUnchanged(target), judgement });
 }
 
 async function send(
   context: Context,
-  { source, target, to, meter, preserve }: Omit<Copy, "isLocal"> & { source: LocalTreeFile },
+  { source, target, to, meter, preserve }: Omit<Copy, "isLocal" | "judgement"> & { source: LocalTreeFile },
 ): Promise<void> {
   const { path } = source;
   parseFileName(to);

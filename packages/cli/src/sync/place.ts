@@ -108,8 +108,8 @@ export async function* filesOf(
 }
 
 export function remoteTreeFile(file: FileInfo, relative: string): TreeFile {
-  const { name, size, etag, version, attributes } = withPlaintextSize(file);
-  return { kind: "remote", relative, name, size, etag, version, attributes };
+  const { name, size, etag, version, attributes, hasHiddenAttributes } = withPlaintextSize(file);
+  return { kind: "remote", relative, name, size, etag, version, attributes, hasHiddenAttributes };
 }
 
 /** The local directory whose ignore file applies to both sides. */

@@ -19,6 +19,7 @@ export type RemoteTreeFile = {
   readonly etag: string;
   readonly version: number;
   readonly attributes: Readonly<Record<string, string>>;
+  readonly hasHiddenAttributes?: true | undefined;
 };
 
 export type TreeFile = LocalTreeFile | RemoteTreeFile;

@@ -12,6 +12,7 @@ import { planCopies } from "./copy-plan.js";
 import { copyRemote, type RemoteCopy } from "./copy-remote.js";
 import { checkTarget, dryRunOption, requireBucket } from "./dry-run.js";
 import { forEachFile } from "./for-each-file.js";
+import { copyLossOptions, judgementOf } from "./judgement.js";
 import { splitRemote } from "./remote-files.js";
 
 export const copyOptions = {
@@ -22,6 +23,7 @@ export const copyOptions = {
   "if-version": conditionOptions["if-version"],
   "if-match": conditionOptions["if-match"],
   ...explainOption,
+  ...copyLossOptions,
   literal: {
     type: "boolean",
     default: false,
@@ -43,6 +45,7 @@ export async function copyFiles(
   const { recursive, literal, explain, "dry-run": isDryRun } = values;
   const context = { ...baseContext, explain };
   const conditions = conditionsOf(values);
+  const judgement = judgementOf(context, values);
   const filter = await filterOf(context, values);
   const { isMany, copies } = planCopies(context, operands, { recursive, literal, filter });
   requireOneFile({ conditions, isMany });
@@ -62,7 +65,13 @@ export async function copyFiles(
           const existing = await checkTarget(context, to, options);
           return rows.add({ from, name: to, size, replaces: existing?.version, dryRun: true });
         }
-        const { file, ...vote } = await (verb === "move" ? move : copyRemote)(context, { from, to, meter, options });
+        const { file, ...vote } = await (verb === "move" ? move : copyRemote)(context, {
+          from,
+          to,
+          meter,
+          options,
+          judgement,
+        });
         context.printer.trace(vote.trace);
         await rows.add({ ...withPlaintextSize(file), ...vote, from });
       },
@@ -72,7 +81,7 @@ export async function copyFiles(
   }
 }
 
-/** Deletes the source once the copy is durable, and only if nobody has written to it since before the copy began. */
+/** Deletes the source once the copy is whole and durable, and only if nobody has written to it since before the copy began. */
 async function move(context: Context, copy: RemoteCopy): Promise<PutResult> {
   const { from, to } = copy;
   const cluster = await context.cluster();

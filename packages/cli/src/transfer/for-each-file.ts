@@ -101,7 +101,7 @@ async function* addToTotal<Item>(
 class TransferTally {
   readonly #context: Context;
   readonly #problems: QuorumError[] = [];
-  #firstFailure: QuorumError | undefined;
+  #failure: Reported | undefined;
   #outputClosed: OutputClosed | undefined;
   #failedCount = 0;
   #stopped = false;
@@ -137,9 +137,14 @@ class TransferTally {
       this.#stopped = true;
       return;
     }
-    const error = QuorumError.from(thrown);
     this.#failedCount += 1;
-    this.#firstFailure ??= error;
+    if (thrown instanceof Reported) {
+      // A loss that the judgement has listed decides the exit code, whatever else has failed.
+      this.#failure = thrown;
+      return;
+    }
+    const error = QuorumError.from(thrown);
+    this.#failure ??= new Reported(error);
     if (error.code === "unavailable" || error.code === "cancelled") this.#stopped = true;
     if (this.#context.printer.format !== "table") this.#context.printer.problem(error);
     else if (this.#problems.length < problemsMax) this.#problems.push(error);
@@ -155,12 +160,12 @@ class TransferTally {
 
   throwIfFailed(): void {
     if (this.#outputClosed) throw this.#outputClosed;
-    if (!this.#firstFailure) return;
+    if (!this.#failure) return;
     const { printer, stopping } = this.#context;
     // After Ctrl-C, leave out the cancellations, but report operations that may have taken effect.
     const toReport = this.#problems.filter(({ code }) => !stopping.aborted || code !== "cancelled");
     for (const problem of toReport) printer.problem(problem);
     if (this.#failedCount + this.done > 1 || this.#hasUntriedFiles) printer.note(`quorumfs: ${this.#summary()}`);
-    throw new Reported(this.#firstFailure, this.done > 0 ? partialSuccess : undefined);
+    throw this.done > 0 ? new Reported(this.#failure.cause, partialSuccess) : this.#failure;
   }
 }

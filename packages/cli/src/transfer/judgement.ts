@@ -14,6 +14,16 @@ export const allowLossOption = {
   },
 } satisfies Settings;
 
+/** For `cp`, `mv` and `sync`. */
+export const copyLossOptions = {
+  ...allowLossOption,
+  "allow-exposure": {
+    type: "boolean",
+    default: false,
+    describe: "Copy files without the tags that this key cannot read or set, although a Deny may test them",
+  },
+} satisfies Settings;
+
 /** It prints on standard error. */
 export function judgementOf({ printer }: Context, flags: Parameters<typeof allowedLosses>[0]): CopyJudgement {
   return new CopyJudgement(allowedLosses(flags), reporterOf(printer));
@@ -21,9 +31,11 @@ export function judgementOf({ printer }: Context, flags: Parameters<typeof allow
 
 /** @throws Reported with the exit code 9 if the judgement has listed a loss */
 export function requireWhole(judgement: CopyJudgement): void {
-  if (judgement.isWhole) return;
-  throw new Reported(
-    new QuorumError({ code: "precondition_failed", message: "the copy is not whole" }),
-    partialSuccess,
-  );
+  if (!judgement.isWhole) throw notWhole();
+}
+
+/** Ends a command, or its work on one file, after the judgement has listed a loss. */
+export function notWhole(): Reported {
+  const cause = new QuorumError({ code: "precondition_failed", message: "the copy is not whole" });
+  return new Reported(cause, partialSuccess);
 }

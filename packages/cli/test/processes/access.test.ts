@@ -351,8 +351,8 @@ test("neither a restore nor replicate brings hidden files into an open bucket", 
       { QUORUMFS_LOGIN: bench.path("admin.json") },
     );
   for (const name of ["payroll", "frozen"]) await buckets.setFeed(name, 3_600_000);
-  expect(await replicate("payroll")).toMatchObject({ code: 4, err: expect.stringContaining("the bucket's policy") });
-  expect(await replicate("frozen")).toMatchObject({ code: 4, err: expect.stringContaining("policy hide") });
+  expect(await replicate("payroll")).toMatchObject({ code: 9, err: expect.stringContaining("the bucket's policy") });
+  expect(await replicate("frozen")).toMatchObject({ code: 9, err: expect.stringContaining("policy hide") });
   await expect(cluster.admin.stat("mirror/payroll/a")).rejects.toMatchObject({ code: "not_found" });
   await buckets.setSettings("mirror", { policy: policyOf(statement("Deny", "mirror/payroll")) });
   expect(await replicate("payroll")).toMatchObject({ code: 0 });

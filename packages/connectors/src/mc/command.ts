@@ -1,8 +1,8 @@
 /** What a command of `mc` declares, and what it gets. */
-import { invalidArgument } from "@quorumfs/core";
+import { allowedLosses, CopyJudgement, invalidArgument } from "@quorumfs/core";
 import { holdsSecret, protectOutput } from "@quorumfs/platform";
 import type { Alias, Aliases } from "./adapters/aliases.js";
-import { print, statLocal } from "./adapters/local.js";
+import { print, printError, statLocal } from "./adapters/local.js";
 import { Remote } from "./remote.js";
 
 const toggle = { type: "boolean" } as const;
@@ -29,6 +29,9 @@ export const flags = {
   force: toggle,
   overwrite: toggle,
   remove: toggle,
+  "allow-exposure": toggle,
+  "allow-plaintext": toggle,
+  "allow-loss": text,
   api: text,
   path: text,
   region: text,
@@ -61,11 +64,22 @@ export interface McCommand {
 
 export class Invocation {
   readonly aliases: Aliases;
+  readonly judgement: CopyJudgement;
   readonly #values: Readonly<Record<string, unknown>>;
 
   constructor(values: Readonly<Record<string, unknown>>, aliases: Aliases) {
     this.#values = values;
     this.aliases = aliases;
+    const losses = this.text("allow-loss");
+    const allowed = allowedLosses({
+      "allow-loss": losses === undefined ? [] : [losses],
+      "allow-exposure": this.has("allow-exposure"),
+      "allow-plaintext": this.has("allow-plaintext"),
+    });
+    this.judgement = new CopyJudgement(allowed, {
+      note: (line) => printError(`mc: ${line}\n`),
+      problem: ({ message }) => printError(`mc: <ERROR> ${message}\n`),
+    });
   }
 
   /** @throws QuorumError `invalid_argument` for `--force=no` and the like */

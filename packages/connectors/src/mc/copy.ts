@@ -1,11 +1,13 @@
 /** `mc cp` and `mc mirror`, between local files and buckets, or between buckets. */
 import { basename, join, resolve } from "node:path";
 import { type ByteSource, ignore, invalidArgument, QuorumError } from "@quorumfs/core";
-import { contentTypeOfName, metaPrefix, NameGuard, standardHeaderSet } from "@quorumfs/platform";
+import { contentTypeOfName, digestOf, metaPrefix, NameGuard, standardHeaderSet } from "@quorumfs/platform";
 import { sourceOfBody } from "../s3/content.js";
 import type { S3Headers } from "../s3/s3-client.js";
-import { type Entry, print, readLocal, removeLocal, statLocal, walkLocal, writeLocal } from "./adapters/local.js";
+import { unlessDenied } from "../unless-missing.js";
+import { type Entry, readLocal, removeLocal, statLocal, walkLocal, writeLocal } from "./adapters/local.js";
 import type { Invocation, McCommand } from "./command.js";
+import { copyObject, lacksProtection, type RemoteObject } from "./object-copy.js";
 import { forEach, type Remote } from "./remote.js";
 
 /** An operand. Paths are relative to it as a folder; the empty path is the operand itself, as a file. */
@@ -20,16 +22,20 @@ interface Place {
   isFolder(): Promise<boolean>;
   walk(): AsyncIterable<Entry>;
   nameOf(path: string): string;
-  read(path: string): Promise<{ readonly content: ByteSource; readonly headers: S3Headers }>;
+  /** Absent for a local place. */
+  objectAt?(path: string): RemoteObject;
+  read(path: string): Promise<ByteSource>;
   write(path: string, content: ByteSource, headers: S3Headers, size: number): Promise<unknown>;
   remove(path: string): Promise<void>;
 }
+
+const lossFlags = ["allow-loss", "allow-exposure", "allow-plaintext"] as const;
 
 export const copyCommands: readonly McCommand[] = [
   {
     names: ["cp"],
     operands: "SOURCE... TARGET",
-    flags: ["recursive", "attr"],
+    flags: ["recursive", "attr", ...lossFlags],
     async run(operands, mc) {
       const to = operands.at(-1) ?? "";
       const target = await placeOf(to, mc);
@@ -55,7 +61,7 @@ export const copyCommands: readonly McCommand[] = [
   {
     names: ["mirror"],
     operands: "SOURCE TARGET",
-    flags: ["overwrite", "remove", "attr"],
+    flags: ["overwrite", "remove", "attr", ...lossFlags],
     async run([from = "", to = ""], mc) {
       const target = await placeOf(to, mc);
       const source = await sourceOf(from, target, mc);
@@ -70,10 +76,13 @@ export const copyCommands: readonly McCommand[] = [
       await forEach(source.walk(), async (entry) => {
         const existing = extras.get(target.nameOf(entry.path));
         extras.delete(target.nameOf(entry.path));
-        if (existing && existing.size === entry.size && existing.modifiedMs >= entry.modifiedMs) return;
-        if (!existing || mc.has("overwrite")) return copy({ source, target, entry, to: entry.path }, mc);
-        await print(`mc: \`${target.nameOf(entry.path)}\` is kept; --overwrite replaces it\n`, process.stderr);
+        const job = { source, target, entry, to: entry.path };
+        if (existing && (await isCurrent(existing, job, mc))) return;
+        if (!existing || mc.has("overwrite")) return copy(job, mc);
+        const subject = `\`${target.nameOf(entry.path)}\``;
+        mc.judgement.lose({ part: "content", subject, message: "it differs, and is kept; --overwrite replaces it" });
       });
+      if (!mc.judgement.isWhole) return;
       await forEach(mc.has("remove") ? extras.values() : [], async ({ path, isBehindLink }) => {
         if (isBehindLink) return;
         await target.remove(path);
@@ -98,11 +107,39 @@ export function headersOf(name: string, mc: Invocation, ofSource: S3Headers = {}
   return { "content-type": type, ...ofSource, ...Object.fromEntries(attributes) };
 }
 
-async function copy(job: { source: Place; target: Place; entry: Entry; to: string }, mc: Invocation): Promise<void> {
+interface Copy {
+  readonly source: Place;
+  readonly target: Place;
+  readonly entry: Entry;
+  /** The path in the target. */
+  readonly to: string;
+}
+
+/** @returns undefined if one side is local */
+function objectsOf({ source, target, entry, to }: Copy): Record<"from" | "to", RemoteObject> | undefined {
+  return source.objectAt && target.objectAt && { from: source.objectAt(entry.path), to: target.objectAt(to) };
+}
+
+async function isCurrent(existing: Entry, job: Copy, mc: Invocation): Promise<boolean> {
+  if (existing.size !== job.entry.size) return false;
+  if (existing.modifiedMs < job.entry.modifiedMs && (mc.has("overwrite") || !(await hasSameContent(job)))) return false;
+  const objects = objectsOf(job);
+  return !objects || !(await lacksProtection(objects, mc));
+}
+
+/** A new checkout makes every file newer, which alone is no reason to fail. */
+async function hasSameContent({ source, target, entry, to }: Copy): Promise<boolean> {
+  const ofTarget = await unlessDenied(target.read(to).then((content) => digestOf(content)));
+  return ofTarget === (await digestOf(await source.read(entry.path)));
+}
+
+async function copy(job: Copy, mc: Invocation): Promise<void> {
   const { source, target, entry, to } = job;
   const names = { source: source.nameOf(entry.path), target: target.nameOf(to) };
-  const { content, headers } = await source.read(entry.path);
-  await target.write(to, content, headersOf(names.source, mc, headers), entry.size);
+  const objects = objectsOf(job);
+  const headersFor = (ofSource?: S3Headers) => headersOf(names.source, mc, ofSource);
+  if (!objects) await target.write(to, await source.read(entry.path), headersFor(), entry.size);
+  else if (!(await copyObject({ ...objects, size: entry.size, headersOf: headersFor }, mc))) return;
   await mc.say(`\`${names.source}\` -> \`${names.target}\``, { ...names, size: entry.size });
 }
 
@@ -133,7 +170,7 @@ function localPlace(root: string): Place {
     isFolder: async () => (await statLocal(root)) === "folder",
     walk: () => walkLocal(root),
     nameOf,
-    read: (path) => Promise.resolve({ content: readLocal(nameOf(path)), headers: {} }),
+    read: (path) => Promise.resolve(readLocal(nameOf(path))),
     write(path, content) {
       const name = nameOf(path);
       return nameGuard.write(path, () => writeLocal(name, content));
@@ -160,13 +197,8 @@ function remotePlace(remote: Remote): Place {
       }
     },
     nameOf: (path) => remote.nameOf(keyOf(path)),
-    async read(path) {
-      const { body, headers } = await remote.connection.open({ method: "GET", key: keyOf(path) });
-      const kept = Object.entries(headers)
-        .filter(([name]) => standardHeaderSet.has(name) || name.startsWith(metaPrefix))
-        .map(([name, value = ""]) => [name, Buffer.from(value, "latin1").toString()] as const);
-      return { content: sourceOfBody(body), headers: Object.fromEntries(kept) };
-    },
+    objectAt: (path) => ({ remote, key: keyOf(path) }),
+    read: async (path) => sourceOfBody((await remote.connection.open({ method: "GET", key: keyOf(path) })).body),
     write: (path, content, headers, size) => remote.upload(keyOf(path), content, headers, size),
     remove: (path) => objects.delete(keyOf(path)),
   };

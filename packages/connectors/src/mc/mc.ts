@@ -29,18 +29,20 @@ const commands: readonly McCommand[] = [
 const commonFlags: readonly Flag[] = ["config-dir", "insecure", "quiet", "json", "no-color", "disable-pager"];
 const elsewhere = "use `quorumfs`, or MinIO's own mc, which works with this server";
 
-/** @returns the exit code, which is 1 for any failure, as in MinIO's client */
+/** @returns the exit code, which is 1 for any failure, as in MinIO's client; but 9 for a copy that is not whole */
 export async function runMc(args: readonly string[], environment: Environment): Promise<number> {
   try {
-    await run(args, environment);
-    return 0;
+    const lossCount = (await run(args, environment))?.judgement.lossCount ?? 0;
+    if (lossCount === 0) return 0;
+    await print("mc: <ERROR> the copy is not whole\n", process.stderr);
+    return 9;
   } catch (thrown) {
     await print(`mc: <ERROR> ${QuorumError.from(thrown).message}\n`, process.stderr);
     return 1;
   }
 }
 
-async function run(args: readonly string[], environment: Environment): Promise<void> {
+async function run(args: readonly string[], environment: Environment): Promise<Invocation | void> {
   const { values, positionals } = parseArgs({ args: [...args], options: flags, strict: false });
   if (positionals.length === 0) return print(values.version ? `mc of QuorumFS ${installedVersion()}\n` : help());
   // A flag with one dash, such as `-with-lock`, is read letter by letter. Its `h` must not end in success.
@@ -67,7 +69,9 @@ async function run(args: readonly string[], environment: Environment): Promise<v
   }
   const directory = values["config-dir"];
   const aliases = new Aliases(environment, typeof directory === "string" ? directory : undefined);
-  await command.run(operands, new Invocation(values, aliases));
+  const invocation = new Invocation(values, aliases);
+  await command.run(operands, invocation);
+  return invocation;
 }
 
 function help(): string {

@@ -37,6 +37,8 @@ export class Remote {
   readonly objects: S3Client;
   readonly connection: S3Connection;
   readonly #options: S3ConnectionOptions;
+  #isLikeMinio: Promise<boolean> | undefined;
+  #hasDefaultEncryption: Promise<boolean> | undefined;
 
   /** @throws QuorumError `invalid_argument` */
   constructor(alias: Alias, operand: string, { isInsecure = false } = {}) {
@@ -108,6 +110,23 @@ export class Remote {
 
   async hasBucket(): Promise<boolean> {
     return (await unlessMissing(this.connection.call({ method: "HEAD" }))) !== undefined;
+  }
+
+  /** Whether the server answers MinIO's health check. */
+  isLikeMinio(): Promise<boolean> {
+    return (this.#isLikeMinio ??= this.probe("live").then(
+      () => true,
+      () => false,
+    ));
+  }
+
+  /** False also if the key may not ask. */
+  hasDefaultEncryption(): Promise<boolean> {
+    return (this.#hasDefaultEncryption ??= this.connection.call({ method: "GET", query: { encryption: "" } }).then(
+      ({ document }) =>
+        childrenOf(document, "Rule").some((rule) => childrenOf(rule, "ApplyServerSideEncryptionByDefault").length > 0),
+      () => false,
+    ));
   }
 
   /** Whether the operand is a bucket, ends with a slash, or has objects below it. */

@@ -50,9 +50,17 @@ export class ClusterBucket {
 
   /** Whether the file has SSE-S3 here, and yet is read as plain text. */
   reliesOnDisks(file: Parameters<typeof reliesOnDisks>[0]): boolean {
-    const { buckets } = this.client;
-    const { encryption } = buckets.known().find(({ name }) => name === this.place.bucket) ?? {};
-    return reliesOnDisks(file, { encryption, isAnyDiskEncrypted: buckets.areEncrypted("some") });
+    const isAnyDiskEncrypted = this.client.buckets.areEncrypted("some");
+    return reliesOnDisks(file, { encryption: this.#known()?.encryption, isAnyDiskEncrypted });
+  }
+
+  /** Whether the bucket's policy has a Deny. */
+  get denies(): boolean {
+    return this.#known()?.policy?.denies === true;
+  }
+
+  #known() {
+    return this.client.buckets.known().find(({ name }) => name === this.place.bucket);
   }
 
   /** An encrypted file is read as it is stored. */

@@ -9,7 +9,6 @@ import {
   s3FactsAttribute,
 } from "@quorumfs/core";
 import { digestOf, downloading } from "@quorumfs/platform";
-import { sseRefusal } from "../sse-refusal.js";
 import type { ClusterBucket } from "./cluster-bucket.js";
 import type { Target, TargetFile } from "./target.js";
 
@@ -31,15 +30,17 @@ export async function clusterTarget(bucket: ClusterBucket, random: Random): Prom
     },
     // Nothing to report, because isCopyOf already compares all attributes.
     alteredAttributes: async () => [],
-    async put(task, { file, content, needsEncryption }, replacing) {
-      const refusal = needsEncryption && sseRefusal(client, bucket.place.bucket);
-      if (refusal) throw refusal;
+    async put(task, { file, content, needsEncryption, losses }, replacing) {
+      const hasKey = client.buckets.encryptionOf(bucket.place.bucket) !== undefined;
+      if (needsEncryption && !hasKey && !client.buckets.areEncrypted()) {
+        const message = `it has AES256, and would be plain text in ${bucket.place.bucket}; start the DataNodes with --encrypt-with, or give the bucket a default encryption`;
+        losses.accept({ part: "encryption", message });
+      }
       // For a file of several chunks, the task keeps the put's request id, so that a later attempt can resume it.
       const resume = task.upload !== undefined;
       if (file.size > chunkBytesMax) task.upload ??= { id: random.bytes(16).toHex(), version: file.version };
       // An empty file hides nothing.
-      const encrypts =
-        file.size > 0 && !hasEnvelope(file) && client.buckets.encryptionOf(bucket.place.bucket) !== undefined;
+      const encrypts = file.size > 0 && !hasEnvelope(file) && hasKey;
       await client.put(bucket.nameOf(task.path), content, {
         ...call,
         ...(replacing ? { ifVersion: replacing.version } : { ifAbsent: true }),

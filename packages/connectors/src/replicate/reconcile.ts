@@ -1,10 +1,19 @@
-import { type ByteSource, isContentHash, type ListingGaps, QuorumError } from "@quorumfs/core";
+import type { FileInfo } from "@quorumfs/client";
+import {
+  type ByteSource,
+  type CopyJudgement,
+  isContentHash,
+  type ListingGaps,
+  QuorumError,
+  s3TagsAttribute,
+} from "@quorumfs/core";
 import { digestOf, downloading } from "@quorumfs/platform";
-import { requireAllAttributes } from "../hidden-attributes.js";
+import { hiddenAttributesAdvice } from "../hidden-attributes.js";
 import { sideBySide } from "../side-by-side.js";
 import { unlessMissing } from "../unless-missing.js";
 import type { ClusterBucket } from "./cluster-bucket.js";
 import type { Downtimes } from "./downtimes.js";
+import { FileLosses } from "./losses.js";
 import { probePrefix } from "./s3-probe.js";
 import type { SourceHistory } from "./source-history.js";
 import { hasFiles, type Target, type TargetFile, type Task } from "./target.js";
@@ -16,8 +25,7 @@ export interface Sides {
   readonly deletes: boolean;
   /** Read each copy back instead of trusting the target's metadata. */
   readonly readsBack: boolean;
-  /** The target need not encrypt what the source's disks do. */
-  readonly allowsPlaintext: boolean;
+  readonly judgement: CopyJudgement;
 }
 
 /** What the replicator knows beside a task's proof. */
@@ -77,7 +85,7 @@ async function reconcile(sides: CheckedSides, task: Task): Promise<Outcome> {
   // Read the target first, so that what is read from the source is at least as new as the copy.
   const copy = await findCopy(sides, path);
   const file = await source.stat(path);
-  if (file) requireAllAttributes(path, file);
+  if (file) checkHiddenTags(sides, file);
   const mayBeNewer = copy !== undefined && sides.downtimes.cover(copy);
   if (file && (await defectOf(sides, path, { copy, file })) !== undefined) {
     if (mayBeNewer || (copy && !task.proof && !sides.readsBack)) return { action: "kept", bytes: 0 };
@@ -85,6 +93,7 @@ async function reconcile(sides: CheckedSides, task: Task): Promise<Outcome> {
   }
   if (file && !task.isListed) await requireListed(target, path);
   await abandonUpload(target, task);
+  if (file) await requireWhole(sides, path, file);
   if (file || !copy || !sides.deletes) return { action: "unchanged", bytes: 0 };
   if (mayBeNewer) return { action: "kept", bytes: 0 };
   // A file that was written and is gone has a delete further on in the feed.
@@ -114,14 +123,14 @@ async function transfer(sides: CheckedSides, task: Task, replacing: TargetFile |
   if (!sourceRead) return { action: "unchanged", bytes: 0 };
   const { file } = sourceRead;
   const put = async (content: ByteSource): Promise<void> => {
-    requireAllAttributes(task.path, file);
+    checkHiddenTags(sides, file);
     // Even a new file waits: after a restore that went unnoticed, an older change could destroy its copy.
     await sides.history.confirm();
     // If this copy turns out wrong, the next attempt may replace it.
     task.proof ??= "written";
     if (task.upload?.version !== file.version) await abandonUpload(target, task);
-    const needsEncryption = !sides.allowsPlaintext && source.reliesOnDisks(file);
-    await target.put(task, { file, content, needsEncryption }, replacing);
+    const protection = { needsEncryption: source.reliesOnDisks(file), isUnderDeny: source.denies };
+    await target.put(task, { file, content, ...protection, losses: lossesOf(sides, file) }, replacing);
   };
   await downloading(sourceRead, put, { checksHash: !target.bucket });
   const copy = await target.stat(task.path);
@@ -130,7 +139,28 @@ async function transfer(sides: CheckedSides, task: Task, replacing: TargetFile |
   if (defect !== undefined)
     throw new QuorumError({ code: "corrupt", message: `the target accepted the file, but ${defect}` });
   if (sides.readsBack && !task.isListed) await requireListed(target, task.path);
+  await requireWhole(sides, task.path, file);
   return { action: "copied", bytes: file.size };
+}
+
+function lossesOf({ judgement }: Sides, file: FileInfo): FileLosses {
+  return new FileLosses(judgement, file.name);
+}
+
+function checkHiddenTags(sides: Sides, file: FileInfo): void {
+  if (!file.hasHiddenAttributes || s3TagsAttribute in file.attributes) return;
+  const message = `the source's key may not read the tags or the ACL; ${hiddenAttributesAdvice}`;
+  lossesOf(sides, file).acceptWithoutTags(message);
+}
+
+/** For a copy that is there. What it lacks is found again by each attempt, so no later run takes it for whole. */
+async function requireWhole(sides: Sides, path: string, file: FileInfo): Promise<void> {
+  const { target } = sides;
+  const losses = lossesOf(sides, file);
+  for (const loss of (await target.mend?.(path, file)) ?? []) losses.accept(loss);
+  // An S3 store gets no ACLs.
+  if (target.bucket && file.hasHiddenAttributes && s3TagsAttribute in file.attributes)
+    losses.accept({ part: "acl", message: "its copy lacks the ACL; the source's key needs s3:GetObject*Acl" });
 }
 
 /** @returns what is wrong with the copy, or undefined if the copy is good */

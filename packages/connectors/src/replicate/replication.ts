@@ -1,7 +1,7 @@
 /** Wires a replication together: connections, state file and status reports. */
 import { setMaxListeners } from "node:events";
 import type { OperationOptions, QuorumFs } from "@quorumfs/client";
-import { noop, pause, QuorumError } from "@quorumfs/core";
+import { type CopyLoss, lossError, noop, pause, QuorumError } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { S3Client } from "../s3/s3-client.js";
 import { S3Retries } from "../s3/s3-retries.js";
@@ -10,7 +10,7 @@ import type { ReplicationFile } from "./adapters/replication-file.js";
 import { type Checkpoint, completeUntilMs, startingPoint } from "./checkpoint.js";
 import { type BucketPrefix, ClusterBucket } from "./cluster-bucket.js";
 import { clusterTarget } from "./cluster-target.js";
-import { requireDenialsCovered } from "./denials.js";
+import { uncoveredDenial } from "./denials.js";
 import { fileCopier, type Sides } from "./reconcile.js";
 import { type ReplicationStatus, Replicator, type ReplicatorOptions } from "./replicator.js";
 import { Retries } from "./retries.js";
@@ -26,7 +26,7 @@ const denialsEveryMs = 5000;
 
 export interface ReplicationOptions extends Pick<
   ReplicatorOptions & Sides,
-  "once" | "deletes" | "readsBack" | "allowsPlaintext" | "passEveryMs" | "parallel" | "clock" | "reporter"
+  "once" | "deletes" | "readsBack" | "judgement" | "passEveryMs" | "parallel" | "clock" | "reporter"
 > {
   /** The caller closes this connection. */
   readonly from: BucketPrefix & { connect(): Promise<QuorumFs> };
@@ -41,8 +41,6 @@ export interface ReplicationOptions extends Pick<
   /** The caller holds its lock. */
   readonly stateFile: ReplicationFile;
   readonly overwrite: boolean;
-  /** Run although a Deny that hides files at the source does not cover the target. */
-  readonly allowsExposure: boolean;
   /** Ignore the state file, and make the target equal to the source as it is now. */
   readonly resync: boolean;
   /** The timeout of each request to either side. */
@@ -110,7 +108,7 @@ export class Replication {
   }
 
   async #replicate(): Promise<void> {
-    const { from, overwrite, resync, stateFile, clock } = this.#options;
+    const { from, overwrite, resync, stateFile, clock, judgement } = this.#options;
     const retries = new Retries({ ...this.#options, signal: this.#stop.signal, random: this.#random });
     this.#source = await retries.retryThroughOutage(() => from.connect());
     const source = new ClusterBucket(this.#source, from, this.#call);
@@ -120,11 +118,16 @@ export class Replication {
       const start = await retries.retryThroughOutage(() =>
         startingPoint(sides, { stored: this.#stored, overwrite: overwrite || resync, nowMs: clock.wallMs() }),
       );
-      if (!this.#options.allowsExposure) {
-        const check = () => requireDenialsCovered(source, target.bucket);
-        await retries.retryThroughOutage(check);
+      if (judgement.verdictOn("denials") !== "allowed") {
+        const check = () => uncoveredDenial(source, target.bucket);
+        const stopFor = (loss: CopyLoss | undefined): void => {
+          if (!loss) return;
+          judgement.lose(loss);
+          throw lossError(loss);
+        };
+        stopFor(await retries.retryThroughOutage(check));
         // An outage is the replicator's to report.
-        void this.#every(denialsEveryMs, () => check().catch(rethrowIfRefusal));
+        void this.#every(denialsEveryMs, () => check().then(stopFor, noop));
       }
       // Save before copying the first file, or the next start would mistake that copy for somebody else's file.
       await stateFile.write(start);
@@ -143,12 +146,12 @@ export class Replication {
   }
 
   async #openTarget(outages: Retries): Promise<Target> {
-    const { to, timeoutMs, reporter, clock } = this.#options;
+    const { to, timeoutMs, clock } = this.#options;
     const { signal } = this.#stop;
     if (to.kind === "s3") {
       const random = this.#random;
       const retries = new S3Retries({ clock, random, signal, onRetry: (error) => outages.reportOutage(error) });
-      return s3Target(new S3Client({ ...to, timeoutMs, signal, retries }), to, { signal, reporter, random });
+      return s3Target(new S3Client({ ...to, timeoutMs, signal, retries }), to, { signal, random });
     }
     const client = await to.connect();
     try {
@@ -203,8 +206,4 @@ export class Replication {
       await action().catch((error: unknown) => this.#stop.abort(error));
     }
   }
-}
-
-function rethrowIfRefusal(thrown: unknown): void {
-  if (QuorumError.from(thrown).code === "precondition_failed") throw thrown;
 }

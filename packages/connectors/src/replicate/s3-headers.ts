@@ -4,6 +4,7 @@ import { comparePaths } from "@quorumfs/core";
 import { decodeWords } from "@quorumfs/platform";
 import { percentEncoded } from "../s3/percent-encoded.js";
 import type { S3Head, S3Headers } from "../s3/s3-client.js";
+import { taggingHeader } from "../s3/s3-tags.js";
 import type { TargetFile } from "./target.js";
 
 /**
@@ -13,11 +14,8 @@ import type { TargetFile } from "./target.js";
 export const sourceEntry = "quorumfs-source";
 export const metaPrefix = "x-amz-meta-";
 
-/**
- * Headers that are dropped if the store refuses them, with the attributes that they come from. R2, for one, refuses all
- * tags.
- */
-export const optionalHeaders: Readonly<Record<string, string>> = { "x-amz-tagging": "s3:tags", expires: "expires" };
+/** A store returns no tags with an object, and may write the date of `expires` in its own way. */
+const notReturnedAsSent = [taggingHeader, "expires"];
 
 /** Whether the store returns this header unchanged. */
 export type KeepsHeader = (name: string, value: string) => Promise<boolean>;
@@ -67,7 +65,7 @@ export async function headersOf(
     if (name === "s3:tags" || standardHeader.test(name)) {
       const value = await standardValue(name, text.trim(), keepsHeader);
       if (value === undefined) dropped.push(attribute);
-      else headers[name === "s3:tags" ? "x-amz-tagging" : name] = value;
+      else headers[name === "s3:tags" ? taggingHeader : name] = value;
       continue;
     }
     const metaName = name.startsWith(metaPrefix) ? name : metaPrefix + name;
@@ -85,7 +83,7 @@ export async function headersOf(
 /** The names of the headers that an object does not return as they were sent. */
 export function alteredHeaders(sent: S3Headers, { header }: S3Head): readonly string[] {
   return Object.entries(sent)
-    .filter(([name]) => !(name in optionalHeaders) && name !== metaPrefix + sourceEntry)
+    .filter(([name]) => !notReturnedAsSent.includes(name) && name !== metaPrefix + sourceEntry)
     .filter(([name, value]) =>
       name.startsWith(metaPrefix) ? decodeWords(header(name)) !== decodeWords(value) : header(name) !== value,
     )

@@ -1,15 +1,16 @@
-import { hasEnvelope, invalidArgument, QuorumError, type Random, Semaphore } from "@quorumfs/core";
+import { hasEnvelope, invalidArgument, QuorumError, type Random, s3TagsAttribute, Semaphore } from "@quorumfs/core";
 import { digestOf } from "@quorumfs/platform";
 import { dateOf } from "../backup/adapters/host.js";
-import type { Reporter } from "../reporter.js";
 import { partBytesOf, sourceOfBody } from "../s3/content.js";
 import type { S3Client } from "../s3/s3-client.js";
+import { keepsTags } from "../s3/s3-tags.js";
 import type { BucketPrefix } from "./cluster-bucket.js";
+import type { FileLoss } from "./losses.js";
 import { alteredHeaders, fingerprintOf, headersOf, type KeepsHeader, originOf, sourceEntry } from "./s3-headers.js";
 import { S3Names } from "./s3-names.js";
 import { S3Probe } from "./s3-probe.js";
 import { uploadObject } from "./s3-upload.js";
-import type { Target } from "./target.js";
+import type { Target, TargetFile } from "./target.js";
 
 // The memory for all uploads together, enough for eight parts. Files above 625 GiB have parts larger than this limit,
 // and are uploaded one at a time.
@@ -23,7 +24,7 @@ const emptyMetadata = { etag: "", version: 0, attributes: {} };
 export function s3Target(
   s3: S3Client,
   { bucket, prefix }: BucketPrefix,
-  { signal, random, reporter }: { readonly signal: AbortSignal; readonly random: Random; readonly reporter: Reporter },
+  { signal, random }: { readonly signal: AbortSignal; readonly random: Random },
 ): Target {
   const memory = new Semaphore({ unitsMax: bufferedBytesMax });
   // Writes scratch objects under `probe.root` to learn which names and headers the store preserves.
@@ -81,30 +82,50 @@ export function s3Target(
         throw invalidArgument("the file is itself a copy; the target seems to be inside the source");
       }
       // Some stores ignore the header.
-      if (source.needsEncryption && !(await keepsHeader(encryptionHeader, "AES256"))) {
-        throw invalidArgument(
-          "the file has AES256, which the store does not offer; turn that on, or add --allow-plaintext",
-        );
-      }
+      const encrypts = source.needsEncryption && (await keepsHeader(encryptionHeader, "AES256"));
+      if (source.needsEncryption && !encrypts)
+        source.losses.accept({ part: "encryption", message: "it has AES256, which the store does not offer" });
       await names.check(task.path);
       const { headers: ofFile, dropped } = await headersOf(task.path, file, keepsHeader);
-      const headers = { ...ofFile, ...(source.needsEncryption && { [encryptionHeader]: "AES256" }) };
-      const onAccepted = (refused: readonly string[]): void => {
-        const lostAttributes = [...dropped, ...refused];
-        if (lostAttributes.length > 0)
-          reporter.note(`the target cannot store these attributes of ${file.name}: ${lostAttributes.join(", ")}`);
-      };
+      if (dropped.includes(s3TagsAttribute))
+        source.losses.acceptWithoutTags("a Deny may test its tags, which are too long for a header");
+      const headers = { ...ofFile, ...(encrypts && { [encryptionHeader]: "AES256" }) };
       const write = async (): Promise<void> => {
         const release =
           file.size <= smallBytesMax
             ? undefined
             : await memory.acquire(Math.min(bufferedBytesMax, partBytesOf(file.size)), signal);
-        await uploadObject(s3, { key, headers, source, task, onAccepted }).finally(release);
+        await uploadObject(s3, { key, headers, source, task }).finally(release);
       };
       await (replacing ? write() : names.create(task.path, write));
+    },
+    async mend(path, source) {
+      const { headers, dropped } = await headersOf(path, source, keepsHeader);
+      const lacking = dropped.filter((attribute) => attribute !== s3TagsAttribute);
+      if ("expires" in headers && !(await s3.head(prefix + path))?.header("expires")) lacking.push("expires");
+      const losses: FileLoss[] = [];
+      if (lacking.length > 0)
+        losses.push({ part: "metadata", message: `its copy lacks what the store cannot take: ${lacking.join(", ")}` });
+      if (!(await mendTags(s3, prefix + path, source)))
+        losses.push({ part: "tags", message: "its copy lacks the tags, which the store does not take" });
+      return losses;
     },
     delete: (path) => s3.delete(prefix + path),
     abandon: (path, { id }) => s3.abortUpload({ key: prefix + path, uploadId: id }),
     close: async () => s3.close(),
   };
+}
+
+/** Some stores accept the header for tags and ignore it. @returns whether the object has the source's tags now */
+async function mendTags(s3: S3Client, key: string, { attributes }: TargetFile): Promise<boolean> {
+  const tags = attributes[s3TagsAttribute];
+  if (!tags) return true;
+  if (await keepsTags(s3, key, tags)) return true;
+  try {
+    await s3.putTags(key, tags);
+  } catch (thrown) {
+    if (QuorumError.from(thrown).retryable) throw thrown;
+    return false;
+  }
+  return (await keepsTags(s3, key, tags)) ?? true;
 }

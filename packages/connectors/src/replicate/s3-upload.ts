@@ -2,8 +2,8 @@ import { createHash } from "node:crypto";
 import { QuorumError } from "@quorumfs/core";
 import { forEachPart, partBytesMin } from "../s3/content.js";
 import type { S3Client, S3Headers } from "../s3/s3-client.js";
+import { lacksTagging, taggingHeader } from "../s3/s3-tags.js";
 import { unlessMissing } from "../unless-missing.js";
-import { optionalHeaders } from "./s3-headers.js";
 import type { SourceFile, Task } from "./target.js";
 
 export interface ObjectUpload {
@@ -11,10 +11,6 @@ export interface ObjectUpload {
   readonly headers: S3Headers;
   readonly source: SourceFile;
   readonly task: Task;
-  /**
-   * Called when the store has accepted the headers, with the attributes that had to be left out to get them accepted.
-   */
-  readonly onAccepted: (refused: readonly string[]) => void;
 }
 
 /** Creates the object only after the source was read to its end, which is when its SHA-256 is checked. */
@@ -46,24 +42,26 @@ async function uploadInParts(s3: S3Client, object: ObjectUpload): Promise<void> 
   task.upload = undefined;
 }
 
-/** If the store refuses the request, retries it, dropping one more optional header each time. */
-async function withHeaders<T>(
-  { headers, onAccepted }: ObjectUpload,
-  send: (headers: S3Headers) => Promise<T>,
-): Promise<T> {
-  const keptHeaders: Record<string, string> = { "content-type": "binary/octet-stream", ...headers };
-  const optional = Object.entries(optionalHeaders).filter(([name]) => name in headers);
-  const refusedAttributes: string[] = [];
-  for (;;) {
+/** If the store refuses the request, sends it again without `expires`, without the tags, and without both. */
+async function withHeaders<T>({ headers, source }: ObjectUpload, send: (headers: S3Headers) => Promise<T>): Promise<T> {
+  const attempt = async (all: S3Headers): Promise<T> => {
+    const { expires, ...others } = all;
     try {
-      const result = await send(keptHeaders);
-      onAccepted(refusedAttributes);
-      return result;
+      return await send(all);
     } catch (thrown) {
-      const [name, attribute] = optional.shift() ?? [];
-      if (name === undefined || attribute === undefined || QuorumError.from(thrown).retryable) throw thrown;
-      delete keptHeaders[name];
-      refusedAttributes.push(attribute);
+      if (expires === undefined || QuorumError.from(thrown).retryable) throw thrown;
+      return send(others);
     }
+  };
+  const all: S3Headers = { "content-type": "binary/octet-stream", ...headers };
+  const { [taggingHeader]: tags, ...untagged } = all;
+  try {
+    return await attempt(all);
+  } catch (thrown) {
+    const { retryable, message } = QuorumError.from(thrown);
+    if (tags === undefined || retryable) throw thrown;
+    if (source.isUnderDeny || !lacksTagging(thrown))
+      source.losses.acceptWithoutTags(`a Deny may test its tags, and the store refuses it with them: ${message}`);
+    return attempt(untagged);
   }
 }

@@ -1,6 +1,7 @@
 import type { FileInfo } from "@quorumfs/client";
 import type { ByteSource } from "@quorumfs/core";
 import type { ClusterBucket } from "./cluster-bucket.js";
+import type { FileLoss, FileLosses } from "./losses.js";
 
 /** An unfinished upload, which a later attempt or process can continue. */
 export interface OpenUpload {
@@ -38,8 +39,12 @@ export interface SourceFile {
   readonly file: FileInfo;
   /** A cluster must compare its SHA-256 with the file's. For an S3 store, it fails at its end if they differ. */
   readonly content: ByteSource;
-  /** It has SSE-S3 at the source, and arrives as plain text. The target must encrypt it, or refuse. */
+  /** It has SSE-S3 at the source, and arrives as plain text. The target must encrypt it. */
   readonly needsEncryption?: boolean;
+  /** The policy of its bucket has a Deny. */
+  readonly isUnderDeny?: boolean;
+  /** Asked before a copy is written without something that protects it. */
+  readonly losses: FileLosses;
 }
 
 export type TargetFile = Pick<FileInfo, "size" | "etag" | "version" | "attributes"> &
@@ -71,6 +76,12 @@ export interface Target {
   alteredAttributes(path: string, source: TargetFile): Promise<readonly string[]>;
   /** Stores the whole file, verified, or nothing. */
   put(task: Task, source: SourceFile, replacing: TargetFile | undefined): Promise<void>;
+  /**
+   * Gives a copy what {@link isCopyOf} cannot see that it lacks, if possible. Absent if that sees everything.
+   *
+   * @returns what it still lacks
+   */
+  mend?(path: string, source: TargetFile): Promise<readonly FileLoss[]>;
   delete(path: string, file: TargetFile): Promise<void>;
   /** Frees what an open upload has stored. */
   abandon(path: string, upload: OpenUpload): Promise<void>;

@@ -1,6 +1,7 @@
-import { invalidArgument } from "@quorumfs/core";
+import { invalidArgument, parseS3Tags } from "@quorumfs/core";
 import { unlessMissing } from "../unless-missing.js";
 import { childrenOf, S3Connection, type S3ConnectionOptions, textOf } from "./adapters/s3-connection.js";
+import { percentEncoded } from "./percent-encoded.js";
 
 /** By lower-case name. Values are sent as UTF-8, but not all stores accept more than ASCII. */
 export type S3Headers = Readonly<Record<string, string>>;
@@ -67,6 +68,25 @@ export class S3Client {
     const length = header("content-length");
     const size = length === "" ? (await this.find(key))?.size : Number(length);
     return size === undefined ? undefined : { key, size, etag: header("etag"), header };
+  }
+
+  /** @returns them as the header `x-amz-tagging` has them */
+  async tags(key: string): Promise<string> {
+    const { document } = await this.#connection.call({ method: "GET", key, query: { tagging: "" } });
+    if (document?.name !== "Tagging") throw invalidArgument(`${this.url} does not answer with the tags of ${key}`);
+    const tags = childrenOf(childrenOf(document, "TagSet")[0], "Tag");
+    return tags.map((tag) => ["Key", "Value"].map((name) => percentEncoded(textOf(tag, name))).join("=")).join("&");
+  }
+
+  /** @param tags as the header `x-amz-tagging` has them */
+  async putTags(key: string, tags: string): Promise<void> {
+    const escaped = (text: string) => text.replace(/[&<>\r]/g, (one) => `&#${one.charCodeAt(0)};`);
+    const set = parseS3Tags(tags).map(
+      ([name, value]) => `<Tag><Key>${escaped(name)}</Key><Value>${escaped(value)}</Value></Tag>`,
+    );
+    const body = Buffer.from(`<Tagging><TagSet>${set.join("")}</TagSet></Tagging>`);
+    const headers = { "content-type": "application/xml" };
+    await this.#connection.call({ method: "PUT", key, query: { tagging: "" }, headers, body });
   }
 
   /** Looks for exactly this key in the listing. Some stores answer HEAD and GET for keys that they do not list. */

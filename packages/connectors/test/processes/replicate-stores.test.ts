@@ -3,7 +3,13 @@
  * skipped.
  */
 import { createHash } from "node:crypto";
-import { GetObjectCommand, HeadObjectCommand, paginateListObjectsV2, PutObjectCommand } from "@aws-sdk/client-s3";
+import {
+  GetObjectCommand,
+  GetObjectTaggingCommand,
+  HeadObjectCommand,
+  paginateListObjectsV2,
+  PutObjectCommand,
+} from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { decodeWords } from "@quorumfs/platform";
@@ -191,19 +197,31 @@ for (const { name, refused } of isSoak ? stores : stores.slice(0, 1)) {
       expect(await catchUp(...flags)).toMatchObject({ code: 0, state: "in sync" });
     });
 
-    test("a store that refuses tags and omits Content-Length gets every file, and a warning names the tags", async () => {
+    test("a store that refuses tags and omits Content-Length gets every file, and the tags stay owed", async () => {
       await using proxy = await startProxy(store.url, {
-        refuse: ({ headers }) => (headers["x-amz-tagging"] === undefined ? undefined : 501),
+        refuse: ({ headers, url }) => (headers["x-amz-tagging"] || url?.includes("?tagging") ? 501 : undefined),
         omit: "content-length",
       });
       await createSource(["plain"]);
       const attributes = { "s3:tags": "a=b" };
       await fs.put(`${bucket}/small`, "small", { attributes });
       await fs.put(`${bucket}/large`, Buffer.alloc(8 * 1024 * 1024 + 1), { attributes });
-      const { code, stdout, stderr } = await replicate("--once", "--verify", "--s3-endpoint", proxy.url);
-      expect(code).toBe(0);
-      expect(stdout).toMatch(/in sync.* 3 copied/);
-      for (const path of ["small", "large"]) expect(stderr).toContain(`attributes of ${bucket}/${path}: s3:tags`);
+      const flags = ["--verify", "--s3-endpoint", proxy.url];
+      // The second run copies nothing.
+      for (const _ of [1, 2]) expect(await catchUp(...flags)).toMatchObject({ code: 9, failed: ["large", "small"] });
+      expect(Object.keys(await restored())).toEqual(["large", "plain", "small"]);
+      expect(await catchUp(...flags, "--allow-loss", "tags")).toMatchObject({ code: 0, state: "in sync", copied: 0 });
+      expect(await catchUp("--verify")).toMatchObject({ code: 0, state: "in sync", copied: 0 });
+      const { TagSet } = await store.s3.send(new GetObjectTaggingCommand(objectAt("large")));
+      expect(TagSet).toEqual([{ Key: "a", Value: "b" }]);
+    });
+
+    test("metadata that does not fit stays owed, and the content is copied", async () => {
+      await createSource([]);
+      await fs.put(`${bucket}/a`, "a", { attributes: { long: "x".repeat(3000) } });
+      for (const _ of [1, 2]) expect(await catchUp()).toMatchObject({ code: 9, failed: ["a"] });
+      expect(await restored()).toEqual(intact(["a"]));
+      expect(await catchUp("--allow-loss", "metadata")).toMatchObject({ code: 0, state: "in sync" });
     });
   });
 }

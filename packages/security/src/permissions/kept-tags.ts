@@ -6,6 +6,7 @@ import {
   type Action,
   type ActionRequest,
   actionOnVersion,
+  hiddenFromCopy,
   may,
   type Principal,
   requireAction,
@@ -73,8 +74,19 @@ export function tagKeeperOfPut(
   const isRename = source.bucket !== put.bucket || source.path !== put.path;
   const read = { action: "s3:GetObject", ...source } as const;
   const mayChange = !isRename || may(atSource, { action: "s3:DeleteObject", ...source });
-  if (!mayChange || !may(atSource, { ...read, existing: "later" })) return requireAll(asked);
+  if (!may(atSource, { ...read, existing: "later" })) return requireAll(asked);
   const hiddenIn = hiddenAttributesFor(atSource, source);
+  if (!mayChange) {
+    requireAll(asked);
+    // The caller could read hidden tags in a copy of its own. A copy without them may be open to anybody.
+    return (
+      hiddenIn &&
+      ((stored) => {
+        if (hiddenIn(stored).size > 0) throw hiddenFromCopy(`${source.bucket}/${source.path}`);
+        return new Map(put.attributes);
+      })
+    );
+  }
   if (!hiddenIn && asked.every((request) => may(atTarget, request))) return undefined;
 
   // A user who can set tags in one place must not get around the policy of another by moving the file there.

@@ -402,7 +402,8 @@ describe("without rights on tags,", () => {
     await expect(fs.setAttributes(await store("b"), guarded)).rejects.toMatchObject(refused);
     await expect(fs.put(target, "", { attributes: guarded, keepTagsOf: target })).rejects.toMatchObject(refused);
     await expect(fs.copy(await store("own/b"), target)).rejects.toMatchObject(refused);
-    await fs.copy(await store("fixed/b"), target);
+    await expect(fs.copy(await store("fixed/b"), target)).rejects.toMatchObject(refused);
+    await fs.copy(`${bucket}/fixed/b`, target, { attributes: {} });
     expect(await attributesOf(target)).toEqual({});
   });
 });

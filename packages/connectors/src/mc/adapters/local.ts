@@ -33,6 +33,11 @@ export function print(text: string | Uint8Array, stream: NodeJS.WriteStream = pr
   });
 }
 
+/** For a caller that cannot wait. A later {@link print} to standard error resolves only after this one. */
+export function printError(text: string): void {
+  print(text, process.stderr).catch(noop);
+}
+
 /** @returns undefined if nothing is there */
 export async function statLocal(path: string): Promise<Entry | "folder" | undefined> {
   try {

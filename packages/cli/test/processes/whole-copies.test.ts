@@ -1,0 +1,189 @@
+/** What `cp`, `mv`, `sync`, `diff`, `replicate` and our `mc` do with tags, ACLs and encryption, under keys that lack rights. */
+import { writeFile } from "node:fs/promises";
+import { afterAll, beforeAll, beforeEach, expect, jest, test } from "@jest/globals";
+import { connect } from "@quorumfs/client";
+import { hasEnvelope, ignore } from "@quorumfs/core";
+import { systemClock } from "@quorumfs/platform";
+import { type Cluster, startCluster } from "@quorumfs/test-support";
+import { CliBench } from "@quorumfs/test-support/cli";
+import { runMc } from "@quorumfs/test-support/connectors-internals";
+import { startProxy } from "@quorumfs/test-support/s3";
+
+const tagged = { "s3:tags": "level=top+secret" };
+const basics = ["s3:GetObject", "s3:PutObject", "s3:ListBucket"];
+const actionsOf = {
+  full: ["s3:*"],
+  blind: basics,
+  renamer: [...basics, "s3:DeleteObject", "s3:GetObjectVersion"],
+  looker: [...basics, "s3:DeleteObject", "s3:GetObjectTagging", "s3:GetObjectAcl"],
+};
+const pairs = {};
+let cluster: Cluster<"secure">;
+let gateway, bench, from, to;
+let count = 0;
+
+beforeAll(async () => {
+  cluster = await startCluster({ kind: "secure", nodes: 1 });
+  const { admin } = cluster;
+  bench = new CliBench(admin);
+  for (const [name, Action] of Object.entries(actionsOf)) {
+    const Statement = [{ Effect: "Allow", Action, Resource: "*" }];
+    await admin.access.setPolicy(name, JSON.stringify({ Version: "2012-10-17", Statement }));
+    const { accessKey, secretKey } = await admin.keys.create(name, { policies: [name] });
+    pairs[name] = { accessKey, secretKey };
+  }
+  await writeFile(bench.path("kms.keys"), `first:${"1f".repeat(32)}`, { mode: 0o600 });
+  const flags = ["--port", "0", "--metrics-port", "off", "--kms-key-file", bench.path("kms.keys")];
+  gateway = { url: `http://${(await cluster.launch("gateway", ["--join", cluster.joinToken, ...flags])).address}` };
+});
+
+afterAll(async () => {
+  bench?.close();
+  await cluster?.[Symbol.asyncDispose]();
+});
+
+beforeEach(async () => {
+  [from, to] = ["from", "to"].map((side) => `files/${side}-${(count += 1)}`);
+  await cluster.admin.put(`${from}/open`, "x");
+  await cluster.admin.put(`${from}/secret`, "x", { attributes: tagged });
+});
+
+async function run(user: string, line: string, environment = {}) {
+  const { endpoint, authority } = cluster;
+  const { clusterId } = await cluster.admin.status();
+  const login = { endpoints: [endpoint], clusterId, authority, key: pairs[user] };
+  const connectTo = () => connect({ endpoints: [endpoint], login, timeoutMs: 60_000 });
+  return bench.run(line.split(" "), { connectTo, environment, clock: systemClock() });
+}
+
+/** The alias `s` is the gateway, and so is `t` unless it is given. */
+async function mc(user: string, line: string, target = gateway.url) {
+  let err = "";
+  const spies = [process.stdout, process.stderr].map((stream) =>
+    jest.spyOn(stream, "write").mockImplementation((text, done) => {
+      if (stream === process.stderr) err += String(text);
+      done();
+      return true;
+    }),
+  );
+  const { accessKey, secretKey } = pairs[user];
+  const withKey = (url) => url.replace("//", `//${accessKey}:${encodeURIComponent(secretKey)}@`);
+  const environment = { HOME: bench.directory, MC_HOST_s: withKey(gateway.url), MC_HOST_t: withKey(target) };
+  const code = await runMc(line.split(" "), environment);
+  for (const spy of spies) spy.mockRestore();
+  return { code, err };
+}
+
+/** The tags of each file. */
+async function tagsIn(place: string) {
+  const [bucket, prefix] = place.split("/");
+  const files = await Array.fromAsync(cluster.admin.list(bucket, { prefix: `${prefix}/` }));
+  return Object.fromEntries(files.map(({ path, attributes }) => [path.split("/")[1], attributes["s3:tags"] ?? ""]));
+}
+
+const whole = { open: "", secret: tagged["s3:tags"] };
+const listed = (text: string) => ({ code: 9, err: expect.stringContaining(text) });
+const copies = {
+  cp: (user, flags) => run(user, `cp -r ${from} ${to}${flags}`),
+  sync: (user, flags) => run(user, `sync ${from} ${to}${flags}`),
+  "mc cp": (user, flags) => mc(user, `cp -r s/${from}/ t/${to}${flags}`),
+  "mc mirror": (user, flags) => mc(user, `mirror --overwrite s/${from} t/${to}${flags}`),
+};
+
+test.each(Object.keys(copies))("%s carries tags, or leaves the file out until their loss is accepted", async (name) => {
+  const copy = (user, flags = "") => copies[name](user, flags);
+  for (const user of ["blind", "looker"].slice(0, name.startsWith("mc") ? 2 : 1)) {
+    expect(await copy(user)).toMatchObject(listed("is left out"));
+    expect(await tagsIn(to)).toEqual({ open: "" });
+  }
+  expect(await copy("blind", " --allow-exposure")).toMatchObject({ code: 0 });
+  expect(await tagsIn(to)).toEqual({ open: "", secret: "" });
+  // A copy of the same content is not taken for whole.
+  expect(await copy("blind")).toMatchObject(listed("--allow-exposure"));
+  expect(await copy("full")).toMatchObject({ code: 0, err: "" });
+  expect(await tagsIn(to)).toEqual(whole);
+});
+
+test("a key that may delete the source copies and moves the tags that it cannot see", async () => {
+  for (const line of [`sync ${from} ${to}`, `mv -r ${from} ${to}`])
+    expect(await run("renamer", line)).toMatchObject({ code: 0, err: "" });
+  expect([await tagsIn(from), await tagsIn(to)]).toEqual([{}, whole]);
+});
+
+test("mv keeps a source whose copy is not whole, and sync then deletes nothing", async () => {
+  await cluster.admin.put(`${from}/secret`, "x", { attributes: { ...tagged, "s3:acl": "public-read" } });
+  await cluster.admin.put(`${to}/extra`, "x");
+  expect(await run("blind", `mv ${from}/secret ${to}/`)).toMatchObject(listed("is left out"));
+  expect(await tagsIn(to)).toEqual({ extra: "" });
+  // Whoever could have chosen the tags and the ACL needs the right to set them at the target.
+  const Statement = [{ Effect: "Deny", Principal: "*", Action: "s3:PutObjectAcl", Resource: `arn:aws:s3:::${to}/*` }];
+  await cluster.admin.buckets.setSettings("files", { policy: JSON.stringify({ Version: "2012-10-17", Statement }) });
+  expect(await run("full", `sync ${from} ${to} --delete`)).toMatchObject(listed("--allow-loss acl"));
+  expect(await run("full", `mv ${from}/secret ${to}/`)).toMatchObject(listed("--allow-loss acl"));
+  expect([await tagsIn(from), await tagsIn(to)]).toEqual([whole, { ...whole, extra: "" }]);
+  expect(await run("full", `mv ${from}/secret ${to}/ --allow-loss acl`)).toMatchObject({ code: 0 });
+  expect(await tagsIn(from)).toEqual({ open: "" });
+  await cluster.admin.buckets.setSettings("files", { policy: null });
+});
+
+test("a copy out of a snapshot does not drop hidden tags either", async () => {
+  await cluster.admin.snapshots.create("files", { name: "before" });
+  const source = `${from.replace("files", "files--before")}/secret`;
+  expect(await run("renamer", `cp ${source} ${to}/`)).toMatchObject(listed("is left out"));
+  expect(await tagsIn(to)).toEqual({});
+});
+
+test("diff and sync see metadata and tags, and diff says if it cannot", async () => {
+  await cluster.admin.put(`${to}/open`, "x", { attributes: { owner: "zoe" } });
+  await cluster.admin.put(`${to}/secret`, "x");
+  const diff = (user, flags = "") => run(user, `diff ${from} ${to}${flags}`);
+  expect(await diff("full")).toMatchObject({
+    code: 1,
+    out: expect.stringContaining("! open  (metadata)\n! secret  (tags)"),
+  });
+  expect(await diff("full", " --allow-loss metadata,tags")).toMatchObject({ code: 0 });
+  expect((await run("full", `sync ${from} ${to}`)).out).toContain("copy 2");
+  expect((await run("full", `sync ${from} ${to}`)).out).toContain("skip 2");
+  expect(await diff("full")).toMatchObject({ code: 0 });
+  expect(await diff("blind")).toMatchObject(listed("not compared"));
+});
+
+test("mc mirror lists a file that differs and is kept, and then removes nothing", async () => {
+  for (const path of ["open", "extra"]) await cluster.admin.put(`${to}/${path}`, "other");
+  expect(await mc("full", `mirror --remove s/${from} t/${to}`)).toMatchObject(listed("--overwrite"));
+  expect(await tagsIn(to)).toEqual({ ...whole, extra: "" });
+  for (const place of [to, from]) await cluster.admin.put(`${place}/open`, "same, but newer at the source");
+  expect(await mc("full", `mirror --remove s/${from} t/${to}`)).toEqual({ code: 0, err: "" });
+  expect(await tagsIn(to)).toEqual(whole);
+});
+
+test("an encrypted file stays so in mc's copy, or is left out, and a plain copy of it is no copy", async () => {
+  const sealing = "--attr x-amz-server-side-encryption=aws:kms";
+  expect(await mc("full", `cp s/${from}/open s/${from}/sealed ${sealing}`)).toMatchObject({ code: 0 });
+  const isEncrypted = async () => hasEnvelope((await cluster.admin.stat(`${to}/sealed`)).file);
+  await using withoutKeys = await startProxy(gateway.url, {
+    refuse: ({ headers }) => headers["x-amz-server-side-encryption"] && 501,
+  });
+  const mirror = `mirror --overwrite s/${from} t/${to}`;
+  expect(await mc("full", mirror, withoutKeys.url)).toMatchObject(listed("--allow-plaintext"));
+  expect(await tagsIn(to)).toEqual(whole);
+  for (const mend of [() => mc("full", mirror), () => run("full", `sync ${from} ${to}`)]) {
+    await cluster.admin.delete(`${to}/sealed`).catch(ignore("not_found"));
+    expect(await mc("full", `${mirror} --allow-plaintext`, withoutKeys.url)).toMatchObject({ code: 0 });
+    expect(await isEncrypted()).toBe(false);
+    expect(await mend()).toMatchObject({ code: 0 });
+    expect(await isEncrypted()).toBe(true);
+  }
+});
+
+test("replicate leaves out a file whose tags a store refuses, until both flags accept that", async () => {
+  await cluster.admin.buckets.create("replica");
+  const { accessKey: AWS_ACCESS_KEY_ID, secretKey: AWS_SECRET_ACCESS_KEY } = pairs["looker"];
+  const line = `replicate ${from} s3://replica/x --once --s3-endpoint ${gateway.url} --state-file ${bench.path("state.json")}`;
+  const replicate = (flags) => run("full", line + flags, { AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY });
+  expect(await replicate(" --allow-loss tags")).toMatchObject(listed("--allow-exposure"));
+  expect(await replicate(" --allow-exposure")).toMatchObject(listed("--allow-loss tags"));
+  expect(await tagsIn("replica/x")).toEqual({ open: "" });
+  expect(await replicate(" --allow-exposure --allow-loss tags")).toMatchObject({ code: 0 });
+  expect(await tagsIn("replica/x")).toEqual({ open: "", secret: "" });
+});

@@ -1,0 +1,147 @@
+/**
+ * What `mc cp` and `mc mirror` carry from one bucket to another: the current content, its metadata, its tags and its
+ * encryption. As with S3's CopyObject, the copy gets the ACL and the locks of its new place.
+ */
+import { type ByteSource, type CopyPart, type LossVerdict, QuorumError } from "@quorumfs/core";
+import { metaPrefix, standardHeaderSet } from "@quorumfs/platform";
+import { sortedTags } from "../history/version.js";
+import { sourceOfBody } from "../s3/content.js";
+import type { S3Headers } from "../s3/s3-client.js";
+import { S3Refusal } from "../s3/s3-refusal.js";
+import { keepsTags, lacksTagging, taggingHeader } from "../s3/s3-tags.js";
+import { unlessDenied } from "../unless-missing.js";
+import type { Invocation } from "./command.js";
+import type { Remote } from "./remote.js";
+
+const encryptionHeader = "x-amz-server-side-encryption";
+const keyHeader = `${encryptionHeader}-aws-kms-key-id`;
+const tagCountHeader = "x-amz-tagging-count";
+const redirectHeader = "x-amz-website-redirect-location";
+
+export interface RemoteObject {
+  readonly remote: Remote;
+  readonly key: string;
+}
+
+export interface ObjectCopy {
+  readonly from: RemoteObject;
+  readonly to: RemoteObject;
+  readonly size: number;
+  /** The headers of the copy, given the metadata of its source. */
+  readonly headersOf: (ofSource: S3Headers) => S3Headers;
+}
+
+type Answered = Readonly<Record<string, string | undefined>>;
+
+/** @returns false if the object was left out */
+export async function copyObject(job: ObjectCopy, { judgement }: Invocation): Promise<boolean> {
+  const { from, to, size } = job;
+  const subject = `\`${from.remote.nameOf(from.key)}\``;
+  const lose = (part: CopyPart, message: string): LossVerdict => judgement.lose({ part, subject, message });
+  // A refusal uses up the download, so each attempt reads the source again.
+  const dropped = new Set<"tags" | "encryption">();
+  for (;;) {
+    const { body, headers, discard } = await from.remote.connection.open({ method: "GET", key: from.key });
+    let tags = "";
+    let encryption: S3Headers = {};
+    try {
+      const found = dropped.has("tags") ? "" : await tagsOf(from, headers[tagCountHeader]);
+      if (found === undefined) {
+        const message = "a Deny may test its tags; this key needs s3:GetObjectTagging";
+        if (lose("denials", message) === "left out") return false;
+        dropped.add("tags");
+      }
+      tags = found ?? "";
+      if (!dropped.has("encryption")) encryption = await encryptionFor(job, headers);
+      const all = job.headersOf({ ...metadataOf(headers), ...encryption, ...(tags && { [taggingHeader]: tags }) });
+      const refusal = await uploadOrRefusal(to, { content: sourceOfBody(body), headers: all, size });
+      if (!refusal) return await checkCopy(to, { tags: all[taggingHeader], encryption: all[encryptionHeader] }, lose);
+
+      // A refusal does not say which header it is about. The encryption is the likelier one, unless a right is missing.
+      const { code, message } = refusal;
+      const blamesTags = tags !== "" && (code === "permission_denied" || !encryption[encryptionHeader]);
+      if (!blamesTags && !encryption[encryptionHeader]) throw refusal;
+      const verdict = blamesTags
+        ? lose("denials", `a Deny may test its tags, and the target refuses it with them: ${message}`)
+        : lose("encryption", `it is encrypted, and the target refuses to encrypt it: ${message}`);
+      if (verdict === "left out") return false;
+      dropped.add(blamesTags ? "tags" : "encryption");
+    } finally {
+      discard();
+    }
+  }
+}
+
+/** Whether an object of the same size and no older lacks the tags or the encryption of its source, or may. */
+export async function lacksProtection({ from, to }: Pick<ObjectCopy, "from" | "to">, mc: Invocation): Promise<boolean> {
+  const [source, copy] = await Promise.all([protectionOf(from), protectionOf(to)]);
+  const matters = (part: CopyPart): boolean => mc.judgement.verdictOn(part) !== "allowed";
+  if (matters("encryption") && source.isEncrypted && !copy.isEncrypted) return true;
+  return matters("denials") && (source.tags === undefined || source.tags !== (copy.tags ?? ""));
+}
+
+async function protectionOf(object: RemoteObject) {
+  // A key that may only write and list sees nothing of the copy.
+  const head = await unlessDenied(object.remote.objects.head(object.key));
+  if (!head) return { isEncrypted: false, tags: undefined };
+  const tags = await tagsOf(object, head.header(tagCountHeader));
+  return { isEncrypted: head.header(encryptionHeader) !== "", tags: tags && sortedTags(tags) };
+}
+
+/** @returns undefined if the object has tags, or may have, and the key cannot read them */
+async function tagsOf({ remote, key }: RemoteObject, count: string | undefined): Promise<string | undefined> {
+  // MinIO and QuorumFS tell every reader how many tags there are. Amazon S3 tells only those who may read them.
+  if (!count && (await remote.isLikeMinio())) return "";
+  try {
+    return await unlessDenied(remote.objects.tags(key));
+  } catch (thrown) {
+    if (lacksTagging(thrown)) return "";
+    throw thrown;
+  }
+}
+
+function metadataOf(headers: Answered): S3Headers {
+  const kept = Object.entries(headers)
+    .filter(([name]) => standardHeaderSet.has(name) || name.startsWith(metaPrefix) || name === redirectHeader)
+    .map(([name, value = ""]) => [name, Buffer.from(value, "latin1").toString()] as const);
+  return Object.fromEntries(kept);
+}
+
+/** The default of the target's bucket comes first. The name of a key means something only on its own server. */
+async function encryptionFor({ from, to }: ObjectCopy, headers: Answered): Promise<S3Headers> {
+  const { [encryptionHeader]: kind, [keyHeader]: key } = headers;
+  if (kind === undefined || (await to.remote.hasDefaultEncryption())) return {};
+  const isSameServer = new URL(from.remote.alias.url).origin === new URL(to.remote.alias.url).origin;
+  return { [encryptionHeader]: kind, ...(isSameServer && key !== undefined && { [keyHeader]: key }) };
+}
+
+/** @returns the error if the target has refused the request for what it asks */
+async function uploadOrRefusal(
+  { remote, key }: RemoteObject,
+  { content, headers, size }: { readonly content: ByteSource; readonly headers: S3Headers; readonly size: number },
+): Promise<QuorumError | undefined> {
+  try {
+    await remote.upload(key, content, headers, size);
+    return undefined;
+  } catch (thrown) {
+    const refusal = S3Refusal.of(thrown);
+    if (!refusal || refusal.isFull || refusal.isOfToken || ![400, 403, 501].includes(refusal.status)) throw thrown;
+    return QuorumError.from(thrown);
+  }
+}
+
+/** Some stores accept these headers and ignore them. @returns false if the copy had to be removed again */
+async function checkCopy(
+  { remote: { objects }, key }: RemoteObject,
+  sent: Readonly<Record<"tags" | "encryption", string | undefined>>,
+  lose: (part: CopyPart, message: string) => LossVerdict,
+): Promise<boolean> {
+  const isPlain = sent.encryption && (await unlessDenied(objects.head(key)))?.header(encryptionHeader) === "";
+  if (isPlain && lose("encryption", "it is encrypted, and the target does not encrypt it") === "left out") {
+    await objects.delete(key);
+    return false;
+  }
+  if (sent.tags && (await keepsTags(objects, key, sent.tags)) === false)
+    lose("tags", "its copy lacks the tags, which the target does not keep");
+  return true;
+}
