@@ -94,6 +94,6 @@ export const exportCommand = command({
     const { describe } = await loadDeclarationModule();
     const cluster = { fs: await context.cluster(), options: operationOptions(context) };
     const { value, yaml } = await describe(cluster, { withKeys: values.keys });
-    await context.printer.one(value, yaml);
+    await context.printer.document(value, yaml);
   },
 });

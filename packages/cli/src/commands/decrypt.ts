@@ -23,6 +23,6 @@ export const decrypt = command({
   examples: [["$0 decrypt /data/secret --encrypt-with node-1.key > secret", "The secret, for further machines"]],
   async run({ operands: [file = ""], values }, context) {
     const text = await readSecretFile(file, context, { keySource: values["encrypt-with"], bytesMax: fileBytesMax });
-    await context.printer.one({ secret: text }, text.trimEnd());
+    await context.printer.document({ secret: text }, text.trimEnd());
   },
 });

@@ -3,7 +3,7 @@
  * anything changes, so that a mistake near its end does not leave the cluster half changed.
  */
 import { anonymousName, checkTargetName, isInternalBucket, QuorumError, withWrittenAllow } from "@quorumfs/core";
-import { stringify } from "yaml";
+import { yamlText } from "../output/yaml-text.js";
 import { declaredBucket, type DeclaredBucket, planBucket, readBucket } from "./buckets.js";
 import {
   type DeclaredGroup,
@@ -265,6 +265,5 @@ export async function describe(
     ...(keys && { keys: keys.filter((key) => !isInternalKey(key) && !key.trust).map(declaredKey) }),
     ...(roles.length > 0 && { roles: roles.map(declaredKey) }),
   };
-  // With the quotes that YAML 1.1 needs, so that the result can be pasted into Helm's values.
-  return { value, yaml: stringify(value, { compat: "yaml-1.1", aliasDuplicateObjects: false }).trimEnd() };
+  return { value, yaml: yamlText(value) };
 }

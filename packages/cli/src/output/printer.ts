@@ -147,6 +147,17 @@ export class Printer {
   }
 
   /**
+   * Like {@link one}, for a text that is saved and read again, such as YAML or a key file. It is written exactly, since
+   * the escapes for a terminal would change what it says.
+   */
+  async document(value: object, text: string): Promise<void> {
+    if (this.format !== "table") return this.one(value, text);
+    this.#protect(value);
+    await this.flush();
+    await this.#terminal.write(`${text}\n`);
+  }
+
+  /**
    * Prints one of an endless series of results. JSON is printed as one line each, since an array would never be closed.
    */
   line(value: object, text: string): Promise<void> {

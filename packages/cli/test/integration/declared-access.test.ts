@@ -189,3 +189,11 @@ test("--prune at a copy spares what came from the source", async () => {
   );
   expect(planned.map(({ name }) => name)).toEqual(["local", "unused"]);
 });
+
+test("a Deny on a folder with an invisible character survives export, policy show and apply", async () => {
+  const Resource = "arn:aws:s3:::docs/\u0646\u0627\u0645\u0647\u200c\u0647\u0627/*";
+  const policy = { Version: "2012-10-17", Statement: [{ Effect: "Deny", Action: "s3:GetObject", Resource }] };
+  await fs.access.setPolicy("letters", JSON.stringify(policy));
+  for (const line of ["export", "export -o json"]) expect(await apply(await run(line))).toBe("nothing to change");
+  expect(JSON.parse(await run("policy show letters"))).toEqual(policy);
+});
