@@ -39,6 +39,7 @@ export {
   compactHeap,
   deviceSocket,
   garbageCollector,
+  isProvenWithoutWriters,
   keepDescriptorsFromChildren,
   lendingReads,
   setOnRead,

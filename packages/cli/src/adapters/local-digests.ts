@@ -2,8 +2,13 @@
  * Remembers the SHA-256 of local files, so that comparing an unchanged file does not read it again.
  *
  * A digest holds while the file's device, inode, size, mtime and ctime are the same. Programs can set the mtime back,
- * but not the ctime. That proves nothing on a file system without a ctime of its own, or for a file that was read within
- * the clock tick of its last change: a further change in that tick would leave the same ctime.
+ * but not the ctime. That proves nothing in these cases, so their digests are not kept:
+ *
+ * - The file system has no ctime of its own.
+ * - The ctime is a whole second. Then a tool that builds images has set it, and another image may have the same stamps.
+ * - The file is read within the clock tick of its last change. A further change in that tick leaves the same ctime.
+ * - Somebody may have the file open for writing. A `write` sets the ctime when it begins, and can take any time. A write
+ *   through `mmap` sets it only if its page is clean.
  *
  * The cache is a hash table of a fixed size, in sparse files that are read and written in place, so no run loads it
  * into memory. There are no locks and no fsync. Instead, each entry has a checksum over its digest and the file's stamp:
@@ -11,21 +16,16 @@
  */
 import { hash } from "node:crypto";
 import { closeSync, constants, fstatSync, mkdirSync, openSync, readSync, statfsSync, writeSync } from "node:fs";
+import { uptime } from "node:os";
 import { join } from "node:path";
 import { type Clock, noop } from "@quorumfs/core";
+import { isProvenWithoutWriters } from "@quorumfs/platform";
 import type { Environment } from "../settings.js";
 import type { FileStamp } from "../transfer/local-file.js";
 import { cacheDirectory } from "./context-file.js";
 
-/** The coarsest of the trusted file systems count whole seconds. */
+/** Far more than a tick of the clock that sets the ctime. */
 const ageMsMin = 2000;
-/**
- * A write through `mmap` sets the ctime only if its page is clean. The kernel cleans a page within about half a minute,
- * so a file that has changed more recently than this must be flushed before it is read.
- */
-const cleanAfterMs = 300_000;
-/** A smaller file is quicker to read again than to flush. */
-const flushedBytesMin = 128 * 1024;
 
 /**
  * ext2 to ext4, XFS, Btrfs, ZFS, F2FS and bcachefs. FAT has no ctime; shares and FUSE cache or invent it; the layers of
@@ -41,6 +41,9 @@ const rowBytes = rowEntries * entryBytes;
 const rowCount = 1_048_573;
 const rowsPerFile = 4096;
 
+/** Part of each checksum. Raise it if earlier releases have kept digests that cannot be trusted. */
+const rules = 2;
+
 /** Most runs write only at their end. So a run that uploads the cache itself does not find it changing. */
 const unsavedMax = 10_000;
 
@@ -51,6 +54,8 @@ export interface LocalDigestsOptions {
   readonly clock: Pick<Clock, "wallMs">;
   /** Replaces the check of a file's file system in tests. */
   readonly hasOwnCtime?: (path: string) => boolean;
+  /** Replaces the time since the machine's boot in tests. */
+  readonly uptimeMs?: number;
 }
 
 /** Never fails: without a usable cache, nothing is found. The creator closes it. */
@@ -86,20 +91,15 @@ export class LocalDigests {
   /**
    * Call this before the first byte is read. A change after that gives the file another stamp.
    *
-   * @param file as its open handle shows it, since the path may lead to another file by now
+   * @param file as the descriptor `fd` shows it, since the path may lead to another file by now
    * @returns takes the SHA-256 of all the file's bytes
    */
-  async reading(file: StampedFile, flush: () => Promise<void>): Promise<(digest: string) => void> {
+  reading(file: StampedFile, fd: number): (digest: string) => void {
     const ageMs = this.#options.clock.wallMs() - file.changedMs;
     if (ageMs < ageMsMin || file.size === undefined || !this.#isTrusted(file)) return noop;
-    if (ageMs < cleanAfterMs) {
-      if (file.size < flushedBytesMin) return noop;
-      try {
-        await flush();
-      } catch {
-        return noop;
-      }
-    }
+    // No write outlasts a boot.
+    const isOlderThanBoot = ageMs > (this.#options.uptimeMs ?? uptime() * 1000) + ageMsMin;
+    if (!isOlderThanBoot && !isProvenWithoutWriters(fd)) return noop;
     return (digest) => {
       const { row, tag } = placeOf(file);
       const entry = Buffer.from(digest + checksumOf(file, digest) + tag.toString(16).padStart(8, "0"), "hex");
@@ -153,7 +153,8 @@ export class LocalDigests {
     if (fd !== undefined) closeSync(fd);
   }
 
-  #isTrusted({ device, path }: StampedFile): boolean {
+  #isTrusted({ device, path, changedMs }: StampedFile): boolean {
+    if (changedMs % 1000 === 0) return false;
     return this.#trustedDevices.getOrInsertComputed(device, () => (this.#options.hasOwnCtime ?? hasOwnCtime)(path));
   }
 }
@@ -164,7 +165,7 @@ function placeOf({ device, inode }: FileStamp): { readonly row: number; readonly
 }
 
 function checksumOf({ device, inode, size, modifiedMs, changedMs }: FileStamp, digest: string): string {
-  const text = `${device} ${inode} ${size} ${modifiedMs} ${changedMs} ${digest}`;
+  const text = `${rules} ${device} ${inode} ${size} ${modifiedMs} ${changedMs} ${digest}`;
   return hash("sha256", text, "hex").slice(0, 2 * (tagAt - checksumAt));
 }
 

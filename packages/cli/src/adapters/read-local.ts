@@ -56,8 +56,8 @@ export class LocalFileReader implements ByteSource {
   }
 
   /** Call it before reading. @returns takes the SHA-256 of the content, for `digests` */
-  rememberIn(digests: LocalDigests): Promise<(digest: string) => void> {
-    return digests.reading(localFileOf(this.path, "", this.#statsAtOpen), () => this.#handle.datasync());
+  rememberIn(digests: LocalDigests): (digest: string) => void {
+    return digests.reading(localFileOf(this.path, "", this.#statsAtOpen), this.#handle.fd);
   }
 
   /** The error that ended the read early, if any. */
@@ -126,7 +126,7 @@ async function hasHiddenSize(handle: OpenFile): Promise<boolean> {
 export async function hashLocal(path: string, digests: LocalDigests): Promise<string> {
   const reader = await LocalFileReader.open(path);
   try {
-    const remember = await reader.rememberIn(digests);
+    const remember = reader.rememberIn(digests);
     const digest = await digestOf(reader, { size: reader.size });
     remember(digest);
     return digest;

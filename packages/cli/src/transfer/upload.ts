@@ -52,7 +52,7 @@ export async function upload(
       size === undefined || size < checkpointBytesMin || hasUserRequestId
         ? undefined
         : await beginCheckpoint(context, { name, path: resolve(path), size, modifiedMs: reader.modifiedMs }, resume);
-    const remember = await reader.rememberIn(context.digests);
+    const remember = reader.rememberIn(context.digests);
     let durableBytes = 0;
     let resumedBytes = 0;
     let result: PutResult;

@@ -1,7 +1,9 @@
 import { hash } from "node:crypto";
 import {
   chmodSync,
+  closeSync,
   mkdtempSync,
+  openSync,
   readdirSync,
   readFileSync,
   rmSync,
@@ -26,15 +28,15 @@ const local = () => fileAt(bench.path("site/a"));
 const tables = () =>
   readdirSync(bench.path("cache/quorumfs/digests")).map((name) => bench.path(`cache/quorumfs/digests/${name}`));
 
-/** By default, all files are an hour old. */
+/** By default, all files are an hour old, and from before the boot. */
 function cache(options = {}) {
   const environment = { XDG_CACHE_HOME: bench.path("cache") };
   const clock = { wallMs: () => Date.now() + 3_600_000 };
-  return new LocalDigests({ environment, clock, hasOwnCtime: () => true, ...options });
+  return new LocalDigests({ environment, clock, hasOwnCtime: () => true, uptimeMs: 0, ...options });
 }
 
-async function remember(files, digest = sha256("old"), digests = cache()) {
-  for (const file of files) (await digests.reading(file))(digest);
+function remember(files, digest = sha256("old"), digests = cache()) {
+  for (const file of files) digests.reading(file, -1)(digest);
   digests.close();
 }
 
@@ -56,7 +58,7 @@ test("an upload leaves its digest, and so does a comparison", async () => {
 
 test("sync and diff do not read a file whose digest is known", async () => {
   cluster.seed({ "files/www/a": "new" });
-  await remember([local()], sha256("new"));
+  remember([local()], sha256("new"));
   expect((await sync()).out).toContain("skip 1");
   expect((await run("diff ~/site files/www", { digests: cache() })).code).toBe(0);
   expect((await run("diff ~/site/a files/www/a", { digests: cache() })).code).toBe(0);
@@ -77,37 +79,53 @@ test("a change is found although the size and the modification time are the same
   expect(cluster.contents).toEqual({ "files/www/a": "new" });
 });
 
-test.each(["device", "inode", "size", "modifiedMs", "changedMs"])("another %s is another file", async (field) => {
-  await remember([local()]);
+test.each(["device", "inode", "size", "modifiedMs", "changedMs"])("another %s is another file", (field) => {
+  remember([local()]);
   expect(find([local(), { ...local(), [field]: local()[field] + 1 }])).toEqual([sha256("old"), undefined]);
 });
 
-test.each([1999, -60_000])("a file that is %i ms old when its read begins is not remembered", async (ageMs) => {
-  const file = { ...local(), size: 200_000 };
+test.each([1999, -60_000])("a file that is %i ms old when its read begins is not remembered", (ageMs) => {
+  const file = local();
   let wallMs = file.changedMs + ageMs;
   const digests = cache({ clock: { wallMs: () => wallMs } });
-  const done = await digests.reading(file, () => Promise.resolve());
+  const done = digests.reading(file, -1);
   wallMs += 3_600_000;
   done(sha256("old"));
   digests.close();
   expect(find([file])).toEqual([undefined]);
 });
 
-test.each([
-  [200_000, "succeeds", sha256("old")],
-  [200_000, "fails", undefined],
-  [3, "would succeed", undefined],
-])(
-  "a recent file of %i bytes, whose pages may be mapped and dirty, counts only if flushed: that %s",
-  async (size, outcome, found) => {
-    const file = { ...local(), size };
-    const digests = cache({ clock: { wallMs: () => file.changedMs + 10_000 } });
-    const flush = () => (outcome === "fails" ? Promise.reject(new Error("EIO")) : Promise.resolve());
-    (await digests.reading(file, flush))(sha256("old"));
-    digests.close();
-    expect(find([file])).toEqual([found]);
-  },
-);
+testOnLinux("a file is not remembered while it is open for writing, since one write can take any time", async () => {
+  const sinceBoot = () => cache({ uptimeMs: Infinity });
+  const writer = openSync(local().path, "r+");
+  await sync(sinceBoot());
+  closeSync(writer);
+  expect(find([local()])).toEqual([undefined]);
+  await sync(sinceBoot());
+  expect(find([local()])).toEqual([sha256("old")]);
+});
+
+test("without the kernel's word on its writers, only a file from before the boot is remembered", () => {
+  remember([local()], sha256("old"), cache({ uptimeMs: 7_200_000 }));
+  expect(find([local()])).toEqual([undefined]);
+  remember([local()], sha256("old"), cache({ uptimeMs: 60_000 }));
+  expect(find([local()])).toEqual([sha256("old")]);
+});
+
+test("a ctime in whole seconds, as in an image with fixed times, proves nothing", () => {
+  const file = { ...local(), modifiedMs: 1_700_000_000_000, changedMs: 1_700_000_000_000 };
+  remember([file]);
+  expect(find([file])).toEqual([undefined]);
+});
+
+test("an entry of 0.8.0 is not believed", () => {
+  const file = { ...local(), device: 0, inode: 0 };
+  remember([file]);
+  const [table] = tables();
+  const checksum = sha256(`0 0 ${file.size} ${file.modifiedMs} ${file.changedMs} ${sha256("old")}`).slice(0, 24);
+  writeFileSync(table, Buffer.from(`${sha256("old")}${checksum}00000001`, "hex"));
+  expect(find([file])).toEqual([undefined]);
+});
 
 test.each([
   ["its ciphertext", (file) => ({ ...file, attributes: { [s3EnvelopeAttribute]: "sealed" } })],
@@ -122,24 +140,24 @@ test.each([
   expect(find([local()])).toEqual([undefined]);
 });
 
-testOnLinux("files are always read on a file system whose ctime is not trusted", async () => {
+testOnLinux("files are always read on a file system whose ctime is not trusted", () => {
   const directory = mkdtempSync("/dev/shm/quorumfs-test-");
   try {
     writeFileSync(join(directory, "a"), "old");
     const file = fileAt(join(directory, "a"));
-    await remember([file], sha256("old"), cache({ hasOwnCtime: undefined }));
+    remember([file], sha256("old"), cache({ hasOwnCtime: undefined }));
     expect(find([file])).toEqual([undefined]);
-    await remember([file]);
+    remember([file]);
     expect(find([file], cache({ hasOwnCtime: undefined }))).toEqual([undefined]);
   } finally {
     rmSync(directory, { recursive: true });
   }
 });
 
-test("damage to any byte of an entry makes it a miss, and the next run mends it", async () => {
+test("damage to any byte of an entry makes it a miss, and the next run mends it", () => {
   // The first row, which keeps the table short.
   const file = { ...local(), device: 0, inode: 0 };
-  await remember([file]);
+  remember([file]);
   const [table] = tables();
   const bytes = readFileSync(table);
   for (let at = 0; at < bytes.length; at += 1) {
@@ -149,7 +167,7 @@ test("damage to any byte of an entry makes it a miss, and the next run mends it"
     }
   }
   writeFileSync(table, Buffer.alloc(4096, "x"));
-  await remember([file]);
+  remember([file]);
   expect(find([file])).toEqual([sha256("old")]);
 });
 
@@ -160,33 +178,33 @@ test("a cache that cannot be written, or no place for one, is no error", async (
     expect(await sync(digests)).toEqual({ code: 0, out: "delete 0, skip 1: 0 B\n", err: "" });
 });
 
-test("the cache is private, and one that others can write to is not believed", async () => {
-  await remember([local()]);
+test("the cache is private, and one that others can write to is not believed", () => {
+  remember([local()]);
   const [table] = tables();
   expect([table, join(table, "..")].map((path) => statSync(path).mode & 0o777)).toEqual([0o600, 0o700]);
   chmodSync(table, 0o666);
   expect(find([local()])).toEqual([undefined]);
 });
 
-test("two runs at once keep each other's entries", async () => {
+test("two runs at once keep each other's entries", () => {
   const files = [0, 1].map((inode) => ({ ...local(), inode }));
   const runs = [cache(), cache()];
   for (const [at, digests] of runs.entries()) digests.find(files[at]);
-  for (const [at, digests] of runs.entries()) await remember([files[at]], sha256(`${at}`), digests);
+  for (const [at, digests] of runs.entries()) remember([files[at]], sha256(`${at}`), digests);
   expect(find(files)).toEqual([sha256("0"), sha256("1")]);
 });
 
-test("the cache has a fixed size: new entries push others out", async () => {
+test("the cache has a fixed size: new entries push others out", () => {
   const file = local();
   const inOneRow = Array.from({ length: 50 }, (_, at) => ({ ...file, device: 0, inode: at * 1_048_573 }));
-  await remember(inOneRow);
+  remember(inOneRow);
   expect(tables().map((path) => statSync(path).size)).toEqual([192]);
   expect(find(inOneRow).filter(Boolean)).toHaveLength(4);
   expect(find(inOneRow.slice(-1))).toEqual([sha256("old")]);
 });
 
-test("a long run saves as it goes", async () => {
+test("a long run saves as it goes", () => {
   const [file, digests] = [local(), cache()];
-  for (let inode = 0; inode < 10_000; inode += 1) (await digests.reading({ ...file, inode }))(sha256("old"));
+  for (let inode = 0; inode < 10_000; inode += 1) digests.reading({ ...file, inode }, -1)(sha256("old"));
   expect(find([{ ...file, inode: 0 }])).toEqual([sha256("old")]);
 });

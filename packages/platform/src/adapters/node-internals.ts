@@ -54,12 +54,36 @@ export async function compactHeap(): Promise<void> {
  * child gets only the descriptors that are named for it.
  */
 export function keepDescriptorsFromChildren(): void {
-  const ffi = process.platform === "linux" ? loadFfi() : undefined;
-  if (!ffi || !existsSync("/proc/self/fd")) return;
+  const fcntl = linuxFcntl();
+  if (!fcntl || !existsSync("/proc/self/fd")) return;
   const [setFlags, closeOnExec] = [2, 1];
-  using libc = ffi.dlopen(null, { fcntl: { arguments: ["i32", "i32", "i32"], return: "i32" } });
-  for (const fd of readdirSync("/proc/self/fd").map(Number))
-    if (fd > 2) libc.functions.fcntl(fd, setFlags, closeOnExec);
+  for (const fd of readdirSync("/proc/self/fd").map(Number)) if (fd > 2) fcntl(fd, setFlags, closeOnExec);
+}
+
+/**
+ * Whether the kernel confirms that no process has this file open or mapped for writing. It grants a read lease only
+ * then. Only Linux has leases, and only for the file's owner and for root.
+ *
+ * @param fd opened only for reading
+ */
+export function isProvenWithoutWriters(fd: number): boolean {
+  const fcntl = linuxFcntl();
+  const [setSignal, setLease, forReading, release, sigurg] = [10, 1024, 0, 2, 23];
+  // A writer that arrives before the release would otherwise end this process with SIGIO.
+  if (fcntl?.(fd, setSignal, sigurg) !== 0 || fcntl(fd, setLease, forReading) !== 0) return false;
+  fcntl(fd, setLease, release);
+  return true;
+}
+
+type Fcntl = (fd: number, command: number, argument: number) => number;
+
+/** The library stays loaded for the life of the process. */
+let libc: { readonly functions: { readonly fcntl: Fcntl } } | undefined;
+
+function linuxFcntl(): Fcntl | undefined {
+  if (process.platform !== "linux") return undefined;
+  libc ??= loadFfi()?.dlopen(null, { fcntl: { arguments: ["i32", "i32", "i32"], return: "i32" } });
+  return libc?.functions.fcntl;
 }
 
 /** Without the warning that it is experimental, which would be a plain line in a JSON log. */

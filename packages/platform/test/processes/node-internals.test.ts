@@ -154,6 +154,18 @@ function testInternalsOf(node: string): void {
   });
 
   // Mounts and direct I/O are only for Linux.
+  testOnLinux("a lease tells whether a file has a writer", () => {
+    const body = `
+      const directory = fs.mkdtempSync("/tmp/quorumfs-lease-");
+      const [writer, reader] = ["w", "r"].map((flags) => fs.openSync(directory + "/a", flags));
+      fs.rmSync(directory, { recursive: true });
+      const withWriter = internals.isProvenWithoutWriters(reader);
+      fs.closeSync(writer);
+      print([withWriter, internals.isProvenWithoutWriters(reader)]);
+    `;
+    expect(printedBy(body)).toEqual([false, true]);
+  });
+
   testOnLinux("a socket reads a device", () => {
     const body = `internals.deviceSocket(fs.openSync("/dev/random"), { buffer: Buffer.alloc(4), callback: print }).resume()`;
     expect(printedBy(body)).toBe(4);
