@@ -68,8 +68,10 @@ test("its replication continues from the state file", async () => {
 });
 
 test("its backup is restored, continued and pruned", async () => {
+  // The ids from after its recovery are too large to be kept, and a copy gets no rules.
+  const losses = "--allow-loss version-ids,lifecycle,settings";
   const restoredNotes = async (bucket: string) => {
-    await resultOf(cluster, directory, `backup restore ./backup history --to ${bucket}`);
+    await resultOf(cluster, directory, `backup restore ./backup history --to ${bucket} ${losses}`);
     return Buffer.from((await cluster.client.get(`${bucket}/notes`)).content).toString();
   };
   expect(await restoredNotes("before")).toBe("third");

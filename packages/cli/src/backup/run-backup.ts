@@ -16,7 +16,6 @@ import {
   type ByteSource,
   checkBucketName,
   countText,
-  type ErrorCode,
   formatBytes,
   invalidArgument,
   parseDuration,
@@ -30,7 +29,8 @@ import { progressLine } from "../output/progress-line.js";
 import { reporterOf } from "../output/reporter.js";
 import { tableText } from "../output/table.js";
 import { printable } from "../output/wording.js";
-import { partialSuccess, Reported } from "../transfer/for-each-file.js";
+import { Reported } from "../transfer/for-each-file.js";
+import { judgementOf, requireWhole } from "../transfer/judgement.js";
 import { splitRemote } from "../transfer/remote-files.js";
 import { TransferMeter } from "../transfer/transfer-meter.js";
 
@@ -39,11 +39,13 @@ type Arguments<Text extends string = never, Toggle extends string = never> = Rea
   { place: string } & Record<Text | "s3-endpoint" | "s3-region", string | undefined> & Record<Toggle, boolean>
 >;
 
+type LossFlags = Parameters<typeof judgementOf>[1];
 type KeysFlag = { readonly keys: boolean | undefined };
 
 export async function create(
   context: Context,
-  values: Arguments<"secrets-key", "plain-secrets" | "allow-plaintext" | "allow-unmounted" | "full"> &
+  values: Arguments<"secrets-key", "plain-secrets" | "allow-unmounted" | "full"> &
+    LossFlags &
     KeysFlag & { readonly buckets: readonly string[]; readonly live: boolean | undefined },
 ): Promise<void> {
   const { "secrets-key": keySource, "plain-secrets": isPlain, full } = values;
@@ -56,14 +58,8 @@ export async function create(
   // `"omitted"` saves the access keys without their secrets; undefined saves no keys at all.
   const keptSecrets = isPlain ? "plain" : (secretsKey ?? (hasKeys ? "omitted" : undefined));
   const secrets = values.keys === false ? undefined : keptSecrets;
-  const options = {
-    buckets,
-    secrets,
-    secretsKey,
-    allowsPlaintext: values["allow-plaintext"],
-    full,
-    live: values.live,
-  } as const;
+  const judgement = judgementOf(context, values);
+  const options = { buckets, secrets, secretsKey, full, live: values.live, judgement } as const;
   const result = await withRun(context, values, async (run) => {
     const { XDG_STATE_HOME, HOME } = context.environment;
     const state = XDG_STATE_HOME || (HOME ? join(HOME, ".local", "state") : undefined);
@@ -78,7 +74,7 @@ export async function create(
     `snapshot ${id}: ${countText(files, "file")} (${formatBytes(bytes)}) in ${countText(result.buckets.length, "bucket")}; ` +
       `${copied} copied, ${formatBytes(addedBytes)} added${unreadable > 0 ? `; ${unreadable} ${unreadable === 1 ? "file or range" : "files or ranges"} could not be read` : ""}`,
   );
-  if (!result.isWhole) throw reportedError(unreadable > 0 ? "corrupt" : "precondition_failed", partialSuccess);
+  requireWhole(judgement);
 }
 
 export async function list(context: Context, values: Arguments): Promise<void> {
@@ -102,7 +98,7 @@ export async function list(context: Context, values: Arguments): Promise<void> {
   for (const snapshot of snapshots) await rows.add(snapshot);
   await rows.end();
   for (const error of errors) printer.problem(error);
-  if (errors.length > 0) throw reportedError("corrupt");
+  if (errors.length > 0) throw reportedDamage();
 }
 
 export async function verify(context: Context, values: Arguments<"snapshot" | "secrets-key">): Promise<void> {
@@ -128,15 +124,13 @@ export async function verify(context: Context, values: Arguments<"snapshot" | "s
       ? `intact: ${checkedText}; ${formatBytes(readBytes)} read`
       : `damaged: ${damagedFiles} of ${checkedText}; \`quorumfs backup create --full\` makes an intact snapshot`,
   });
-  if (!isIntact) throw reportedError("corrupt");
+  if (!isIntact) throw reportedDamage();
 }
 
 export async function restore(
   context: Context,
-  values: Arguments<
-    "part" | "snapshot" | "to" | "secrets-key",
-    "overwrite" | "dry-run" | "files" | "allow-exposure" | "allow-plaintext"
-  > &
+  values: Arguments<"part" | "snapshot" | "to" | "secrets-key", "overwrite" | "dry-run" | "files"> &
+    LossFlags &
     KeysFlag,
 ): Promise<void> {
   const { snapshot, to, overwrite, keys, files, "dry-run": dryRun } = values;
@@ -145,17 +139,8 @@ export async function restore(
   if (to !== undefined && !remote) throw invalidArgument("--to needs the bucket to restore: PLACE BUCKET --to NAME");
   if (to?.includes("/")) throw invalidArgument("--to names a bucket; `quorumfs backup get` writes a local file");
   const part = remote && { bucket: remote.bucket, path: remote.rest, to: checkBucketName(to ?? remote.bucket) };
-  const options = {
-    snapshot,
-    part,
-    files,
-    keys,
-    overwrite,
-    dryRun,
-    allowsExposure: values["allow-exposure"],
-    allowsPlaintext: values["allow-plaintext"],
-    secretsKey: await secretsKeyOf(values),
-  };
+  const judgement = judgementOf(context, values);
+  const options = { snapshot, part, files, keys, overwrite, dryRun, judgement, secretsKey: await secretsKeyOf(values) };
   const result = await withRun(context, values, async (run) =>
     restoreSnapshot(run, await context.cluster({ failFast: false }), options),
   );
@@ -171,11 +156,7 @@ export async function restore(
       (refused > 0 ? `, ${refused} refused and left out` : ""),
   ];
   await context.printer.one({ ...result, dryRun }, lines.join("\n"));
-  if (conflicts + damaged + refused === 0) return;
-  throw reportedError(
-    damaged > 0 ? "corrupt" : "precondition_failed",
-    restored > 0 && !dryRun ? partialSuccess : undefined,
-  );
+  requireWhole(judgement);
 }
 
 export async function get(
@@ -267,6 +248,6 @@ async function secretsKeyOf({ "secrets-key": source }: Arguments<"secrets-key">)
   return source === undefined ? undefined : readKey(source);
 }
 
-function reportedError(code: ErrorCode, exitCode?: number): Reported {
-  return new Reported(new QuorumError({ code, message: "some files have problems" }), exitCode);
+function reportedDamage(): Reported {
+  return new Reported(new QuorumError({ code: "corrupt", message: "the backup is damaged" }));
 }

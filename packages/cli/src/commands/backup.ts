@@ -1,4 +1,5 @@
 import { command, group } from "../command.js";
+import { allowLossOption } from "../transfer/judgement.js";
 
 const text = { type: "string", requiresArg: true } as const;
 const toggle = { type: "boolean", default: false } as const;
@@ -25,10 +26,15 @@ const create = command({
   options: {
     "secrets-key": {
       ...text,
-      describe: "Keep the secrets of access keys, and files with AES256, encrypted with the key in this file",
+      describe:
+        "Keep the secrets of access keys, and the content of encrypted disks, encrypted with the key in this file",
     },
     "plain-secrets": { ...toggle, describe: "Keep the secrets unencrypted" },
-    "allow-plaintext": { ...toggle, describe: "Without --secrets-key, keep files with AES256 unencrypted" },
+    "allow-plaintext": {
+      ...toggle,
+      describe: "Without --secrets-key, keep the content of encrypted disks unencrypted",
+    },
+    ...allowLossOption,
     "allow-unmounted": { ...toggle, describe: "Write to PLACE although a disk that belongs there is not mounted" },
     keys: { type: "boolean", describe: "Include access keys", defaultDescription: "unless buckets are named" },
     full: { ...toggle, describe: "Copy every file again, to replace what is damaged in the backup" },
@@ -85,11 +91,15 @@ const restore = command({
   describe: "Bring back a snapshot, or one bucket, directory or file of it",
   details: `${placeHelp}\nNothing is deleted, and a file that differs is reported and left alone unless you add --overwrite.`,
   options: {
-    snapshot: { ...text, describe: "Id of the snapshot", defaultDescription: "the newest that has the bucket" },
+    snapshot: { ...text, describe: "Id of the snapshot", defaultDescription: "the newest, unless in doubt" },
     to: { ...text, describe: "Restore the bucket under this name" },
-    overwrite: { ...toggle, describe: "Replace files that differ, even newer ones" },
+    overwrite: { ...toggle, describe: "Replace files that differ or are damaged, even newer ones" },
     "allow-exposure": { ...toggle, describe: "Restore files even where others can read what was hidden from them" },
-    "allow-plaintext": { ...toggle, describe: "Restore files with AES256 although the cluster cannot encrypt them" },
+    "allow-plaintext": {
+      ...toggle,
+      describe: "Restore files from encrypted disks although this cluster cannot encrypt them",
+    },
+    ...allowLossOption,
     "dry-run": { ...toggle, describe: "Only show what would be done; -v names each file" },
     keys: {
       type: "boolean",
@@ -118,7 +128,7 @@ const get = command({
   describe: "Write one file of a snapshot to a local path; - is standard output",
   details: `${placeHelp}\nIt needs no cluster.`,
   options: {
-    snapshot: { ...text, describe: "Id of the snapshot", defaultDescription: "the newest that has the bucket" },
+    snapshot: { ...text, describe: "Id of the snapshot", defaultDescription: "the newest, unless in doubt" },
     overwrite: { ...toggle, describe: "Replace the local file if it exists" },
     "secrets-key": secretsKey,
     ...s3Options,

@@ -117,11 +117,11 @@ test("key create and key set accept an expiry, and a backup without secrets keep
   const key = async (line) => JSON.parse((await run(["key", ...line.split(" "), "-o", "json"])).out);
   const { expiresAt } = await key("create guest --allow read:uploads --expires 1h");
   expect((Date.parse(expiresAt) - Date.now()) / 3_600_000).toBeCloseTo(1, 1);
-  expect(await run(["backup", "create", bench.path("backup"), "uploads", "--keys"])).toEqual(
+  expect(await run(["backup", "create", bench.path("backup"), "uploads", "--keys", "--allow-loss=users"])).toEqual(
     expect.objectContaining({ code: 0 }),
   );
   await fs.keys.delete("guest");
-  expect(await run(["backup", "restore", bench.path("backup"), "--keys"])).toEqual(
+  expect(await run(["backup", "restore", bench.path("backup"), "--keys", "--allow-loss=users"])).toEqual(
     expect.objectContaining({ code: 0 }),
   );
   expect(await key("set guest --allow list:uploads")).toMatchObject({ allow: ["list:uploads"], expiresAt });

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { createSnapshot, directoryPlace, restoreSnapshot, verifySnapshots } from "@quorumfs/connectors/backup";
-import { dayMs, noop, QuorumError } from "@quorumfs/core";
+import { CopyJudgement, dayMs, noop, QuorumError } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { startCluster } from "@quorumfs/test-support";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
@@ -132,7 +132,8 @@ test("a run does not wait for the locks that stay in a place where it may not de
   for (const days of [1, 2]) {
     const clock = new VirtualClock({ wallMs: days * dayMs });
     const night = { ...run, clock, progress: { files: 0, bytes: 0 } };
-    expect(await createSnapshot(night, fs, { buckets: ["files"] })).toMatchObject({ isWhole: true });
+    const judgement = new CopyJudgement(new Set(), run.reporter);
+    expect(await createSnapshot(night, fs, { judgement, buckets: ["files"] })).toMatchObject({ isWhole: true });
   }
 });
 
@@ -194,8 +195,11 @@ test("a restore point that is pruned while it is read does not count as damaged"
   expect(await prunedMeanwhile((run, snapshot) => verifySnapshots(run, { snapshot, onDamage }))).toMatchObject({
     damagedFiles: 0,
   });
+  const judgement = new CopyJudgement(new Set(), { note: noop, problem: noop });
   const part = { bucket: "fleeting", path: "", to: "fleeting" };
-  await expect(prunedMeanwhile((run) => restoreSnapshot(run, fs, { part, files: true }))).rejects.toThrow("was pruned");
+  await expect(prunedMeanwhile((run) => restoreSnapshot(run, fs, { judgement, part, files: true }))).rejects.toThrow(
+    "was pruned",
+  );
 });
 
 test("`backup get` writes a file as it was at the moment, without a cluster, and never a damaged one", async () => {

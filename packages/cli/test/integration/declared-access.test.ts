@@ -118,12 +118,12 @@ test("a backup without secrets keeps all rights, and a key whose policy differs 
   const place = bench.path("backup");
   await fs.keys.create("zoe", { allow: ["read:docs"] });
   await fs.keys.create("a-service", { parent: "zoe", limit: (await keyNamed("alice-laptop"))?.limit });
-  await run(`backup create ${place}`);
+  await run(`backup create ${place} --allow-loss users`);
   const name = readdirSync(`${place}/snapshots`).find((file) => file.endsWith(".json"));
   expect(JSON.parse(readFileSync(`${place}/snapshots/${name}`, "utf8")).requires).toEqual(["policies"]);
   await other.access.setPolicy("own-folder", '{"Statement":{"Effect":"Allow","Action":"s3:*","Resource":"*"}}');
   const report = await run(`backup restore ${place}`, { on: 1 });
-  expect(report).toContain("access key alice is disabled, because group staff is not as in the backup");
+  expect(report).toContain("access key alice: it is disabled, because group staff is not as in the backup");
   expect(await other.access.groups()).toEqual(await fs.access.groups());
   expect(await keyNamed("alice", other)).toMatchObject({ groups: ["staff"], enabled: false });
   expect(await keyNamed("sso", other)).toMatchObject({ trust: { login: true }, enabled: false });

@@ -49,7 +49,7 @@ test("a backup has all other files, names the gap, and does not displace a compl
   expect(await readableIn("restored/dir")).toEqual(intact);
   expect(await run("backup", "get", local("backup"), "docs/dir/13", local("13"))).toMatchObject({ code: 7 });
   const restoreOne = (name: string) => run("backup", "restore", local("backup"), `docs/dir/${name}`, "--to", "one");
-  expect(await restoreOne("13")).toMatchObject({ ...incomplete, code: 7 });
+  expect(await restoreOne("13")).toMatchObject(incomplete);
   expect(await restoreOne(intact.find((name) => name > "13"))).toMatchObject({ code: 0 });
   expect((await run("backup", "prune", local("backup"), "--keep-last", "1")).stdout).toContain("2 snapshots kept");
 });
@@ -86,7 +86,7 @@ test("a snapshot's restore brings back the other files", async () => {
 
 test("an earlier backup replaces the lost files, but only with --overwrite", async () => {
   const restore = ["backup", "restore", local("backup"), "docs", "--snapshot", earlierBackup];
-  expect(await run(...restore)).toMatchObject({ code: 4, stderr: expect.stringContaining("has lost its record") });
+  expect(await run(...restore)).toMatchObject({ code: 9, stderr: expect.stringContaining("has lost its record") });
   expect(await run(...restore, "--overwrite")).toMatchObject({ code: 0 });
   expect(await readableIn("docs/dir")).toEqual(names);
 });

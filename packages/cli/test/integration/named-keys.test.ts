@@ -127,12 +127,9 @@ test("a restore into a bucket with a default names the unencrypted files, and re
   await run(`backup create ${bench.path("mixed")} mixed`);
   await fs.buckets.create("strict", { versioning: "enabled" });
   await run("bucket set strict --encryption aws:kms");
-  for (const [flags, code] of [
-    [" --dry-run", 4],
-    ["", 9],
-  ]) {
+  for (const flags of [" --dry-run", ""]) {
     expect(await run(`backup restore ${bench.path("mixed")} mixed --to strict${flags}`)).toMatchObject({
-      code,
+      code: 9,
       out: expect.stringMatching(/2 files.*3 refused/),
       err: expect.stringContaining("strict/a was not restored: it is not encrypted"),
     });

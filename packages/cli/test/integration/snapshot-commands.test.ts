@@ -134,7 +134,7 @@ test("a schedule is set, changed field by field and removed, and apply and a bac
   expect(await scheduleAfter()).toEqual({ every: "1h", keep: 3 });
 
   const { err } = await attempt(`backup restore ${bench.path("timed")} timed --to timed-copy`);
-  expect(err).toContain("timed-copy does not get the rules for snapshotSchedule");
+  expect(err).toContain("timed-copy: it lacks the saved snapshot schedule");
 });
 
 test.each([

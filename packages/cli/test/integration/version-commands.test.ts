@@ -126,11 +126,11 @@ test("a backup restores versions, markers, locks and settings, also into a partl
   expect([await create(), await create()]).toMatchObject([{ files: 6, copied: 4 }, { copied: 0 }]);
   await run(`backup verify ${place}`);
 
-  await run("bucket create resumed --versioning on");
+  await run("bucket create resumed --lock on");
   await fs.put("resumed/a", "1");
   const history = await historyOf("kept");
   for (const to of ["copy", "copy", "resumed", "kept"]) {
-    await run(`backup restore ${place} kept --to ${to}`);
+    await run(`backup restore ${place} kept --to ${to}${to === "resumed" ? " --allow-loss version-ids,settings" : ""}`);
     expect(await historyOf(to)).toEqual(history);
   }
   const locksOf = async (bucket) => JSON.parse(await run(`ls ${bucket} --versions -o json`)).map(({ lock }) => lock);
@@ -142,8 +142,11 @@ test("a backup restores versions, markers, locks and settings, also into a partl
   expect((await fs.buckets.settings("resumed")).settings.publicAccessBlock).toBeUndefined();
 
   await run("bucket create plain");
-  expect((await attempt(`backup restore ${place} kept --to plain`)).err).toContain("only current versions");
-  expect(await historyOf("plain")).toEqual(["a=3"]);
+  expect(await attempt(`backup restore ${place} kept --to plain`)).toMatchObject({
+    code: 9,
+    err: expect.stringMatching(/plain\/a is left out: it has a lock[^]*only current versions/),
+  });
+  expect(await historyOf("plain")).toEqual([]);
 });
 
 test("a restore keeps times and ids, also when it continues, unless a lifecycle rule would remove the file", async () => {
@@ -167,6 +170,10 @@ test("a restore keeps times and ids, also when it continues, unless a lifecycle 
   await run(`backup restore ${place} dated --to dated-copy`);
   expect(await namesOf("dated-copy")).toEqual(names);
   expect(await run(`cat dated-copy/a --version-id ${names[1][0]}`)).toBe("2");
+
+  await run("bucket create unversioned");
+  await run(`backup restore ${place} dated --to unversioned --allow-loss versions,version-ids,settings`);
+  expect(await historyOf("unversioned")).toEqual(["a=3", "old=old"]);
 
   await run("bucket create expiring --versioning on");
   await fs.buckets.setSettings("expiring", { lifecycle: [{ id: "year", expireDays: 365 }] });
@@ -211,9 +218,9 @@ test("a backup needs --overwrite to replace a file that was uploaded again and e
 
   const { code, err } = await attempt(`backup restore ${place} again`);
   expect(await historyOf("again")).toEqual(["changed=A", "deleted=A"]);
-  expect(code).toBe(4);
-  expect(err).toContain("again/deleted may be partly restored");
-  await run(`backup restore ${place} again --overwrite`);
+  expect(code).toBe(9);
+  expect(err).toMatch(/again\/deleted: .* may be partly restored/);
+  await run(`backup restore ${place} again --overwrite --allow-loss version-ids`);
   expect(await historyOf("again")).toEqual(["changed=B", "changed=A", "deleted=", "deleted=A"]);
 });
 

@@ -237,7 +237,11 @@ test("a reader's backup is of one moment, and the reader can delete only its own
   await snapshots.create("ledger", { name: "monday" });
   await snapshots.create("ledger", { name: "running", temporary: true });
   const [saver, partial] = [await loggedIn("saver", "read,list:ledger"), await loggedIn("part", "read,list:ledger/a")];
-  const backup = `backup create ${bench.path("ledger")} --no-keys --full -o json`;
+  expect(await saver.run(`backup create ${bench.path("all")} --no-keys`)).toMatchObject({
+    code: 9,
+    err: expect.stringContaining("may not see all"),
+  });
+  const backup = `backup create ${bench.path("ledger")} ledger --full -o json`;
   const whole = JSON.parse((await saver.run(backup)).out);
   expect(whole).toMatchObject({ selection: ["ledger"], copied: 1, live: [], isWhole: true });
   for (const line of [
@@ -292,14 +296,17 @@ test("a restore gets past the bucket's own Deny and keeps it, also under another
   await buckets.setSettings("frozen", { policy: policyOf(everybodyReads, denialIn("frozen")) });
   await keys.create("intern", { allow: ["read:*"] });
   await output(`backup create ${bench.path("backup")} frozen`);
-  await output(`backup restore ${bench.path("backup")} frozen --to copy`);
+  expect(await admin(`backup restore ${bench.path("backup")} frozen --to copy`)).toMatchObject({
+    code: 9,
+    err: expect.stringContaining("lacks the saved policy"),
+  });
   expect((await buckets.settings("copy")).settings.policy).toBe(policyOf(denialIn("copy")));
   expect(await reads("intern", "copy/a")).toBe(true);
 
   const hiding = { ...readDocs, Effect: "Deny", Resource: "arn:aws:s3:::frozen/*" };
   await access.setPolicy("hide", policyOf(hiding));
   await keys.create("script", { parent: "admin", limit: policyOf({ ...readDocs, Resource: "*" }, hiding) });
-  const restore = `backup restore ${bench.path("backup")} frozen --to closed`;
+  const restore = `backup restore ${bench.path("backup")} frozen --to closed --allow-loss settings`;
   const readers = () => Promise.all(["admin", "intern", "script"].map((who) => reads(who, "closed/a")));
   expect(await admin(restore)).toMatchObject({ code: 0, err: expect.stringContaining("bucket set closed --open") });
   await output(restore);
@@ -307,7 +314,7 @@ test("a restore gets past the bucket's own Deny and keeps it, also under another
   await output("bucket set closed --open");
   expect(await readers()).toEqual([true, true, true]);
   expect((await buckets.settings("closed")).settings.policy).toBe(policyOf(denialIn("closed")));
-  expect(await admin(restore)).toMatchObject({ code: 4, err: expect.stringContaining("policy hide has a Deny") });
+  expect(await admin(restore)).toMatchObject({ code: 9, err: expect.stringContaining("policy hide has a Deny") });
   await output(`${restore} --allow-exposure`);
   await output(`backup restore ${bench.path("backup")} frozen`);
   await keys.delete("script");
@@ -325,10 +332,10 @@ test("neither a restore nor replicate brings hidden files into an open bucket", 
   await buckets.setSettings("in-use", { policy: policyOf(statement("Allow", "in-use")) });
   await output(`backup create ${bench.path("hidden")} payroll diary`);
   const restore = (line: string, run = admin) => run(`backup restore ${bench.path("hidden")} ${line}`);
-  expect(await restore("payroll --to in-use")).toMatchObject({ code: 4, err: expect.stringContaining("has a Deny") });
-  expect(await restore("diary --to in-use")).toMatchObject({ code: 4, err: expect.stringContaining("is public") });
+  expect(await restore("payroll --to in-use")).toMatchObject({ code: 9, err: expect.stringContaining("has a Deny") });
+  expect(await restore("diary --to in-use")).toMatchObject({ code: 9, err: expect.stringContaining("is public") });
   await expect(cluster.admin.stat("in-use/a")).rejects.toMatchObject({ code: "not_found" });
-  expect(await restore("payroll --to empty")).toMatchObject({ code: 0 });
+  expect(await restore("payroll --to empty --allow-loss settings")).toMatchObject({ code: 0 });
   expect(await reads("intern", "empty/a")).toBe(false);
 
   // Only an operator can read the named policies.
@@ -403,7 +410,7 @@ test("a file whose tags a Deny hides passes for whole neither in a backup nor in
   const partly = (text: string) => ({ code: 9, err: expect.stringContaining(text) });
   // The second run reads no file.
   for (const _ of [1, 2])
-    expect(await admin(`backup create ${place} tagged`)).toMatchObject(partly("1 file of tagged"));
+    expect(await admin(`backup create ${place} tagged`)).toMatchObject(partly("bucket tagged: saved 1 file"));
   expect(await admin(`backup restore ${place} tagged --to untagged`)).toMatchObject(partly("--allow-exposure"));
   expect(await replicate()).toMatchObject(partly("may not read the tags"));
   for (const name of ["untagged", "tagged-copy"])
@@ -433,7 +440,7 @@ test("only an operator's restore brings back a version of a named key that is un
   const connectTo = () => connect({ endpoints: [cluster.endpoint], login, timeoutMs: 60_000 });
   const restore = `backup restore ${bench.path("sealed")} sealed`;
   expect(await bench.run(restore.split(" "), { connectTo })).toMatchObject({
-    code: 4,
+    code: 9,
     err: expect.stringContaining(`kms keep main ${version}`),
   });
   expect(await admin(restore)).toMatchObject({ code: 0, err: expect.stringContaining("is needed again") });

@@ -1,4 +1,4 @@
-/** Objects whose SSE-S3 the disks provide become plain text neither in a backup nor in another store. */
+/** What the disks encrypt becomes plain text in no backup, and objects with SSE-S3 in no other store either. */
 import { randomBytes } from "node:crypto";
 import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
@@ -73,18 +73,19 @@ function linesIn(place: string): string[] {
 
 const contentOf = async ({ fs }, name: string) => Buffer.from((await fs.get(name)).content);
 
-test("a backup encrypts them with its key, or leaves them out, and a restore brings them back", async () => {
+test("a backup encrypts all content with its key, or is refused, and a restore brings them back", async () => {
   const { run, bench } = encrypted;
   const [place, key, otherKey] = [bench.path("backup"), keyFile("backup"), keyFile("other")];
   mkdirSync(place);
   chmodSync(place, 0o755);
   expect(await run(`backup create ${place}`)).toMatchObject({
-    code: 9,
-    err: expect.stringContaining("left out 2 files of mixed"),
+    code: 4,
+    err: expect.stringMatching(/--secrets-key.*--allow-plaintext/),
   });
-  expect(statSync(place).mode & 0o777).toBe(0o700);
+  expect(readdirSync(place)).toEqual([]);
   expect(await run(`backup create ${place} --secrets-key ${key}`)).toMatchObject({ code: 0 });
-  expect(linesIn(place)).toEqual([open]);
+  expect(statSync(place).mode & 0o777).toBe(0o700);
+  expect(linesIn(place)).toEqual([]);
   expect((await run(`backup create ${place} --secrets-key ${key} --no-keys`)).out).toContain("; 0 copied");
   expect(await run(`backup verify ${place}`)).toMatchObject({ code: 0 });
   expect(await run(`backup verify ${place} --secrets-key ${otherKey}`)).toMatchObject({ code: 2 });
@@ -112,7 +113,18 @@ test("plain text that a backup has from earlier goes with its restore point", as
   expect(linesIn(place)).toEqual([asked, open]);
   await run(`backup create ${place} mixed --secrets-key ${keyFile("later")}`);
   await run(`backup prune ${place} --keep-last 1`);
-  expect(linesIn(place)).toEqual([open]);
+  expect(linesIn(place)).toEqual([]);
+});
+
+test("a file that `put` has written over one with AES256 is encrypted in the backup too", async () => {
+  const { run, bench, fs, s3 } = encrypted;
+  await fs.buckets.create("replaced");
+  await s3("PutObject", { Bucket: "replaced", Key: "a", Body: "old", ServerSideEncryption: "AES256" });
+  await bench.write({ a: asked });
+  expect(await run(`put ${bench.path("a")} replaced/a`)).toMatchObject({ code: 0 });
+  const place = bench.path("replaced");
+  expect(await run(`backup create ${place} replaced --secrets-key ${keyFile("put")}`)).toMatchObject({ code: 0 });
+  expect(linesIn(place)).toEqual([]);
 });
 
 test.each([
@@ -144,12 +156,11 @@ test("a second site with plain disks gets only the other files, and says why", a
 });
 
 test("a file keeps the AES256 of its bucket's default when it is copied to another bucket", async () => {
-  const { run, bench, fs } = encrypted;
+  const { run, fs, s3 } = encrypted;
   await fs.buckets.create("other");
   for (const from of ["vault/a", "mixed/open"]) expect(await run(`cp ${from} other/`)).toMatchObject({ code: 0 });
-  const place = bench.path("copied");
-  expect(await run(`backup create ${place} other --secrets-key ${keyFile("copy")}`)).toMatchObject({ code: 0 });
-  expect(linesIn(place)).toEqual([open]);
+  const encryptionOf = async (Key) => (await s3("HeadObject", { Bucket: "other", Key })).ServerSideEncryption;
+  expect([await encryptionOf("a"), await encryptionOf("open")]).toEqual(["AES256", undefined]);
 });
 
 test("a DataNode without encryption joins only if that is meant, and then makes no copy plain text", async () => {
@@ -164,7 +175,7 @@ test("a DataNode without encryption joins only if that is meant, and then makes 
 
   const place = bench.path("joined");
   expect(await run(`backup create ${place} mixed vault --secrets-key ${keyFile("last")}`)).toMatchObject({ code: 0 });
-  expect(linesIn(place)).toEqual([open]);
+  expect(linesIn(place)).toEqual([]);
   await plain.fs.buckets.create("later");
   const replicate = `replicate vault quorumfs://${plain.site.endpoints}/later --once --state-file ${place}.json`;
   expect(await run(replicate)).toMatchObject({ code: 9, err: expect.stringContaining("--allow-plaintext") });

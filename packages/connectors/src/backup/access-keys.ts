@@ -1,7 +1,15 @@
 /** The access keys in a snapshot. Encrypted ones are a compact JWE (RFC 7516), which any JOSE library can open. */
 import { createCipheriv, createDecipheriv } from "node:crypto";
 import type { ExportedAccessKey, QuorumFs } from "@quorumfs/client";
-import { invalidArgument, isGatewayKeyName, QuorumError, type Random } from "@quorumfs/core";
+import {
+  anonymousName,
+  type CopyJudgement,
+  countText,
+  invalidArgument,
+  isGatewayKeyName,
+  QuorumError,
+  type Random,
+} from "@quorumfs/core";
 import type { SavedKeys, Snapshot } from "./format.js";
 import type { BackupRun } from "./run.js";
 
@@ -16,7 +24,7 @@ type SavedAccess = Pick<Snapshot, "keys" | "policies" | "groups">;
 export async function saveKeys(
   run: BackupRun,
   cluster: QuorumFs,
-  secrets: Secrets,
+  { secrets, judgement }: { readonly secrets: Secrets; readonly judgement: CopyJudgement },
 ): Promise<{ readonly saved: SavedAccess; readonly hasPolicies: boolean }> {
   const allKeys: readonly ExportedAccessKey[] =
     secrets === "omitted"
@@ -30,8 +38,10 @@ export async function saveKeys(
   const policies = await cluster.access.policies(run.call);
   // Gateway keys are not backed up: each is tied to a certificate that no other cluster accepts.
   const list = allKeys.filter(({ name }) => !isGatewayKeyName(name));
-  if (secrets === "omitted" && list.length > 0) {
-    run.reporter.note("the secrets of the access keys are not backed up; add --secrets-key FILE to keep them");
+  const withSecrets = list.filter(({ name }) => name !== anonymousName);
+  if (secrets === "omitted" && withSecrets.length > 0) {
+    const message = "the backup lacks the secrets; add --secrets-key FILE to keep them";
+    judgement.lose({ part: "users", subject: countText(withSecrets.length, "access key"), message });
   }
   const keys: SavedKeys =
     typeof secrets === "string"

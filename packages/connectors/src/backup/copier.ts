@@ -6,12 +6,13 @@ import type { BucketInfo, QuorumFs, ReadResult } from "@quorumfs/client";
 import {
   type ByteSource,
   comparePaths,
+  type CopyJudgement,
   countText,
   gapError,
+  hasEnvelope,
   isContentHash,
   ListingGaps,
   QuorumError,
-  reliesOnDisks,
   s3EnvelopeAttribute,
   Semaphore,
 } from "@quorumfs/core";
@@ -38,8 +39,6 @@ const extentTextBytes = 100;
 const checkpointEveryMs = 5000;
 /** Up to here, a second listing costs less than a snapshot. */
 const relistedFilesMax = 2000;
-const plaintextAdvice =
-  "AES256 from the disks would be plain text in the backup; add --secrets-key FILE, or --allow-plaintext";
 
 type StoredContent = Pick<Entry, "sha256" | "content" | "sealed">;
 
@@ -65,8 +64,8 @@ interface CopierDeps {
   /** The newest known index of each bucket. */
   readonly indexes: Map<string, readonly Page[]>;
   readonly key: ContentKey | undefined;
-  /** False also if that may be ignored. */
-  readonly isAnyDiskEncrypted: boolean;
+  readonly areDisksEncrypted: boolean;
+  readonly judgement: CopyJudgement;
 }
 
 export class Copier {
@@ -106,7 +105,7 @@ export class Copier {
     if (saved.length < files || saved.some(({ lacksAttributes }) => lacksAttributes)) return undefined;
     const isListedAsSaved = async (): Promise<boolean> => {
       let count = 0;
-      for await (const batch of this.#batches(info, listHistories(cluster, info, run.call), saved)) {
+      for await (const batch of this.#batches(listHistories(cluster, info, run.call), saved)) {
         const isReusable = this.#reuseTest(batch);
         for (const { file, stored } of batch) {
           if (!isReusable(stored) || JSON.stringify(entryOf(file, stored)) !== JSON.stringify(saved[count]))
@@ -130,21 +129,22 @@ export class Copier {
 
   async #copyBucket(info: BucketInfo, readAs: string | undefined): Promise<Index> {
     const bucket = info.name;
-    const { run, cluster, repository, lock, indexes } = this.#deps;
+    const { run, cluster, repository, lock, indexes, judgement } = this.#deps;
     const earlierPages = indexes.get(bucket) ?? [];
     const pages: Page[] = [];
-    const found = new ListingGaps((gap) => run.reporter.problem(gapError(bucket, [gap])));
+    const found = new ListingGaps((gap) =>
+      judgement.lose({ part: "content", subject: "a range of files", message: gapError(bucket, [gap]).message }),
+    );
     const options = { ...run.call, onGap: found.add };
     const histories =
       readAs === undefined
         ? listHistories(cluster, info, options)
         : listHistoriesAt(cluster, { ...info, readAs }, options);
-    let [leftOut, incomplete] = [0, 0];
-    for await (const batch of this.#batches(info, histories, this.#entriesOf(earlierPages))) {
+    let incomplete = 0;
+    for await (const batch of this.#batches(histories, this.#entriesOf(earlierPages))) {
       lock.check();
       const copiedBefore = this.copied;
       const entries = await this.#store(info, batch);
-      leftOut += entries.filter(({ error }) => error === plaintextAdvice).length;
       incomplete += entries.filter(({ lacksAttributes, error }) => lacksAttributes && error === undefined).length;
       this.#noteFeatures(entries);
       if (entries.length === 0) continue;
@@ -158,25 +158,23 @@ export class Copier {
     }
     indexes.set(bucket, pages);
     const gaps = found.all;
-    this.unreadable += gaps.length + leftOut + incomplete;
+    this.unreadable += gaps.length + incomplete;
     if (incomplete > 0) {
       this.hasHidden = true;
-      const message = `saved ${countText(incomplete, "file")} of ${bucket} without the tags or the ACL, which this key may not read; ${hiddenAttributesAdvice}`;
-      run.reporter.problem(new QuorumError({ code: "permission_denied", message }));
-    }
-    if (leftOut > 0) {
-      const message = `left out ${countText(leftOut, "file")} of ${bucket}, since ${plaintextAdvice}`;
-      run.reporter.problem(new QuorumError({ code: "precondition_failed", message }));
+      const message = `saved ${countText(incomplete, "file")} without the tags or the ACL, which this key may not read; ${hiddenAttributesAdvice}`;
+      // The entry's mark keeps the protection: a restore leaves such a file out.
+      judgement.lose({ part: "tags", subject: `bucket ${bucket}`, message });
     }
     return { pages, ...(gaps.length > 0 && { gaps }) };
   }
 
-  #needsKey({ encryption }: BucketInfo, file: ListedFile): boolean {
-    return reliesOnDisks(file, { encryption, isAnyDiskEncrypted: this.#deps.isAnyDiskEncrypted });
+  /** Readers get what only the disks encrypt as plain text. @returns undefined if the file is saved as it is read */
+  #keyFor(file: ListedFile): ContentKey | undefined {
+    const { key, areDisksEncrypted } = this.#deps;
+    return areDisksEncrypted && file.size > 0 && !hasEnvelope(file) ? key : undefined;
   }
 
   async *#batches(
-    info: BucketInfo,
     histories: AsyncIterable<History<ListedFile>>,
     earlierEntries: AsyncIterable<Entry> | Iterable<Entry>,
   ): AsyncGenerator<readonly Candidate[]> {
@@ -190,7 +188,7 @@ export class Copier {
       const byEtag = new Map(entries?.map((entry) => [entry.etag, entry]));
       for (const file of versions) {
         const earlier = file.isDeleteMarker ? noContent : byEtag.get(file.etag);
-        const needsKey = this.#needsKey(info, file);
+        const needsKey = this.#keyFor(file) !== undefined;
         const fits = earlier?.sealed ? earlier.sealed.key === key?.fingerprint : !needsKey;
         const stored = fits ? earlier : undefined;
         const exposedIn = needsKey && earlier && !earlier.sealed ? earlier.content.map(({ pack }) => pack) : [];
@@ -244,7 +242,7 @@ export class Copier {
 
   /** @returns undefined if the file was deleted meanwhile */
   async #copy(info: BucketInfo, listed: ListedFile, stored: StoredContent | undefined): Promise<Entry | undefined> {
-    const { run, cluster } = this.#deps;
+    const { run, cluster, judgement } = this.#deps;
     const release = await this.#memory.acquire(Math.min(listed.size, packsAtOnce * packBytesMax));
     try {
       const read = (versionId?: string) => cluster.read(listed.name, { ...run.call, versionId, ciphertext: true });
@@ -252,8 +250,8 @@ export class Copier {
       if (!source) return undefined;
       const { file } = source;
       // By what was read, which may be newer than the listing.
-      const newContent = await (this.#needsKey(info, file) ? this.#addSealed(source) : this.#add(source));
-      if (!newContent) return failedEntry(listed, plaintextAdvice);
+      const key = this.#keyFor(file);
+      const newContent = await (key ? this.#addSealed(source, key) : this.#add(source));
       run.reporter.detail(`copied ${info.name}/${file.path}`);
       this.copied += 1;
       const { attributes, hasHiddenAttributes } = file;
@@ -262,9 +260,9 @@ export class Copier {
       const error = rethrowUnlessCorrupt(thrown);
       // With `stored`, the file was only being moved out of a mostly unused pack, so keep its earlier copy.
       if (stored) return entryOf(listed, stored);
-      run.reporter.problem(error);
+      judgement.lose({ part: "content", subject: `${info.name}/${listed.path}`, message: error.message });
       this.unreadable += 1;
-      return failedEntry(listed, error.message);
+      return { ...entryOf(listed, { sha256: "", content: [] }), error: error.message };
     } finally {
       run.progress.files += 1;
       release();
@@ -280,12 +278,10 @@ export class Copier {
     throw corruptError(`the content of ${name} does not match its SHA-256`);
   }
 
-  /** @returns undefined if there is no key */
-  #addSealed(source: ReadResult): Promise<StoredContent | undefined> {
-    const { run, key } = this.#deps;
+  #addSealed(source: ReadResult, key: ContentKey): Promise<StoredContent> {
+    const { run } = this.#deps;
     const { size, etag } = source.file;
     return downloading(source, async (content) => {
-      if (!key) return undefined;
       // The download checks an etag that is a digest.
       using hash = isContentHash(etag) ? undefined : streamingHash("sha256", size);
       const sealed = key.seal(hash ? hashed(content, hash) : content, size, run.random);
@@ -294,10 +290,6 @@ export class Copier {
       return { ...stored, sha256: digest, sealed: { key: key.fingerprint, sha256: stored.sha256 } };
     });
   }
-}
-
-function failedEntry(file: ListedFile, error: string): Entry {
-  return { ...entryOf(file, { sha256: "", content: [] }), error };
 }
 
 function entryOf(file: ListedFile, stored: StoredContent): Entry {

@@ -3,7 +3,14 @@
  * previous snapshot.
  */
 import type { BucketInfo, QuorumFs } from "@quorumfs/client";
-import { invalidArgument, isBasicPolicy, QuorumError } from "@quorumfs/core";
+import {
+  type CopyJudgement,
+  type CopyLoss,
+  invalidArgument,
+  isBasicPolicy,
+  lossError,
+  QuorumError,
+} from "@quorumfs/core";
 import { inParallel } from "../in-parallel.js";
 import { unlessMissing } from "../unless-missing.js";
 import { addPermissionAdvice, saveKeys, type Secrets } from "./access-keys.js";
@@ -15,7 +22,6 @@ import {
   type Snapshot,
   envelopesFeature,
   hiddenFeature,
-  isWhole,
   liveNotes,
   policiesFeature,
   sealedFeature,
@@ -35,13 +41,13 @@ export interface CreateOptions {
   readonly buckets: readonly string[];
   /** How to store the secrets of access keys; if undefined, no keys are backed up. */
   readonly secrets: Secrets | undefined;
-  /** Encrypts the files whose SSE-S3 the disks provide. Without it, they are left out, unless `allowsPlaintext`. */
+  /** Encrypts the content that the cluster has on encrypted disks. */
   readonly secretsKey: Uint8Array | undefined;
-  readonly allowsPlaintext: boolean;
   /** Reuses nothing from earlier snapshots, so damaged objects get replaced. */
   readonly full: boolean;
   /** True: reads the buckets while they change. False: each at one moment, or fails. Default: that where possible. */
   readonly live?: boolean | undefined;
+  readonly judgement: CopyJudgement;
 }
 
 export interface CreateResult extends SnapshotSummary {
@@ -52,14 +58,28 @@ export interface CreateResult extends SnapshotSummary {
   readonly isWhole: boolean;
 }
 
+const plaintextLoss: CopyLoss = {
+  part: "encryption",
+  subject: "every file",
+  message: "the cluster's disks are encrypted, and the backup would be plain text; add --secrets-key FILE",
+};
+
 /**
- * Creates a snapshot. A file that cannot be read, or a gap in a listing, is reported and counted in `unreadable`; after
- * any other failure, there is no snapshot.
+ * Creates a snapshot. A file that cannot be read, or a gap in a listing, goes to the judgement and counts in
+ * `unreadable`; after any other failure, there is no snapshot.
  */
 export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options: CreateOptions): Promise<CreateResult> {
   const { call, clock } = run;
+  const { secrets, judgement } = options;
   const startedAt = isoTime(clock.wallMs());
   const status = await cluster.status(call);
+  // A DataNode that has joined without encryption does not end the duty to encrypt.
+  const areDisksEncrypted = cluster.buckets.areEncrypted("some");
+  const key = options.secretsKey && new ContentKey(options.secretsKey);
+  if (areDisksEncrypted && !key) {
+    if (judgement.verdictOn("encryption") !== "allowed") throw lossError(plaintextLoss);
+    judgement.lose(plaintextLoss);
+  }
   const named = [...new Set(options.buckets)].sort();
   const infos = await (named.length === 0
     ? cluster.buckets.list(call)
@@ -68,8 +88,11 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
   // The list leaves out the buckets in which the key has no right.
   const mayMissBuckets = named.length === 0 && status.key?.allow.every((rule) => !rule.endsWith(":*"));
   const selection = mayMissBuckets ? names.toSorted() : named;
-  if (mayMissBuckets) run.reporter.note(`this key may not see all buckets, so the backup has only ${names.join(", ")}`);
-  const access = options.secrets && (await saveKeys(run, cluster, options.secrets).catch(addPermissionAdvice));
+  if (mayMissBuckets) {
+    const message = `this key may not see all, so the backup has only ${names.join(", ")}; name the buckets that you want`;
+    judgement.lose({ part: "content", subject: "other buckets", message });
+  }
+  const access = secrets && (await saveKeys(run, cluster, { secrets, judgement }).catch(addPermissionAdvice));
   const repository = await Repository.openOrCreate(run.place);
   return withLock(run, "create", async (lock) => {
     await refuseOwnBucket(run, cluster, { names, lock });
@@ -80,12 +103,20 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
     const newest = await newestBuckets(repository, options.full ? [] : names.filter((name) => !indexes.has(name)));
     for (const [name, { pages }] of newest) indexes.set(name, pages);
     const packs = options.full ? new Map<string, number>() : await repository.packs();
-    const key = options.secretsKey && new ContentKey(options.secretsKey);
-    const isAnyDiskEncrypted = cluster.buckets.areEncrypted("some") && (key !== undefined || !options.allowsPlaintext);
     // After a failure in one bucket, the others are not copied to their end.
     const failure = new AbortController();
     const copying = { ...run, call: { ...call, signal: AbortSignal.any([call.signal, failure.signal]) } };
-    const copier = new Copier({ run: copying, cluster, repository, lock, packs, indexes, key, isAnyDiskEncrypted });
+    const copier = new Copier({
+      run: copying,
+      cluster,
+      repository,
+      lock,
+      packs,
+      indexes,
+      key,
+      areDisksEncrypted,
+      judgement,
+    });
     const moments = new Moments({ run, cluster, clusterId: status.clusterId, lock, live: options.live });
     await moments.deleteLeftovers();
     const buckets = new Array<SavedBucket>(infos.length);
@@ -109,9 +140,9 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
       throw failure.signal.reason ?? thrown;
     });
     const failed = buckets.filter(({ live }) => live?.isFailure);
-    for (const note of liveNotes(failed)) {
-      const message = `${note}; mend that, or accept it with --live`;
-      run.reporter.problem(new QuorumError({ code: "precondition_failed", message }));
+    for (const { name, live } of failed) {
+      const message = `its backup is not of one moment: ${live?.reason}; mend that, or accept it with --live`;
+      judgement.lose({ part: "content", subject: `bucket ${name}`, message });
     }
     for (const note of options.live ? [] : liveNotes(buckets.filter((one) => !failed.includes(one))))
       run.reporter.note(note);
@@ -140,7 +171,7 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
     const otherIndexes = selection.length === 0 ? [] : checkpoint.filter(({ name }) => !names.includes(name));
     // Ignore failures: a leftover checkpoint only costs time.
     await repository.writeCheckpoint(otherIndexes).catch(() => undefined);
-    return { ...summaryOf(id, snapshot), copied, addedBytes: writer.addedBytes, isWhole: isWhole(snapshot) };
+    return { ...summaryOf(id, snapshot), copied, addedBytes: writer.addedBytes, isWhole: judgement.isWhole };
   });
 }
 

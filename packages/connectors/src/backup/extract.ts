@@ -1,13 +1,13 @@
 /** Reads one file from a backup, without a cluster. */
 import { type ByteSource, comparePaths, gapOfFile, gapsOverlap, hasEnvelope, QuorumError } from "@quorumfs/core";
+import { chooseSnapshot } from "./choose-snapshot.js";
 import { readContents } from "./content.js";
 import { corruptError, Repository } from "./repository.js";
-import { chooseSnapshot } from "./restore.js";
 import type { BackupRun } from "./run.js";
 import { ContentKey, keyRefusal, openedContent } from "./sealed-content.js";
 
 interface ExtractOptions {
-  /** The id of the snapshot. Default: the newest that has the bucket. */
+  /** The id of the snapshot. Default: the newest that has the bucket, unless that is in doubt. */
   readonly snapshot: string | undefined;
   readonly bucket: string;
   readonly path: string;
@@ -24,7 +24,7 @@ export async function extractFile(
   const { bucket, path, write } = options;
   const name = `${bucket}/${path}`;
   const repository = await Repository.open(run.place);
-  const { id, snapshot } = await chooseSnapshot(repository, { snapshot: options.snapshot, part: { bucket } });
+  const { id, snapshot } = await chooseSnapshot(repository, { id: options.snapshot, bucket });
   const saved = snapshot.buckets.find((one) => one.name === bucket);
   const page = saved?.pages.find(({ first, last }) => comparePaths(first, path) <= 0 && comparePaths(path, last) <= 0);
   const entry = page && (await repository.readPage(page)).findLast((version) => version.path === path);

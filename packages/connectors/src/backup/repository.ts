@@ -46,6 +46,10 @@ export function corruptError(message: string): QuorumError {
   return new QuorumError({ code: "corrupt", message });
 }
 
+export function notFoundError(message: string): QuorumError {
+  return new QuorumError({ code: "not_found", message });
+}
+
 /** For `catch`: returns a `corrupt` error, and rethrows any other error. */
 export function rethrowUnlessCorrupt(thrown: unknown): QuorumError {
   if (thrown instanceof QuorumError && thrown.code === "corrupt") return thrown;

@@ -4,8 +4,15 @@
  * cluster secret or root user, which whoever has the lost machine knows.
  */
 import { isDeepStrictEqual } from "node:util";
-import type { ExportedAccessKey, QuorumFs } from "@quorumfs/client";
-import { anonymousName, isAllowedInCluster, isOfClusterSecret, newKeyPair, parseAccessRule } from "@quorumfs/core";
+import type { AccessKeyInfo, ExportedAccessKey, QuorumFs } from "@quorumfs/client";
+import {
+  anonymousName,
+  type CopyJudgement,
+  isAllowedInCluster,
+  isOfClusterSecret,
+  newKeyPair,
+  parseAccessRule,
+} from "@quorumfs/core";
 import type { Snapshot } from "./format.js";
 import { denialsOf } from "./restore-policy.js";
 import type { BackupRun } from "./run.js";
@@ -15,6 +22,7 @@ interface SavedAccess {
   /** Decrypted. */
   readonly keys: readonly ExportedAccessKey[];
   readonly dryRun: boolean;
+  readonly judgement: CopyJudgement;
 }
 
 /** @returns the names of what was created */
@@ -29,9 +37,9 @@ export async function restoreAccess(
 
 /** `different` has those that mean something else in the cluster, as `policy NAME` and `group NAME`. */
 async function restoreDocuments(
-  { call, reporter }: BackupRun,
+  { call }: BackupRun,
   { access }: QuorumFs,
-  { snapshot, dryRun }: SavedAccess,
+  { snapshot, dryRun, judgement }: SavedAccess,
 ) {
   const result = { policies: new Array<string>(), groups: new Array<string>(), different: new Set<string>() };
   const parse = (policy: string): unknown => JSON.parse(policy.trim());
@@ -53,7 +61,8 @@ async function restoreDocuments(
     const hasOtherPolicy = group.policies.some((name) => result.different.has(`policy ${name}`));
     if (hasOtherPolicy || !isDeepStrictEqual(existing ?? group, group)) result.different.add(`group ${group.name}`);
   }
-  for (const document of result.different) reporter.note(`${document} is not as in the backup, and stays as it is`);
+  for (const subject of result.different)
+    judgement.lose({ part: "users", subject, message: "it is not as in the backup, and stays as it is" });
   return result;
 }
 
@@ -64,7 +73,7 @@ async function restoreDocuments(
 async function restoreKeys(
   { call, reporter, random }: BackupRun,
   cluster: QuorumFs,
-  { snapshot, keys, dryRun }: SavedAccess,
+  { snapshot, keys, dryRun, judgement }: SavedAccess,
   different: ReadonlySet<string>,
 ): Promise<string[]> {
   const existingKeys = await cluster.keys.list(call);
@@ -74,6 +83,11 @@ async function restoreKeys(
   /** The name that each key of the backup has in the cluster. */
   const presentNames = new Map<string, string>();
   const restoredNames: string[] = [];
+  const lose = (name: string, message: string) =>
+    judgement.lose({ part: "users", subject: `access key ${name}`, message });
+  // "anonymous" holds the rules for requests without a key, so it needs no secret.
+  const lacksSecret = (name: string) => snapshot.keys?.secrets === "omitted" && name !== anonymousName;
+  const noSecret = (name: string) => `the backup lacks its secret; \`quorumfs key rotate ${name}\` gives it a new one`;
   for (const key of [...keys.filter(({ parent }) => !parent), ...keys.filter(({ parent }) => parent)]) {
     const sameNameKey = byName.get(key.name);
     // This is the same key, perhaps rotated or revoked since the backup, so leave it alone.
@@ -83,6 +97,10 @@ async function restoreKeys(
         : key.pairs.map(({ accessKey }) => nameById.get(accessKey)).find(Boolean);
     if (ownName !== undefined) {
       presentNames.set(key.name, ownName);
+      const present = byName.get(ownName);
+      if (present && !hasSameRights(present, key))
+        lose(ownName, "it has other rights than in the backup, and keeps them");
+      if (present?.pairs.length === 0 && lacksSecret(ownName)) lose(ownName, noSecret(ownName));
       continue;
     }
     // An earlier run has renamed it, and it has been rotated or revoked since.
@@ -91,12 +109,13 @@ async function restoreKeys(
     );
     if (sameNameKey && (key.pairs.length === 0 || renamed)) {
       if (renamed) presentNames.set(key.name, renamed.name);
-      reporter.note(`access key ${key.name} exists already, and stays as it is`);
+      if (!renamed && (lacksSecret(key.name) || !hasSameRights(sameNameKey, key)))
+        lose(key.name, "another key has that name, and stays as it is");
       continue;
     }
     const parent = key.parent && presentNames.get(key.parent);
     if (key.parent && !parent) {
-      reporter.note(`service account ${key.name} is not restored, because ${key.parent} is another user here`);
+      lose(key.name, `it is not restored, because its parent ${key.parent} is another user here`);
       continue;
     }
     let name = key.name;
@@ -117,21 +136,31 @@ async function restoreKeys(
     if (!dryRun) await cluster.keys.import({ ...key, name, enabled, pairs, ...(parent && { parent }) }, call);
     if (sameNameKey)
       reporter.note(`another access key is named ${key.name}, so the one from the backup becomes ${name}`);
-    if (doubt) reporter.note(`access key ${name} is disabled, because ${doubt}; \`quorumfs key enable\` accepts that`);
+    const disabled = `is disabled, because ${doubt}; \`quorumfs key enable\` accepts that`;
+    // The new machine has its own secret, so that of the old one has no meaning here.
+    if (doubt && exposure) reporter.note(`access key ${name} ${disabled}`);
+    else if (doubt) lose(name, `it ${disabled}`);
     if (needsNewSecret)
       reporter.note(
         `access key ${name} gets a new secret in place of the old machine's; its service accounts keep theirs`,
       );
     else if (enabled && pairs.length > 0 && isOperator)
       reporter.note(`access key ${name} is an operator again; if the old disks may be in the wrong hands, revoke it`);
-    // "anonymous" holds the rules for requests without a key, so it needs no secret.
-    if (key.pairs.length === 0 && name !== anonymousName) {
-      reporter.note(`access key ${name} has no secret; \`quorumfs key rotate ${name}\` gives it one`);
+    if (lacksSecret(name)) {
+      lose(name, noSecret(name));
       if (key.trust?.login) reporter.note(`role ${name} has no client secret; \`quorumfs role set\` gives it one`);
     }
     restoredNames.push(name);
   }
   return restoredNames;
+}
+
+function hasSameRights(present: AccessKeyInfo, saved: ExportedAccessKey): boolean {
+  const rightsOf = ({ allow, groups = [], policies = [], limit }: AccessKeyInfo | ExportedAccessKey) => [
+    ...[allow, groups, policies].map((names) => names.toSorted()),
+    limit,
+  ];
+  return isDeepStrictEqual(rightsOf(present), rightsOf(saved));
 }
 
 /** Why the key should not work under the name that it gets, such as that it might be allowed more than it was. */

@@ -1,33 +1,27 @@
 /**
  * A restore must not show files to somebody from whom they were hidden. Where it would, an empty bucket is closed first.
- * One that has files may be in use, so the restore is refused.
+ * One that has files may be in use, so it is left out.
  */
-import type { BucketInfo, BucketSettings, QuorumFs } from "@quorumfs/client";
+import type { BucketSettings } from "@quorumfs/client";
 import {
   closingStatements,
   isAllowedInCluster,
   isClosedCopy,
+  isDenial,
   isInternalBucket,
   isPolicyPublic,
   parseAccessRule,
-  QuorumError,
   type WrittenStatement,
 } from "@quorumfs/core";
 import { holdsFiles } from "../import/bucket-settings.js";
 import { leavesUncovered, uncoveredInCluster } from "../uncovered-denials.js";
-import { unlessDenied } from "../unless-missing.js";
-import type { SavedBucket, Snapshot } from "./format.js";
-import { isInterimPolicy } from "./restore-policy.js";
-import type { BackupRun } from "./run.js";
+import type { Snapshot } from "./format.js";
+import type { Restoration } from "./restoration.js";
+import { hasBlock, isInterimPolicy, missingStatements } from "./restore-policy.js";
+import { takesSavedSettings } from "./restore-settings.js";
 
-interface Restoration {
+interface AccessFacts {
   readonly snapshot: Snapshot;
-  readonly saved: SavedBucket;
-  readonly bucket: string;
-  /** The bucket before the restore, if it exists. */
-  readonly before: BucketInfo | undefined;
-  /** Its settings, if it keeps them. Otherwise it gets the saved Deny statements, and allows no more than the original. */
-  readonly kept: BucketSettings | undefined;
   readonly isSameCluster: boolean;
   /** The saved keys come back too, each with its policies or disabled. */
   readonly hasKeys: boolean;
@@ -38,28 +32,27 @@ interface Restoration {
 /** The key of the cluster secret, with which the nightly backup reads. */
 const firstOperator = "admin";
 
-/**
- * @returns the statements that the bucket's policy needs before the first file; usually none
- * @throws QuorumError `precondition_failed` if it needs them, and has files
- */
+/** @returns the statements that the bucket's policy needs before the first file; usually none */
 export async function closureFor(
-  { call, reporter }: BackupRun,
-  cluster: QuorumFs,
   restoration: Restoration,
-): Promise<WrittenStatement[]> {
-  const { snapshot, saved, bucket, before, kept, isSameCluster, ownKey } = restoration;
-  const isOriginal =
-    isSameCluster && bucket === saved.name && before && before.createdAt.toISOString() <= snapshot.startedAt;
+  facts: AccessFacts,
+): Promise<WrittenStatement[] | "left out"> {
+  const { run, cluster, options, saved, bucket, before, settingsBefore, isOriginal, isRebuild } = restoration;
+  const { call, reporter } = run;
+  const { ownKey } = facts;
+  // A bucket that does not keep its settings gets the saved Deny statements, and allows no more than the original.
+  const keepsSettings = before && !(settingsBefore && takesSavedSettings(settingsBefore, isRebuild));
+  const kept = keepsSettings ? (settingsBefore ?? {}) : undefined;
   if (isOriginal || isInternalBucket(bucket) || isClosedCopy(kept?.policy)) return [];
   const route = { from: { bucket: saved.name, prefix: "" }, to: { bucket, prefix: "" } };
   const named = await uncoveredInCluster(cluster, route, call);
-  const reason = exposureOf(restoration, named);
+  const reason = exposureOf(restoration, { ...facts, kept, named });
   if (reason === undefined) return [];
-  const present = before && (await unlessDenied(cluster.buckets.settings(bucket, call)));
-  const isResumed = isInterimPolicy(present?.settings.policy);
-  if (before && !isResumed && (await holdsFiles({ cluster, call }, bucket))) {
-    const message = `${reason}, so others could read what was hidden from them; restore --to a new bucket, or add --allow-exposure`;
-    throw new QuorumError({ code: "precondition_failed", message });
+  const isInUse = before && !isInterimPolicy(settingsBefore?.policy) && (await holdsFiles({ cluster, call }, bucket));
+  if (isInUse || options.judgement.verdictOn("denials") === "allowed") {
+    const message = `${reason}, so its files would be open to more than they were; restore --to a new bucket`;
+    const verdict = options.judgement.lose({ part: "denials", subject: `bucket ${bucket}`, message });
+    return verdict === "allowed" ? [] : "left out";
   }
   reporter.note(
     `${bucket} stays closed to all but you and the operators, because ${reason}; to open it, run: quorumfs bucket set ${bucket} --open`,
@@ -77,23 +70,31 @@ export async function closureFor(
 }
 
 function exposureOf(
-  { snapshot, saved: { name, documents = {} }, bucket, kept, isSameCluster, hasKeys }: Restoration,
-  named: Awaited<ReturnType<typeof uncoveredInCluster>>,
+  { saved: { name, documents = {} }, bucket }: Restoration,
+  facts: AccessFacts & {
+    readonly kept: BucketSettings | undefined;
+    readonly named: Awaited<ReturnType<typeof uncoveredInCluster>>;
+  },
 ): string | undefined {
+  const { snapshot, isSameCluster, hasKeys, kept, named } = facts;
   const route = { from: { bucket: name, prefix: "" }, to: { bucket, prefix: "" } };
   // In the same cluster, a policy that is not as it was has been changed on purpose.
   const missing = (isSameCluster || hasKeys ? [] : (snapshot.policies ?? [])).filter((one) => {
     const present = named?.policies.find((other) => other.name === one.name);
     return leavesUncovered({ from: one.policy, to: present?.policy }, route);
   });
+  const lacksDenial = (present: BucketSettings) =>
+    leavesUncovered({ from: documents.policy, to: present.policy }, route) ||
+    missingStatements(documents, present, { from: name, to: bucket }).some(isDenial);
   const [title] = [
     ...(named?.titles ?? []),
     ...missing.map((one) => `policy ${one.name} in the backup`),
-    ...(kept && leavesUncovered({ from: documents.policy, to: kept.policy }, route) ? ["the saved policy"] : []),
+    ...(kept && lacksDenial(kept) ? ["the saved policy"] : []),
   ];
   if (title !== undefined) return `${title} has a Deny for ${name} that does not cover ${bucket} here`;
   if (isInternalBucket(name)) return `${name} is only for operators`;
   if (kept && isPublic(kept, bucket) && !isPublic(documents, name)) return `${bucket} is public, and the backup is not`;
+  if (kept && !hasBlock(kept, documents)) return `${bucket} lacks the saved public access block`;
   return named || bucket === name ? undefined : `only an operator can tell whether a policy has a Deny for ${name}`;
 }
 

@@ -1,5 +1,8 @@
-/** Decides which restored versions keep their times and ids. */
-import type { BucketInfo, BucketSettings, QuorumFs, VersionOrigin } from "@quorumfs/client";
+/**
+ * Decides which restored versions keep their times and ids. One that cannot keep its id gets a number above all saved
+ * ones, so that an id which an application has stored never returns other content.
+ */
+import type { QuorumFs, VersionOrigin } from "@quorumfs/client";
 import {
   canKeepVersionId,
   type Expiry,
@@ -12,64 +15,66 @@ import {
 import { dateOf } from "./adapters/host.js";
 import type { Entry } from "./format.js";
 import type { ListedFile } from "./listing.js";
+import type { Restoration } from "./restoration.js";
+import type { Target } from "./restore-settings.js";
 import type { BackupRun } from "./run.js";
+import type { Histories } from "./same-version.js";
 
-export interface RestoredHistory {
-  /** The versions that the file is to have, oldest first. */
-  readonly saved: readonly Entry[];
-  /** Those that it has already. */
-  readonly existing: readonly ListedFile[];
-  readonly isVersioned: boolean;
+/** The original has gone on counting after the backup, and applications may have stored those ids too. */
+const idsAhead = 1_000_000;
+
+/** `saved` has the versions that the file is to have. */
+interface RestoredHistory extends Histories {
+  /** They are the file's only versions, and not just a new current one. */
+  readonly isHistory: boolean;
+  readonly allSaved: readonly Entry[];
 }
 
 export type OriginOf = (entry: Entry) => VersionOrigin;
 
-/** @returns undefined if the file's versions are ordinary writes */
-export type OriginsFor = (history: RestoredHistory) => OriginOf | undefined;
+export interface Origins {
+  /** Why no version can have an origin. */
+  readonly obstacle: string | undefined;
+  /** @returns undefined if the file's versions are ordinary writes */
+  of(history: RestoredHistory): OriginOf | undefined;
+}
 
-/** @param options.rules the lifecycle rules that the bucket will get, unless it has its own */
-export async function restoredOrigins(
-  run: BackupRun,
-  cluster: QuorumFs,
-  options: { bucket: string; target: Pick<BucketInfo, "objectLock">; rules: BucketSettings["lifecycle"] },
-): Promise<OriginsFor> {
-  const { bucket, target, rules = [] } = options;
+export async function restoredOrigins(restoration: Restoration, target: Target): Promise<Origins> {
+  const { run, cluster, bucket, isOriginal } = restoration;
   const { clock, call, reporter } = run;
   let hasNoted = false;
   const noteOnce = (note: string): undefined => {
     if (!hasNoted) reporter.note(note);
     hasNoted = true;
   };
-  const obstacle = target.objectLock?.defaultRetention
-    ? "its default retention applies to them"
-    : await obstacleToOrigins(cluster, call);
-  if (obstacle) return () => noteOnce(`the files of ${bucket} get new times and version ids, because ${obstacle}`);
-  const { lifecycle: activeRules } = (await cluster.buckets.settings(bucket, call)).settings;
-  const policy = new LifecyclePolicy(activeRules ?? rules);
+  const obstacle = await obstacleToOrigins(cluster, call);
+  if (obstacle) return { obstacle, of: () => noteOnce(`the files of ${bucket} get new times, because ${obstacle}`) };
+  const policy = new LifecyclePolicy(target.lifecycle ?? target.laterLifecycle ?? []);
   // Rules go by the cluster's time. While it has none, this machine's is the best guess.
   const agreed = policy.rules.length > 0 ? await cluster.time.now({ signal: call.signal }).catch(noop) : undefined;
   const behindMs = agreed ? agreed.getTime() - clock.wallMs() : 0;
   const wallMs = () => clock.wallMs() + behindMs;
-  return (history) => {
-    const { saved, isVersioned } = history;
-    const reservedIds = reservedIdsOf(saved);
-    const keepsIds =
-      isVersioned &&
-      saved.every(({ versionId = "" }) => canKeepVersionId(versionId)) &&
-      hasOnlyCopies(
-        history,
-        (entry, { versionId, sequence = 0 }) => entry.versionId === versionId && sequence > reservedIds,
-      );
-    const isExpired = hasExpiredVersion(saved, policy, { nowMs: wallMs(), isActive: activeRules !== undefined });
+  const of = (history: RestoredHistory): OriginOf | undefined => {
+    const { saved, allSaved, isHistory } = history;
+    const highest = highestNumberOf(allSaved);
+    const hasIds = target.versioning === "enabled" && allSaved.some(({ versionId }) => versionId !== undefined);
+    const isCopy = ({ versionId = "" }: Entry, file: ListedFile) =>
+      (versionId === file.versionId || !canKeepVersionId(versionId)) && (file.sequence ?? 0) > highest;
+    const keepsIds = hasIds && isHistory && hasOnlyCopies(history, isCopy);
+    const reservesIds = keepsIds || (hasIds && !isOriginal);
+    const isActive = target.lifecycle !== undefined;
+    const isExpired = hasExpiredVersion(saved, policy, { nowMs: wallMs(), isActive });
     if (isExpired) noteOnce(`files of ${bucket} that its lifecycle rules would remove at once get new times`);
     const keepsTimes =
       !isExpired && hasOnlyCopies(history, (entry, file) => entry.modifiedAt === file.modifiedAt.toISOString());
-    if (!keepsIds && !keepsTimes) return undefined;
-    return ({ modifiedAt, versionId }) => ({
+    if (!reservesIds && !keepsTimes) return undefined;
+    return ({ modifiedAt, versionId = "" }) => ({
       modifiedAt: dateOf(keepsTimes ? modifiedAt : wallMs()),
-      ...(keepsIds && { versionId, reservedIds }),
+      ...(keepsIds && canKeepVersionId(versionId) && { versionId }),
+      ...(reservesIds && { reservedIds: Math.min(highest + idsAhead, reservedIdsMax) }),
     });
   };
+  return { obstacle, of };
 }
 
 /** Why this client cannot write versions with their old times and ids; undefined if it can. */
@@ -83,10 +88,7 @@ export async function obstacleToOrigins(cluster: QuorumFs, call: BackupRun["call
 }
 
 /** A history keeps its times, or its ids, only as a whole. Otherwise new ones would come before old ones. */
-function hasOnlyCopies(
-  { saved, existing }: RestoredHistory,
-  isCopy: (entry: Entry, file: ListedFile) => boolean,
-): boolean {
+function hasOnlyCopies({ saved, existing }: Histories, isCopy: (entry: Entry, file: ListedFile) => boolean): boolean {
   return existing.length < saved.length && existing.every((file, index) => saved[index] && isCopy(saved[index], file));
 }
 
@@ -113,11 +115,12 @@ function hasExpiredVersion(
   });
 }
 
-/** At least every number that the history had, so that a copy can be told from its original by its sequence number. */
-function reservedIdsOf(saved: readonly Entry[]): number {
-  const highest = saved.reduce(
-    (max, { version, versionId = "" }) => Math.max(max, version, numberOfVersionId(versionId) ?? 0),
-    0,
-  );
-  return Math.min(highest, reservedIdsMax);
+/**
+ * Every number that the history had, so that a copy can be told from its original by its sequence number. Those from
+ * after a recovery are too large to be reserved, and no counter gets there.
+ */
+function highestNumberOf(saved: readonly Entry[]): number {
+  return saved
+    .flatMap(({ version, versionId = "" }) => [version, numberOfVersionId(versionId) ?? 0])
+    .reduce((highest, number) => (number > reservedIdsMax ? highest : Math.max(highest, number)), 0);
 }

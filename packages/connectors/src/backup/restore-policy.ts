@@ -2,7 +2,19 @@
  * Bucket policies with a Deny. It must protect the files from the first one on, but it could also refuse the restore's
  * own writes. So until the files are written, the bucket has a policy that keeps everybody else out.
  */
-import { compilePolicy, compileStoredPolicy, isBasicPolicy, QuorumError, type Statement } from "@quorumfs/core";
+import type { BucketSettings } from "@quorumfs/client";
+import {
+  compilePolicy,
+  compileStoredPolicy,
+  isBasicPolicy,
+  isCovered,
+  QuorumError,
+  type Statement,
+  type WrittenStatement,
+  writtenStatements,
+} from "@quorumfs/core";
+
+type Names = Readonly<Record<"from" | "to", string>>;
 
 const interimId = "RestoreInProgress";
 
@@ -28,23 +40,40 @@ export function isInterimPolicy(policy: string | undefined): boolean {
  * @returns undefined if the original's has no Deny
  * @throws QuorumError `precondition_failed` if a pattern for the original's name does not fit the copy's
  */
-export function policyOfCopy(policy: string | undefined, names: Record<"from" | "to", string>): string | undefined {
+export function policyOfCopy(policy: string | undefined, names: Names): string | undefined {
   const { from, to } = names;
-  const arn = `arn:aws:s3:::${from}`;
-  const renamed = (_: string, value: unknown): unknown =>
-    typeof value === "string" && `${value}/`.startsWith(`${arn}/`)
-      ? `arn:aws:s3:::${to}${value.slice(arn.length)}`
-      : value;
   const denials = denialsOf(policy, from);
   if (denials.length === 0) return undefined;
   try {
-    const copy = policyOf(denials.map(({ text }): unknown => JSON.parse(text, renamed)));
+    const copy = policyOf(denials.map(({ text }): unknown => JSON.parse(text, renaming(names))));
     compilePolicy(copy, { title: "the policy", bucket: to });
     return copy;
   } catch (cause) {
     const message = `the policy of ${from} has a Deny that does not fit the name ${to}; create ${to} with a policy of its own, and restore again`;
     throw new QuorumError({ code: "precondition_failed", message, cause });
   }
+}
+
+/** The statements of the saved policy that the present one does not cover, under the target's name. */
+export function missingStatements(saved: BucketSettings, present: BucketSettings, names: Names): WrittenStatement[] {
+  const renamed = saved.policy && JSON.stringify(JSON.parse(saved.policy.trim(), renaming(names)));
+  const statements = writtenStatements(present.policy);
+  return writtenStatements(renamed).filter((one) => !isCovered(one, statements));
+}
+
+/** Whether the present public access block blocks all that the saved one does. */
+export function hasBlock(present: BucketSettings, saved: BucketSettings): boolean {
+  const blocked = new Map(Object.entries(present.publicAccessBlock ?? {}));
+  return Object.entries(saved.publicAccessBlock ?? {}).every(([name, isOn]) => !isOn || blocked.get(name));
+}
+
+/** A reviver for `JSON.parse`. */
+function renaming({ from, to }: Names): (key: string, value: unknown) => unknown {
+  const arn = `arn:aws:s3:::${from}`;
+  return (_, value) =>
+    typeof value === "string" && `${value}/`.startsWith(`${arn}/`)
+      ? `arn:aws:s3:::${to}${value.slice(arn.length)}`
+      : value;
 }
 
 function policyOf(statements: readonly unknown[]): string {

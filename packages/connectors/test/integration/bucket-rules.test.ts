@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
 import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors/backup";
-import { dayMs, noop, ruleForChange, silentLog } from "@quorumfs/core";
+import { CopyJudgement, dayMs, noop, ruleForChange, silentLog } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { startCluster } from "@quorumfs/test-support";
@@ -482,10 +482,12 @@ test("a backup restores rules and their targets, except into a bucket with a dif
     ...{ reporter: { note: noop, detail: noop, problem: noop }, parallel: 1 },
     call: { timeoutMs: 30_000, signal: new AbortController().signal },
   };
-  await createSnapshot(run, fs, { buckets: [bucket] });
+  const judgement = new CopyJudgement(new Set(), run.reporter);
+  await createSnapshot(run, fs, { judgement, buckets: [bucket] });
   await fs.buckets.delete(bucket);
   await fs.notificationTargets.remove("saved");
-  for (const to of [bucket, "renamed"]) await restoreSnapshot(run, fs, { part: { bucket, path: "", to }, files: true });
+  for (const to of [bucket, "renamed"])
+    await restoreSnapshot(run, fs, { judgement, part: { bucket, path: "", to }, files: true });
   expect((await fs.buckets.settings(bucket)).settings).toEqual(settings);
   expect((await fs.lifecycle.status("renamed")).rules).toEqual([]);
 });

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
 import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors/backup";
-import { noop, silentLog } from "@quorumfs/core";
+import { CopyJudgement, noop, silentLog } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { startCluster } from "@quorumfs/test-support";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
@@ -123,7 +123,8 @@ test("a backup restores a bucket's schemes, also in a cluster with a default one
     parallel: 1,
     call: { timeoutMs: 30_000, signal: new AbortController().signal },
   };
-  await createSnapshot(run, fs, { buckets: ["saved"] });
-  await restoreSnapshot(run, fs, { part: { bucket: "saved", path: "", to: "restored" }, files: true });
+  const judgement = new CopyJudgement(new Set(), run.reporter);
+  await createSnapshot(run, fs, { judgement, buckets: ["saved"] });
+  await restoreSnapshot(run, fs, { judgement, part: { bucket: "saved", path: "", to: "restored" }, files: true });
   expect((await fs.buckets.info("restored")).store).toEqual(store);
 });

@@ -7,6 +7,7 @@ import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { type Cluster, ClusterSecret, startCluster } from "@quorumfs/test-support";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
+import { chunkFiles } from "@quorumfs/test-support/disks";
 import { CliBench } from "@quorumfs/test-support/cli";
 
 const mebibyte = 1024 * 1024;
@@ -185,8 +186,8 @@ describe("create and restore", () => {
 
     // Every new cluster has this bucket already.
     await client.buckets.setAudit("files", "all");
-    await backup("create", ["files"], { on: wide });
-    await backup("restore", [], { on: target });
+    const { id } = await backup("create", ["files"], { on: wide });
+    await backup("restore", ["--snapshot", id], { on: target });
     expect(await restored.buckets.info("files")).toMatchObject({ audit: "all" });
   });
 
@@ -251,7 +252,7 @@ describe("restore", () => {
     await fs.delete(`${bucket}/deleted`);
     expect(await backup("restore", ["--dry-run", "--overwrite"])).toMatchObject({ code: 0, restored: 3 });
     expect(await backup("restore")).toMatchObject({ code: 9, restored: 1, conflicts: 2, unchanged: 2 });
-    expect(await backup("restore")).toMatchObject({ code: 4, err: expect.stringContaining(`${bucket}/changed`) });
+    expect(await backup("restore")).toMatchObject({ code: 9, err: expect.stringContaining(`${bucket}/changed`) });
     expect(await textOf("changed")).toBe("new");
 
     await putAll({ raced: "new" });
@@ -276,7 +277,11 @@ describe("restore", () => {
           if (/denied|late/.test(name)) await restored.put(name, "new");
         } else if (name.endsWith("denied")) throw new QuorumError({ code: "permission_denied", message: "no purge" });
       };
-      const outcome = await backup("restore", [], { on: target, beforeDelete, keepsTimes });
+      const outcome = await backup("restore", ["--allow-loss", "version-ids"], {
+        on: target,
+        beforeDelete,
+        keepsTimes,
+      });
       const versions = [];
       for await (const entry of restored.versions(bucket)) {
         if (entry.kind !== "prefix") versions.push(`${entry.path}${entry.isDeleteMarker ? " marker" : ""}`);
@@ -287,6 +292,112 @@ describe("restore", () => {
       expect(outcome.err.includes(`undelete ${bucket}/denied`)).toBe(!keepsTimes);
     },
   );
+
+  test("lists the candidates if the newest snapshot has only some buckets, or is of another cluster", async () => {
+    await putAll({ a: "a" });
+    const { id: first } = await backup("create", [bucket, "files"]);
+    const { id: partial } = await backup("create", ["files"]);
+    const listing = (...ids: string[]) => ({ code: 4, err: expect.stringMatching(ids.join(".*")) });
+    expect(await backup("restore", [], { on: target })).toMatchObject(listing(partial, first));
+    const { id: whole } = await backup("create", [bucket, "files"]);
+    expect(await backup("restore", ["--dry-run"])).toMatchObject({ code: 0, snapshot: whole });
+
+    await restored.buckets.create(bucket);
+    const { id: empty } = await backup("create", ["--no-keys"], { on: target });
+    for (const part of [[], [bucket]])
+      expect(await backup("restore", part, { on: target })).toMatchObject(listing(empty, whole));
+    expect(await backup("get", [`${bucket}/a`, "-"])).toMatchObject(listing(empty, whole));
+    expect(await backup("restore", [bucket, "--snapshot", whole], { on: target })).toMatchObject({
+      code: 0,
+      restored: 1,
+    });
+  });
+
+  test("never calls a damaged file unchanged, and replaces it with --overwrite", async () => {
+    await using cluster = await startCluster({ nodes: 1, superNode: { partitions: 4 } });
+    const [client, content, on] = [await cluster.client(), randomBytes(300_000), { on: cluster }];
+    await client.put("files/a", content);
+    await backup("create", ["files"], on);
+    const [chunk] = await chunkFiles(join(cluster.dataDir, "datanode-1"));
+    flip(chunk, 100_000);
+    expect(await backup("restore", [], on)).toMatchObject({ code: 9, unchanged: 0, conflicts: 1 });
+    expect(await backup("restore", ["--overwrite"], on)).toMatchObject({ code: 0, restored: 1 });
+    expect(content.equals((await client.get("files/a")).content)).toBe(true);
+  });
+
+  test("lists the settings that an existing bucket lacks, unless only a path is asked for", async () => {
+    await putAll({ a: "a" });
+    await fs.buckets.setSettings(bucket, { lifecycle: [{ id: "old", expireDays: 900 }], tags: { team: "a" } });
+    await create();
+    await restored.buckets.create(bucket);
+    const restore = (...args: string[]) => backup("restore", args, { on: target });
+    const listed = { code: 9, err: expect.stringMatching(/saved tags[^]*saved lifecycle/) };
+    for (const flags of [["--dry-run"], []]) expect(await restore(bucket, ...flags)).toMatchObject(listed);
+    expect(await restore(bucket, "--allow-loss", "tags,lifecycle")).toMatchObject({ code: 0, unchanged: 1 });
+    expect(await restore(`${bucket}/a`)).toMatchObject({ code: 0 });
+    for (const _ of [1, 2]) expect(await restore()).toMatchObject({ code: 0 });
+  });
+
+  describe("into a bucket that was created beforehand", () => {
+    const objectLock = { defaultRetention: { mode: "governance", days: 30 } };
+    const restore = (...args: string[]) => backup("restore", args, { on: target });
+    let ids: string[];
+    const contentsOfIds = () =>
+      Promise.all(
+        ids.map((versionId) =>
+          restored.get(`${bucket}/db`, { versionId }).then(
+            ({ content }) => Buffer.from(content).toString(),
+            ({ code }) => code,
+          ),
+        ),
+      );
+    const lockOfCurrent = async () => (await restored.stat(`${bucket}/db`)).file.lock;
+
+    beforeEach(async () => {
+      nowMs = Date.now();
+      await fs.buckets.setSettings(bucket, { versioning: "enabled", objectLock: {} });
+      ids = [];
+      for (const text of ["0", "1", "2"]) ids.push((await fs.put(`${bucket}/db`, text)).file.versionId);
+      await fs.delete(`${bucket}/db`, { versionId: ids[0] });
+      await fs.lock(`${bucket}/db`, { legalHold: true });
+      await create();
+      ids.push((await fs.put(`${bucket}/db`, "after the backup")).file.versionId);
+    });
+
+    test("keeps ids and locks, adds its default retention, and gives no old id to a later write", async () => {
+      await restored.buckets.create(bucket, { versioning: "enabled", objectLock });
+      expect(await restore()).toMatchObject({ code: 0 });
+      expect(await lockOfCurrent()).toMatchObject({ legalHold: true, retention: { mode: "governance" } });
+      await restored.put(`${bucket}/db`, "later");
+      expect(await contentsOfIds()).toEqual(["not_found", "1", "2", "not_found"]);
+    });
+
+    test("leaves a locked file out without Object Lock, which a full restore turns on", async () => {
+      await restored.buckets.create(bucket, { versioning: "enabled" });
+      expect(await restore(bucket)).toMatchObject({ code: 9, restored: 0, err: expect.stringContaining("has a lock") });
+      expect(await restore()).toMatchObject({ code: 0, restored: 2 });
+      await restored.lock(`${bucket}/db`, { legalHold: false });
+      expect(await restore()).toMatchObject({ code: 9, conflicts: 1 });
+      expect(await restore("--overwrite")).toMatchObject({ code: 0, restored: 1 });
+      expect(await lockOfCurrent()).toMatchObject({ legalHold: true });
+    });
+
+    test("gives no saved id to a version that replaces another, and lists what is lost", async () => {
+      await restored.buckets.create(bucket, { versioning: "enabled", objectLock: {} });
+      await restored.put(`${bucket}/db`, "own");
+      expect(await restore("--overwrite")).toMatchObject({
+        ...{ code: 9, restored: 1 },
+        err: expect.stringMatching(/--allow-loss versions[^]*--allow-loss version-ids/),
+      });
+      expect((await contentsOfIds()).slice(1)).toEqual(["not_found", "not_found", "not_found"]);
+    });
+
+    test("leaves a file out if the key cannot keep its ids", async () => {
+      const asApplication = (...args: string[]) => backup("restore", args, { on: target, keepsTimes: false });
+      expect(await asApplication()).toMatchObject({ code: 9, restored: 0 });
+      expect(await asApplication("--allow-loss", "version-ids")).toMatchObject({ code: 0, restored: 2 });
+    });
+  });
 
   test("restores one directory or file from a chosen snapshot", async () => {
     await putAll({ www: "1", "www/a": "1", "www-old/a": "1", z: "1" });
@@ -322,7 +433,8 @@ describe("access keys", () => {
     const [key, wrongKey] = [bench.path("key"), bench.path("wrong")];
     for (const path of [key, wrongKey]) writeFileSync(path, randomBytes(32).toString("hex"), { mode: 0o600 });
 
-    const { id: withoutSecrets } = await backup("create", [bucket, "--keys"]);
+    const { id: withoutSecrets, ...lacking } = await backup("create", [bucket, "--keys"]);
+    expect(lacking).toMatchObject({ code: 9, isWhole: false, err: expect.stringContaining("lacks the secrets") });
     expect(await backup("create", [bucket, "--secrets-key", key])).toMatchObject({ code: 0, secrets: "encrypted" });
     expect(backupText()).not.toContain(secretKey);
     for (const args of [[], ["--secrets-key", wrongKey]]) {
@@ -342,6 +454,7 @@ describe("access keys", () => {
     await fs.keys.delete("ci");
     expect(await backup("restore")).toMatchObject({ code: 0, keys: [] });
     expect(await backup("restore", ["--keys", "--no-files", "--snapshot", withoutSecrets])).toMatchObject({
+      code: 9,
       keys: ["ci"],
     });
     expect(await fs.keys.list()).toMatchObject([{}, { allow: ["read:files/a"], enabled: false, pairs: [] }]);
@@ -427,7 +540,7 @@ describe("verify", () => {
     await create();
     flip(objects("packs").find((path) => statSync(path).size === 100) ?? "", 99);
     expect(await damaged()).toEqual(["large"]);
-    expect(await backup("restore", [`${bucket}/large`], { on: target })).toMatchObject({ code: 7, damaged: 1 });
+    expect(await backup("restore", [`${bucket}/large`], { on: target })).toMatchObject({ code: 9, damaged: 1 });
     expect(await filesOf(restored)).toEqual([]);
   });
 

@@ -5,7 +5,7 @@ import { PutBucketPolicyCommand, PutObjectCommand, S3Client } from "@aws-sdk/cli
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import { connect } from "@quorumfs/client";
 import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors/backup";
-import { AccessKeys, noop, publicAccessBlock, silentLog } from "@quorumfs/core";
+import { CopyJudgement, AccessKeys, noop, publicAccessBlock, silentLog } from "@quorumfs/core";
 import { privateFile, systemClock, systemRandom } from "@quorumfs/platform";
 import { AdminServiceService } from "@quorumfs/proto";
 import { grpcNetwork } from "@quorumfs/rpc";
@@ -366,9 +366,11 @@ test("a backup restores settings, but not public access if the bucket gets a dif
     ...{ reporter: { note: noop, detail: noop, problem: noop }, progress: { files: 0, bytes: 0, skippedBytes: 0 } },
     ...{ parallel: 1, call: { timeoutMs: 30_000, signal: new AbortController().signal } },
   };
-  await createSnapshot(run, fs, { buckets: [bucket] });
+  const judgement = new CopyJudgement(new Set(), run.reporter);
+  await createSnapshot(run, fs, { judgement, buckets: [bucket] });
   await removeBucket(bucket);
-  for (const to of [bucket, "renamed"]) await restoreSnapshot(run, fs, { part: { bucket, path: "", to }, files: true });
+  for (const to of [bucket, "renamed"])
+    await restoreSnapshot(run, fs, { judgement, part: { bucket, path: "", to }, files: true });
   expect((await fs.buckets.settings(bucket)).settings).toEqual(settings);
   expect((await fs.buckets.settings("renamed")).settings).toEqual({ ...settings, policy: undefined });
 });

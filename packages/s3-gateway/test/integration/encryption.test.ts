@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals
 import { GetObjectCommand } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors/backup";
-import { envelopeOf, noop, silentLog } from "@quorumfs/core";
+import { CopyJudgement, envelopeOf, noop, silentLog } from "@quorumfs/core";
 import { systemClock, systemRandom, unwrapForCustomer } from "@quorumfs/platform";
 import { FileServiceService, GetRequest, PutRequest } from "@quorumfs/proto";
 import { grpcNetwork } from "@quorumfs/rpc";
@@ -415,8 +415,9 @@ test("backup and replication carry an object to other buckets without its key, b
     ...{ reporter: { note: noop, detail: noop, problem: noop }, progress: { files: 0, bytes: 0, skippedBytes: 0 } },
     ...{ parallel: 1, call: { timeoutMs: 30_000, signal: new AbortController().signal } },
   };
-  await createSnapshot(run, fs, { buckets: ["saved"] });
-  await restoreSnapshot(run, fs, { part: { bucket: "saved", path: "", to: "restored" }, files: true });
+  const judgement = new CopyJudgement(new Set(), run.reporter);
+  await createSnapshot(run, fs, { judgement, buckets: ["saved"] });
+  await restoreSnapshot(run, fs, { judgement, part: { bucket: "saved", path: "", to: "restored" }, files: true });
   const repository = await Repository.openOrCreate(run.place);
   expect((await repository.readSnapshot((await repository.snapshots())[0])).requires).toEqual(["encrypted objects"]);
   const [source, copy] = ["saved", "files"].map((bucket) => new ClusterBucket(fs, { bucket, prefix: "" }, {}));
@@ -435,7 +436,12 @@ test("backup and replication carry an object to other buckets without its key, b
   const { file } = await fs.stat("saved/b");
   const envelope = JSON.stringify({ ...envelopeOf(file), wrapped: "local:newer:AAAA" });
   await fs.setAttributes("saved/b", { ...file.attributes, "s3:envelope": envelope }, { inPlace: true, rewrap: true });
-  await restoreSnapshot(run, fs, { part: { bucket: "saved", path: "", to: "saved" }, files: true, overwrite: true });
+  await restoreSnapshot(run, fs, {
+    judgement,
+    part: { bucket: "saved", path: "", to: "saved" },
+    files: true,
+    overwrite: true,
+  });
   expect(envelopeOf((await fs.stat("saved/b")).file).wrapped).toBe("local:newer:AAAA");
 });
 
