@@ -192,7 +192,7 @@ const versionsAndBackups: Groups = [
     "quorumfs backup list ./backup -o json",
     "quorumfs backup verify ./backup --secrets-key backup.key -o json",
     "quorumfs backup verify ./backup --snapshot none -o json",
-    "quorumfs backup restore ./backup history --to restored --overwrite --dry-run=false --keys --files --secrets-key backup.key -o json",
+    "quorumfs backup restore ./backup history/a --to restored --overwrite --dry-run=false --keys --files --secrets-key backup.key -o json",
     "quorumfs backup restore ./backup --snapshot none -o json",
     "quorumfs restore history/a --version-id null -o json",
     `quorumfs restore -r vault --as-of 0s --delete ${selection} -o json`,
