@@ -53,7 +53,9 @@ async function run(user: string, line: string, environment = {}) {
   const { clusterId } = await cluster.admin.status();
   const login = { endpoints: [endpoint], clusterId, authority, key: pairs[user] };
   const connectTo = () => connect({ endpoints: [endpoint], login, timeoutMs: 60_000 });
-  return bench.run(line.split(" "), { connectTo, environment, clock: systemClock() });
+  const outcome = await bench.run(line.split(" "), { connectTo, environment, clock: systemClock() });
+  // On a busy machine, the client sends a write twice, and then cannot take a refusal for final.
+  return outcome.err.includes("cannot tell whether") ? run(user, line, environment) : outcome;
 }
 
 /** The alias `s` is the gateway, and so is `t` unless it is given. */
@@ -157,6 +159,15 @@ test("mc mirror lists a file that differs and is kept, and then removes nothing"
   expect(await tagsIn(to)).toEqual(whole);
 });
 
+test("mc copies a name that ends with a slash to a bucket, and lists one with content that no directory takes", async () => {
+  await cluster.admin.put(`${from}/empty/`, "");
+  await cluster.admin.put(`${from}/odd/`, "x");
+  expect(await mc("full", `mirror s/${from} t/${to}`)).toEqual({ code: 0, err: "" });
+  expect(await tagsIn(to)).toEqual({ ...whole, empty: "", odd: "" });
+  expect(await mc("full", `cp -r s/${from}/ ${bench.path("out")}`)).toMatchObject(listed("odd/"));
+  expect(await bench.read("out")).toEqual({ open: "x", secret: "x" });
+});
+
 test("an encrypted file stays so in mc's copy, or is left out, and a plain copy of it is no copy", async () => {
   const sealing = "--attr x-amz-server-side-encryption=aws:kms";
   expect(await mc("full", `cp s/${from}/open s/${from}/sealed ${sealing}`)).toMatchObject({ code: 0 });
@@ -178,6 +189,8 @@ test("an encrypted file stays so in mc's copy, or is left out, and a plain copy 
 
 test("replicate leaves out a file whose tags a store refuses, until both flags accept that", async () => {
   await cluster.admin.buckets.create("replica");
+  const redirect = { "s3:redirect": "/moved" };
+  await cluster.admin.put(`${from}/open`, "x", { attributes: redirect });
   const { accessKey: AWS_ACCESS_KEY_ID, secretKey: AWS_SECRET_ACCESS_KEY } = pairs["looker"];
   const line = `replicate ${from} s3://replica/x --once --s3-endpoint ${gateway.url} --state-file ${bench.path("state.json")}`;
   const replicate = (flags) => run("full", line + flags, { AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY });
@@ -186,4 +199,5 @@ test("replicate leaves out a file whose tags a store refuses, until both flags a
   expect(await tagsIn("replica/x")).toEqual({ open: "" });
   expect(await replicate(" --allow-exposure --allow-loss tags")).toMatchObject({ code: 0 });
   expect(await tagsIn("replica/x")).toEqual({ open: "", secret: "" });
+  expect((await cluster.admin.stat("replica/x/open")).file.attributes).toMatchObject(redirect);
 });

@@ -53,7 +53,9 @@ export const copyCommands: readonly McCommand[] = [
           // With a slash at its end, a folder stands for what is in it.
           const below = operand.endsWith("/") ? "" : `${source.name}/`;
           if ((target.address + below).startsWith(source.address)) throw nested(to, operand);
-          await forEach(source.walk(), (entry) => copy({ source, target, entry, to: below + entry.path }, mc));
+          await forEach(entriesFor(target, source, mc), (entry) =>
+            copy({ source, target, entry, to: below + entry.path }, mc),
+          );
         }
       }
     },
@@ -71,9 +73,10 @@ export const copyCommands: readonly McCommand[] = [
       // By the name in the target, since the key `a//b` becomes the file `a/b`.
       const extras = new Map<string, Entry>();
       if (!target.isLocal || (await statLocal(to))) {
-        for await (const one of target.walk()) extras.set(target.nameOf(one.path), one);
+        for await (const one of target.walk())
+          if (one.path !== "" && !(source.isLocal && one.path.endsWith("/"))) extras.set(target.nameOf(one.path), one);
       }
-      await forEach(source.walk(), async (entry) => {
+      await forEach(entriesFor(target, source, mc), async (entry) => {
         const existing = extras.get(target.nameOf(entry.path));
         extras.delete(target.nameOf(entry.path));
         const job = { source, target, entry, to: entry.path };
@@ -105,6 +108,18 @@ export function headersOf(name: string, mc: Invocation, ofSource: S3Headers = {}
   });
   const type = contentTypeOfName(name) ?? "application/octet-stream";
   return { "content-type": type, ...ofSource, ...Object.fromEntries(attributes) };
+}
+
+/** An empty object whose key ends with a slash stands for a folder. It is copied only to a bucket. */
+async function* entriesFor(target: Place, source: Place, mc: Invocation): AsyncGenerator<Entry> {
+  for await (const entry of source.walk()) {
+    const hasNoName = entry.path === "" || (target.isLocal && entry.path.endsWith("/"));
+    if (!hasNoName) yield entry;
+    else if (entry.size > 0) {
+      const message = "it is left out, since it has content and the name of a folder";
+      mc.judgement.lose({ part: "content", subject: `\`${source.nameOf(entry.path)}\``, message });
+    }
+  }
 }
 
 interface Copy {
@@ -193,7 +208,7 @@ function remotePlace(remote: Remote): Place {
     isFolder: async () => key === "" || (await objects.first(folder)) !== undefined,
     async *walk() {
       for await (const entry of remote.list(folder)) {
-        if (!entry.path.endsWith("/")) yield { ...entry, path: entry.path.slice(folder.length) };
+        if (entry.path !== folder || entry.size > 0) yield { ...entry, path: entry.path.slice(folder.length) };
       }
     },
     nameOf: (path) => remote.nameOf(keyOf(path)),

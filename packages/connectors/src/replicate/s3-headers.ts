@@ -1,6 +1,6 @@
 /** Attributes as the headers of an S3 object, mapped as the gateway maps them. */
 import { createHash } from "node:crypto";
-import { comparePaths } from "@quorumfs/core";
+import { comparePaths, s3RedirectAttribute } from "@quorumfs/core";
 import { decodeWords } from "@quorumfs/platform";
 import { percentEncoded } from "../s3/percent-encoded.js";
 import type { S3Head, S3Headers } from "../s3/s3-client.js";
@@ -26,6 +26,7 @@ export type KeepsHeader = (name: string, value: string) => Promise<boolean>;
  */
 const localAttribute = /^s3:(content|acl|class|encryption|import)$/;
 const standardHeader = /^(cache-control|content-(disposition|encoding|language|type)|expires)$/;
+const redirectHeader = "x-amz-website-redirect-location";
 const headerName = /^[\w!#$%&'*+.^`|~-]+$/;
 const metadataBytesMax = 2048;
 /** A store may refuse the whole request for a longer header. */
@@ -62,6 +63,12 @@ export async function headersOf(
   for (const [attribute, text] of Object.entries(file.attributes)) {
     const name = attribute.toLowerCase();
     if (name === sourceEntry || localAttribute.test(name)) continue;
+    if (name === s3RedirectAttribute) {
+      const fits = (await keepsHeader(redirectHeader, "/a")) && /^[!-~]+$/.test(text);
+      if (fits) headers[redirectHeader] = text;
+      else dropped.push(attribute);
+      continue;
+    }
     if (name === "s3:tags" || standardHeader.test(name)) {
       const value = await standardValue(name, text.trim(), keepsHeader);
       if (value === undefined) dropped.push(attribute);

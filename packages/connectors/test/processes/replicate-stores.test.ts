@@ -211,7 +211,7 @@ for (const { name, refused } of isSoak ? stores : stores.slice(0, 1)) {
       for (const _ of [1, 2]) expect(await catchUp(...flags)).toMatchObject({ code: 9, failed: ["large", "small"] });
       expect(Object.keys(await restored())).toEqual(["large", "plain", "small"]);
       expect(await catchUp(...flags, "--allow-loss", "tags")).toMatchObject({ code: 0, state: "in sync", copied: 0 });
-      expect(await catchUp("--verify")).toMatchObject({ code: 0, state: "in sync", copied: 0 });
+      expect(await catchUp("--overwrite")).toMatchObject({ code: 0, state: "in sync", copied: 0 });
       const { TagSet } = await store.s3.send(new GetObjectTaggingCommand(objectAt("large")));
       expect(TagSet).toEqual([{ Key: "a", Value: "b" }]);
     });
