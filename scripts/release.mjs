@@ -11,8 +11,9 @@ import { isInstalled } from "./test-programs.mjs";
 
 const name = `quorumfs-${manifest.version}-${platform}`;
 const engine = ["docker", "podman"].find(isInstalled);
-const nodeLicense = ["LICENSE", "share/doc/nodejs/LICENSE", "share/doc/node/LICENSE"]
-  .map((path) => join(process.execPath, "../..", path))
+// Some installations keep only the binary.
+const nodeLicense = [process.env.NODE_LICENSE ?? "LICENSE", "share/doc/nodejs/LICENSE", "share/doc/node/LICENSE"]
+  .map((path) => resolve(process.execPath, "../..", path))
   .find((path) => existsSync(path));
 const isNodeWhole = !Object.entries(process.config.variables).some(
   ([variable, value]) => variable.startsWith("node_shared") && value === true,
@@ -31,7 +32,8 @@ const parts = {
   },
   archive: {
     lacks:
-      !(isNodeWhole && nodeLicense) && "a Node.js without shared libraries and with its LICENSE, like the official one",
+      !(isNodeWhole && nodeLicense) &&
+      "a Node.js without shared libraries, like the official one, and its LICENSE beside it or at the absolute path in NODE_LICENSE",
     make: makeArchive,
   },
 };

@@ -22,7 +22,7 @@ CMD ["/lib/systemd/systemd"]`;
 
 export const buildMachine = `
   context=$(mktemp -d); trap 'rm -r "$context"' EXIT
-  node scripts/release.mjs --only archive "$context"
+  NODE_LICENSE="$PWD/LICENSE" node scripts/release.mjs --only archive "$context"
   echo '${dockerfile}' > "$context/Dockerfile"
   docker build --tag machine "$context"`;
 

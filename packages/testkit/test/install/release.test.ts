@@ -13,7 +13,8 @@ import { unpackArchive } from "./manual/release-blocks.js";
 import { bash, Job, timeoutMs, withoutRegistry } from "./shell.js";
 
 const name = `quorumfs-${version}-${process.platform}-${process.arch}`;
-const release = `node ${repository}scripts/release.mjs`;
+// The Node.js of this machine may have come without its license, so ours stands in for it.
+const release = `NODE_LICENSE=${repository}LICENSE node ${repository}scripts/release.mjs`;
 const standIns = fileURLToPath(new URL("stand-ins", import.meta.url));
 const run = (script: string, cwd = repository, variables = {}) =>
   new Job(bash[0], [...bash.slice(1), script], {
