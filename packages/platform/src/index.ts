@@ -58,7 +58,7 @@ export { closeSecretFile } from "./adapters/secret-file.js";
 export { shareConnections } from "./adapters/share-connections.js";
 export { readSmallFile, readSmallFileSync, readSmallStream, smallFileBytesMax } from "./adapters/small-file.js";
 export { processClock, systemClock } from "./adapters/system-clock.js";
-export { openFilesMax, usableCores, withinFileLimit } from "./adapters/system-limits.js";
+export { openFilesMax, processorShare, usableCores, withinFileLimit } from "./adapters/system-limits.js";
 export { systemRandom } from "./adapters/system-random.js";
 export { checkCaller, provedBy, TlsContexts } from "./adapters/tls-contexts.js";
 export { onFirstByte, provedOf, TlsPort } from "./adapters/tls-port.js";

@@ -20,15 +20,20 @@ export function usableMemoryBytes(read: ReadText = readOrEmpty): number {
   return leastLimit([totalmem(), process.constrainedMemory(), ...limits.map(Number)]);
 }
 
-/** The least of the cores that this process may run on and all CPU quotas above it, rounded down. At least 1. */
+/** {@link processorShare} in whole cores. At least 1. */
 export function usableCores(read: ReadText = readOrEmpty): number {
+  return Math.max(1, Math.floor(processorShare(read)));
+}
+
+/** The least of the cores that this process may run on and all CPU quotas above it, such as 0.25. */
+export function processorShare(read: ReadText = readOrEmpty): number {
   const quotas = groupsAbove("cpu", read).map((group) => {
     const text =
       read(`${group}/cpu.max`) || `${read(`${group}/cpu.cfs_quota_us`)} ${read(`${group}/cpu.cfs_period_us`)}`;
     const [quota, period] = text.split(" ");
     return Number(quota) / Number(period);
   });
-  return Math.max(1, Math.floor(leastLimit([availableParallelism(), ...quotas])));
+  return leastLimit([availableParallelism(), ...quotas]);
 }
 
 /** The limit on open files, including connections. Known only on Linux. */
