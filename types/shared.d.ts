@@ -1706,6 +1706,12 @@ interface PartitionAssignment {
 interface PartitionTable<Assignment = PartitionAssignment> {
   readonly partitions: readonly Assignment[];
 }
+/** The nodes of one partition, as in `PartitionAssignment`. */
+interface Replicas<Node extends number = number> {
+  readonly nodes: readonly Node[];
+  readonly joining: readonly Node[];
+  readonly survivors?: boolean | undefined;
+}
 interface PlacedNode extends OnHost {
   readonly id: number;
   readonly zone: string;
@@ -1726,11 +1732,6 @@ interface Degraded {
   /** How many more shards or copies these chunks can lose; -1 if they cannot be read. */
   readonly spare: number;
   readonly chunks: number;
-}
-interface Replicas {
-  readonly nodes: readonly number[];
-  readonly joining: readonly number[];
-  readonly survivors?: boolean | undefined;
 }
 /** Where everything is. The published `Cluster` message fits, but it also lists SuperNodes that have no vote. */
 interface PlacedCluster {
@@ -1759,6 +1760,13 @@ interface Outage {
   readonly down?: readonly number[];
   /** By address. By default, those at whose address all DataNodes are down. */
   readonly downSuperNodes?: readonly string[];
+}
+/** A DataNode runs, but votes only once others have confirmed that its store is not an old copy. */
+interface NodeWait {
+  /** A phrase that names those others. */
+  readonly awaited: string;
+  /** The node serves without them after this time at the latest. Absent if it would wait for ever. */
+  readonly endsInMs?: number | undefined;
 }
 /** Paths among which a listing may lack files. Those that it does show there are intact. */
 export interface ListingGap {
@@ -3951,6 +3959,8 @@ export interface NodeInfo {
   readonly stateSince: WallDate;
   /** Why a node that holds files is down although it has not stopped, such as a disk that hangs. */
   readonly fault?: string;
+  /** Set while a node that is not up runs, but waits for others to confirm that its store is no old copy. */
+  readonly wait?: NodeWait;
   readonly role: NodeRole;
   readonly capacityBytes: number;
   /** How many times the node has started. */

@@ -103,7 +103,7 @@ export const alerts: readonly Alert[] = [
     expr: "quorumfs_supernode_partitions_unreadable > 0",
     forAtLeast: "15s",
     summary: "{{ $value }} partitions cannot be read",
-    description: "Fewer of their DataNodes are up than the R of some bucket.",
+    description: "Fewer of their DataNodes are up than the R of some bucket, or than its erasure coding needs.",
     meaning:
       "The same as [CannotWrite](#quorumfscannotwrite), for reads. If an older version is good enough, `--consistency relaxed` still works while one replica is up.",
     todo: "The same as for writes.",

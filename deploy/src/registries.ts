@@ -45,7 +45,7 @@ function superNodeRegistry(): Registry {
       shardTables: undefined,
       layout: undefined,
       targets: undefined,
-      quorumsAt: () => [],
+      diagnosis: { outages: [], endsInMs: undefined, nextStep: undefined },
       change: undefined,
       buckets: [],
     },

@@ -450,7 +450,7 @@ export {
   votersOf,
 } from "./layout/layout.js";
 export { deadHosts, hostIn, listensOn } from "./layout/dead-host.js";
-export { crowdedPartitions, hostOf, hostsOf } from "./layout/host.js";
+export { crowdedPartitions, hostOf, hostsOf, isCalled } from "./layout/host.js";
 export {
   continues,
   forgottenBuckets,
@@ -475,6 +475,7 @@ export { planningShardTable, planShardTable } from "./layout/shard-plan.js";
 export { shardSpread } from "./layout/shard-spread.js";
 export { idealShares, unevenness } from "./layout/shares.js";
 export {
+  bucketsByQuorums,
   type Loss,
   lossesIf,
   lossText,
@@ -485,7 +486,10 @@ export {
   survivalOf,
   type Tolerance,
   vitalZones,
-} from "./layout/survival.js";
+} from "./health/survival.js";
+export { lastResortText, nextStepText, nodesText, waitAdvice, waitText } from "./health/advice.js";
+export { conditionOfNode, diagnose, type Diagnosis, lastResortFor, type NodeWait } from "./health/diagnosis.js";
+export { countAble, groupsFor, hasEnough, holdersFor, type NodeGroup } from "./health/availability.js";
 export { gapError, gapOfFile, gapsOverlap, gapText, gapWithin, type ListingGap, ListingGaps } from "./listing/gaps.js";
 export { commonPrefixOf, ListAssembly, type ListedFile, type ListQuery } from "./listing/list-assembly.js";
 export {
@@ -556,7 +560,7 @@ export { type Intent, Mutation, type MutationOutcome } from "./register/mutation
 export { Reading, type ReadingOutcome, type ReadingRequest } from "./register/reading.js";
 export { answer, type Forgotten, type Register, type ReplicaStep, type ReplicaView } from "./register/replica.js";
 export { findMark, isRefusal, mayBeForgotten } from "./register/request-ring.js";
-export { rollbackEvidence, witnessAdvice } from "./register/store-history.js";
+export { rollbackEvidence } from "./register/store-history.js";
 export { type HeldState, type Takeover, takeoverOf } from "./register/takeover.js";
 export type { Update } from "./register/update.js";
 export {

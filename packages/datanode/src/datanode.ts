@@ -327,7 +327,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     ]);
     const openRoutes = [
       ...cluster.routes,
-      ...checkupRoutes(options.checkup, clock.machine, time, () => cluster.awaited),
+      ...checkupRoutes(options.checkup, clock.machine, time, () => cluster.wait),
       linksRoute(options.checkup?.probePort, () => ({ view: local.store.view, superNodes: cluster.superNodes })),
     ];
     listener = await network.listen({

@@ -26,8 +26,8 @@ export {
   recordsLimitText,
   schemeText,
 } from "./store-description.js";
-export { survivalText } from "./survival-description.js";
+export { survivalLine } from "./survival-description.js";
 export { quarantineText } from "./doctor/check-quarantine.js";
 export { siteBucketsOf, siteBucketText, siteGaps } from "./doctor/check-sites.js";
-export { waitingNodes, waitingText } from "./waiting-nodes.js";
+export { nextStepOf } from "./next-step.js";
 export { websiteAddressText } from "./website-address.js";

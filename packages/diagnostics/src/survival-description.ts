@@ -1,8 +1,23 @@
 import type { ClusterStatus, Placement } from "@quorumfs/client";
-import { assignmentsOf, countText, formatBytes, membersOf, type Survival, type Tolerance } from "@quorumfs/core";
+import {
+  assignmentsOf,
+  countText,
+  formatBytes,
+  membersOf,
+  type Survival,
+  survivalOf,
+  type Tolerance,
+} from "@quorumfs/core";
+import { diskToleranceText } from "./disk-tolerance.js";
+
+/** What `status` and the console say that the cluster survives; undefined while that is unknown. */
+export function survivalLine(status: ClusterStatus, placement: Placement): string | undefined {
+  if (status.layout === undefined || status.outdated) return undefined;
+  return diskToleranceText(status, placement) ?? survivalText(status, placement, survivalOf(placement, placement));
+}
 
 /** What may fail now with every file still readable and writable, such as `survives the loss of any 2 machines or 1 zone`. */
-export function survivalText(
+function survivalText(
   status: Pick<ClusterStatus, "coding">,
   placement: Placement,
   { files, superNodes }: Survival,

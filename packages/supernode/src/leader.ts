@@ -75,6 +75,7 @@ import { CommitRecords } from "./membership/commit-records.js";
 import { silencesFor } from "./membership/copies.js";
 import { Heartbeats } from "./membership/heartbeats.js";
 import { Joins } from "./membership/joins.js";
+import { SilentNodes } from "./membership/silent-nodes.js";
 import type { ReportedClock } from "./membership/reported-clock.js";
 import {
   declareAuthority,
@@ -232,6 +233,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const requests = new RequestLog({ state, disk, log });
   const relayOf = (node: NodeId) => term.group?.members.find(({ id }) => id === heartbeats.relayOf(node))?.address;
   const dataNodes = new DataNodes({ network, state, clock, version, hasTls, relayOf });
+  const silentNodes = new SilentNodes({ state, dataNodes, clock, stopping: stopping.signal });
   const queries = new StateQueries({ state, dataNodes, initialNodes, instruments, clock });
   const settingsOf = (bucket: Bucket) => parsedSettingsOf(bucket, { state, log });
   // A change of the keys counts as one of the view, so that the DataNodes notice a store that lacks it.
@@ -338,8 +340,8 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       clock,
       stopping: stopping.signal,
     }),
-    ...layoutRoutes({ state, layoutChanges, driver, clock, stopping: stopping.signal }),
-    ...recoveryRoutes({ state, layoutChanges, driver, changes, notice }),
+    ...layoutRoutes({ state, layoutChanges, driver, silentNodes, clock, stopping: stopping.signal }),
+    ...recoveryRoutes({ state, layoutChanges, driver, silentNodes, changes, notice }),
     ...adminRoutes({
       state,
       buckets,
@@ -430,6 +432,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       driver.start();
       if (state.isOutdated) void reseeder.mendIfSingleMachine();
       void watchQuotas({ ...quotas, dataNodes });
+      void silentNodes.watch();
       void usage.record();
       void policies.follow(stopping.signal);
       void keys.closeDefaultPair(stopping.signal);

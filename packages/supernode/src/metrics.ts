@@ -5,7 +5,7 @@ import {
   type Disk,
   eventKinds,
   isMoving,
-  type NodeId,
+  membersOf,
   type SiteBucketStatus,
 } from "@quorumfs/core";
 import {
@@ -16,7 +16,6 @@ import {
   type Metrics,
 } from "@quorumfs/service/metrics";
 import { type CodingReadings, declareCoding } from "./coding-metrics.js";
-import { quorumCounter } from "./cluster/quorum-counter.js";
 import type { ClusterState } from "./cluster/cluster-state.js";
 import { roles } from "./cluster/member.js";
 import { remainingIn } from "./layout/next-step.js";
@@ -43,7 +42,7 @@ export interface SuperNodeReadings {
   readonly state: CodingReadings &
     Pick<
       ClusterState,
-      "members" | "healthOf" | "isOutdated" | "layout" | "targets" | "change" | "buckets" | "quorumsAt"
+      "members" | "healthOf" | "isOutdated" | "layout" | "targets" | "change" | "buckets" | "diagnosis"
     >;
   readonly heartbeats: { readonly received: number };
   readonly events: {
@@ -235,17 +234,26 @@ function declareLayout(metrics: Gauges, { state, driver }: SuperNodeReadings): v
   metrics.gauge({
     name: "quorumfs_supernode_partitions_under_replicated",
     help: "Partitions with a replica on a DataNode that is down or lost; replicas that are only behind do not count.",
-    read: () => partitionsLacking(state, (size) => size),
+    read: () => {
+      const absent = state.members.filter(({ id, role }) => role === "lost" || state.healthOf(id) === "down");
+      const ids = new Set<number>(absent.map(({ id }) => id));
+      return assignmentsOf(state.layout).filter((partition) => membersOf(partition).some((id) => ids.has(id))).length;
+    },
   });
   metrics.gauge({
     name: "quorumfs_supernode_partitions_unwritable",
     help: "Partitions in which files of some bucket cannot be written because too few replicas are up.",
-    read: () => partitionsLacking(state, (size) => Math.max(0, ...state.quorumsAt(size).map(({ write }) => write))),
+    read: () =>
+      Math.max(0, ...state.diagnosis.outages.map((outage) => (outage.kind === "quorum" ? outage.partitions : 0))),
   });
   metrics.gauge({
     name: "quorumfs_supernode_partitions_unreadable",
-    help: "Partitions in which files of some bucket cannot be read because too few replicas are up.",
-    read: () => partitionsLacking(state, (size) => Math.max(0, ...state.quorumsAt(size).map(({ read }) => read))),
+    help: "Partitions in which files of some bucket cannot be read because too few replicas or shards are up.",
+    read: () =>
+      Math.max(
+        0,
+        ...state.diagnosis.outages.map((outage) => (outage.kind === "quorum" ? outage.unreadable : outage.partitions)),
+      ),
   });
   metrics.gauge({
     name: "quorumfs_supernode_layout_moves_remaining",
@@ -287,15 +295,6 @@ function declareEvents(metrics: Gauges, { events, watchers }: SuperNodeReadings)
     help: "Open streams of activity and events.",
     read: () => watchers.count,
   });
-}
-
-/**
- * Counts the partitions that have fewer replicas available than needed. A moving partition needs enough in both sets.
- */
-function partitionsLacking(state: SuperNodeReadings["state"], quorumSizeOf: (groupSize: number) => number): number {
-  const lost = new Set(state.members.filter(({ role }) => role === "lost").map(({ id }) => id));
-  const isAvailable = (id: NodeId): boolean => state.healthOf(id) !== "down" && !lost.has(id);
-  return quorumCounter(state.layout, isAvailable)(quorumSizeOf);
 }
 
 type Gauge = Parameters<Metrics["gauge"]>[0];

@@ -71,7 +71,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $value }} partitions cannot be read"
-          description: Fewer of their DataNodes are up than the R of some bucket.
+          description: Fewer of their DataNodes are up than the R of some bucket, or than its erasure coding needs.
           runbook_url: docs/ALERTS.md#quorumfscannotread
       - alert: QuorumFSUnderReplicated
         expr: quorumfs_supernode_partitions_under_replicated > 0

@@ -44,7 +44,7 @@ const lostOption = {
 } as const;
 
 const changeHelp =
-  "The name of a machine, in place of an id, stands for all its DataNodes.\n\n" +
+  "The name or address of a machine, in place of an id, stands for all its DataNodes.\n\n" +
   "Shows what would move, asks for confirmation, and follows the change. Ctrl-C only stops following it: see it again with\n" +
   "quorumfs layout show --follow, or stop the change with quorumfs layout stop.";
 
@@ -127,7 +127,7 @@ const trust = command({
   shape: "ID...",
   describe: "Let DataNodes serve that wait for others to confirm that their stores are not old copies",
   details:
-    "The name of a machine, in place of an id, stands for all its DataNodes.\n\n" +
+    "The name or address of a machine, in place of an id, stands for all its DataNodes.\n\n" +
     "Use it if the nodes that they wait for cannot start, and if these were not restored from a copy. A restored node\n" +
     "has forgotten writes, and reads may then return old versions.",
   options: { yes: { type: "boolean", default: false, describe: "Do not ask for confirmation" } },

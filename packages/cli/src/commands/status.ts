@@ -1,23 +1,21 @@
 import type { ClusterStatus } from "@quorumfs/client";
-import { countText, formatBytes, isInternalBucket, QuorumError, survivalOf, witnessAdvice } from "@quorumfs/core";
+import { countText, formatBytes, isInternalBucket, nodesText, QuorumError, survivalOf, waitText } from "@quorumfs/core";
 import {
   costText,
   describeCoding,
-  diskToleranceText,
   failuresText,
   gatewaysOf,
   hasManyMachines,
   isOnDeadMachine,
   namesText,
+  nextStepOf,
   quarantineText,
   schemeText,
   siteBucketsOf,
   siteBucketText,
   sortedNamesText,
   superNodesLeftText,
-  survivalText,
-  waitingNodes,
-  waitingText,
+  survivalLine,
 } from "@quorumfs/diagnostics";
 import { command } from "../command.js";
 import { operationOptions } from "../context.js";
@@ -37,7 +35,7 @@ export const status = command({
   shape: "",
   describe: "Show whether the cluster is ready, what it survives, its DataNodes and its buckets",
   details:
-    "Exits with 1 if something runs but does not work: a DataNode or its disk hangs, or a gateway cannot serve.\n" +
+    "Exits with 1 if something runs but does not work: a DataNode waits or hangs, its disk hangs, or a gateway cannot serve.\n" +
     "To catch every problem, also a process that has stopped, use quorumfs doctor.\n" +
     "With more than six machines, it sums up the healthy ones by zone; quorumfs node list shows them all.",
   options: {},
@@ -51,12 +49,12 @@ export const status = command({
     const placement = await cluster.layout.placement(operationOptions(context));
     const isBrief = hasManyMachines(state.nodes);
     const gateways = await gatewaysOf(cluster, operationOptions(context));
-    const waiting = await waitingNodes(cluster, state.nodes, operationOptions(context));
-    const waits = [...waiting].map(([id, awaited]) => `DataNode ${id} ${waitingText(awaited)}; ${witnessAdvice(id)}`);
-    // To the SuperNode, a node that waits looks like one that hangs.
-    const hangs = state.nodes.flatMap(({ id, fault }) =>
-      fault === undefined || waiting.has(id) ? [] : `DataNode ${id} is down: ${fault}`,
+    const waiting = state.nodes.flatMap((node) => (node.wait ? { node, wait: node.wait } : []));
+    const waits = waiting.map(({ node, wait }) => `${nodesText([node])} ${waitText(wait)}`);
+    const hangs = state.nodes.flatMap((node) =>
+      node.fault === undefined ? [] : `${nodesText([node])} is down: ${node.fault}`,
     );
+    const nextStep = nextStepOf(state, placement, context.clock.wallMs());
     const gatewayFaults = gateways.flatMap(({ address, fault }) =>
       fault === undefined ? [] : `the S3 gateway at ${address} cannot serve: ${fault}`,
     );
@@ -76,6 +74,7 @@ export const status = command({
       ...(isBrief ? firstFew([...waits, ...gatewayFaults], "quorumfs doctor") : faults),
       ...downGateways,
       ...sites.map(siteBucketText),
+      ...(nextStep ? [`next step: ${nextStep}`] : []),
     ]
       .map((line) => `${printable(line)}\n`)
       .join("");
@@ -83,7 +82,7 @@ export const status = command({
     const facts = `cluster ${clusterId}  N = ${replicas}  layout ${layout ?? "none yet"}`;
     const superNode = `SuperNode ${version} since ${timeText(startedAt)}`;
     const survives = layout === undefined || state.outdated ? undefined : survivalOf(placement, placement);
-    const survival = survives && (diskToleranceText(state, placement) ?? survivalText(state, placement, survives));
+    const survival = survivalLine(state, placement);
     const changeLine = change ? `\n${changeText(change)}` : "";
     const quarantineLines = nodes.map(({ id, load }) =>
       load?.quarantine ? `\nnode ${id} has ${quarantineText(load.quarantine)} in quarantine` : "",
@@ -102,16 +101,17 @@ export const status = command({
       isBrief && shown.length > briefBucketsMax
         ? `${countText(shown.length, "bucket")}; see quorumfs bucket list`
         : bucketTable(shown);
-    const nodesText = isBrief ? zoneSummary(nodes) : nodeTable(nodes);
+    const nodesTable = isBrief ? zoneSummary(nodes) : nodeTable(nodes);
     await context.printer.one(
       {
         ...state,
         survives,
         gateways,
         ...(sites.length > 0 && { sites }),
-        ...(waiting.size > 0 && { waiting: [...waiting].map(([node, awaited]) => ({ node, awaited })) }),
+        ...(waiting.length > 0 && { waiting: waiting.map(({ node, wait }) => ({ node: node.id, ...wait })) }),
+        ...(nextStep && { nextStep }),
       },
-      `${condition}\n${survival ? `${survival}\n` : ""}${problems}${facts}\n${superNode}${changeLine}\n\n${nodesText}${[...lossLines, ...quarantineLines].join("")}\n\n${bucketsText}${protection ? `\n\n${protection}` : ""}`,
+      `${condition}\n${survival ? `${survival}\n` : ""}${problems}${facts}\n${superNode}${changeLine}\n\n${nodesTable}${[...lossLines, ...quarantineLines].join("")}\n\n${bucketsText}${protection ? `\n\n${protection}` : ""}`,
     );
     if (faults.length > 0) throw new Reported(new QuorumError({ code: "internal", message: faults.join("; ") }), 1);
   },

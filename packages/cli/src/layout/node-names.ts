@@ -1,15 +1,15 @@
-/** Commands name a single DataNode by its id, and all DataNodes of a machine by the machine's name. */
-import { invalidArgument } from "@quorumfs/core";
+/** Commands name a single DataNode by its id, and all DataNodes of a machine by the machine's name or address. */
+import { invalidArgument, isCalled } from "@quorumfs/core";
 import type { NodeChange, NodeInfo } from "@quorumfs/client";
 
 /** @throws QuorumError `invalid_argument` */
 export function idsOf(name: string | number, nodes: readonly NodeInfo[]): readonly number[] {
-  const onMachine = nodes.filter(({ machine }) => machine === name);
+  const onMachine = nodes.filter((node) => isCalled(node, String(name)));
   if (onMachine.length > 0) return onMachine.map(({ id }) => id);
   const id = Number(name);
   if (Number.isInteger(id) && id >= 1 && id <= 0xffff_ffff) return [id];
   throw invalidArgument(
-    `${JSON.stringify(name)} is not the id of a DataNode or the name of a machine; see quorumfs node list`,
+    `${JSON.stringify(name)} is not the id of a DataNode or the name or address of a machine; see quorumfs node list`,
   );
 }
 

@@ -1,6 +1,6 @@
 /** Formats the DataNode tables of `status` and `node list`. */
 import type { NodeInfo, NodeLoadInfo, SyncInfo } from "@quorumfs/client";
-import { byMachine, damagedCount, durationText, formatBytes, repairedCount } from "@quorumfs/core";
+import { byMachine, conditionOfNode, damagedCount, durationText, formatBytes, repairedCount } from "@quorumfs/core";
 import { behindText } from "@quorumfs/diagnostics";
 import { tableText } from "./table.js";
 import { totalLoad } from "./total-load.js";
@@ -49,7 +49,7 @@ export function nodeTable(all: readonly NodeInfo[], { perProcess = false } = {})
       nodes[0].address,
       nodes[0].zone || "-",
       summary(nodes.map(({ role }) => role)),
-      summary(nodes.map(({ state }) => state)),
+      summary(nodes.map(conditionOfNode)),
       timeText(nodes.map(({ stateSince }) => stateSince).reduce((a, b) => (a > b ? a : b))),
       ...activityCells(loadOf(nodes)),
     ]),

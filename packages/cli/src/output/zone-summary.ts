@@ -1,6 +1,6 @@
 /** The DataNodes of a cluster with many machines: those with a problem by machine, then all by zone. */
 import type { NodeInfo } from "@quorumfs/client";
-import { formatBytes, groupBy, hostsOf, isDisplaced, unrepairedCount } from "@quorumfs/core";
+import { conditionOfNode, formatBytes, groupBy, hostsOf, isDisplaced, unrepairedCount } from "@quorumfs/core";
 import { behindText, namesText, sortedNamesText } from "@quorumfs/diagnostics";
 import { loadOf, summary } from "./node-table.js";
 import { tableText } from "./table.js";
@@ -45,9 +45,9 @@ function problemTable(nodes: readonly NodeInfo[]): readonly string[] {
   return [rows.length > rowsMax ? `${table}\nand ${rows.length - rowsMax} more; see quorumfs node list` : table];
 }
 
-function problemOf({ state, role, load }: NodeInfo): string | undefined {
+function problemOf({ state, wait, role, load }: NodeInfo): string | undefined {
   if (role === "lost") return role;
-  if (state !== "up") return state;
+  if (state !== "up") return conditionOfNode({ state, wait });
   if (load?.full) return "full";
   if (load && unrepairedCount(load.damage) > 0) return "damaged";
   if (load?.sync?.obstacle !== undefined) return "blocked";
@@ -71,7 +71,7 @@ function zoneTable(nodes: readonly NodeInfo[]): string {
     return [
       name,
       hostsOf(own).length,
-      summary(own.map(({ state }) => state)),
+      summary(own.map(conditionOfNode)),
       load?.sync?.state.replace("_", " ") ?? "-",
       load?.operationsPerSecond.toFixed(0) ?? "-",
       load?.records ?? "-",

@@ -91,14 +91,16 @@ describe("a DataNode that waits for a witness", () => {
     Object.defineProperty(cluster, "checkup", { value: { processes } });
   });
 
-  it("is shown as waiting, not as hanging", async () => {
+  it("is shown as waiting, with the next step", async () => {
     const status = await cluster.status();
-    const nodes = status.nodes.map((node) => (node.id === 3 ? { ...node, fault: "its disk hangs" } : node));
+    const nodes = status.nodes.map((node) =>
+      node.id === 3 ? { ...node, wait: { awaited: "DataNode 4 at d:1" } } : node,
+    );
     cluster.status = async () => ({ ...status, nodes });
     const { code, out } = await bench.run(["status"]);
     expect(code).toBe(1);
-    expect(out).toMatch(/DataNode 3 waits for DataNode 4 at d:1 .* quorumfs node trust 3/);
-    expect(out).not.toContain("hangs");
+    expect(out).toMatch(/DataNode 3 .*waits for DataNode 4 at d:1 .*\nnext step: .* quorumfs node trust 3/);
+    expect(out).toMatch(/^3 .* waiting /m);
   });
 
   it("is trusted only after a confirmation, and no other node is", async () => {
@@ -107,7 +109,8 @@ describe("a DataNode that waits for a witness", () => {
     expect((await bench.run(["node", "trust", "3"])).err).toContain("add --yes");
     expect((await bench.run(["node", "trust", "1", "--yes"])).err).toContain("no DataNode named 1 runs and waits");
     expect(trustStore).not.toHaveBeenCalled();
-    expect(await bench.run(["node", "trust", "1", "3", "--yes"])).toMatchObject({ code: 0 });
+    const { address } = (await cluster.nodes()).find(({ id }) => id === 3);
+    expect(await bench.run(["node", "trust", "1", address, "--yes"])).toMatchObject({ code: 0 });
     expect(trustStore.mock.calls).toEqual([[3, expect.anything()]]);
   });
 });

@@ -215,7 +215,7 @@ describe("doctor: checks", () => {
     expect(findings.filter(({ message }) => /\bdown\b/.test(message))).toMatchObject([
       {
         message: expect.stringMatching(/^machine n1 has been down .*, with its 2 DataNodes and its SuperNode$/),
-        advice: expect.stringContaining("quorumfs node remove 1 4 --lost"),
+        advice: expect.stringContaining("quorumfs node replace n1 NEW --lost"),
       },
     ]);
   });
@@ -289,7 +289,7 @@ describe("doctor: checks", () => {
     expect(findings.filter(({ message }) => /\bdown\b/.test(message))).toMatchObject([
       {
         message: expect.stringMatching(/^machine n1 has been down .*: it has stopped answering$/),
-        advice: expect.stringContaining("quorumfs node remove 1 4 --lost"),
+        advice: expect.stringContaining("quorumfs node replace n1 NEW --lost"),
       },
     ]);
   });
@@ -840,7 +840,7 @@ describe("links between machines", () => {
   });
 
   it("advises giving up a machine only where most machines can be reached", () => {
-    expect(reportOn((_from, to) => to === "n3" && "no_route", [3])).toMatch(/node remove 3 --lost/);
+    expect(reportOn((_from, to) => to === "n3" && "no_route", [3])).toMatch(/node replace 3 NEW --lost/);
     const report = reportOn(() => "no_route", [2, 3]);
     expect(report).toMatch(/n1 reaches no other machine .* run quorumfs doctor on another/);
     expect(report).not.toMatch(irreversible);

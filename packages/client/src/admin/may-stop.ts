@@ -4,9 +4,9 @@
  */
 import {
   type Clock,
-  hostIn,
   hostOf,
   hostsOf,
+  isCalled,
   type Loss,
   lossesIf,
   lossText,
@@ -102,10 +102,6 @@ export function judgeStop(seen: Sighting, { machines = [], zone }: Pick<MayStopO
   }
   const downSuperNodes = seen.superNodes.flatMap(({ address, state }) => (state === "down" ? address : []));
   return { nodes: [...new Set(named.map(({ id }) => id))], risks, absent, downSuperNodes } satisfies StopVerdict;
-}
-
-function isCalled(node: Node, name: string): boolean {
-  return [node.machine, hostOf(node), String(node.id)].includes(name) || hostIn(node.address) === name.toLowerCase();
 }
 
 function absenceOf({ id, state, load }: Node, seen: Sighting): StopVerdict["absent"][number]["state"] | undefined {

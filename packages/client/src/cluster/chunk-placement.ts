@@ -1,12 +1,8 @@
-/** A group of replicas. A chunk has its write quorum once it is durable on `needed` nodes of each group. */
-export interface ChunkGroup {
-  readonly nodes: readonly number[];
-  readonly needed: number;
-}
+import type { NodeGroup } from "@quorumfs/core";
 
 /** Where a chunk belongs: normally one group of nodes. While its partition moves there are two, and both need it. */
 export interface ChunkPlacement {
-  readonly groups: readonly ChunkGroup[];
+  readonly groups: readonly NodeGroup[];
   /** The nodes of all groups, without duplicates. */
   readonly nodes: readonly number[];
 }
@@ -26,7 +22,7 @@ export function weakestGroup(
   { groups }: ChunkPlacement,
   hasCopy: (node: number) => boolean,
 ): { readonly needed: number; readonly got: number } {
-  let worst: ChunkGroup = { nodes: [], needed: 0 };
+  let worst: NodeGroup = { nodes: [], needed: 0 };
   for (const group of groups)
     if (worst.needed === 0 || missingCopies(group, hasCopy) > missingCopies(worst, hasCopy)) worst = group;
   return { needed: worst.needed, got: worst.nodes.filter(hasCopy).length };
@@ -37,6 +33,6 @@ export function isQuorumImpossible({ groups }: ChunkPlacement, refuses: (node: n
   return groups.some(({ nodes, needed }) => nodes.filter((node) => !refuses(node)).length < needed);
 }
 
-function missingCopies({ nodes, needed }: ChunkGroup, hasCopy: (node: number) => boolean): number {
+function missingCopies({ nodes, needed }: NodeGroup, hasCopy: (node: number) => boolean): number {
   return needed - nodes.filter(hasCopy).length;
 }

@@ -8,17 +8,20 @@ import {
   chunkPartition,
   type ChunkPiece,
   completeQuorum,
+  countAble,
   distinctQuorums,
   filePartition,
   firstQuorumsOf,
+  groupsFor,
+  holdersFor,
   isBucketEncryption,
   isInternalBucket,
+  type NodeGroup,
   type PartitionTable,
   placesAtOnce,
   positionOf,
   QuorumError,
   type QuorumSettings,
-  quorumsFor,
   replicasOf,
   schemeOfChunk,
   shardHolders,
@@ -28,7 +31,7 @@ import {
 } from "@quorumfs/core";
 import { type Bucket, type Cluster, type Node, NodeRole, type Partition, type ViewPosition } from "@quorumfs/proto";
 import { type BucketInfo, byName, toBucketInfo } from "../model/bucket.js";
-import type { ChunkGroup, ChunkPlacement } from "./chunk-placement.js";
+import type { ChunkPlacement } from "./chunk-placement.js";
 import { shardRoute, type ShardRoute } from "./shard-route.js";
 
 /** Nodes that may have a chunk, in the order in which to ask them. */
@@ -101,19 +104,13 @@ export class ClusterView {
   /** The replicas of a chunk in this bucket, and how many of them must store it. */
   chunkPlacement(bucket: string, upload: Uint8Array, index: number): ChunkPlacement {
     const bucketConfig = this.#buckets.get(bucket);
-    const initialQuorums = bucketConfig && firstQuorumsOf(bucketConfig, this.replicas);
-    const writeQuorumOf = ({ length }: readonly number[]): number =>
-      initialQuorums ? quorumsFor(initialQuorums, length).write : length;
-    // `survivors`: `nodes` are what a recovery has left of a group that lost its quorum. All of them are needed.
-    const { nodes, joining, survivors } = this.#chunkPartition(upload, index);
-    const groups = [nodes, joining].filter((members) => members.length > 0);
-    return {
-      groups: groups.map((members) => ({
-        nodes: members,
-        needed: survivors && members === nodes ? nodes.length : writeQuorumOf(members),
-      })),
-      nodes: [...new Set(groups.flat())],
-    };
+    const partition = this.#chunkPartition(upload, index);
+    const quorums = bucketConfig ? [firstQuorumsOf(bucketConfig, this.replicas)] : [];
+    const groups = groupsFor("store", partition, quorums)
+      .filter(({ nodes }) => nodes.length > 0)
+      // Without the bucket's quorums, only all of them are certain to be enough.
+      .map((group) => (bucketConfig ? group : { ...group, needed: group.nodes.length }));
+    return { groups, nodes: [...new Set([...partition.nodes, ...partition.joining])] };
   }
 
   /** The shards that may stand in for a new chunk's copies; undefined if none may. */
@@ -180,15 +177,15 @@ export class ClusterView {
    *
    * @param request.needed the answers that a coordinator has asked for, perhaps of such a joining group
    */
-  holdingGroups(request: { readonly bucket: string; readonly path?: string; readonly needed: number }): ChunkGroup[] {
+  holdingGroups(request: { readonly bucket: string; readonly path?: string; readonly needed: number }): NodeGroup[] {
     const bucket = this.#buckets.get(request.bucket);
     if (!bucket) return [];
     const only = request.path === undefined ? undefined : this.partitionOf(request.bucket, request.path);
     const all = assignmentsOf(this.#table);
-    return (only === undefined ? all : all.slice(only, only + 1)).map(({ nodes, survivors }) => {
-      const { read, write } = quorumsFor(firstQuorumsOf(bucket, this.replicas), nodes.length);
-      const neededMax = survivors ? nodes.length : only === undefined ? read : Math.max(read, write);
-      return { nodes, needed: Math.min(request.needed, neededMax) };
+    const quorums = [firstQuorumsOf(bucket, this.replicas)];
+    return (only === undefined ? all : all.slice(only, only + 1)).map((partition) => {
+      const { nodes, needed } = holdersFor(only === undefined ? "read" : "write", partition, quorums);
+      return { nodes, needed: Math.min(request.needed, needed) };
     });
   }
 
@@ -200,30 +197,22 @@ export class ClusterView {
 
   /** Whether these nodes are a quorum of every partition, in at least one bucket. */
   hasQuorums(kind: "read" | "write", present: ReadonlySet<number>): boolean {
-    return this.#quorumTests(kind, present).some((hasQuorum) => assignmentsOf(this.#table).every(hasQuorum));
+    return this.layout > 0 && this.countQuorums(kind, present) === assignmentsOf(this.#table).length;
   }
 
   /** Of how many partitions these nodes are a quorum, in the bucket that needs the fewest. */
   countQuorums(kind: "read" | "write", present: ReadonlySet<number>): number {
-    const tests = this.#quorumTests(kind, present);
-    return Math.max(0, ...tests.map((hasQuorum) => assignmentsOf(this.#table).filter(hasQuorum).length));
-  }
-
-  /** One for each setting of the users' buckets; none while the cluster is forming. */
-  #quorumTests(kind: "read" | "write", present: ReadonlySet<number>): ((partition: Partition) => boolean)[] {
-    if (this.layout === 0) return [];
     const { replicas } = this;
     this.#quorums ??= distinctQuorums(
       [...this.#buckets.values()].flatMap((bucket) =>
         isInternalBucket(bucket.name) ? [] : firstQuorumsOf(bucket, replicas),
       ),
     );
-    return (this.#quorums.length > 0 ? this.#quorums : [completeQuorum({ replicas })]).map((quorums) => {
-      const isQuorum = (group: readonly number[], needed = quorumsFor(quorums, group.length)[kind]): boolean =>
-        group.reduce((count, node) => count + Number(present.has(node)), 0) >= needed;
-      return ({ nodes, joining, survivors }) =>
-        isQuorum(nodes, survivors ? nodes.length : undefined) && (joining.length === 0 || isQuorum(joining));
-    });
+    const partitions = assignmentsOf(this.#table);
+    const counts = (this.#quorums.length > 0 ? this.#quorums : [completeQuorum({ replicas })]).map((quorums) =>
+      countAble(kind, { partitions, buckets: [quorums] }, (node) => present.has(node)),
+    );
+    return Math.max(...counts);
   }
 
   /** @throws QuorumError `unavailable` while too few DataNodes have joined for a first layout */

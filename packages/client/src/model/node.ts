@@ -1,3 +1,4 @@
+import type { NodeWait } from "@quorumfs/core";
 import { type Load, type Node, NodeState, SyncState, type SyncStatus } from "@quorumfs/proto";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import { type CodingInfo, toCodingInfo } from "./coding.js";
@@ -81,6 +82,8 @@ export interface NodeInfo {
   readonly stateSince: WallDate;
   /** Why a node that holds files is down although it has not stopped, such as a disk that hangs. */
   readonly fault?: string;
+  /** Set while a node that is not up runs, but waits for others to confirm that its store is no old copy. */
+  readonly wait?: NodeWait;
   readonly role: NodeRole;
   readonly capacityBytes: number;
   /** How many times the node has started. */
@@ -104,6 +107,7 @@ export function toNodeInfo(node: Node): NodeInfo {
     state: toNodeState(node.state),
     stateSince: wallDate(node.stateSinceMs),
     ...(node.fault !== undefined && { fault: node.fault }),
+    ...(node.wait && { wait: node.wait }),
     role: toRole(node.role),
     capacityBytes: node.capacityBytes,
     incarnation: node.incarnation,

@@ -5,9 +5,8 @@
  * A node is _gone_ if the SuperNode says now that it has been down for longer than a restart takes, and this client
  * cannot use it either. The SuperNode's word alone is not enough: a node that only it cannot reach still votes.
  */
-import { type Clock, type NodeFailure, QuorumError } from "@quorumfs/core";
+import { type Clock, type NodeFailure, type NodeGroup, QuorumError } from "@quorumfs/core";
 import { type Node, NodeState } from "@quorumfs/proto";
-import type { ChunkGroup } from "../cluster/chunk-placement.js";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import { timeoutMsDefault } from "../operation/call-options.js";
 import type { Target } from "./target.js";
@@ -98,10 +97,10 @@ export class Outages {
    *
    * @param title such as `get files/x`
    */
-  quorumError(title: string, groups: readonly ChunkGroup[], waiter: Waiter): QuorumError | undefined {
+  quorumError(title: string, groups: readonly NodeGroup[], waiter: Waiter): QuorumError | undefined {
     if (this.#outages.size === 0) return undefined;
     const gone = [...this.#outages.keys()].filter((id) => this.isGone(id, waiter));
-    const leftOf = ({ nodes }: ChunkGroup) => nodes.filter((node) => !gone.includes(node)).length;
+    const leftOf = ({ nodes }: NodeGroup) => nodes.filter((node) => !gone.includes(node)).length;
     const lacking = groups.filter((group) => leftOf(group) < group.needed);
     const [first] = lacking;
     if (!first) return undefined;

@@ -7,6 +7,7 @@
  * A machine name is a strict rule, but a host is a preference: a cluster with fewer hosts than replicas still works.
  */
 import { isLoopback } from "../units/address.js";
+import { hostIn } from "./dead-host.js";
 import { byMachine } from "./machine.js";
 import type { PlacementNode } from "./placement.js";
 
@@ -22,6 +23,12 @@ export interface OnHost {
 export function hostOf({ host, machine, address }: OnHost): string {
   const name = address.replace(/:\d+$/, "").toLowerCase();
   return host ?? machine ?? (isLoopback(name) ? "localhost" : name);
+}
+
+/** Whether an operator means this node by a name: its number, its machine's name, or its address. */
+export function isCalled(node: OnHost & { readonly id: number }, name: string): boolean {
+  const { id, machine, address } = node;
+  return [machine, hostOf(node), String(id), address].includes(name) || hostIn(address) === name.toLowerCase();
 }
 
 /** The distinct hosts of some nodes, in order of first appearance. */

@@ -83,14 +83,14 @@ export function votersOf(
  *
  * @param first the quorums that the bucket was created with
  */
-export function holderGroup(
-  { nodes, survivors }: Pick<PartitionAssignment, "nodes" | "survivors">,
+export function holderGroup<Node extends number>(
+  { nodes, survivors }: Pick<PartitionAssignment, "survivors"> & { readonly nodes: readonly Node[] },
   first: QuorumSettings,
-): VoterGroup {
+): VoterGroup<Node> {
   return survivors ? { members: nodes, read: nodes.length, write: nodes.length } : voterGroup(nodes, first);
 }
 
-export function voterGroup(members: readonly NodeId[], first: QuorumSettings): VoterGroup {
+export function voterGroup<Node extends number>(members: readonly Node[], first: QuorumSettings): VoterGroup<Node> {
   const { read, write } = quorumsFor(first, members.length);
   return { members, read, write };
 }

@@ -2,8 +2,8 @@ import { assert } from "../assert.js";
 import type { NodeId } from "../ids.js";
 
 /** The nodes that vote on a file, and their read and write quorums. */
-export interface VoterGroup {
-  readonly members: readonly NodeId[];
+export interface VoterGroup<Node extends number = NodeId> {
+  readonly members: readonly Node[];
   readonly read: number;
   readonly write: number;
   /** Promises needed, if not the usual number; see {@link repairVoters}. */
@@ -67,7 +67,7 @@ export function isJoint(voters: Electorate): boolean {
  */
 export type QuorumKind = "read" | "write" | "promise";
 
-export function quorumSize(group: VoterGroup, kind: QuorumKind): number {
+export function quorumSize(group: VoterGroup<number>, kind: QuorumKind): number {
   switch (kind) {
     case "read":
       return group.read;

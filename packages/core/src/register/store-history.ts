@@ -36,8 +36,3 @@ export function rollbackEvidence(
   }
   return undefined;
 }
-
-/** What an operator can do about a DataNode that waits for witnesses of its store. */
-export function witnessAdvice(node: number): string {
-  return `start them; if they cannot start, and this node was not restored, run: quorumfs node trust ${node}`;
-}

@@ -5,6 +5,7 @@ import {
   type Log,
   type Network,
   type NodeId,
+  type NodeWait,
   QuorumError,
   type Random,
   type Route,
@@ -169,9 +170,9 @@ export class Cluster {
     return this.#superNode.addresses;
   }
 
-  /** The peers whose word on its store this node waits for, as a phrase; undefined if it does not wait. */
-  get awaited(): string | undefined {
-    return this.#check.awaited;
+  /** Set while this node waits for the word of peers on its store. */
+  get wait(): NodeWait | undefined {
+    return this.#check.wait;
   }
 
   /** Asks the SuperNode for the newest view. @throws QuorumError `unavailable` if it does not answer */

@@ -1,11 +1,11 @@
-import { type CallContext, QuorumError, type Route, type ServedDuplex } from "@quorumfs/core";
+import { type CallContext, QuorumError, type Route, type ServedDuplex, waitText } from "@quorumfs/core";
 import type { StoreCheck } from "./witness/store-check.js";
 
 /** Rejects calls unless this node is known to be fit to vote. One that has forgotten votes must not cast new ones. */
 export class JoinGate {
-  readonly #check: Pick<StoreCheck, "isVoting" | "awaited">;
+  readonly #check: Pick<StoreCheck, "isVoting" | "wait">;
 
-  constructor(check: Pick<StoreCheck, "isVoting" | "awaited">) {
+  constructor(check: Pick<StoreCheck, "isVoting" | "wait">) {
     this.#check = check;
   }
 
@@ -15,9 +15,9 @@ export class JoinGate {
   }
 
   #closedError(): QuorumError {
-    const { awaited } = this.#check;
-    const message = awaited
-      ? `this DataNode has restarted, and waits for ${awaited} to confirm that its store is not an old copy`
+    const { wait } = this.#check;
+    const message = wait
+      ? `this DataNode has restarted, and ${waitText(wait)}`
       : "this DataNode has not joined its cluster yet";
     return new QuorumError({ code: "unavailable", message });
   }

@@ -4,10 +4,12 @@
  */
 import {
   assignmentsOf,
+  distinctQuorums,
   firstQuorumsOf,
+  groupsFor,
   groupsLackingShards,
+  hasEnough,
   isSingleMachine,
-  quorumsFor,
   tablesInUse,
   type BackOff,
   type Clock,
@@ -210,14 +212,8 @@ export function isDispensable(cluster: Cluster, node: number): boolean {
   // A chunk with `spare` below 0 cannot be read.
   const codingReports = nodes.flatMap(({ id, load }) => (isOtherUp(id) ? (load?.coding ?? []) : []));
   if (codingReports.some(({ scanning, degraded }) => scanning || degraded.some(({ spare }) => spare < 0))) return false;
-  const quorums = buckets.map((bucket) => firstQuorumsOf(bucket, cluster.replicas));
-  const readQuorumOf = (size: number): number =>
-    Math.max(Math.floor(size / 2) + 1, ...quorums.map((first) => quorumsFor(first, size).read));
-  const keepsQuorum = (group: readonly number[]): boolean =>
-    !group.includes(node) || group.filter(isOtherUp).length >= readQuorumOf(group.length);
-  // After a recovery, a quorum of `survivors` needs all of them, so none of them is dispensable.
-  return assignmentsOf(layout).every(
-    ({ nodes: holders, joining, survivors }) =>
-      (survivors ? !holders.includes(node) : keepsQuorum(holders)) && keepsQuorum(joining),
-  );
+  const quorums = distinctQuorums(buckets.map((bucket) => firstQuorumsOf(bucket, cluster.replicas)));
+  return assignmentsOf(layout)
+    .flatMap((partition) => groupsFor("hand over", partition, quorums))
+    .every((group) => !group.nodes.includes(node) || hasEnough(group, isOtherUp));
 }

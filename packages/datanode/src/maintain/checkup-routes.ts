@@ -1,4 +1,12 @@
-import { type Clock, invalidArgument, type PortProbe, QuorumError, type Route, unaryRoute } from "@quorumfs/core";
+import {
+  type Clock,
+  invalidArgument,
+  type NodeWait,
+  type PortProbe,
+  QuorumError,
+  type Route,
+  unaryRoute,
+} from "@quorumfs/core";
 import { MaintenanceServiceService, type ProbedLink } from "@quorumfs/proto";
 import type { ProcessFacts } from "@quorumfs/service/process";
 import type { DiskProbe } from "@quorumfs/storage";
@@ -20,13 +28,14 @@ export function checkupRoutes(
   checkup: Checkup | undefined,
   clock: Clock,
   time: Pick<Timekeeper, "status">,
-  awaited: () => string | undefined,
+  wait: () => NodeWait | undefined,
 ): readonly Route[] {
   return [
     unaryRoute(MaintenanceServiceService.describeProcess, async () => ({
       process: { wallMs: Math.floor(clock.wallMs()), ...(checkup?.processFacts() ?? emptyProcessFacts) },
       time: time.status,
-      awaited: awaited(),
+      awaited: wait()?.awaited,
+      waitEndsInMs: wait()?.endsInMs,
     })),
     unaryRoute(MaintenanceServiceService.probeDisk, async ({ files }) => {
       if (files > probeFilesMax) {

@@ -6,15 +6,18 @@ import {
   durationText,
   formatBytes,
   isDisplaced,
+  lastResortFor,
+  lastResortText,
   lossesIf,
   parseScheme,
   replicasToSurvive,
-  witnessAdvice,
+  waitAdvice,
+  waitText,
 } from "@quorumfs/core";
 import { deadMachines, deadZones, superNodesLeftText } from "../dead-machines.js";
 import { ownDisksOf } from "../disk-tolerance.js";
 import { namesText } from "../many-machines.js";
-import { waitingText } from "../waiting-nodes.js";
+import { mayBeLost, nextStepOf } from "../next-step.js";
 import { minorityAdvice } from "./check-links.js";
 import { activeNodes, type Facts, nodeName } from "./facts.js";
 import { error, type CheckResult, faultsOrOk, ok, warning } from "./finding.js";
@@ -47,24 +50,23 @@ export function checkSuperNode(facts: Facts): readonly CheckResult[] {
 }
 
 function unreadyAdvice(facts: Facts, reach: Reach): string {
-  const { status, processes } = facts;
+  const { status, placement, nowMs } = facts;
   if (status.outdated) return "start all DataNodes, then run quorumfs supernode reseed";
-  if (processes.some(({ process }) => process?.awaited))
-    return 'some DataNodes wait for others; the check "nodes" says for which';
+  const nextStep =
+    nextStepOf(status, placement, nowMs) ?? "start the missing DataNodes; quorumfs status lists those that have joined";
+  if (status.nodes.some(({ wait }) => wait)) return nextStep;
   if (status.nodes.some(({ state, address }) => state === "down" && reach.isCutOff(address))) return cutOffAdvice;
   if (reach.isMinority) return minorityAdvice;
   if (status.nodes.every((node) => canChangeWithout(node, facts)))
     return 'start the missing DataNodes, or let the layout change go on without them; the check "nodes" says how';
-  return "start the missing DataNodes; quorumfs status lists those that have joined. If they are gone for good, see quorumfs recover";
+  return nextStep;
 }
 
 function downMachines({ status, superNodes = [] }: Facts) {
   const machines = status.outdated ? [] : deadMachines({ nodes: status.nodes, superNodes, gateways: [] });
-  return machines.filter(({ nodes }) => nodes.every(({ state }) => state === "down"));
+  return machines.filter(({ nodes }) => nodes.every(({ state, wait }) => state === "down" && !wait));
 }
 
-/** A node cannot come back from being declared lost, and a restart or a slow election makes it seem down for a while. */
-const lostAdviceAfterSeconds = 60;
 const earlyAdvice = "start it again if it has stopped; if it stays down for a minute, run quorumfs doctor again";
 
 export function checkNodes(facts: Facts): readonly CheckResult[] {
@@ -74,8 +76,8 @@ export function checkNodes(facts: Facts): readonly CheckResult[] {
   // An outdated SuperNode admits no node, so healthy ones look down, and must not be given up.
   if (status.outdated) return [warning("the state of the DataNodes is unknown", "check again after the reseed")];
   const faults = status.nodes.flatMap((node): readonly CheckResult[] => {
-    const awaited = facts.processes.find((answer) => answer.node === node.id)?.process?.awaited;
-    if (awaited) return [error(`${nodeName(node)} ${waitingText(awaited)}`, witnessAdvice(node.id), node.id)];
+    const { id, wait } = node;
+    if (wait) return [error(`${nodeName(node)} ${waitText(wait)}`, waitAdvice(id, wait), id)];
     const secondsInState = Math.max(0, nowMs - node.stateSince.getTime()) / 1000;
     const since = `for ${durationText(secondsInState)}`;
     switch (node.state) {
@@ -106,7 +108,7 @@ export function checkNodes(facts: Facts): readonly CheckResult[] {
           ? `machine ${machine.host} has been down ${since}, with ${machine.partsText}`
           : `${nodeName(node)} has been down ${since}`;
         const why = node.fault === undefined ? "" : `: ${node.fault}`;
-        const advice = downAdvice(node, machine?.nodes, secondsInState >= lostAdviceAfterSeconds, facts);
+        const advice = downAdvice(node, machine?.nodes, facts);
         return [error(message + why, advice, node.id)];
       }
     }
@@ -115,12 +117,7 @@ export function checkNodes(facts: Facts): readonly CheckResult[] {
 }
 
 /** @param machine the DataNodes of its machine, if that is down together with a SuperNode */
-function downAdvice(
-  node: NodeInfo,
-  machine: readonly NodeInfo[] | undefined,
-  mayBeLost: boolean,
-  facts: Facts,
-): string {
+function downAdvice(node: NodeInfo, machine: readonly NodeInfo[] | undefined, facts: Facts): string {
   const { nodes, replicas } = facts.status;
   const own = machine ?? [node];
   const ids = own.map(({ id }) => id).join(" ");
@@ -129,16 +126,21 @@ function downAdvice(
       ? `start it again, or let the layout change go on without it: quorumfs node drain ${ids}`
       : "start it again, or wait for the layout change, which goes on without it";
   }
+  const isOverdue = mayBeLost(node, facts.nowMs);
+  // The others that are down count too, since giving all of them up may lose files where one would not.
+  const down = nodes.filter(({ state }) => state === "down");
+  const resort = lastResortFor(facts.placement, nodes, down);
+  const lastResort = lastResortText(resort, resort.kind === "recover" ? down : own);
   if (!machine && node.fault !== undefined) {
     const advice = deadZones(nodes).has(node.zone)
       ? `check the power and the network of zone ${node.zone}; it returns by itself once they work`
       : "check its machine and its disks, and the kernel's log there; it returns by itself once they work";
-    return mayBeLost && replicas > 1 ? `${advice}; if they never will: quorumfs node remove ${ids} --lost` : advice;
+    return isOverdue && replicas > 1 ? `${advice}; if they never will: ${lastResort}` : advice;
   }
-  if (!mayBeLost) return earlyAdvice;
-  return machine
-    ? `start it again; if it will never come back: quorumfs node remove ${ids} --lost, and quorumfs supernode replace`
-    : stoppedAdvice(node, nodes);
+  if (!isOverdue) return earlyAdvice;
+  const lostAdvice = `if it will never come back: ${lastResort}`;
+  if (!machine) return stoppedAdvice(node, nodes, lostAdvice);
+  return `start it again; ${lostAdvice}${"losesShards" in resort ? ", and quorumfs supernode replace" : ""}`;
 }
 
 /**
@@ -157,11 +159,9 @@ function canChangeWithout({ id }: NodeInfo, { layout, placement, status }: Facts
 /**
  * If the node has a `disk` (it runs with `--disks`) and others on its machine are up, the advice is about that disk.
  */
-function stoppedAdvice({ id, machine, disk }: NodeInfo, nodes: readonly NodeInfo[]): string {
-  const lostAdvice = `if it will never come back: quorumfs node remove ${id} --lost`;
+function stoppedAdvice({ id, machine, disk }: NodeInfo, nodes: readonly NodeInfo[], lostAdvice: string): string {
   const siblings = nodes.filter((node) => node.machine === machine && node.state === "up");
-  if (disk === undefined || siblings.length === 0)
-    return `start it again; ${lostAdvice}, or node replace ${id} NEW --lost`;
+  if (disk === undefined || siblings.length === 0) return `start it again; ${lostAdvice}`;
   const successor = siblings.find((node) => node.disk === disk);
   if (successor)
     return `node ${successor.id} has taken its place; it leaves after --dead-after, or with quorumfs node remove ${id} --lost`;

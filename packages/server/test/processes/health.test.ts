@@ -266,7 +266,7 @@ describe("one machine", () => {
     await machine.expectAlive();
     expect(await site.quorumfs("status")).toEqual({
       code: 1,
-      said: expect.stringMatching(/DataNode 1 is down: .*hangs/),
+      said: expect.stringMatching(/DataNode 1 .*is down: .*hangs/),
     });
 
     volumes.records.thaw();

@@ -2,7 +2,15 @@
  * Decides whether a bucket can be deleted without some DataNodes (PROTOCOL.md, "Deleting a bucket"). Its tombstone
  * makes them destroy what they have of it when they return, so the others must prove that it is nothing of worth. Pure.
  */
-import { assignmentsOf, firstQuorumsOf, isRecovering, type Layout, type NodeId, quorumsFor } from "@quorumfs/core";
+import {
+  assignmentsOf,
+  firstQuorumsOf,
+  hasEnough,
+  holdersFor,
+  isRecovering,
+  type Layout,
+  type NodeId,
+} from "@quorumfs/core";
 import { type Bucket, Durability } from "@quorumfs/proto";
 
 export interface DeletionFacts {
@@ -32,11 +40,8 @@ export function obstacleToDeletion(facts: DeletionFacts): DeletionObstacle | und
   const absentIn = (some: typeof groups) => absent.filter((node) => some.some(({ nodes }) => nodes.includes(node)));
   if (bucket.durability === Durability.DURABILITY_MEMORY)
     return needing(absentIn(groups), "with durability memory, the other replicas may have forgotten a file");
-  const firstQuorums = firstQuorumsOf(bucket, facts.replicas);
-  const lacksQuorum = ({ nodes, survivors }: (typeof groups)[number]): boolean => {
-    const { read, write } = quorumsFor(firstQuorums, nodes.length);
-    const present = nodes.filter((node) => !absent.includes(node) && !lost.includes(node));
-    return present.length < (survivors ? nodes.length : Math.max(read, write));
-  };
-  return needing(absentIn(groups.filter(lacksQuorum)), "some of its partitions have no quorum");
+  const quorums = [firstQuorumsOf(bucket, facts.replicas)];
+  const isPresent = (node: NodeId): boolean => !absent.includes(node) && !lost.includes(node);
+  const lacking = groups.filter((group) => !hasEnough(holdersFor("write", group, quorums), isPresent));
+  return needing(absentIn(lacking), "some of its partitions have no quorum");
 }

@@ -8,12 +8,15 @@
  */
 import {
   assignmentsOf,
+  diagnose,
+  type Diagnosis,
   distinctQuorums,
   firstQuorumsOf,
   holdersOf,
   isMoving,
   type Layout,
   type NodeId,
+  type NodeWait,
   Notifier,
   parseSnapshotBucket,
   QuorumError,
@@ -53,6 +56,7 @@ interface Observation {
   readonly sinceMs: number;
   /** Why it is down although it has not stopped. */
   readonly fault?: string | undefined;
+  readonly wait?: NodeWait | undefined;
   readonly load: Load | undefined;
   /** The revision that the node has confirmed. */
   readonly revision: number;
@@ -314,6 +318,16 @@ export class ClusterState {
     return this.#observations.get(id)?.health ?? "down";
   }
 
+  waitOf(id: NodeId): NodeWait | undefined {
+    return this.#observations.get(id)?.wait;
+  }
+
+  /** What cannot be read or written, and what to do about it. */
+  get diagnosis(): Diagnosis<Member> {
+    const seen = (member: Member) => ({ ...member, state: this.healthOf(member.id), wait: this.waitOf(member.id) });
+    return diagnose(this.cluster, this.members.map(seen));
+  }
+
   /** The revision that the node has confirmed; 0 if none yet. */
   confirmedRevisionOf(id: NodeId): number {
     return this.#observations.get(id)?.revision ?? 0;
@@ -400,10 +414,17 @@ export class ClusterState {
     if (!this.#members.has(id)) return;
     const before = this.#observations.get(id) ?? noHeartbeatYet;
     const load = health === "down" ? undefined : before.load;
+    const wait = health === "up" ? undefined : this.waitOf(id);
     if (health === "up") this.#returnRevision = this.#nextRevision;
     else this.#unreached.delete(id);
-    this.#observations.set(id, { ...before, health, sinceMs: wallMs, fault, load });
+    this.#observations.set(id, { ...before, health, sinceMs: wallMs, fault, load, wait });
     this.#publish();
+  }
+
+  /** Publishes no revision, since only operators need to know. */
+  setWait(id: NodeId, wait: NodeWait | undefined): void {
+    const before = this.#observations.get(id);
+    if (before && before.health !== "up") this.#observations.set(id, { ...before, wait });
   }
 
   /** Does not publish a revision: watchers get loads on their own schedule. */
@@ -488,7 +509,11 @@ export class ClusterState {
 
   /** All members with their current loads. */
   get nodes(): Node[] {
-    return this.members.map((member) => this.#node(member));
+    return this.members.map((member) => {
+      const wait = this.waitOf(member.id);
+      // Its silence has looked like a fault.
+      return wait ? { ...this.#node(member), wait, fault: undefined } : this.#node(member);
+    });
   }
 
   get #namedKeyOffer(): Cluster["namedKeys"] {

@@ -6,8 +6,8 @@ import {
   holdersOf,
   isInternalBucket,
   isRecovering,
-  lossesIf,
   type NodeId,
+  nodesText,
   schemeName,
 } from "@quorumfs/core";
 import { dataNodes } from "../layout/reason.js";
@@ -15,7 +15,6 @@ import { remainingIn } from "../layout/next-step.js";
 import type { ClusterState } from "./cluster-state.js";
 import { formingMessage } from "./forming.js";
 import { outdatedMessage } from "./identity.js";
-import type { Member } from "./member.js";
 
 export interface ClusterCondition {
   readonly ready: boolean;
@@ -41,10 +40,8 @@ export function conditionOf(
   const forming = formingMessage(state, initialNodes);
   if (forming !== undefined) return { ready: false, text: forming };
   const holders = currentAndFutureHolders(state);
-  const isDown = ({ id }: Member): boolean => state.healthOf(id) === "down";
-  const down = state.members.filter((member) => isDown(member) && holders.has(member.id)).map(({ id }) => id);
   const memberHealth = { members: state.members, healthOf: (id: NodeId) => state.healthOf(id) };
-  const downText = down.length === 0 ? "" : `${dataNodes(down)} ${down.length === 1 ? "is" : "are"} down`;
+  const downText = absenceText(state, holders);
   const notes = [
     ...unreadableNote(state),
     ...changeNote(state),
@@ -56,13 +53,20 @@ export function conditionOf(
   ]
     .map((note) => `; ${note}`)
     .join("");
-  const shortage = shortageOf(
-    state,
-    state.members.filter(isDown).map(({ id }) => id),
-    maySee,
-  );
+  const shortage = shortageOf(state, maySee);
   if (shortage !== undefined) return { ready: false, text: `${shortage}: ${downText}${notes}` };
   return { ready: true, text: `${downText === "" ? "ready" : `ready, but ${downText}`}${notes}` };
+}
+
+/** Names the holders that are down or waiting; empty if there are none. */
+function absenceText(state: ClusterState, holders: ReadonlySet<NodeId>): string {
+  const members = state.members.filter(({ id }) => holders.has(id));
+  const waiting = members.filter(({ id }) => state.waitOf(id));
+  const down = members.filter(({ id }) => state.healthOf(id) === "down" && !state.waitOf(id));
+  return Object.entries({ down, waiting })
+    .filter(([, { length }]) => length > 0)
+    .map(([condition, nodes]) => `${nodesText(nodes)} ${nodes.length === 1 ? "is" : "are"} ${condition}`)
+    .join(", and ");
 }
 
 /** Unreadable chunks may be lost for good, so they get a note but do not keep the cluster from being ready. */
@@ -140,8 +144,8 @@ function goneNote({ members, healthOf }: MemberHealth, holders: ReadonlySet<Node
 }
 
 /** What the nodes that are down have taken from the worst affected bucket; undefined if nothing. */
-function shortageOf(state: ClusterState, down: readonly NodeId[], maySee: (bucket: string) => boolean) {
-  const losses = down.length === 0 ? [] : lossesIf(state.cluster, { down });
+function shortageOf(state: ClusterState, maySee: (bucket: string) => boolean) {
+  const losses = state.diagnosis.outages;
   const userBucketIn = ({ buckets }: { readonly buckets: readonly string[] }) =>
     buckets.find((name) => !isInternalBucket(name));
   const [worst] = losses

@@ -10,6 +10,7 @@ import {
 import { AdminServiceService, type NodeChange } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { roleFromWire } from "../cluster/member.js";
+import type { SilentNodes } from "../membership/silent-nodes.js";
 import type { LayoutChanges } from "./layout-changes.js";
 import type { LayoutDriver } from "./layout-driver.js";
 import { estimateMs } from "./eta.js";
@@ -21,14 +22,21 @@ export interface LayoutRoutesOptions {
   readonly state: ClusterState;
   readonly layoutChanges: LayoutChanges;
   readonly driver: LayoutDriver;
+  readonly silentNodes: SilentNodes;
   readonly clock: Clock;
   /** Aborted when the SuperNode stops. */
   readonly stopping: AbortSignal;
 }
 
 /** The layout routes of AdminService. */
-export function layoutRoutes({ state, layoutChanges, driver, clock, stopping }: LayoutRoutesOptions): readonly Route[] {
+export function layoutRoutes(options: LayoutRoutesOptions): readonly Route[] {
+  const { state, layoutChanges, driver, silentNodes, clock, stopping } = options;
   const { getLayout, planLayout, applyLayout, stopLayout, watchLayoutChange, listLayoutChanges } = AdminServiceService;
+  const checked = async (requested: readonly NodeChange[]): Promise<readonly RoleChange[]> => {
+    const changes = requested.map(roleChange);
+    await silentNodes.requireStopped(changes.flatMap(({ node, role }) => (role === "lost" ? node : [])));
+    return changes;
+  };
   return [
     unaryRoute(getLayout, async () => {
       const { layout, members, change } = state;
@@ -36,12 +44,12 @@ export function layoutRoutes({ state, layoutChanges, driver, clock, stopping }: 
       return { number: layout?.number ?? 0, shares, change: change && driver.describe(change) };
     }),
     unaryRoute(planLayout, async ({ changes, replicas }) => {
-      const plan = await layoutChanges.plan(changes.map(roleChange), replicas);
+      const plan = await layoutChanges.plan(await checked(changes), replicas);
       return { plan: planToWire(plan, estimateMs(plan, state.changes)) };
     }),
     unaryRoute(applyLayout, async ({ changes, baseLayout, replicas }, call) => {
       const by = describePrincipal(call.principal);
-      const change = await layoutChanges.apply(changes.map(roleChange), { baseLayout, replicas, by });
+      const change = await layoutChanges.apply(await checked(changes), { baseLayout, replicas, by });
       driver.wake();
       return { change: change && driver.describe(change) };
     }),

@@ -12,21 +12,24 @@ import {
   computeAtOnce,
   destinations,
   type GroupLoss,
-  holderGroup,
+  hasEnough,
+  holdersFor,
   holdersOf,
   type Layout,
   membersOf,
   type NodeId,
+  nodesText,
+  type NodeWait,
   type PartitionAssignment,
   QuorumError,
   type QuorumSettings,
-  quorumSize,
   refused,
+  waitAdvice,
+  waitText,
 } from "@quorumfs/core";
 import { placementNodes } from "../cluster/machines.js";
 import type { Plan, PlanView } from "../layout/plan.js";
 import { makePlan } from "../layout/planning.js";
-import { dataNodes } from "../layout/reason.js";
 
 /**
  * How far a recovery raises all counters. Nobody knows how high the lost ones were, but a file that is written 10,000
@@ -38,6 +41,7 @@ export interface RecoveryView extends PlanView {
   /** The quorums that the buckets were created with. */
   readonly quorums: readonly QuorumSettings[];
   readonly hasLearned: (id: NodeId, layout: number) => boolean;
+  readonly waitOf: (id: NodeId) => NodeWait | undefined;
 }
 
 export interface RecoveryPlan {
@@ -71,7 +75,9 @@ export function planRecovery(view: RecoveryView, newlyLost: readonly NodeId[]): 
   // Every partition gets the new layout number, so that votes are refused unless their coordinator knows the new
   // counter base.
   const partitions = assignmentsOf(layout).map((assignment, partition): PartitionAssignment => {
-    if (hasQuorum(view, assignment, lost)) return { ...assignment, layout: number };
+    // An ordinary layout change can do the rest.
+    if (hasEnough(holdersFor("hand over", assignment, view.quorums), (node) => !lost.includes(node)))
+      return { ...assignment, layout: number };
     const loss = lossOf(assignment, lost);
     const key = `${loss.lost} of ${loss.replicas}`;
     if (!losses.has(key)) losses.set(key, { ...loss, partitions: [] });
@@ -120,14 +126,6 @@ export function planRecovery(view: RecoveryView, newlyLost: readonly NodeId[]): 
   };
 }
 
-/** Whether an ordinary layout change can take the partition over from the nodes that are left. */
-function hasQuorum({ quorums }: RecoveryView, assignment: PartitionAssignment, lost: readonly NodeId[]): boolean {
-  const { nodes, survivors } = assignment;
-  const needed = quorums.map((firstQuorums) => quorumSize(holderGroup(assignment, firstQuorums), "promise"));
-  const minimumQuorum = survivors ? nodes.length : Math.floor(nodes.length / 2) + 1;
-  return nodes.filter((node) => !lost.includes(node)).length >= Math.max(minimumQuorum, ...needed);
-}
-
 function lossOf({ nodes, survivors }: PartitionAssignment, lost: readonly NodeId[]): Omit<GroupLoss, "partitions"> {
   const replicas = nodes.length;
   // Each survivor of an earlier loss may have had the only vote for a value.
@@ -137,7 +135,8 @@ function lossOf({ nodes, survivors }: PartitionAssignment, lost: readonly NodeId
 /**
  * Each node that holds anything must be either lost or running: one that is merely down may have the newest versions.
  */
-function checkNodes({ layout, members, healthOf, hasLearned }: RecoveryView, lost: readonly NodeId[]): void {
+function checkNodes(view: RecoveryView, lost: readonly NodeId[]): void {
+  const { layout, members, healthOf, hasLearned, waitOf } = view;
   for (const node of lost) {
     if (!members.some(({ id }) => id === node)) {
       throw new QuorumError({ code: "not_found", message: `there is no DataNode ${node}` });
@@ -145,8 +144,13 @@ function checkNodes({ layout, members, healthOf, hasLearned }: RecoveryView, los
     if (healthOf(node) === "up") throw refused(`DataNode ${node} is up, so it cannot be declared lost`);
   }
   const isReady = (node: NodeId): boolean => healthOf(node) === "up" && hasLearned(node, layout.number);
-  const silent = [...holdersOf(layout)].filter((node) => !lost.includes(node) && !isReady(node)).sort((a, b) => a - b);
+  const holders = holdersOf(layout);
+  const silent = members.filter(({ id }) => holders.has(id) && !lost.includes(id) && !isReady(id));
   if (silent.length === 0) return;
+  for (const member of silent) {
+    const wait = waitOf(member.id);
+    if (wait) throw refused(`${nodesText([member])} runs, but ${waitText(wait)}; ${waitAdvice(member.id, wait)}`);
+  }
   const [does, it] = silent.length === 1 ? ["does", "it"] : ["do", "them"];
-  throw refused(`${dataNodes(silent)} ${does} not answer; start ${it}, or name ${it} as lost`);
+  throw refused(`${nodesText(silent)} ${does} not answer; start ${it}, or name ${it} as lost`);
 }

@@ -26,12 +26,14 @@ import type { Notice } from "../events/event-log.js";
 import type { LayoutChanges } from "../layout/layout-changes.js";
 import type { LayoutDriver } from "../layout/layout-driver.js";
 import { dataNodes } from "../layout/reason.js";
+import type { SilentNodes } from "../membership/silent-nodes.js";
 import { planRecovery, type RecoveryPlan } from "./recovery-plan.js";
 
 export interface RecoveryRoutesOptions {
   readonly state: ClusterState;
   readonly layoutChanges: LayoutChanges;
   readonly driver: LayoutDriver;
+  readonly silentNodes: SilentNodes;
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
   readonly notice: Notice;
@@ -43,14 +45,15 @@ export interface RecoveryRoutesOptions {
  */
 export function recoveryRoutes(options: RecoveryRoutesOptions): readonly Route[] {
   return [
-    unaryRoute(RecoveryServiceService.planRecovery, async (request) => plan(request, options)),
+    unaryRoute(RecoveryServiceService.planRecovery, (request) => plan(request, options)),
     unaryRoute(RecoveryServiceService.startRecovery, (request, call) => start(request, call, options)),
     unaryRoute(RecoveryServiceService.finishRecovery, () => finish(options)),
   ];
 }
 
-function plan({ lostNodes }: PlanRecoveryRequest, options: RecoveryRoutesOptions): PlanRecoveryResponse {
-  const { state, layoutChanges } = options;
+async function plan({ lostNodes }: PlanRecoveryRequest, options: RecoveryRoutesOptions): Promise<PlanRecoveryResponse> {
+  const { state, layoutChanges, silentNodes } = options;
+  await silentNodes.requireStopped(lostNodes);
   const { lost, losses, withoutSurvivor, change } = planFor(lostNodes, options);
   const buckets = state.buckets.filter(({ name }) => !isInternalBucket(name));
   return {
@@ -75,9 +78,10 @@ async function start(
   call: CallContext,
   options: RecoveryRoutesOptions,
 ): Promise<StartRecoveryResponse> {
-  const { layoutChanges, driver, changes, notice } = options;
+  const { layoutChanges, driver, silentNodes, changes, notice } = options;
   const { lostNodes, baseLayout } = request;
   const by = describePrincipal(call.principal);
+  await silentNodes.requireStopped(lostNodes);
   const startedChange = await changes.run(async () => {
     const { number } = layoutChanges.requireLayout();
     if (baseLayout !== number) {
@@ -111,6 +115,7 @@ function planFor(lostNodes: readonly number[], { state, layoutChanges }: Recover
     {
       ...layoutChanges.view(),
       quorums: state.firstQuorums,
+      waitOf: (id) => state.waitOf(id),
       hasLearned: (id, layout) => state.hasLearned(id, layout),
     },
     lostNodes.map(nodeId),

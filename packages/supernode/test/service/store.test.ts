@@ -110,7 +110,7 @@ test("layout plans, the cluster's status and the metrics show when shards are at
   for (const node of [1, 2]) fixture.node(node).load = { coding: { degraded: [{ spare: -1, chunks: 2 }] } };
   await fixture.clock.advance(5000);
   expect(await fixture.condition()).toBe(
-    "1024 partitions have too few shards of 4+1: DataNodes 4, 5 are down; 4 chunks cannot be read, because too few shards are left",
+    "1024 partitions have too few shards of 4+1: DataNodes 4, 5 on d, e are down; 4 chunks cannot be read, because too few shards are left",
   );
   expect(await warnings([4, 5], NodeRole.NODE_ROLE_LOST, 3)).toContain("may lose coded files for good");
   expect(await fixture.metrics.text()).toContain('quorumfs_supernode_degraded_chunks{spare="unreadable"} 4');

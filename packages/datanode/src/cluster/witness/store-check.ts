@@ -2,12 +2,13 @@
 import {
   type CancelTimer,
   type NodeId,
+  type NodeWait,
   noop,
   pause,
   type QuorumError,
   type Route,
   unaryRoute,
-  witnessAdvice,
+  waitAdvice,
 } from "@quorumfs/core";
 import { MaintenanceServiceService } from "@quorumfs/proto";
 import { rememberUnchecked } from "../identity.js";
@@ -38,7 +39,7 @@ export interface StoreCheckOptions extends Omit<WitnessesOptions, "standing" | "
 export class StoreCheck {
   readonly witnesses: Witnesses;
   readonly trustRoute: Route = unaryRoute(MaintenanceServiceService.trustStore, async () => {
-    const { awaited } = this;
+    const awaited = this.wait?.awaited;
     if (awaited !== undefined) this.#goOnWithout("an operator trusts the store");
     return { awaited };
   });
@@ -58,6 +59,8 @@ export class StoreCheck {
   #onCleared: () => void = noop;
   #cancelWait: CancelTimer | undefined;
   #awaited: string | undefined;
+  #waitEndsAtMs = Infinity;
+  #loggedWait = "";
 
   constructor(options: StoreCheckOptions) {
     const { identity, store } = options.local;
@@ -78,9 +81,12 @@ export class StoreCheck {
     return this.#phase === "voting";
   }
 
-  /** For whom the node waits, as a phrase; undefined if it does not wait. */
-  get awaited(): string | undefined {
-    return this.#phase === "waiting" ? this.#awaited : undefined;
+  /** Undefined if the node does not wait. */
+  get wait(): NodeWait | undefined {
+    const awaited = this.#awaited;
+    if (this.#phase !== "waiting" || awaited === undefined) return undefined;
+    const leftMs = Math.max(0, Math.ceil(this.#waitEndsAtMs - this.#options.clock.nowMs()));
+    return { awaited, endsInMs: leftMs < Infinity && this.#standIn !== undefined ? leftMs : undefined };
   }
 
   /** Begins to ask the peers. @param address at which they can reach this node */
@@ -120,6 +126,7 @@ export class StoreCheck {
     if (this.#refusal) return onWentBack(this.#refusal);
     this.#phase = "waiting";
     this.#onCleared = onCleared;
+    this.#waitEndsAtMs = clock.nowMs() + waitMs;
     this.#review();
     if (this.isVoting || waitMs === Infinity) return;
     this.#cancelWait = clock.after(waitMs, () => {
@@ -190,17 +197,22 @@ export class StoreCheck {
     rememberUnchecked(this.#options.disk, isUnchecked).catch(noop);
   }
 
+  /** Why the node may vote without the missing peers once it has waited; undefined if it may not. */
+  get #standIn(): string | undefined {
+    if (isOnOneMachine(this.#options.local.store.view)) return "all DataNodes are on this machine";
+    return this.witnesses.hasLastWitness ? "a peer saw the store's last moments" : undefined;
+  }
+
   #waitFor(nodes: readonly NodeId[]): void {
     const { local, log } = this.#options;
-    const { view } = local.store;
-    if (this.#hasWaited && isOnOneMachine(view)) return this.#goOnWithout("all DataNodes are on this machine");
-    if (this.#hasWaited && this.witnesses.hasLastWitness)
-      return this.#goOnWithout("a peer saw the store's last moments");
-    const awaited = nodes.map((id) => `DataNode ${id} at ${view.nodes.get(id)?.address}`).join(", ");
-    if (awaited === this.#awaited) return;
-    this.#awaited = awaited;
-    const reason = `only they can tell whether this store is an old copy; ${witnessAdvice(local.self.id)}`;
-    log.warn("witness.waiting", { for: awaited, reason });
+    const standIn = this.#standIn;
+    if (this.#hasWaited && standIn !== undefined) return this.#goOnWithout(standIn);
+    this.#awaited = nodes.map((id) => `DataNode ${id} at ${local.store.view.nodes.get(id)?.address}`).join(", ");
+    const state = `${this.#awaited} ${standIn}`;
+    if (state === this.#loggedWait) return;
+    this.#loggedWait = state;
+    const reason = `only they can tell whether this store is an old copy; ${waitAdvice(local.self.id, this.wait ?? {})}`;
+    log.warn("witness.waiting", { for: this.#awaited, reason });
   }
 
   #goOnWithout(reason: string): void {

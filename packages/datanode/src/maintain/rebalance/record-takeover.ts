@@ -7,6 +7,7 @@ import {
   assignmentAt,
   type BucketId,
   holderGroup,
+  holdersFor,
   layoutNumberAt,
   type NodeId,
   type PartitionId,
@@ -108,11 +109,8 @@ export class RecordTakeover {
   #blockWithoutQuorum({ respondents, failures }: RecordWindow): void {
     const { view } = this.#options.store;
     for (const { partition, sources } of [...this.#remaining.values()]) {
-      const readQuorums = view.quorumsAt(sources.length).map(({ read }) => read);
-      // If the sources are the survivors of a recovery, all must answer: any may hold the only vote for a value.
-      const answersNeeded = assignmentAt(view.layout, partition)?.survivors
-        ? sources.length
-        : Math.max(1, ...readQuorums);
+      const holders = { nodes: sources, survivors: assignmentAt(view.layout, partition)?.survivors };
+      const { needed: answersNeeded } = holdersFor("read", holders, view.quorumsAt(sources.length));
       const answerCount = sources.filter((node) => respondents.has(node)).length;
       if (answerCount >= answersNeeded && respondents.has(this.#options.self)) continue;
       const nodeErrors = [...failures]

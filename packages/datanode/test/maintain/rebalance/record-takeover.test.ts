@@ -19,7 +19,7 @@ const records = Array.from({ length: 2000 }, (_, index) => ({
 /** Node 1 takes over from node 2, which lists its files and never answers a read. */
 function takeOver({ isSourceBusy = false, isBusy = false, fixedRate = 0, held = [], nodes = [source] }) {
   const layout = { ...someLayout, partitions: partitions.map(() => ({ nodes, joining: [self], layout: 1 })) };
-  const quorums = { read: 1, write: nodes.length };
+  const quorums = { replicas: nodes.length, read: 1, write: nodes.length };
   const clock = new VirtualClock();
   const counts = { reads: 0, compared: 0, copied: 0 };
   const floors = partitions.map(({ partition }) => ({ partition, floor: 0 }));

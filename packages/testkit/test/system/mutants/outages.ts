@@ -6,10 +6,10 @@ const replica = "datanode/src/vote/replica";
 
 export const mutants = byStory({
   "a bucket is kept if an absent node may have the only copy of a file": [
-    ["2: a read quorum is present", rules, "Math.max(read, write)", "write"],
+    ["2: a read quorum is present", rules, 'holdersFor("write"', 'holdersFor("store"'],
   ],
   "a bucket is kept if an absent node could serve reads alone": [
-    ["2: a write quorum is present", rules, "Math.max(read, write)", "read"],
+    ["2: a write quorum is present", rules, 'holdersFor("write"', 'holdersFor("read"'],
   ],
   "a bucket is kept if the only present holder of its file does not answer": [
     ["2: only those that answer are present", "supernode/src/buckets/deletion.ts", ", ...unreachable]", "]"],

@@ -19,6 +19,14 @@ export const mutants: readonly Mutant[] = [
     failure: /does not answer/,
   },
   {
+    rule: "1: a node that waits is not declared lost",
+    story: "a node that waits after a shutdown in turn cannot be given up, and serves once it is trusted",
+    file: "supernode/src/membership/silent-nodes.ts",
+    find: "if (wait) throw",
+    replace: "if (false) throw",
+    failure: /Missing expected rejection/,
+  },
+  {
     rule: "2: a quorum of survivors is all of them",
     story: singleCopyStory,
     file: "core/src/layout/layout.ts",

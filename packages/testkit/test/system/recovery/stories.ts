@@ -173,6 +173,30 @@ export const stories = {
       assert.equal(await disaster.read("coded/1"), large("restored").toString());
     }),
 
+  "a node that waits after a shutdown in turn cannot be given up, and serves once it is trusted": () =>
+    play({ nodes: 3, replicas: 3 }, async (it) => {
+      const { fs, cluster, world } = it;
+      await world.sleep(2000);
+      await fs.put("files/balance", "old");
+      await it.node(1).stop();
+      await world.sleep(2000);
+      await fs.put("files/balance", "new");
+      await it.node(2).stop();
+      await world.sleep(3000);
+      await it.node(3).stop();
+      cluster.superNode.kill("power");
+      await cluster.superNode.start();
+      await it.restart(1, 2);
+      await world.sleep(70_000);
+
+      assert.match((await fs.status()).condition, /DataNode 3 on node3 is down, and DataNode 2 on node2 is waiting/);
+      await assert.rejects(fs.recovery.plan([3]), /DataNode 2 on node2 runs, but waits for .*: quorumfs node trust 2$/);
+      await assert.rejects(fs.recovery.start({ lostNodes: [2, 3], baseLayout: 1 }), /DataNode 2 on node2 runs, so/);
+      await fs.recovery.trustStore(2);
+      await world.sleep(2000);
+      assert.equal(await it.read("files/balance"), "new");
+    }),
+
   "a recovery needs every node that is not lost, and a partition without a quorum": () =>
     play({ nodes: 3, replicas: 3 }, async (disaster) => {
       const { recovery } = disaster.fs;
@@ -181,7 +205,7 @@ export const stories = {
       await disaster.kill(1);
       await assert.rejects(recovery.plan([1]), /still has a quorum/);
       await disaster.kill(2);
-      await assert.rejects(recovery.plan([1]), /DataNode 2 does not answer/);
+      await assert.rejects(recovery.plan([1]), /DataNode 2 on node2 does not answer/);
       await assert.rejects(recovery.plan([1, 2, 9]), { code: "not_found" });
       const plan = await recovery.plan([1, 2]);
       await assert.rejects(recovery.start({ ...plan, baseLayout: 7 }), /plan again/);

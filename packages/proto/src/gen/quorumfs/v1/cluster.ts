@@ -468,7 +468,17 @@ export interface Node {
     | string
     | undefined;
   /** Why a node that holds files is down although it has not stopped, such as a disk that hangs. */
-  fault?: string | undefined;
+  fault?:
+    | string
+    | undefined;
+  /** Set while it runs, but waits for others to confirm that its store is no old copy. Like `load`, it is not in views. */
+  wait?: NodeWait | undefined;
+}
+
+/** See DescribeProcessResponse. */
+export interface NodeWait {
+  awaited: string;
+  endsInMs?: number | undefined;
 }
 
 /** The DataNodes that vote on each partition. Numbered; a higher number supersedes a lower one. */
@@ -2662,6 +2672,7 @@ function createBaseNode(): Node {
     encrypts: undefined,
     disk: undefined,
     fault: undefined,
+    wait: undefined,
   };
 }
 
@@ -2720,6 +2731,9 @@ export const Node: MessageFns<Node> = {
     }
     if (message.fault !== undefined) {
       writer.uint32(642).string(message.fault);
+    }
+    if (message.wait !== undefined) {
+      NodeWait.encode(message.wait, writer.uint32(650).fork()).join();
     }
     return writer;
   },
@@ -2881,6 +2895,14 @@ export const Node: MessageFns<Node> = {
             message.fault = reader.string();
             continue;
           }
+          case 81: {
+            if (tag !== 650) {
+              break;
+            }
+
+            message.wait = NodeWait.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2916,6 +2938,74 @@ export const Node: MessageFns<Node> = {
     message.encrypts = object.encrypts ?? undefined;
     message.disk = object.disk ?? undefined;
     message.fault = object.fault ?? undefined;
+    message.wait = (object.wait !== undefined && object.wait !== null) ? NodeWait.fromPartial(object.wait) : undefined;
+    return message;
+  },
+};
+
+function createBaseNodeWait(): NodeWait {
+  return { awaited: "", endsInMs: undefined };
+}
+
+export const NodeWait: MessageFns<NodeWait> = {
+  encode(message: NodeWait, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.awaited !== "") {
+      writer.uint32(10).string(message.awaited);
+    }
+    if (message.endsInMs !== undefined) {
+      writer.uint32(16).uint64(message.endsInMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeWait {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeWait();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.awaited = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.endsInMs = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<NodeWait>): NodeWait {
+    return NodeWait.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<NodeWait>): NodeWait {
+    const message = createBaseNodeWait();
+    message.awaited = object.awaited ?? "";
+    message.endsInMs = object.endsInMs ?? undefined;
     return message;
   },
 };

@@ -299,7 +299,11 @@ export interface DescribeProcessResponse {
     | ClusterTime
     | undefined;
   /** The peers whose word on its store this DataNode waits for, as a phrase. */
-  awaited?: string | undefined;
+  awaited?:
+    | string
+    | undefined;
+  /** Set if that wait ends by itself: after this time at the latest. */
+  waitEndsInMs?: number | undefined;
 }
 
 export interface TrustStoreRequest {
@@ -2656,7 +2660,7 @@ export const DescribeProcessRequest: MessageFns<DescribeProcessRequest> = {
 };
 
 function createBaseDescribeProcessResponse(): DescribeProcessResponse {
-  return { process: undefined, time: undefined, awaited: undefined };
+  return { process: undefined, time: undefined, awaited: undefined, waitEndsInMs: undefined };
 }
 
 export const DescribeProcessResponse: MessageFns<DescribeProcessResponse> = {
@@ -2669,6 +2673,9 @@ export const DescribeProcessResponse: MessageFns<DescribeProcessResponse> = {
     }
     if (message.awaited !== undefined) {
       writer.uint32(802).string(message.awaited);
+    }
+    if (message.waitEndsInMs !== undefined) {
+      writer.uint32(808).uint64(message.waitEndsInMs);
     }
     return writer;
   },
@@ -2710,6 +2717,14 @@ export const DescribeProcessResponse: MessageFns<DescribeProcessResponse> = {
             message.awaited = reader.string();
             continue;
           }
+          case 101: {
+            if (tag !== 808) {
+              break;
+            }
+
+            message.waitEndsInMs = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2734,6 +2749,7 @@ export const DescribeProcessResponse: MessageFns<DescribeProcessResponse> = {
       ? ClusterTime.fromPartial(object.time)
       : undefined;
     message.awaited = object.awaited ?? undefined;
+    message.waitEndsInMs = object.waitEndsInMs ?? undefined;
     return message;
   },
 };

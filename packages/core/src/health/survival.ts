@@ -8,13 +8,14 @@
  */
 import type { BucketStore, ShardTable } from "../coding/bucket-store.js";
 import { sameScheme, type Scheme, schemeName } from "../coding/scheme.js";
-import { schemesOf, shardGroups, tablesInUse } from "../coding/schemes-in-use.js";
+import { groupsLackingShards, schemesOf, shardGroups, tablesInUse } from "../coding/schemes-in-use.js";
 import { groupBy } from "../group-by.js";
+import { hostIn } from "../layout/dead-host.js";
+import { hostOf, type OnHost } from "../layout/host.js";
 import { assignmentsOf, type PartitionTable } from "../placement/placement.js";
-import { completeQuorum, firstQuorumsOf, type QuorumSettings, quorumsFor } from "../quorum/quorum.js";
+import { completeQuorum, firstQuorumsOf } from "../quorum/quorum.js";
 import { countText } from "../units/count.js";
-import { hostIn } from "./dead-host.js";
-import { hostOf, type OnHost } from "./host.js";
+import { countAble, groupsFor, type NodeGroup, type Replicas } from "./availability.js";
 
 export interface PlacedNode extends OnHost {
   readonly id: number;
@@ -29,12 +30,6 @@ interface Degraded {
   /** How many more shards or copies these chunks can lose; -1 if they cannot be read. */
   readonly spare: number;
   readonly chunks: number;
-}
-
-interface Replicas {
-  readonly nodes: readonly number[];
-  readonly joining: readonly number[];
-  readonly survivors?: boolean | undefined;
 }
 
 /** Where everything is. The published `Cluster` message fits, but it also lists SuperNodes that have no vote. */
@@ -86,15 +81,14 @@ export type Loss =
 export function lossesIf(cluster: PlacedCluster, outage: Outage & { readonly stopping?: readonly number[] }): Loss[] {
   const { down = [], stopping = [] } = outage;
   const gone = new Set([...down, ...stopping]);
-  const upIn = (group: readonly number[]): number => group.reduce((sum, id) => sum + Number(!gone.has(id)), 0);
+  const isUp = (id: number): boolean => !gone.has(id);
   const losses: Loss[] = [];
 
   for (const { quorums, buckets } of bucketsByQuorums(cluster)) {
-    const lacking = (kind: "read" | "both"): number =>
-      assignmentsOf(cluster.layout).filter((partition) =>
-        votingGroups(partition, quorums, kind).some(({ members, needed }) => upIn(members) < needed),
-      ).length;
-    const partitions = lacking("both");
+    const all = assignmentsOf(cluster.layout);
+    const lacking = (task: "read" | "write"): number =>
+      all.length - countAble(task, { partitions: all, buckets: [quorums] }, isUp);
+    const partitions = lacking("write");
     if (partitions > 0) losses.push({ kind: "quorum", buckets, partitions, unreadable: lacking("read") });
   }
 
@@ -103,10 +97,9 @@ export function lossesIf(cluster: PlacedCluster, outage: Outage & { readonly sto
   for (const table of tablesInUse(cluster)) {
     const { scheme } = table;
     if (!scheme) continue;
-    const groups = shardGroups(table);
-    for (const group of groups)
+    for (const group of shardGroups(table))
       shardsTakenMax = Math.max(shardsTakenMax, group.filter((id) => stopsNow.has(id)).length);
-    const partitions = groups.filter((group) => upIn(group) < scheme.data).length;
+    const partitions = groupsLackingShards(table, isUp).length;
     if (partitions > 0) losses.push({ kind: "shards", buckets: bucketsWith(cluster, scheme), partitions, scheme });
   }
   const atRisk = degradedChunks(cluster, down).filter(({ spare }) => spare < shardsTakenMax);
@@ -169,30 +162,27 @@ export interface Survival {
 /** How many more failures leave {@link lossesIf} empty. All 0 for what has lost its quorum already. */
 export function survivalOf(cluster: PlacedCluster, outage: Outage = {}): Survival {
   const down = new Set(outage.down);
-  const withoutDown = ({ members, needed }: Group<number>) => ({
-    members: members.filter((id) => !down.has(id)),
-    needed,
-  });
-  const nodes = new Map(cluster.nodes.map((node) => [node.id, [node]]));
-  const nodeAt = (id: number) => nodes.get(id) ?? [];
+  const withoutDown = ({ nodes, needed }: NodeGroup) => ({ nodes: nodes.filter((id) => !down.has(id)), needed });
+  const nodesById = new Map(cluster.nodes.map((node) => [node.id, [node]]));
+  const nodeAt = (id: number) => nodesById.get(id) ?? [];
 
   const voting = bucketsByQuorums(cluster).flatMap(({ quorums }) =>
-    assignmentsOf(cluster.layout).flatMap((partition) => votingGroups(partition, quorums, "both")),
+    assignmentsOf(cluster.layout).flatMap((partition) => groupsFor("write", partition, [quorums])),
   );
   const records = toleranceOf(voting.map(withoutDown), nodeAt);
 
   const spareMax = Math.min(...degradedChunks(cluster, [...down]).map(({ spare }) => spare));
   const holding = tablesInUse(cluster).flatMap((table) =>
     shardGroups(table).map((group) => {
-      const { members, needed } = withoutDown({ members: group, needed: table.scheme?.data ?? group.length });
-      return { members, needed: Math.max(needed, members.length - spareMax) };
+      const { nodes, needed } = withoutDown({ nodes: group, needed: table.scheme?.data ?? group.length });
+      return { nodes, needed: Math.max(needed, nodes.length - spareMax) };
     }),
   );
   const shards = holding.length > 0 ? toleranceOf(holding, nodeAt) : undefined;
 
   const { up, needed } = superNodeGroup(cluster, outage);
   const superNodes =
-    needed > 0 ? toleranceOf([{ members: up, needed }], (address) => nodesBeside(cluster, address)) : undefined;
+    needed > 0 ? toleranceOf([{ nodes: up, needed }], (address) => nodesBeside(cluster, address)) : undefined;
   const files = byUnit((unit) => Math.min(records[unit], (shards ?? records)[unit]));
   return { files, records, shards, superNodes };
 }
@@ -202,23 +192,8 @@ export function nodesBeside<Node extends OnHost>(cluster: { readonly nodes: read
   return cluster.nodes.filter(({ address }) => hostIn(address) === hostIn(superNode));
 }
 
-interface Group<Member> {
-  readonly members: readonly Member[];
-  readonly needed: number;
-}
-
-function votingGroups(partition: Replicas, first: QuorumSettings, kind: "read" | "both"): Group<number>[] {
-  const { nodes, joining, survivors } = partition;
-  const groupOf = (members: readonly number[]): Group<number> => {
-    const { read, write } = quorumsFor(first, members.length);
-    return { members, needed: kind === "read" ? read : Math.max(read, write) };
-  };
-  const holders = survivors ? { members: nodes, needed: nodes.length } : groupOf(nodes);
-  return joining.length > 0 ? [holders, groupOf(joining)] : [holders];
-}
-
 /** Thousands of buckets share a few settings. */
-function bucketsByQuorums({ buckets, replicas }: PlacedCluster) {
+export function bucketsByQuorums({ buckets, replicas }: PlacedCluster) {
   if (buckets.length === 0) return [{ quorums: completeQuorum({ replicas }), buckets: [] }];
   const groups = groupBy(buckets, (bucket) => {
     const first = firstQuorumsOf(bucket, replicas);
@@ -266,10 +241,10 @@ function byUnit(countOf: (unit: keyof Tolerance) => number): Tolerance {
 
 /** @param nodesAt a member shares the failure domain of these nodes if they have one in common, or else has its own */
 function toleranceOf<Member>(
-  groups: readonly Group<Member>[],
+  groups: readonly NodeGroup<Member>[],
   nodesAt: (member: Member) => readonly PlacedNode[],
 ): Tolerance {
-  const everyMember = new Set(groups.flatMap(({ members }) => members));
+  const everyMember = new Set(groups.flatMap(({ nodes }) => nodes));
   return byUnit((unit) => {
     const domains = new Map<Member, unknown>();
     for (const member of everyMember) {
@@ -277,7 +252,7 @@ function toleranceOf<Member>(
       domains.set(member, domain !== undefined && others.length === 0 ? domain : Symbol());
     }
     let least = groups.length === 0 ? 0 : Infinity;
-    for (const { members, needed } of groups) {
+    for (const { nodes: members, needed } of groups) {
       // In the worst case, the domains with the most members of the group fail first.
       const sizes = [...Map.groupBy(members, (member) => domains.get(member)).values()].map(({ length }) => length);
       let left = members.length;
