@@ -34,7 +34,7 @@ export interface Traffic {
   readonly p99Ms: number | null;
 }
 
-export type NodeState = "up" | "suspect" | "down";
+export type NodeState = "up" | "suspect" | "waiting" | "down";
 
 /** What one DataNode did in a second, as coordinator. */
 export interface NodeSample {

@@ -1,6 +1,6 @@
 /** The state of machines and of the cluster, in sentences. */
 import type { ClusterStatus } from "@quorumfs/client";
-import { authorityEnding, countText, durationText } from "@quorumfs/core";
+import { authorityEnding, countText, durationText, waitText } from "@quorumfs/core";
 import { deadMachines } from "@quorumfs/diagnostics";
 import type { ClusterView, Condition, ConditionLevel } from "../api/index.js";
 import type { Machine } from "./machines.js";
@@ -17,16 +17,21 @@ export function clusterConditions(facts: {
   readonly machines: readonly Machine[];
   readonly availability: Availability;
   readonly services: Services;
+  readonly nextStep: string | undefined;
   readonly wallMs: number;
 }): Pick<ClusterView, "headline" | "conditions"> {
-  const { status, availability, services } = facts;
+  const { status, availability, services, nextStep } = facts;
+  const advice: readonly Condition[] = nextStep ? [{ level: "info", text: toSentence(`next step: ${nextStep}`) }] : [];
   const obstacles = (status.change?.obstacles ?? []).map((text): Condition => ({ level: "warning", text }));
   const problems = worstFirst([...processProblems(facts), ...obstacles, ...endingAuthority(status, facts.wallMs)]);
   if (availability.headline) {
-    return { headline: availability.headline, conditions: worstFirst([...availability.conditions, ...problems]) };
+    return {
+      headline: availability.headline,
+      conditions: worstFirst([...availability.conditions, ...problems, ...advice]),
+    };
   }
   const overall = overallCondition(status, services);
-  const conditions = worstFirst([overall, ...problems]);
+  const conditions = worstFirst([overall, ...problems, ...advice]);
   const [worst] = problems;
   if (!worst || overall.level === "error") return { headline: overall, conditions };
   const moreText = problems.length > 1 ? ` ${countText(problems.length - 1, "more problem")}.` : "";
@@ -49,7 +54,7 @@ function processProblems(facts: {
   readonly services: Services;
 }): readonly Condition[] {
   const { status, machines, services } = facts;
-  const dead = deadMachines({ nodes: status.nodes.filter(({ role }) => role !== "lost"), ...services });
+  const dead = deadMachines({ nodes: status.nodes.filter(({ role, wait }) => role !== "lost" && !wait), ...services });
   const deadIds = new Set(dead.flatMap(({ nodes }) => nodes.map(({ id }) => id)));
   const ofDead = dead.map(({ host, nodes, superNodes, partsText }): Condition => {
     const isDown = nodes.every(({ state }) => state === "down");
@@ -117,11 +122,15 @@ export function machineSummary(machine: Machine): Condition {
   }
 }
 
-function problemsOf({ view, subject, down, slowness }: Machine): readonly Condition[] {
+function problemsOf({ view, subject, down, wait, slowness }: Machine): readonly Condition[] {
   const { id, address, state, role, members, load, sync, forecast } = view;
   const problems: Condition[] = [];
   const addProblem = (level: ConditionLevel, text: string): void =>
     void problems.push({ level, text: toSentence(`${subject} ${text}`), node: id });
+  if (wait) {
+    addProblem("error", `runs, but ${waitText(wait)}`);
+    return problems;
+  }
   if (down === members.length) {
     if (role !== "lost") addProblem("error", `at ${address} is down`);
     return problems;

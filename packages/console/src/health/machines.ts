@@ -11,6 +11,8 @@ export interface Machine {
   readonly subject: string;
   /** How many of its DataNodes are down. */
   readonly down: number;
+  /** That of a DataNode which waits for witnesses of its store. */
+  readonly wait: NodeInfo["wait"];
   /** Why the machine counts as slow; undefined if it does not. */
   readonly slowness: string | undefined;
 }
@@ -40,12 +42,13 @@ export function machinesOf(
       forecast,
     };
     const down = group.filter(({ state }) => state === "down").length;
-    return { view, subject: isSingle ? `DataNode ${key}` : view.name, down, slowness };
+    const wait = group.find((node) => node.wait)?.wait;
+    return { view, wait, subject: isSingle ? `DataNode ${key}` : view.name, down, slowness };
   });
 }
 
 function combineNodes(a: NodeView, b: NodeView): NodeView {
-  const state = firstInOrder(["down", "suspect", "up"], a.state, b.state);
+  const state = firstInOrder(["down", "waiting", "suspect", "up"], a.state, b.state);
   return {
     ...a,
     state,

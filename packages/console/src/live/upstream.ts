@@ -1,4 +1,4 @@
-import { type ClusterStatus, type PartitionInfo, type QuorumFs, toJson } from "@quorumfs/client";
+import { type ClusterStatus, type QuorumFs, toJson } from "@quorumfs/client";
 import { type CancelTimer, type Clock, type Log, pause, QuorumError } from "@quorumfs/core";
 import type { ClusterView, EventView, HiddenPart } from "../api/index.js";
 import type { Connection } from "../connection.js";
@@ -141,14 +141,16 @@ export class Upstream {
     const { hub, trends, clock } = this.#options;
     const hidden = this.#hidden;
     let lastStatus: ClusterStatus | undefined;
-    let partitions: readonly PartitionInfo[] = [];
     while (!signal.aborted) {
       const call = { timeoutMs: statusTimeoutMs, signal };
-      const [status, services] = await Promise.all([client.status(call), fetchServices(client, call)]);
+      const [status, placement, services] = await Promise.all([
+        client.status(call),
+        client.layout.placement(call),
+        fetchServices(client, call),
+      ]);
       const key = ownKeyView(status);
       if (key) hub.publish("key", key);
-      if (status.layout !== lastStatus?.layout) partitions = await client.layout.partitions(call);
-      this.#lastView = clusterView({ status, partitions, services, trends, nowMs: clock.wallMs() });
+      this.#lastView = clusterView({ status, placement, services, trends, nowMs: clock.wallMs() });
       hub.publish("nodes", this.#lastView);
       // The layout lists every partition, so send it only if it has changed or is changing.
       const isLayoutUnchanged =

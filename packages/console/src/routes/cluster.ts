@@ -15,12 +15,12 @@ const kindsMax = 20;
 export const clusterRoutes: Routes = {
   "GET /api/cluster": async ({ client, viewer, clock, signal }): Promise<ClusterView> => {
     const cluster = await client();
-    const [status, partitions, services] = await Promise.all([
+    const [status, placement, services] = await Promise.all([
       cluster.status({ signal }),
-      cluster.layout.partitions({ signal }),
+      cluster.layout.placement({ signal }),
       fetchServices(cluster, { signal }),
     ]);
-    return clusterView({ status, partitions, services, trends: viewer().trends, nowMs: clock.wallMs() });
+    return clusterView({ status, placement, services, trends: viewer().trends, nowMs: clock.wallMs() });
   },
   "GET /api/layout": async ({ client, signal }): Promise<LayoutView> => layoutView(await client(), signal),
   "GET /api/events": async ({ client, query, signal }): Promise<EventPage> => {

@@ -1,5 +1,6 @@
-import type { ClusterStatus, CodingInfo, PartitionInfo } from "@quorumfs/client";
-import type { QuorumError } from "@quorumfs/core";
+import type { ClusterStatus, CodingInfo, Placement } from "@quorumfs/client";
+import { assignmentsOf, costOf, type QuorumError } from "@quorumfs/core";
+import { nextStepOf, survivalLine } from "@quorumfs/diagnostics";
 import type { ClusterView, CodingView, Condition } from "../api/index.js";
 import { clusterConditions, machineSummary } from "../health/conditions.js";
 import { machinesOf } from "../health/machines.js";
@@ -10,14 +11,15 @@ import { nodeView } from "./node-view.js";
 
 export function clusterView(facts: {
   readonly status: ClusterStatus;
-  readonly partitions: readonly PartitionInfo[];
+  readonly placement: Placement;
   readonly services: Services;
   readonly trends: NodeTrends;
   readonly nowMs: number;
 }): ClusterView {
-  const { status, partitions, services, nowMs } = facts;
-  const machines = machinesOf(status.nodes, facts);
-  const availability = availabilityOf(status, partitions);
+  const { status, placement, services, nowMs } = facts;
+  const machines = machinesOf(status.nodes, { ...facts, partitions: assignmentsOf(placement.layout) });
+  const availability = availabilityOf(status, placement);
+  const nextStep = nextStepOf(status, placement, nowMs);
   return {
     atMs: nowMs,
     connected: true,
@@ -27,13 +29,19 @@ export function clusterView(facts: {
     ready: status.ready,
     replicas: status.replicas,
     layout: status.layout ?? null,
-    ...clusterConditions({ status, machines, availability, services, wallMs: nowMs }),
+    ...clusterConditions({ status, machines, availability, services, nextStep, wallMs: nowMs }),
+    survival: survivalLine(status, placement) ?? null,
+    newFiles: newFilesView(status),
     nodes: status.nodes.map(nodeView),
     machines: machines.map((machine) => ({ ...machine.view, summary: machineSummary(machine) })),
     outages: availability.outages,
     ...services,
     coding: status.coding ? codingView(status.coding) : null,
   };
+}
+
+function newFilesView({ replicas, defaultScheme: scheme }: ClusterStatus): ClusterView["newFiles"] {
+  return { scheme: scheme ?? null, cost: costOf({ replicas, store: { scheme: scheme ?? "default" } }) };
 }
 
 function codingView(coding: CodingInfo): CodingView {
@@ -50,6 +58,8 @@ const emptyView: Omit<ClusterView, "atMs" | "conditions" | "headline"> = {
   ready: false,
   replicas: 0,
   layout: null,
+  survival: null,
+  newFiles: { scheme: null, cost: 1 },
   nodes: [],
   machines: [],
   outages: [],

@@ -1,16 +1,16 @@
 import { type NodeInfo, toJson } from "@quorumfs/client";
-import { unrepairedCount } from "@quorumfs/core";
+import { conditionOfNode, unrepairedCount } from "@quorumfs/core";
 import type { NodeLoad, NodeView } from "../api/index.js";
 import { sampledLoad } from "./live-sample.js";
 
 export function nodeView(node: NodeInfo): NodeView {
-  const { id, address, zone, state, role, version, incarnation, load } = node;
+  const { id, address, zone, role, version, incarnation, load } = node;
   return {
     id,
     address,
     zone,
     disk: node.disk ?? null,
-    state,
+    state: conditionOfNode(node),
     stateSinceMs: node.stateSince.getTime(),
     role,
     version,

@@ -162,6 +162,7 @@ test("shows the stored bytes before the free space and the whole disks, and no f
   await open("overview");
   const capacity = page.getByRole("region", { name: "Capacity" });
   await see("with 3 copies", capacity);
+  await see("The cluster survives", capacity);
   await see(/still measuring the growth|at the rate of the last \d\d/, capacity);
   await see("in 51 files", capacity);
   expect(await capacity.innerText()).toMatch(

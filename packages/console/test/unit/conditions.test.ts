@@ -43,12 +43,37 @@ test("processes that fail on a machine that still runs, or on different machines
   ]);
 });
 
+/** Five nodes that each have every record. The bucket `coded` has the scheme 4+1. */
+function headlineOf({ down = [], full = [] }) {
+  const ids = [1, 2, 3, 4, 5];
+  const scheme = { data: 4, parity: 1 };
+  const nodes = ids.map((id) => ({
+    id,
+    address: `n${id}:1`,
+    role: "active",
+    state: down.includes(id) ? "down" : "up",
+  }));
+  const buckets = ["coded", "logs"].map((name) => ({
+    ...{ name, full: full.includes(name), readQuorum: 3, writeQuorum: 3 },
+    store: name === "coded" ? { scheme, classes: [] } : undefined,
+  }));
+  const layout = { partitions: [{ nodes: ids, joining: [] }] };
+  const cluster = { nodes, replicas: 5, buckets, layout, shardTables: { tables: [{ scheme, nodes: ids }] } };
+  return availabilityOf(cluster, cluster).headline;
+}
+
 test("a bucket at its quota is not said to work", () => {
-  const buckets = [true, false].map((full) => ({ name: full ? "logs" : "files", full, readQuorum: 1, writeQuorum: 1 }));
-  const status = { nodes: [{ id: 1, state: "up" }], replicas: 1, buckets };
-  expect(availabilityOf(status, [{ nodes: [1], joining: [] }]).headline).toEqual({
+  expect(headlineOf({ full: ["logs"] })).toEqual({
     level: "warning",
     text: "Bucket logs cannot be written: the quota is reached. The other bucket works.",
+  });
+});
+
+test("a bucket that lacks shards is not said to work, although its records have their quorum", () => {
+  expect(headlineOf({ down: [1] })).toBeUndefined();
+  expect(headlineOf({ down: [1, 2] })).toEqual({
+    level: "error",
+    text: "Bucket coded cannot be read where it is erasure-coded. The other bucket works.",
   });
 });
 

@@ -12,6 +12,7 @@ export interface StateStyle {
 const nodeStateStyles: Readonly<Record<NodeState, StateStyle>> = {
   up: { tone: "good", word: "up" },
   suspect: { tone: "warning", word: "suspect" },
+  waiting: { tone: "error", word: "waiting" },
   down: { tone: "error", word: "down" },
 };
 

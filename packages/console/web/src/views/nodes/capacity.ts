@@ -1,4 +1,4 @@
-/** What is stored, the disk space used and free, and when it runs out. */
+/** What is stored, the disk space used and free, when it runs out, and which failures the files survive. */
 import { computed } from "alien-signals";
 import type { MachineView } from "../../../../src/api/index.js";
 import { cluster, hiddenParts } from "../../store.js";
@@ -18,8 +18,9 @@ export function capacityPanel(options: { machine?: () => MachineView; stored?: S
   const usedFraction = () => used() / Math.max(1, used() + free());
   const forecast = computed(() => outlook(machines()));
   const usableSpaceText = (): string => {
-    const replicas = cluster()?.replicas || 1;
-    return `for at most ${formatBytes(free() / replicas)} of files, with ${plural(replicas, "copy", "copies")}`;
+    const { scheme, cost } = cluster()?.newFiles ?? { scheme: null, cost: 1 };
+    const how = scheme === null ? plural(cost, "copy", "copies") : `erasure coding ${scheme}`;
+    return `for at most ${formatBytes(free() / (cost || 1))} of files, with ${how}`;
   };
   return h(
     "section",
@@ -40,7 +41,14 @@ export function capacityPanel(options: { machine?: () => MachineView; stored?: S
         h("meter", { value: usedFraction, high: 0.9, optimum: 0, "aria-label": "Disk space used" }),
       ]),
     ),
+    !machine && h("p", { class: "survival" }, survivalText),
   );
+}
+
+function survivalText(): string {
+  const survival = cluster()?.survival;
+  if (!survival) return "";
+  return survival.startsWith("survives") ? `The cluster ${survival}.` : `${survival}.`;
 }
 
 /** Space runs out when the first disk is full, however much the others have left. */
