@@ -10,9 +10,13 @@ const cannedAcls = [
   ["authenticated-read", ["READ for AuthenticatedUsers"]],
 ] as const;
 
-/** The widest canned ACL that grants no more than the source's does. */
-export function cannedAclOf(document: XmlElement | undefined, say: Say): PublicAcl | undefined {
-  const owner = textOf(childrenOf(document, "Owner")[0], "ID");
+/**
+ * The widest canned ACL that grants no more than the source's does.
+ *
+ * @param caller the key that has asked. Garage has no ACLs, and answers with that key's rights and no owner.
+ */
+export function cannedAclOf(document: XmlElement | undefined, say: Say, caller?: string): PublicAcl | undefined {
+  const owner = textOf(childrenOf(document, "Owner")[0], "ID") || caller;
   const grants = childrenOf(childrenOf(document, "AccessControlList")[0], "Grant").flatMap((grant) => {
     const [grantee] = childrenOf(grant, "Grantee");
     const who = textOf(grantee, "URI").split("/").at(-1) || textOf(grantee, "ID") || textOf(grantee, "EmailAddress");

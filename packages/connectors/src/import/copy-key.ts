@@ -84,6 +84,11 @@ async function align(pass: CopyPass, histories: Histories): Promise<void> {
   if (await hasForeignVersions(histories)) {
     for await (const match of matchesOf(histories)) {
       if (!("copy" in match)) await pass.fail(match.version, conflictMessage);
+      else if (match.kind === "both" && (await changesOf(pass, match.version, match.copy)))
+        await pass.fail(
+          match.version,
+          "its tags, lock or metadata differ, and stay so, because others have written to the same key",
+        );
       else if (match.copy.isImported) pass.remark("no longer followed, because others have written to the same key");
     }
     return;
@@ -114,25 +119,31 @@ async function align(pass: CopyPass, histories: Histories): Promise<void> {
 
 /** Follows what can change in a version. @returns whether it has changed the copy */
 async function update(pass: CopyPass, version: SourceVersion, copy: Copy): Promise<boolean> {
+  const changes = await changesOf(pass, version, copy);
+  if (!changes) return false;
+  await reportingRefusal(pass, copy, "it has changed in the source, and the cluster refuses the change", async () => {
+    await pass.target.setLock(copy, changes.lock);
+    if (changes.attributes) await pass.target.setAttributes(copy, changes.attributes);
+    pass.counts.updated += 1;
+  });
+  return true;
+}
+
+/** Also reports what the copy has lost. @returns undefined if the copy is up to date */
+async function changesOf(pass: CopyPass, version: SourceVersion, copy: Copy) {
   const { extras, storageClass, isMarker } = version;
   if (!keepsId(version)) await pass.lose(version, [newIdLoss]);
   const isShown = extras && !(pass.isThorough && mayHaveLosses(pass, version, copy));
   const looksSame = isShown
     ? extras.tags === sortedTags(copy.attributes[s3TagsAttribute]) && isSameLock(extras.lock, copy.lock)
     : !pass.isThorough;
-  if (isMarker || (looksSame && storageClass === copy.storageClass)) return false;
+  if (isMarker || (looksSame && storageClass === copy.storageClass)) return undefined;
   const description = await withObject(pass.source, version, "HEAD", async (found) => found);
   await reportLosses(pass, version, { description, copy });
   const { attributes, lock } = wantedFor(copy, description);
   const hasSameAttributes = isDeepStrictEqual({ ...attributes }, describedAttributes(copy));
-  const hasSameLock = isSameLock(lock, copy.lock);
-  if (hasSameAttributes && hasSameLock) return false;
-  await reportingRefusal(pass, copy, "it has changed in the source, and the cluster refuses the change", async () => {
-    await pass.target.setLock(copy, lock);
-    if (!hasSameAttributes) await pass.target.setAttributes(copy, attributes);
-    pass.counts.updated += 1;
-  });
-  return true;
+  if (!hasSameAttributes) return { lock, attributes };
+  return isSameLock(lock, copy.lock) ? undefined : { lock };
 }
 
 /** The last pass lists again what earlier ones have lost, since its exit code speaks for the whole import. */

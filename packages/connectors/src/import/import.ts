@@ -347,6 +347,6 @@ function hiddenFindings({ hidden, facts }: SourceBucket): Finding[] {
   return [...hidden].map((subresource) => ({
     subject: `bucket ${facts.name}`,
     part: subresource === "tagging" ? "denials" : "locks",
-    message: `the source's key may not read the ${subresource} of its objects; allow it s3:Get* and s3:List*`,
+    message: `the objects whose ${subresource} the source's key may not read; allow it s3:Get* and s3:List*`,
   }));
 }

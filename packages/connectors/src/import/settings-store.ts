@@ -37,6 +37,10 @@ export class SettingsStore {
     this.isMinio = isMinio;
   }
 
+  get accessKey(): string {
+    return this.#options.credentials.accessKeyId;
+  }
+
   static async open(options: StoreOptions): Promise<SettingsStore> {
     using connection = connectionTo(options, "");
     const { headers } = await connection.get({}).catch(refusalIn);

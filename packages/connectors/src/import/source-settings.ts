@@ -76,7 +76,7 @@ const translations: {
             `${ownKey ? `only ${ownKey}` : "no S3 client"} can use it until you set a policy`,
           ],
   },
-  acl: { resource: "acl", translate: ({ document }, { say }) => cannedAclOf(document, say) },
+  acl: { resource: "acl", translate: ({ document }, { say, store }) => cannedAclOf(document, say, store.accessKey) },
   publicAccessBlock: {
     resource: "publicAccessBlock",
     // Ceph has a name of its own for the root element.

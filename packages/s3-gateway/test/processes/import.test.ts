@@ -202,6 +202,16 @@ describeWith("minio")("quorumfs import", () => {
     await expect(textOf("original")).rejects.toMatchObject({ name: "NoSuchKey" });
   });
 
+  test("a tag that the source has gained is a problem if an application's version keeps it from being followed", async () => {
+    await newBucket("versioned");
+    await put("a");
+    expect(await run()).toMatchObject(succeeds);
+    await put("a", "by the application", target);
+    expect(await run()).toMatchObject(succeeds);
+    await source.putObjectTagging({ Bucket, Key: "a", Tagging: { TagSet: [{ Key: "secret", Value: "yes" }] } });
+    expect(await run()).toMatchObject({ code: 9, problems: [expect.stringMatching(/^a: its tags.* stay so/)] });
+  });
+
   test("once an import has ended, another run changes nothing unless it is asked to go on", async () => {
     await newBucket("plain");
     await put("only-copy");
@@ -313,7 +323,9 @@ describeWith("minio")("quorumfs import", () => {
     const problems = [expect.stringMatching(/^a: it waits/), expect.stringMatching(/^a: left out: its lock cannot/)];
     expect(await run("--allow-exposure")).toMatchObject({ code: 9, problems, last: { copied: 1 } });
     refuse(/legal-hold/);
-    expect((await run("--dry-run")).problems).toEqual([expect.stringContaining("may not read the legal-hold")]);
+    expect((await run("--dry-run")).problems).toEqual([
+      expect.stringContaining("whose legal-hold the source's key may not read"),
+    ]);
     proxy.alter = undefined;
     expect(await run()).toMatchObject({ ...succeeds, last: { copied: 2 } });
     await expectEqual();
@@ -329,7 +341,7 @@ describeWith("minio")("quorumfs import", () => {
     const { code, problems } = await run();
     expect([code, ...problems]).toEqual([
       9,
-      expect.stringContaining("may not read the tagging"),
+      expect.stringContaining("whose tagging the source's key may not read"),
       expect.stringMatching(/^earlier: its tags.*--allow-exposure/),
       expect.stringMatching(/^later: left out: its tags/),
     ]);
