@@ -3,7 +3,7 @@
  * come first, each on the condition that the target is unchanged since it was listed. Deletions come last, on the same
  * condition, and only if nothing failed before.
  */
-import { type CopyJudgement, ignore, parseFileName, QuorumError } from "@quorumfs/core";
+import { type CopyJudgement, type CopyPart, ignore, parseFileName, QuorumError, s3AclAttribute } from "@quorumfs/core";
 import { isInTheWay, NameGuard } from "@quorumfs/platform";
 import { isDirectory } from "../adapters/find-local.js";
 import { LinkGuard } from "../adapters/link-guard.js";
@@ -201,10 +201,14 @@ async function syncFile(
 
 /** A file whose tags this key cannot see is copied again, since only the cluster can then make them equal. */
 function hasAllParts(judgement: CopyJudgement, source: TreeFile, target: TreeFile): boolean {
-  // A Deny may test any tag.
-  const lacking = differingParts(source, target).map((part) => (part === "tags" ? "denials" : part));
-  if (cannotCompare(source, target)) lacking.push("denials");
-  return lacking.every((part) => judgement.verdictOn(part) === "allowed");
+  const isAllowed = (part: CopyPart): boolean => judgement.verdictOn(part) === "allowed";
+  if (cannotCompare(source, target) && !isAllowed("denials")) return false;
+  return differingParts(source, target).every((part) => {
+    // A Deny may test any tag, and an ACL that is outdated may open the copy.
+    if (part === "tags") return isAllowed("tags") && isAllowed("denials");
+    if (part === "acl" && target.kind === "remote" && s3AclAttribute in target.attributes) return false;
+    return isAllowed(part);
+  });
 }
 
 function metadataIn(file: TreeFile): FileMetadata {

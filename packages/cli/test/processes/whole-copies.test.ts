@@ -144,8 +144,10 @@ test("diff and sync see metadata and tags, and diff says if it cannot", async ()
     out: expect.stringContaining("! open  (metadata)\n! secret  (tags)"),
   });
   expect(await diff("full", " --allow-loss metadata,tags")).toMatchObject({ code: 0 });
-  expect((await run("full", `sync ${from} ${to}`)).out).toContain("copy 2");
-  expect((await run("full", `sync ${from} ${to}`)).out).toContain("skip 2");
+  const sync = async (flags = "") => (await run("full", `sync ${from} ${to}${flags}`)).out;
+  expect(await sync(" --allow-loss metadata,tags --allow-exposure")).toContain("skip 2");
+  expect(await sync(" --allow-exposure")).toContain("copy 2");
+  expect(await sync()).toContain("skip 2");
   expect(await diff("full")).toMatchObject({ code: 0 });
   expect(await diff("blind")).toMatchObject(listed("not compared"));
 });
@@ -178,6 +180,14 @@ test("an encrypted file stays so in mc's copy, or is left out, and a plain copy 
   const mirror = `mirror --overwrite s/${from} t/${to}`;
   expect(await mc("full", mirror, withoutKeys.url)).toMatchObject(listed("--allow-plaintext"));
   expect(await tagsIn(to)).toEqual(whole);
+  // Only what the target refuses is dropped.
+  await mc("full", `cp s/${from}/secret s/${from}/both ${sealing}`);
+  for (const user of ["looker", "full"]) {
+    const line = `cp s/${from}/both t/${to}/ --allow-exposure --allow-plaintext`;
+    expect(await mc(user, line, user === "full" ? withoutKeys.url : gateway.url)).toMatchObject({ code: 0 });
+    const { file } = await cluster.admin.stat(`${to}/both`);
+    expect([hasEnvelope(file), "s3:tags" in file.attributes]).toEqual([user === "looker", user === "full"]);
+  }
   for (const mend of [() => mc("full", mirror), () => run("full", `sync ${from} ${to}`)]) {
     await cluster.admin.delete(`${to}/sealed`).catch(ignore("not_found"));
     expect(await mc("full", `${mirror} --allow-plaintext`, withoutKeys.url)).toMatchObject({ code: 0 });

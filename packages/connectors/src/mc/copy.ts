@@ -83,7 +83,8 @@ export const copyCommands: readonly McCommand[] = [
         if (existing && (await isCurrent(existing, job, mc))) return;
         if (!existing || mc.has("overwrite")) return copy(job, mc);
         const subject = `\`${target.nameOf(entry.path)}\``;
-        mc.judgement.lose({ part: "content", subject, message: "it differs, and is kept; --overwrite replaces it" });
+        const message = "it is kept, but differs from its source, or may; --overwrite replaces it";
+        mc.judgement.lose({ part: "content", subject, message });
       });
       if (!mc.judgement.isWhole) return;
       await forEach(mc.has("remove") ? extras.values() : [], async ({ path, isBehindLink }) => {

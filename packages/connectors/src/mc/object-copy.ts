@@ -2,7 +2,7 @@
  * What `mc cp` and `mc mirror` carry from one bucket to another: the current content, its metadata, its tags and its
  * encryption. As with S3's CopyObject, the copy gets the ACL and the locks of its new place.
  */
-import { type ByteSource, type CopyPart, type LossVerdict, QuorumError } from "@quorumfs/core";
+import { assert, type ByteSource, type CopyPart, type LossVerdict, QuorumError } from "@quorumfs/core";
 import { metaPrefix, standardHeaderSet } from "@quorumfs/platform";
 import { sortedTags } from "../history/version.js";
 import { sourceOfBody } from "../s3/content.js";
@@ -31,45 +31,59 @@ export interface ObjectCopy {
   readonly headersOf: (ofSource: S3Headers) => S3Headers;
 }
 
+/** The tags, for the sake of a Deny, and the encryption. */
+type Protection = Extract<CopyPart, "denials" | "encryption">;
+
 type Answered = Readonly<Record<string, string | undefined>>;
+
+/** A refusal does not say which header it is about, so each attempt goes without other ones. */
+const attempts: readonly (readonly Protection[])[] = [[], ["denials"], ["encryption"], ["denials", "encryption"]];
+
+const refusalTexts: Readonly<Record<Protection, string>> = {
+  denials: "a Deny may test its tags, and the target refuses it with them",
+  encryption: "it is encrypted, and the target refuses to encrypt it",
+};
 
 /** @returns false if the object was left out */
 export async function copyObject(job: ObjectCopy, { judgement }: Invocation): Promise<boolean> {
   const { from, to, size } = job;
   const subject = `\`${from.remote.nameOf(from.key)}\``;
   const lose = (part: CopyPart, message: string): LossVerdict => judgement.lose({ part, subject, message });
-  // A refusal uses up the download, so each attempt reads the source again.
-  const dropped = new Set<"tags" | "encryption">();
-  for (;;) {
+  const isAllowed = (part: Protection): boolean => judgement.verdictOn(part) === "allowed";
+  let present: readonly Protection[] = [];
+  let refusal: QuorumError | undefined;
+  for (const without of attempts) {
+    if (!without.every((part) => present.includes(part) && isAllowed(part))) continue;
+    // A refusal uses up the download.
     const { body, headers, discard } = await from.remote.connection.open({ method: "GET", key: from.key });
-    let tags = "";
-    let encryption: S3Headers = {};
     try {
-      const found = dropped.has("tags") ? "" : await tagsOf(from, headers[tagCountHeader]);
-      if (found === undefined) {
-        const message = "a Deny may test its tags; this key needs s3:GetObjectTagging";
-        if (lose("denials", message) === "left out") return false;
-        dropped.add("tags");
-      }
-      tags = found ?? "";
-      if (!dropped.has("encryption")) encryption = await encryptionFor(job, headers);
-      const all = job.headersOf({ ...metadataOf(headers), ...encryption, ...(tags && { [taggingHeader]: tags }) });
-      const refusal = await uploadOrRefusal(to, { content: sourceOfBody(body), headers: all, size });
-      if (!refusal) return await checkCopy(to, { tags: all[taggingHeader], encryption: all[encryptionHeader] }, lose);
-
-      // A refusal does not say which header it is about. The encryption is the likelier one, unless a right is missing.
-      const { code, message } = refusal;
-      const blamesTags = tags !== "" && (code === "permission_denied" || !encryption[encryptionHeader]);
-      if (!blamesTags && !encryption[encryptionHeader]) throw refusal;
-      const verdict = blamesTags
-        ? lose("denials", `a Deny may test its tags, and the target refuses it with them: ${message}`)
-        : lose("encryption", `it is encrypted, and the target refuses to encrypt it: ${message}`);
-      if (verdict === "left out") return false;
-      dropped.add(blamesTags ? "tags" : "encryption");
+      const tags = await tagsOf(from, headers[tagCountHeader]);
+      const unread = "a Deny may test its tags; this key needs s3:GetObjectTagging";
+      if (tags === undefined && lose("denials", unread) === "left out") return false;
+      const protections: Record<Protection, S3Headers> = {
+        denials: tags ? { [taggingHeader]: tags } : {},
+        encryption: await encryptionFor(job, headers),
+      };
+      present = (["denials", "encryption"] as const).filter((part) => Object.keys(protections[part]).length > 0);
+      const kept = present
+        .filter((part) => !without.includes(part))
+        .flatMap((part) => Object.entries(protections[part]));
+      const all = job.headersOf({ ...metadataOf(headers), ...Object.fromEntries(kept) });
+      refusal = await uploadOrRefusal(to, { content: sourceOfBody(body), headers: all, size });
+      if (refusal) continue;
+      for (const part of without) lose(part, refusalTexts[part]);
+      return await checkCopy(to, { tags: all[taggingHeader], encryption: all[encryptionHeader] }, lose);
     } finally {
       discard();
     }
   }
+  assert(refusal !== undefined, "the first attempt is always made");
+  // Tags usually fail for want of a right, and encryption for want of a key.
+  const suspects = present.filter((part) => !isAllowed(part));
+  const suspect = suspects.at(refusal.code === "permission_denied" ? 0 : -1);
+  if (suspect === undefined) throw refusal;
+  lose(suspect, `${refusalTexts[suspect]}: ${refusal.message}`);
+  return false;
 }
 
 /** Whether an object of the same size and no older lacks the tags or the encryption of its source, or may. */
@@ -77,7 +91,8 @@ export async function lacksProtection({ from, to }: Pick<ObjectCopy, "from" | "t
   const [source, copy] = await Promise.all([protectionOf(from), protectionOf(to)]);
   const matters = (part: CopyPart): boolean => mc.judgement.verdictOn(part) !== "allowed";
   if (matters("encryption") && source.isEncrypted && !copy.isEncrypted) return true;
-  return matters("denials") && (source.tags === undefined || source.tags !== (copy.tags ?? ""));
+  if (source.tags === undefined) return matters("denials");
+  return source.tags !== (copy.tags ?? "") && (matters("denials") || matters("tags"));
 }
 
 async function protectionOf(object: RemoteObject) {
