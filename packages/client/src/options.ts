@@ -573,6 +573,11 @@ export interface WatchOptions extends Omit<WatchCursorOptions, "continues"> {
   readonly follow?: boolean | undefined;
   /** Also reports a file, as it is now, if only a lock or an older version has changed. Reports may then repeat. */
   readonly withHistory?: boolean | undefined;
+  /**
+   * In a versioned bucket, reports each version and delete marker that still exists, oldest first, and not only a
+   * file's newest state. A batch can then have several changes of a file, and a repeated change can follow a newer one.
+   */
+  readonly everyVersion?: boolean | undefined;
   /** Lets the watch step over changed files whose only records are lost, instead of failing with `corrupt`. */
   readonly onGap?: ListOptions["onGap"];
   /** Called with each failure after which the watch tries again. */

@@ -255,7 +255,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     probe: options.probe,
     countsOperations: options.countsOperations ?? true,
   });
-  const feed = new Feed({ ...shared, vote, changeLog });
+  const feed = new Feed({ ...shared, vote, history: content.history, changeLog });
   const maintain: Maintenance = new Maintenance({
     ...shared,
     ...content,

@@ -13,6 +13,7 @@ export { unprovenWrite } from "../../datanode/src/damage/unproven-records.js";
 export { planRebuild } from "../../datanode/src/rebuild/rebuild-plan.js";
 export { chunkRoutes } from "../../datanode/src/serve/chunks/chunk-routes.js";
 export * as currentChange from "../../datanode/src/serve/feed/current-change.js";
+export * as everyVersion from "../../datanode/src/serve/feed/every-version.js";
 export * as logMerge from "../../datanode/src/serve/feed/log-merge.js";
 export { DurabilityCheck } from "../../datanode/src/serve/large-files/durability-check.js";
 export { ReceiptCheck } from "../../datanode/src/serve/large-files/receipt-check.js";

@@ -47,7 +47,7 @@ export const watch = command({
   describe: "Print changes to files as they happen, or send them to a webhook",
   details:
     "PATH is a file or a folder, and PATH* all paths that begin so. " +
-    "Each changed file is reported at least once, in its newest state. The first watch of a bucket turns its change feed on. " +
+    "Each changed file is reported at least once, in its newest state; a webhook gets every version that still exists. The first watch of a bucket turns its change feed on. " +
     "json has one object per line, each with a cursor. Exits with 4 if the cursor has expired.",
   options: {
     since: {
@@ -85,6 +85,7 @@ export const watch = command({
     const options = {
       prefix,
       since,
+      everyVersion: webhook !== undefined,
       signal,
       onRetry: outage.onFailure,
       ...(once && { follow: false, timeoutMs: config.timeoutMs }),

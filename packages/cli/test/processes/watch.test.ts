@@ -85,3 +85,19 @@ test("a webhook gets signed S3 events, even if it fails at first and the sender 
     expect(headers["quorumfs-signature"]).toBe(`sha256=${signature.digest("hex")}`);
   }
 }, 120_000);
+
+test("a webhook gets each version and delete marker that was written while the sender was down", async () => {
+  const records: { eventName: string; s3: { object: { versionId: string } } }[] = [];
+  await using server = createServer((request, response) => {
+    void text(request).then((body) => response.end(String(records.push(...JSON.parse(body).Records))));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  await client.buckets.create("inbox", { versioning: "enabled" });
+  const since = await client.watchCursor("inbox");
+  const put = async () => `ObjectCreated:Put ${(await client.put("inbox/a", "")).file.versionId}`;
+  const remove = async () => `ObjectRemoved:Delete ${(await client.delete("inbox/a")).versionId}`;
+  const written = [await put(), await put(), await remove(), await put(), await remove()];
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  expect(await run("watch", "inbox", "--since", since, "--once", "--webhook", url)).toMatchObject({ code: 0 });
+  expect(records.map(({ eventName, s3 }) => `${eventName} ${s3.object.versionId}`)).toEqual(written);
+});

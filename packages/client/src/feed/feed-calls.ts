@@ -15,7 +15,7 @@ export interface FeedContext extends Pick<OperationDeps, "clock" | "random" | "d
   readonly closed: AbortSignal;
 }
 
-interface FeedCallOptions extends Pick<WatchOptions, "signal" | "onRetry" | "withHistory" | "onGap"> {
+interface FeedCallOptions extends Pick<WatchOptions, "signal" | "onRetry" | "withHistory" | "everyVersion" | "onGap"> {
   readonly bucket: string;
   readonly prefix: string;
   readonly continues?: FeedCursor | undefined;
@@ -72,7 +72,7 @@ export class FeedCalls {
     call: { readonly timeoutMs: number; readonly signal: CancelSignal },
   ): Promise<ReadChangesResponse> {
     const { control, dataNodes, clock, view } = this.#context;
-    const { bucket, prefix, continues, withHistory, onGap } = this.#options;
+    const { bucket, prefix, continues, withHistory, everyVersion, onGap } = this.#options;
     if (!request.cursor && view().buckets.find(({ name }) => name === bucket)?.feedKeepMs === undefined) {
       await control.ask(FeedServiceService.startFeed, { bucket, prefix }, call);
     }
@@ -83,7 +83,7 @@ export class FeedCalls {
     tried.push(target.id);
     return target.bulk.channel.unary(
       FeedServiceService.readChanges,
-      { bucket, prefix, continues, withHistory, ...(onGap && { takesGaps: true }), ...request },
+      { bucket, prefix, continues, withHistory, everyVersion, ...(onGap && { takesGaps: true }), ...request },
       call,
     );
   }

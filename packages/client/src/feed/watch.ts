@@ -31,7 +31,7 @@ export async function currentCursor(
 
 async function* batchesOf(context: FeedContext, bucket: string, options: WatchOptions): AsyncGenerator<ChangeBatch> {
   const calls = callsFor(context, bucket, options);
-  const isNew = options.withHistory ? () => true : duplicateFilter();
+  const isNew = options.withHistory ? () => true : duplicateFilter(options);
   let { since } = options;
   for (let waitMs = 0; ;) {
     const response = await calls.read(since === undefined ? undefined : parseCursor(since), waitMs);
@@ -67,16 +67,18 @@ function callsFor(context: FeedContext, bucket: string, options: WatchOptions & 
  * Drops duplicates among recent changes. Every replica logs a write, and their entries may arrive in different
  * responses.
  */
-function duplicateFilter(): (change: WireChange) => boolean {
+function duplicateFilter({ everyVersion }: WatchOptions): (change: WireChange) => boolean {
   const seen = new SeenVersions();
-  return ({ file, deleted }) => {
-    const { path, version } = required(file, "file");
+  return ({ file, deleted, attributesOnly = false }) => {
+    const { path, version, versionId } = required(file, "file");
+    // A version that comes late must not be taken for a duplicate of a newer one.
+    const name = everyVersion && versionId !== undefined ? `${path}\0${version} ${attributesOnly}` : path;
     // Versions are compared only between consecutive puts or consecutive deletes. A switch from one to the other is
     // never dropped.
     // The type takes the place of the bucket id, since `SeenVersions` starts over for a file when that changes.
     const changeType = Number(deleted);
-    if (version <= seen.get(path, changeType)) return false;
-    seen.record(path, changeType, version);
+    if (version <= seen.get(name, changeType)) return false;
+    seen.record(name, changeType, version);
     return true;
   };
 }

@@ -17,12 +17,14 @@ export interface DeleteChange extends Pick<
   "name" | "bucket" | "path" | "version" | "modifiedAt" | "cursor"
 > {
   readonly type: "delete";
+  /** The id of the delete marker, if the delete has made one. */
+  readonly versionId?: string;
 }
 
 export type FileChange = PutChange | DeleteChange;
 
 export interface ChangeBatch {
-  /** At most one for each file, so they can be handled in parallel. May be empty. */
+  /** Without `everyVersion`, at most one for each file, so they can be handled in parallel. May be empty. */
   readonly changes: readonly FileChange[];
   /** Once this batch and all before it are handled, a watch can resume here. */
   readonly cursor: string;
@@ -39,6 +41,6 @@ export interface Watch extends AsyncIterable<FileChange> {
 export function toFileChange(bucket: string, change: WireChange, cursor: string): FileChange {
   const file = toFileInfo(bucket, required(change.file, "file"));
   if (!change.deleted) return { type: "put", ...file, ...(change.attributesOnly && { attributesOnly: true }), cursor };
-  const { name, path, version, modifiedAt } = file;
-  return { type: "delete", name, bucket, path, version, modifiedAt, cursor };
+  const { name, path, version, modifiedAt, versionId } = file;
+  return { type: "delete", name, bucket, path, version, modifiedAt, ...(versionId && { versionId }), cursor };
 }

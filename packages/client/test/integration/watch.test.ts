@@ -40,6 +40,28 @@ test("a bucket's feed is off until the bucket is first watched", async () => {
   expect((await client.buckets.info(bucket)).feedKeepMs).toBe(7 * 86_400_000);
 });
 
+test("every version and delete marker that still exists is reported in order, also those that a node has missed", async () => {
+  await client.buckets.setSettings(bucket, { versioning: "enabled" });
+  const name = `${bucket}/a`;
+  const written: string[] = [];
+  const put = async (text: string) =>
+    written.push(`put ${(await client.put(name, text)).file.versionId} ${text.length}`);
+  await put("first");
+  await cluster.stop(3);
+  // More than fit into one response.
+  for (let size = 1; size <= 140; size += 1) await put("x".repeat(size));
+  written.push(`delete ${(await client.delete(name)).versionId} 0`);
+  const purged = await client.put(name, "purged");
+  await cluster.restart(3);
+  await put("last");
+  await client.delete(name, { versionId: purged.file.versionId });
+  written.push(`delete ${(await client.delete(name)).versionId} 0`);
+
+  const { changes } = await changesSince(client, bucket, { since, everyVersion: true });
+  expect(changes.map(({ type, versionId, size = 0 }) => `${type} ${versionId} ${size}`)).toEqual(written);
+  expect((await changesSince(client, bucket, { since })).lines).toEqual(["delete a"]);
+});
+
 test("a backlog shows the newest state of each file under the prefix", async () => {
   for (const path of ["in/a", "in/a", "in/b", "out"]) await client.put(`${bucket}/${path}`, path);
   await client.delete(`${bucket}/in/b`);

@@ -120,7 +120,8 @@ export class Notifier {
     reporter.note(`serving bucket ${name}`);
     const onGap = (gap: ListingGap) => reporter.problem(gapError(name, [gap]));
     try {
-      for await (const { changes, cursor } of cluster.watch(name, { since, onGap, signal }).batches()) {
+      const watch = cluster.watch(name, { since, everyVersion: true, onGap, signal });
+      for await (const { changes, cursor } of watch.batches()) {
         const info = await this.#latestSettings(bucket);
         if (this.#startCursorOf(info) !== start) return;
         await this.#deliver(changes, info);

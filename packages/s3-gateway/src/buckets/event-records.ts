@@ -66,11 +66,8 @@ function s3EventRecord(change: Notification) {
       object: {
         // S3 encodes keys like form values, but leaves the slashes.
         key: encodeURIComponent(change.path).replaceAll("%20", "+").replaceAll("%2F", "/"),
-        ...(change.type === "put" && {
-          size: plaintextSizeOf(change),
-          eTag: s3FactsOf(change).etag,
-          versionId: change.versionId,
-        }),
+        ...(change.type === "put" && { size: plaintextSizeOf(change), eTag: s3FactsOf(change).etag }),
+        versionId: change.versionId,
         sequencer: change.version.toString(16).toUpperCase().padStart(16, "0"),
       },
     },

@@ -38,9 +38,10 @@ export async function listenToBucket(call: Call): Promise<Answer> {
     types.has(change.type) && change.path.endsWith(suffix) && (change.type === "delete" || !change.attributesOnly);
   // Clients that ask for pings take a space for no sign of life.
   const keepAlive = call.parameter("ping") === undefined ? " " : '{"Records":null}\n';
+  const watch = fs.watch(bucket, { prefix, since, everyVersion: true, signal, timeoutMs: feedTimeoutMs });
   async function* lines(): AsyncGenerator<Uint8Array> {
     // The first batch comes at once, and then one at least every two seconds.
-    for await (const { changes } of fs.watch(bucket, { prefix, since, signal, timeoutMs: feedTimeoutMs }).batches()) {
+    for await (const { changes } of watch.batches()) {
       const texts = await Promise.all(changes.filter(isWanted).map((change) => lineOf(call, change)));
       yield Buffer.from(texts.join("") || keepAlive);
     }

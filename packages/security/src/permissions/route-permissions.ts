@@ -178,8 +178,10 @@ export const routePermissions = {
   "/quorumfs.v1.AdminService/WatchLayoutChange": observe,
 
   "/quorumfs.v1.AuditService/AcceptAuditGaps": operate,
+  "/quorumfs.v1.AuditService/HandOverAuditLog": dataNodes,
   "/quorumfs.v1.AuditService/ListAuditEntries": operate,
   "/quorumfs.v1.AuditService/ListAuditHeads": operate,
+  "/quorumfs.v1.AuditService/ListAuditLogs": operate,
   "/quorumfs.v1.AuditService/ReadAuditLog": operate,
   "/quorumfs.v1.AuditService/RecordAuditHead": dataNodes,
   "/quorumfs.v1.AuditService/RecordRefusals": { nodes: ["gateway", "supernode"] },

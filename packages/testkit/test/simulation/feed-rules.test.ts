@@ -1,13 +1,13 @@
-/** Rules 2 to 6 of PROTOCOL.md, "The change feed", with a scenario that passes with the rule and fails without it. */
+/** Rules 2 to 6 and 10 to 13 of PROTOCOL.md, "The change feed". Each scenario fails without its rule. */
 import { expect, test } from "@jest/globals";
-import { assert, bucketId, type NodeId, nodeId, type Value } from "@quorumfs/core";
+import { assert, bucketId, type NodeId, nodeId, type Value, withBlock } from "@quorumfs/core";
 import { ChangeLogEntry, Cluster, FeedCursor, ReadChangeLogResponse } from "@quorumfs/proto";
 import { ballot, live } from "@quorumfs/test-support/register-values";
-import { ClusterView, currentChange, logMerge } from "@quorumfs/test-support/datanode-internals";
+import { ClusterView, currentChange, everyVersion, logMerge } from "@quorumfs/test-support/datanode-internals";
 import { loadPatched } from "../patched-sources.js";
 
 const folder = "datanode/src/serve/feed";
-const real = { ...logMerge, ...currentChange };
+const real = { ...logMerge, ...currentChange, ...everyVersion };
 type Feed = typeof real;
 
 /** One partition on nodes 1 to 3 of five, R = W = 2, and a reader that last caught up under layout 1. */
@@ -49,7 +49,7 @@ const isBehind = (feed: Feed, scope: ReturnType<typeof scopeOf>, pages: logMerge
   !feed.advanceCursor(scope, pages, () => true).caughtUp;
 
 /** Returns what the feed reports for a file's entries, given the results of a read and of an identity round. */
-function report(
+async function report(
   feed: Feed,
   entries: Partial<ChangeLogEntry> | Partial<ChangeLogEntry>[],
   finds: { read?: Value; settle?: Value },
@@ -58,16 +58,33 @@ function report(
   const place = view.place(bucket, "a");
   assert(place !== undefined, "the view has a layout");
   const found = (value?: Value) => value && { value, place, holders: [], acknowledged: [], ballot: undefined };
-  const coordinator: Parameters<Feed["currentChange"]>[0] = {
+  const coordinator: Parameters<Feed["settledValue"]>[0] = {
     read: (_request, done) => (done(undefined, found(finds.read)), () => undefined),
     settle: (_request, done) => (done(undefined, found(finds.settle)), () => undefined),
   };
-  return feed.currentChange(
-    coordinator,
-    { bucket, path: "a", deadlineMs: 0 },
-    [entries].flat().map((entry) => ChangeLogEntry.fromPartial(entry)),
-  );
+  const logged = [entries].flat().map((entry) => ChangeLogEntry.fromPartial(entry));
+  const value = await feed.settledValue(coordinator, { bucket, path: "a", deadlineMs: 0 }, logged);
+  return feed.currentChange("a", value, logged);
 }
+
+/** A page with these versions of one file, each at the position of its number. */
+function pageOf(versions: readonly number[], more = false) {
+  const entries = versions.map((version) => ChangeLogEntry.fromPartial({ path: "a", version, position: version }));
+  return { entries, more, through: versions.at(-1) };
+}
+
+/** Returns the versions that the feed reports for the logged ones, if the file has the versions 1, 3 and 5. */
+async function versionsReported(feed: Feed, logged: readonly number[]): Promise<string> {
+  const versionOf = (id: number) => live({ version: ballot(id), attributes: withBlock([], { id, revision: id }) });
+  const [head, { entries }] = [versionOf(5), pageOf(logged)];
+  const file = { path: "a", entries, head, current: feed.currentChange("a", head, entries) };
+  const changes = await feed.loggedVersions(file, async (_head, id) =>
+    id === 1 || id === 3 ? versionOf(id) : undefined,
+  );
+  return changes.map((change) => change.file?.version).join();
+}
+
+const versionsIn = (entries: readonly ChangeLogEntry[] = []) => entries.map(({ version }) => version).join();
 
 const rules: readonly {
   rule: string;
@@ -130,6 +147,30 @@ const rules: readonly {
       const { modifiedAtMs } = read;
       return !(await report(feed, [{ modifiedAtMs }, { modifiedAtMs, attributesOnly: true }], { read })).attributesOnly;
     },
+  },
+  {
+    rule: "every logged version that exists is reported, oldest first",
+    without: ["every-version", ".sort((a, b) => a - b)", ""],
+    holds: async (feed) => (await versionsReported(feed, [3, 5, 2, 1])) === "1,3,5",
+  },
+  {
+    rule: "the head is not reported before it is logged",
+    without: ["every-version", "isHeadLogged ?", "true ?"],
+    holds: async (feed) => (await versionsReported(feed, [1])) === "1",
+  },
+  {
+    rule: "the log of a node that has missed votes does not run ahead",
+    without: ["every-version", "entry.position > horizon", "false"],
+    holds: (feed) => {
+      const pages = new Map([...pagesOf([1], pageOf([1, 9])), ...pagesOf([2], pageOf([1, 2], true))]);
+      return versionsIn(feed.cutPages(pages, scopeOf().cursor).get(nodeId(1))?.entries) === "1";
+    },
+  },
+  {
+    rule: "an earlier version in the next page of another log is not reported after its successor",
+    without: ["every-version", "isEarlier &&", "false &&"],
+    holds: (feed) =>
+      versionsIn(feed.entriesByPath(pagesOf([1], pageOf([3])), pagesOf([2], pageOf([2, 3, 4]))).get("a")) === "3,2",
   },
 ];
 

@@ -40,7 +40,7 @@ export class ClusterLogs {
 
   /** Reads the next page of each log. */
   async read(
-    view: ClusterView,
+    view: Pick<ClusterView, "nodes">,
     cursor: FeedCursor,
     { prefix, withHistory }: LogFilter,
   ): Promise<{ readonly pages: LogPages; readonly failures: readonly NodeFailure[] }> {

@@ -5,22 +5,29 @@ import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { Done, FileRequest } from "../../vote/coordinator/operations.js";
 import { fileInfo } from "../files/responses.js";
 
-/** @returns undefined if the file is gone and a later entry will report that */
-export async function currentChange(
+/** Reads a file's value, such that none of the logged votes can still change it. */
+export async function settledValue(
   coordinator: Pick<Coordinator, "read" | "settle">,
   file: FileRequest,
   entries: readonly ChangeLogEntry[],
-): Promise<FileChange | undefined> {
+): Promise<Value | undefined> {
   const read = { ...file, withContent: false, withTombstone: true, consistency: "linearizable" } as const;
-  let value = await awaitValue((done) => coordinator.read(read, done));
+  const value = await awaitValue((done) => coordinator.read(read, done));
   // The cursor is about to pass a vote that could still become part of a quorum. Settle it now, so that it is either
   // chosen or can never be.
-  if (entries.some((entry) => isUndecided(entry, value))) {
-    // `orTombstone`: if the file has no value, a tombstone is chosen instead.
-    value = await awaitValue((done) => coordinator.settle({ ...file, orTombstone: true }, done));
-  }
+  if (!entries.some((entry) => isUndecided(entry, value))) return value;
+  // `orTombstone`: if the file has no value, a tombstone is chosen instead.
+  return awaitValue((done) => coordinator.settle({ ...file, orTombstone: true }, done));
+}
+
+/** @returns undefined if the file is gone and a later entry will report that */
+export function currentChange(
+  path: string,
+  value: Value | undefined,
+  entries: readonly ChangeLogEntry[],
+): FileChange | undefined {
   if (value) {
-    const change = { file: fileInfo(file.path, value), deleted: value.kind === "tombstone" };
+    const change = { file: fileInfo(path, value), deleted: value.kind === "tombstone" };
     const { modifiedAtMs } = value;
     const attributesOnly = entries.every((entry) => entry.attributesOnly && entry.modifiedAtMs === modifiedAtMs);
     return attributesOnly && !change.deleted ? { ...change, attributesOnly } : change;
@@ -30,7 +37,7 @@ export async function currentChange(
   const [newest] = entries.filter(({ deleted }) => deleted).sort((a, b) => b.version - a.version);
   return (
     newest && {
-      file: FileInfo.fromPartial({ path: file.path, version: newest.version, modifiedAtMs: newest.modifiedAtMs }),
+      file: FileInfo.fromPartial({ path, version: newest.version, modifiedAtMs: newest.modifiedAtMs }),
       deleted: true,
     }
   );

@@ -4,6 +4,7 @@
  */
 import {
   attributesMessageBytesMax,
+  CancelScope,
   type CancelSignal,
   checkBucketName,
   checkPrefix,
@@ -14,16 +15,25 @@ import {
   pause,
   QuorumError,
   Semaphore,
+  type VersionBlock,
 } from "@quorumfs/core";
-import { type FeedCursor, type FileChange, type ReadChangesRequest, ReadChangesResponse } from "@quorumfs/proto";
+import {
+  type ChangeLogEntry,
+  type FeedCursor,
+  type FileChange,
+  type ReadChangesRequest,
+  ReadChangesResponse,
+} from "@quorumfs/proto";
 import { gapsFor } from "../files/responses.js";
 import type { Buckets } from "../../cluster/buckets.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
+import { checkVersioningIsKnown, type VersionHistory } from "../../content/files/history.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { ClusterLogs, LogFilter } from "./cluster-logs.js";
 import { breakInLogs, breakInView, isVouchedFor, stampsAfter } from "./continuity.js";
-import { currentChange } from "./current-change.js";
+import { currentChange, settledValue } from "./current-change.js";
+import { cutPages, entriesByPath, loggedVersions } from "./every-version.js";
 import { waitMsMax } from "./local-log.js";
 import { advanceCursor, coversAllWrites, hasLostWrites, type LogPages, mergePages } from "./log-merge.js";
 
@@ -32,6 +42,7 @@ export interface FeedReaderOptions {
   readonly buckets: Buckets;
   readonly logs: ClusterLogs;
   readonly coordinator: Pick<Coordinator, "read" | "settle">;
+  readonly history: Pick<VersionHistory, "older">;
   /** Asks for a newer layout. */
   readonly follow: () => Promise<void>;
   readonly clock: Clock;
@@ -85,7 +96,7 @@ export class FeedReader {
       return this.#readSlots.run(() => this.#firstCursor(bucket, request), signal);
     if (waitMs > 0 && cursor.layout === store.view.layoutNumber)
       await this.#wait(cursor, Math.min(waitMs, waitMsMax), signal);
-    return this.#readSlots.run(() => this.#nextChanges(bucket, cursor, request), signal);
+    return this.#readSlots.run(() => this.#nextChanges(bucket, cursor, request, signal), signal);
   }
 
   /** Reads only the ends of the logs: for a new cursor, or to check the stamps of one from an earlier feed. */
@@ -138,6 +149,7 @@ export class FeedReader {
     bucket: BucketView,
     requestCursor: FeedCursor,
     request: ReadChangesRequest,
+    signal: CancelSignal,
   ): Promise<ReadChangesResponse> {
     const { view } = this.#options.store;
     const cursor = withoutFormerNodes(requestCursor, view);
@@ -153,14 +165,18 @@ export class FeedReader {
       return tooOld(reason, cursor, pages);
     }
     const { onGap, gapFields } = gapsFor(request);
-    const changesByPath = await this.#readFiles(bucket, pages, onGap);
-    const next = advanceCursor(scope, pages, (path) => changesByPath.has(path));
+    const { everyVersion = false } = request;
+    const isByVersion = everyVersion && bucket.versioning !== undefined;
+    const due = isByVersion ? cutPages(pages, cursor) : pages;
+    const files = isByVersion ? entriesByPath(due, await this.#pagesAfter(due, scope, request)) : mergePages(pages);
+    const changesByPath = await this.#readFiles(bucket, [...files], { everyVersion, onGap, signal });
+    const next = advanceCursor(scope, due, (path) => changesByPath.has(path));
     const hasMoved = [...next.cursor.positions].some(([node, position]) => position !== cursor.positions.get(node));
     if (!next.caughtUp && !hasMoved) throw tooFewLogs(failures);
     return {
       ...next,
       cursor: { ...next.cursor, stamps: stampsAfter(cursor, pages) },
-      changes: [...changesByPath.values()].filter((change) => change !== undefined),
+      changes: [...changesByPath.values()].flat(),
       expired: "",
       ...gapFields(),
     };
@@ -177,36 +193,61 @@ export class FeedReader {
     throw new QuorumError({ code: "unavailable", message: "the layout has just changed; try again" });
   }
 
+  /** Reads on in the logs that have answered, unless they had nothing new. */
+  async #pagesAfter(
+    pages: LogPages,
+    { view, cursor }: { readonly view: ClusterView; readonly cursor: FeedCursor },
+    filter: LogFilter,
+  ): Promise<LogPages> {
+    if ([...pages.values()].every(({ entries }) => entries.length === 0)) return new Map();
+    const nodes = new Map([...view.nodes].filter(([node]) => pages.has(node)));
+    const positions = new Map([...pages].map(([node, { through }]) => [node, through]));
+    return (await this.#options.logs.read({ nodes }, { ...cursor, positions }, filter)).pages;
+  }
+
   /** Reads as many of the logged files as fit into a response. */
   async #readFiles(
     bucket: BucketView,
-    pages: LogPages,
-    onGap: ((gap: ListingGap) => void) | undefined,
-  ): Promise<ReadonlyMap<string, FileChange | undefined>> {
-    const { coordinator, clock } = this.#options;
-    const files = [...mergePages(pages)];
-    const changesByPath = new Map<string, FileChange | undefined>();
+    files: readonly (readonly [path: string, entries: readonly ChangeLogEntry[]])[],
+    { everyVersion, onGap, signal }: FileReadOptions,
+  ): Promise<ReadonlyMap<string, readonly FileChange[]>> {
+    const { coordinator, history, clock } = this.#options;
+    const changesByPath = new Map<string, readonly FileChange[]>();
     const endMs = clock.nowMs() + responseMsMax;
     let bytes = 0;
+    // Each read of an older version adds a listener.
+    using reading = new CancelScope(signal);
     while (changesByPath.size < files.length && bytes < responseBytesMax && clock.nowMs() < endMs) {
       const deadlineMs = clock.nowMs() + readTimeoutMs;
       const reads = files.slice(changesByPath.size, changesByPath.size + readBatchSize).map(async ([path, entries]) => {
-        try {
-          return { path, change: await currentChange(coordinator, { bucket, path, deadlineMs }, entries) };
-        } catch (thrown) {
+        const skipIfLost = (thrown: unknown): undefined => {
           if (!onGap || QuorumError.from(thrown).code !== "corrupt") throw thrown;
           onGap(gapOfFile(path));
-          return { path, change: undefined };
-        }
+        };
+        const file = { bucket, path, deadlineMs };
+        const found = await settledValue(coordinator, file, entries).then((head) => ({ head }), skipIfLost);
+        const current = found && currentChange(path, found.head, entries);
+        if (!current || !everyVersion) return { path, changes: current ? [current] : [] };
+        checkVersioningIsKnown(bucket, path, found.head);
+        const readOlder = async (head: VersionBlock, id: number) =>
+          (await history.older(file, { head, id }, { withContent: false, signal: reading }).catch(skipIfLost))?.value;
+        return { path, changes: await loggedVersions({ ...found, path, entries, current }, readOlder) };
       });
-      for (const { path, change } of await Promise.all(reads)) {
-        changesByPath.set(path, change);
-        if (change?.file)
-          bytes += changeOverheadBytes + Buffer.byteLength(path) + attributesMessageBytesMax(change.file.attributes);
+      for (const { path, changes } of await Promise.all(reads)) {
+        changesByPath.set(path, changes);
+        for (const { file } of changes) {
+          if (file) bytes += changeOverheadBytes + Buffer.byteLength(path) + attributesMessageBytesMax(file.attributes);
+        }
       }
     }
     return changesByPath;
   }
+}
+
+interface FileReadOptions {
+  readonly everyVersion: boolean;
+  readonly onGap: ((gap: ListingGap) => void) | undefined;
+  readonly signal: CancelSignal;
 }
 
 function expired(reason: string, { wentBack }: { readonly wentBack: boolean | undefined }): ReadChangesResponse {

@@ -3,6 +3,7 @@ import { FeedServiceService, ListRequest, ListResponse, type ReadChangesRequest 
 import { attributeFilterFor } from "@quorumfs/security";
 import type { Cluster } from "../../cluster/cluster.js";
 import type { LocalState } from "../../cluster/local-state.js";
+import type { VersionHistory } from "../../content/files/history.js";
 import type { Jobs } from "../../jobs/jobs.js";
 import { ChangeLogTrimmer } from "../../store/feed/change-log-trimmer.js";
 import type { ChangeLog } from "../../store/feed/change-log.js";
@@ -21,6 +22,7 @@ export interface FeedOptions {
   readonly local: LocalState;
   readonly cluster: Cluster;
   readonly vote: Voting;
+  readonly history: VersionHistory;
   readonly fileAudit: FileAudit;
   readonly disk: Disk;
   readonly clock: Clock;
@@ -37,7 +39,7 @@ export class Feed {
   readonly #store: LocalState["store"];
   #unsubscribe: (() => void) | undefined;
 
-  constructor({ changeLog, local, cluster, vote, fileAudit, disk, jobs, clock, random }: FeedOptions) {
+  constructor({ changeLog, local, cluster, vote, history, fileAudit, disk, jobs, clock, random }: FeedOptions) {
     this.#changeLog = changeLog;
     const store = (this.#store = local.store);
     const { peers, buckets, follow } = cluster;
@@ -45,7 +47,7 @@ export class Feed {
     const stamps = new LogStamps({ disk, random });
     const localLog = (this.#localLog = new LocalLog({ changeLog, stamps, replica, context, store, clock }));
     const logs = new ClusterLogs({ localLog, peers, isLocal });
-    const reader = new FeedReader({ store, buckets, logs, coordinator, follow, clock });
+    const reader = new FeedReader({ store, buckets, logs, coordinator, history, follow, clock });
     const keepMsOf = ({ bucket, epoch }: FeedId) => {
       const feed = store.view.feedOf(bucket);
       return feed?.epoch === epoch ? feed.keepMs : undefined;

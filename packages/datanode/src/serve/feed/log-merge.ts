@@ -12,11 +12,15 @@ interface FeedScope {
 /** Pages from the nodes that responded. */
 export type LogPages = ReadonlyMap<NodeId, ReadChangeLogResponse>;
 
+/** The position up to which all logs have been read. They follow the wall clock, and so are roughly comparable. */
+export function horizonOf(pages: LogPages): number {
+  return Math.min(...[...pages.values()].map(({ more, through }) => (more ? through : Infinity)));
+}
+
 /** The entries for each path, oldest path first. */
 export function mergePages(pages: LogPages): ReadonlyMap<string, readonly ChangeLogEntry[]> {
-  // Positions follow the wall clock, so those of different logs are roughly comparable.
   // Cutting all logs at the same position keeps the votes for one write together, so that the file is read only once.
-  const horizon = Math.min(...[...pages.values()].map(({ more, through }) => (more ? through : Infinity)));
+  const horizon = horizonOf(pages);
   const entries = [...pages.values()].flatMap((page) => page.entries).sort((a, b) => a.position - b.position);
   const byPath = new Map<string, ChangeLogEntry[]>();
   for (const entry of entries) {

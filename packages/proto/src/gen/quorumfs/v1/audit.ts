@@ -33,6 +33,42 @@ export interface AuditFilter {
   outcome: string;
   /** The person or program that a session belongs to. */
   person: string;
+  /** Further names that match in place of `key`. */
+  furtherKeys: string[];
+  /** Users and service accounts that match in place of `person`, as do the service accounts of these users. */
+  keysOfPerson: string[];
+}
+
+export interface ListAuditLogsRequest {
+}
+
+export interface ListAuditLogsResponse {
+  /** The end of each log. `node` is the DataNode that wrote it, and `at_ms` is 0. */
+  logs: AuditHead[];
+}
+
+export interface HandOverAuditLogRequest {
+  /** As in ListAuditLogsResponse. */
+  head: AuditHead | undefined;
+  part: { $case: "piece"; value: AuditLogPiece } | { $case: "end"; value: AuditLogEnd } | undefined;
+}
+
+export interface AuditLogPiece {
+  file: string;
+  offset: number;
+  content: Uint8Array;
+}
+
+export interface AuditLogEnd {
+  /** The size of all files together. */
+  bytes: number;
+  /** No entry is newer than this. */
+  untilMs: number;
+  /** The key of the log's entries; empty means that they are not encrypted. */
+  key: Uint8Array;
+}
+
+export interface HandOverAuditLogResponse {
 }
 
 export interface ListAuditEntriesRequest {
@@ -41,14 +77,18 @@ export interface ListAuditEntriesRequest {
     | undefined;
   /** Return at most this many of the newest matches; 0 means all. */
   newest: number;
+  /** The id of a log that was handed over; empty means the node's own. */
+  log: Uint8Array;
 }
 
 export interface ListAuditEntriesResponse {
-  /** The entries, each as JSON. */
+  /** The entries, each as JSON. While the node searches, it sends an empty message every second. */
   entries: string[];
 }
 
 export interface ReadAuditLogRequest {
+  /** See ListAuditEntriesRequest. */
+  log: Uint8Array;
 }
 
 export interface ReadAuditLogResponse {
@@ -163,7 +203,17 @@ export interface ExpiredAudit {
 }
 
 function createBaseAuditFilter(): AuditFilter {
-  return { bucket: "", prefix: "", key: "", sinceMs: 0, untilMs: 0, outcome: "", person: "" };
+  return {
+    bucket: "",
+    prefix: "",
+    key: "",
+    sinceMs: 0,
+    untilMs: 0,
+    outcome: "",
+    person: "",
+    furtherKeys: [],
+    keysOfPerson: [],
+  };
 }
 
 export const AuditFilter: MessageFns<AuditFilter> = {
@@ -188,6 +238,12 @@ export const AuditFilter: MessageFns<AuditFilter> = {
     }
     if (message.person !== "") {
       writer.uint32(58).string(message.person);
+    }
+    for (const v of message.furtherKeys) {
+      writer.uint32(66).string(v!);
+    }
+    for (const v of message.keysOfPerson) {
+      writer.uint32(74).string(v!);
     }
     return writer;
   },
@@ -261,6 +317,22 @@ export const AuditFilter: MessageFns<AuditFilter> = {
             message.person = reader.string();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.furtherKeys.push(reader.string());
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.keysOfPerson.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -285,12 +357,406 @@ export const AuditFilter: MessageFns<AuditFilter> = {
     message.untilMs = object.untilMs ?? 0;
     message.outcome = object.outcome ?? "";
     message.person = object.person ?? "";
+    message.furtherKeys = object.furtherKeys?.map((e) => e) || [];
+    message.keysOfPerson = object.keysOfPerson?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseListAuditLogsRequest(): ListAuditLogsRequest {
+  return {};
+}
+
+export const ListAuditLogsRequest: MessageFns<ListAuditLogsRequest> = {
+  encode(_: ListAuditLogsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListAuditLogsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListAuditLogsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ListAuditLogsRequest>): ListAuditLogsRequest {
+    return ListAuditLogsRequest.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<ListAuditLogsRequest>): ListAuditLogsRequest {
+    const message = createBaseListAuditLogsRequest();
+    return message;
+  },
+};
+
+function createBaseListAuditLogsResponse(): ListAuditLogsResponse {
+  return { logs: [] };
+}
+
+export const ListAuditLogsResponse: MessageFns<ListAuditLogsResponse> = {
+  encode(message: ListAuditLogsResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.logs) {
+      AuditHead.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListAuditLogsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListAuditLogsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.logs.push(AuditHead.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ListAuditLogsResponse>): ListAuditLogsResponse {
+    return ListAuditLogsResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ListAuditLogsResponse>): ListAuditLogsResponse {
+    const message = createBaseListAuditLogsResponse();
+    message.logs = object.logs?.map((e) => AuditHead.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseHandOverAuditLogRequest(): HandOverAuditLogRequest {
+  return { head: undefined, part: undefined };
+}
+
+export const HandOverAuditLogRequest: MessageFns<HandOverAuditLogRequest> = {
+  encode(message: HandOverAuditLogRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.head !== undefined) {
+      AuditHead.encode(message.head, writer.uint32(10).fork()).join();
+    }
+    switch (message.part?.$case) {
+      case "piece":
+        AuditLogPiece.encode(message.part.value, writer.uint32(18).fork()).join();
+        break;
+      case "end":
+        AuditLogEnd.encode(message.part.value, writer.uint32(26).fork()).join();
+        break;
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HandOverAuditLogRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHandOverAuditLogRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.head = AuditHead.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.part = { $case: "piece", value: AuditLogPiece.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.part = { $case: "end", value: AuditLogEnd.decode(reader, reader.uint32()) };
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<HandOverAuditLogRequest>): HandOverAuditLogRequest {
+    return HandOverAuditLogRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<HandOverAuditLogRequest>): HandOverAuditLogRequest {
+    const message = createBaseHandOverAuditLogRequest();
+    message.head = (object.head !== undefined && object.head !== null) ? AuditHead.fromPartial(object.head) : undefined;
+    switch (object.part?.$case) {
+      case "piece": {
+        if (object.part?.value !== undefined && object.part?.value !== null) {
+          message.part = { $case: "piece", value: AuditLogPiece.fromPartial(object.part.value) };
+        }
+        break;
+      }
+      case "end": {
+        if (object.part?.value !== undefined && object.part?.value !== null) {
+          message.part = { $case: "end", value: AuditLogEnd.fromPartial(object.part.value) };
+        }
+        break;
+      }
+    }
+    return message;
+  },
+};
+
+function createBaseAuditLogPiece(): AuditLogPiece {
+  return { file: "", offset: 0, content: noBytes };
+}
+
+export const AuditLogPiece: MessageFns<AuditLogPiece> = {
+  encode(message: AuditLogPiece, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.file !== "") {
+      writer.uint32(10).string(message.file);
+    }
+    if (message.offset !== 0) {
+      writer.uint32(16).uint64(message.offset);
+    }
+    if (message.content.length !== 0) {
+      writer.uint32(26).bytes(message.content);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AuditLogPiece {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAuditLogPiece();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.file = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.offset = reader.safeUint64();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.content = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<AuditLogPiece>): AuditLogPiece {
+    return AuditLogPiece.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<AuditLogPiece>): AuditLogPiece {
+    const message = createBaseAuditLogPiece();
+    message.file = object.file ?? "";
+    message.offset = object.offset ?? 0;
+    message.content = object.content ?? noBytes;
+    return message;
+  },
+};
+
+function createBaseAuditLogEnd(): AuditLogEnd {
+  return { bytes: 0, untilMs: 0, key: noBytes };
+}
+
+export const AuditLogEnd: MessageFns<AuditLogEnd> = {
+  encode(message: AuditLogEnd, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.bytes !== 0) {
+      writer.uint32(8).uint64(message.bytes);
+    }
+    if (message.untilMs !== 0) {
+      writer.uint32(16).uint64(message.untilMs);
+    }
+    if (message.key.length !== 0) {
+      writer.uint32(26).bytes(message.key);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AuditLogEnd {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAuditLogEnd();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.bytes = reader.safeUint64();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.untilMs = reader.safeUint64();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.key = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<AuditLogEnd>): AuditLogEnd {
+    return AuditLogEnd.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<AuditLogEnd>): AuditLogEnd {
+    const message = createBaseAuditLogEnd();
+    message.bytes = object.bytes ?? 0;
+    message.untilMs = object.untilMs ?? 0;
+    message.key = object.key ?? noBytes;
+    return message;
+  },
+};
+
+function createBaseHandOverAuditLogResponse(): HandOverAuditLogResponse {
+  return {};
+}
+
+export const HandOverAuditLogResponse: MessageFns<HandOverAuditLogResponse> = {
+  encode(_: HandOverAuditLogResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HandOverAuditLogResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHandOverAuditLogResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<HandOverAuditLogResponse>): HandOverAuditLogResponse {
+    return HandOverAuditLogResponse.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<HandOverAuditLogResponse>): HandOverAuditLogResponse {
+    const message = createBaseHandOverAuditLogResponse();
     return message;
   },
 };
 
 function createBaseListAuditEntriesRequest(): ListAuditEntriesRequest {
-  return { filter: undefined, newest: 0 };
+  return { filter: undefined, newest: 0, log: noBytes };
 }
 
 export const ListAuditEntriesRequest: MessageFns<ListAuditEntriesRequest> = {
@@ -300,6 +766,9 @@ export const ListAuditEntriesRequest: MessageFns<ListAuditEntriesRequest> = {
     }
     if (message.newest !== 0) {
       writer.uint32(16).uint32(message.newest);
+    }
+    if (message.log.length !== 0) {
+      writer.uint32(26).bytes(message.log);
     }
     return writer;
   },
@@ -333,6 +802,14 @@ export const ListAuditEntriesRequest: MessageFns<ListAuditEntriesRequest> = {
             message.newest = reader.uint32();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.log = reader.bytes();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -354,6 +831,7 @@ export const ListAuditEntriesRequest: MessageFns<ListAuditEntriesRequest> = {
       ? AuditFilter.fromPartial(object.filter)
       : undefined;
     message.newest = object.newest ?? 0;
+    message.log = object.log ?? noBytes;
     return message;
   },
 };
@@ -414,11 +892,14 @@ export const ListAuditEntriesResponse: MessageFns<ListAuditEntriesResponse> = {
 };
 
 function createBaseReadAuditLogRequest(): ReadAuditLogRequest {
-  return {};
+  return { log: noBytes };
 }
 
 export const ReadAuditLogRequest: MessageFns<ReadAuditLogRequest> = {
-  encode(_: ReadAuditLogRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+  encode(message: ReadAuditLogRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.log.length !== 0) {
+      writer.uint32(10).bytes(message.log);
+    }
     return writer;
   },
 
@@ -435,6 +916,14 @@ export const ReadAuditLogRequest: MessageFns<ReadAuditLogRequest> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.log = reader.bytes();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -450,8 +939,9 @@ export const ReadAuditLogRequest: MessageFns<ReadAuditLogRequest> = {
   create(base?: DeepPartial<ReadAuditLogRequest>): ReadAuditLogRequest {
     return ReadAuditLogRequest.fromPartial(base ?? {});
   },
-  fromPartial(_: DeepPartial<ReadAuditLogRequest>): ReadAuditLogRequest {
+  fromPartial(object: DeepPartial<ReadAuditLogRequest>): ReadAuditLogRequest {
     const message = createBaseReadAuditLogRequest();
+    message.log = object.log ?? noBytes;
     return message;
   },
 };
@@ -1633,6 +2123,29 @@ export const ExpiredAudit: MessageFns<ExpiredAudit> = {
  */
 export type AuditServiceService = typeof AuditServiceService;
 export const AuditServiceService = {
+  /** Served by DataNodes. Lists the node's own log, and those that leaving nodes have handed over to it. */
+  listAuditLogs: {
+    path: "/quorumfs.v1.AuditService/ListAuditLogs" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListAuditLogsRequest): Buffer => asBuffer(ListAuditLogsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListAuditLogsRequest => ListAuditLogsRequest.decode(value),
+    responseSerialize: (value: ListAuditLogsResponse): Buffer =>
+      asBuffer(ListAuditLogsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListAuditLogsResponse => ListAuditLogsResponse.decode(value),
+  },
+  /** Served by DataNodes. A leaving DataNode calls it for each piece of a log that it hands over, and then for its end. */
+  handOverAuditLog: {
+    path: "/quorumfs.v1.AuditService/HandOverAuditLog" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: HandOverAuditLogRequest): Buffer =>
+      asBuffer(HandOverAuditLogRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): HandOverAuditLogRequest => HandOverAuditLogRequest.decode(value),
+    responseSerialize: (value: HandOverAuditLogResponse): Buffer =>
+      asBuffer(HandOverAuditLogResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): HandOverAuditLogResponse => HandOverAuditLogResponse.decode(value),
+  },
   /** Served by DataNodes. Streams the entries that match, oldest first. */
   listAuditEntries: {
     path: "/quorumfs.v1.AuditService/ListAuditEntries" as const,
@@ -1710,6 +2223,10 @@ export const AuditServiceService = {
 } as const;
 
 export interface AuditServiceServer extends UntypedServiceImplementation {
+  /** Served by DataNodes. Lists the node's own log, and those that leaving nodes have handed over to it. */
+  listAuditLogs: handleUnaryCall<ListAuditLogsRequest, ListAuditLogsResponse>;
+  /** Served by DataNodes. A leaving DataNode calls it for each piece of a log that it hands over, and then for its end. */
+  handOverAuditLog: handleUnaryCall<HandOverAuditLogRequest, HandOverAuditLogResponse>;
   /** Served by DataNodes. Streams the entries that match, oldest first. */
   listAuditEntries: handleServerStreamingCall<ListAuditEntriesRequest, ListAuditEntriesResponse>;
   /** Served by DataNodes. Streams the whole log as it is stored, for verification. */
@@ -1728,6 +2245,38 @@ export interface AuditServiceServer extends UntypedServiceImplementation {
 }
 
 export interface AuditServiceClient extends Client {
+  /** Served by DataNodes. Lists the node's own log, and those that leaving nodes have handed over to it. */
+  listAuditLogs(
+    request: ListAuditLogsRequest,
+    callback: (error: ServiceError | null, response: ListAuditLogsResponse) => void,
+  ): ClientUnaryCall;
+  listAuditLogs(
+    request: ListAuditLogsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListAuditLogsResponse) => void,
+  ): ClientUnaryCall;
+  listAuditLogs(
+    request: ListAuditLogsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListAuditLogsResponse) => void,
+  ): ClientUnaryCall;
+  /** Served by DataNodes. A leaving DataNode calls it for each piece of a log that it hands over, and then for its end. */
+  handOverAuditLog(
+    request: HandOverAuditLogRequest,
+    callback: (error: ServiceError | null, response: HandOverAuditLogResponse) => void,
+  ): ClientUnaryCall;
+  handOverAuditLog(
+    request: HandOverAuditLogRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: HandOverAuditLogResponse) => void,
+  ): ClientUnaryCall;
+  handOverAuditLog(
+    request: HandOverAuditLogRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: HandOverAuditLogResponse) => void,
+  ): ClientUnaryCall;
   /** Served by DataNodes. Streams the entries that match, oldest first. */
   listAuditEntries(
     request: ListAuditEntriesRequest,

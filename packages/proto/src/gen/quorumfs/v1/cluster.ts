@@ -276,7 +276,18 @@ export interface Load {
     | QuarantineUsage
     | undefined;
   /** Absent means that the node has no metadata directory, so the disk figures above cover its records too. */
-  metadata?: MetadataSpace | undefined;
+  metadata?:
+    | MetadataSpace
+    | undefined;
+  /** Absent from a node of 0.8.0, which leaves the cluster with its audit log. */
+  auditHandover?: AuditHandover | undefined;
+}
+
+export interface AuditHandover {
+  /** The node has audit entries that no other node has, so it must not leave yet. */
+  isOwed: boolean;
+  /** Why the last attempt to hand them over has failed; empty means that none has. */
+  obstacle: string;
 }
 
 /** The whole volume of a DataNode's metadata directory, which other DataNodes may share. */
@@ -1274,6 +1285,7 @@ function createBaseLoad(): Load {
     coding: undefined,
     quarantine: undefined,
     metadata: undefined,
+    auditHandover: undefined,
   };
 }
 
@@ -1332,6 +1344,9 @@ export const Load: MessageFns<Load> = {
     }
     if (message.metadata !== undefined) {
       MetadataSpace.encode(message.metadata, writer.uint32(562).fork()).join();
+    }
+    if (message.auditHandover !== undefined) {
+      AuditHandover.encode(message.auditHandover, writer.uint32(570).fork()).join();
     }
     return writer;
   },
@@ -1493,6 +1508,14 @@ export const Load: MessageFns<Load> = {
             message.metadata = MetadataSpace.decode(reader, reader.uint32());
             continue;
           }
+          case 71: {
+            if (tag !== 570) {
+              break;
+            }
+
+            message.auditHandover = AuditHandover.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1538,6 +1561,76 @@ export const Load: MessageFns<Load> = {
     message.metadata = (object.metadata !== undefined && object.metadata !== null)
       ? MetadataSpace.fromPartial(object.metadata)
       : undefined;
+    message.auditHandover = (object.auditHandover !== undefined && object.auditHandover !== null)
+      ? AuditHandover.fromPartial(object.auditHandover)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseAuditHandover(): AuditHandover {
+  return { isOwed: false, obstacle: "" };
+}
+
+export const AuditHandover: MessageFns<AuditHandover> = {
+  encode(message: AuditHandover, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.isOwed !== false) {
+      writer.uint32(8).bool(message.isOwed);
+    }
+    if (message.obstacle !== "") {
+      writer.uint32(18).string(message.obstacle);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AuditHandover {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAuditHandover();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.isOwed = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.obstacle = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<AuditHandover>): AuditHandover {
+    return AuditHandover.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<AuditHandover>): AuditHandover {
+    const message = createBaseAuditHandover();
+    message.isOwed = object.isOwed ?? false;
+    message.obstacle = object.obstacle ?? "";
     return message;
   },
 };

@@ -97,11 +97,20 @@ export interface ReadChangesRequest {
     | boolean
     | undefined;
   /** Steps over lost records and names them in `gaps`, instead of failing with CORRUPT. */
-  takesGaps?: boolean | undefined;
+  takesGaps?:
+    | boolean
+    | undefined;
+  /** In a versioned bucket, reports each logged version and delete marker that still exists. 0.8.0 ignores it. */
+  everyVersion?:
+    | boolean
+    | undefined;
+  /** See FileRequest. */
+  actsFor?: string | undefined;
+  clientAddress?: string | undefined;
 }
 
 export interface ReadChangesResponse {
-  /** At most one for each path. */
+  /** At most one for each path, unless `every_version` is set; a path's versions then come oldest first. */
   changes: FileChange[];
   cursor:
     | FeedCursor
@@ -119,7 +128,7 @@ export interface ReadChangesResponse {
 }
 
 export interface FileChange {
-  /** For a deleted file, only the path, version and time are set. */
+  /** For a deleted file, only the path, version and time are set, and the version id of a delete marker. */
   file: FileInfo | undefined;
   deleted: boolean;
   /** Only attributes have changed, in place. The write of the content is reported separately. */
@@ -833,6 +842,9 @@ function createBaseReadChangesRequest(): ReadChangesRequest {
     continues: undefined,
     withHistory: undefined,
     takesGaps: undefined,
+    everyVersion: undefined,
+    actsFor: undefined,
+    clientAddress: undefined,
   };
 }
 
@@ -858,6 +870,15 @@ export const ReadChangesRequest: MessageFns<ReadChangesRequest> = {
     }
     if (message.takesGaps !== undefined) {
       writer.uint32(96).bool(message.takesGaps);
+    }
+    if (message.everyVersion !== undefined) {
+      writer.uint32(488).bool(message.everyVersion);
+    }
+    if (message.actsFor !== undefined) {
+      writer.uint32(498).string(message.actsFor);
+    }
+    if (message.clientAddress !== undefined) {
+      writer.uint32(506).string(message.clientAddress);
     }
     return writer;
   },
@@ -931,6 +952,30 @@ export const ReadChangesRequest: MessageFns<ReadChangesRequest> = {
             message.takesGaps = reader.bool();
             continue;
           }
+          case 61: {
+            if (tag !== 488) {
+              break;
+            }
+
+            message.everyVersion = reader.bool();
+            continue;
+          }
+          case 62: {
+            if (tag !== 498) {
+              break;
+            }
+
+            message.actsFor = reader.string();
+            continue;
+          }
+          case 63: {
+            if (tag !== 506) {
+              break;
+            }
+
+            message.clientAddress = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -959,6 +1004,9 @@ export const ReadChangesRequest: MessageFns<ReadChangesRequest> = {
       : undefined;
     message.withHistory = object.withHistory ?? undefined;
     message.takesGaps = object.takesGaps ?? undefined;
+    message.everyVersion = object.everyVersion ?? undefined;
+    message.actsFor = object.actsFor ?? undefined;
+    message.clientAddress = object.clientAddress ?? undefined;
     return message;
   },
 };

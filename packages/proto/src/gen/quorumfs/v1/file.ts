@@ -98,6 +98,10 @@ export interface FileRequest {
   actsFor?:
     | string
     | undefined;
+  /** The address of the client of a gateway, or of the console if `acts_for` is absent. Honoured like `acts_for`. */
+  clientAddress?:
+    | string
+    | undefined;
   /**
    * A pinned write: the client sends it to this node, although it is not the file's first replica, so that it shares
    * frames with other writes. The node declines it if other clients seem to be writing the file too.
@@ -636,6 +640,7 @@ function createBaseFileRequest(): FileRequest {
     trace: false,
     traceparent: "",
     actsFor: undefined,
+    clientAddress: undefined,
     pinned: undefined,
   };
 }
@@ -688,6 +693,9 @@ export const FileRequest: MessageFns<FileRequest> = {
     }
     if (message.actsFor !== undefined) {
       writer.uint32(98).string(message.actsFor);
+    }
+    if (message.clientAddress !== undefined) {
+      writer.uint32(138).string(message.clientAddress);
     }
     if (message.pinned !== undefined) {
       writer.uint32(104).bool(message.pinned);
@@ -828,6 +836,14 @@ export const FileRequest: MessageFns<FileRequest> = {
             message.actsFor = reader.string();
             continue;
           }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.clientAddress = reader.string();
+            continue;
+          }
           case 13: {
             if (tag !== 104) {
               break;
@@ -918,6 +934,7 @@ export const FileRequest: MessageFns<FileRequest> = {
     message.trace = object.trace ?? false;
     message.traceparent = object.traceparent ?? "";
     message.actsFor = object.actsFor ?? undefined;
+    message.clientAddress = object.clientAddress ?? undefined;
     message.pinned = object.pinned ?? undefined;
     return message;
   },
