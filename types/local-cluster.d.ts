@@ -584,6 +584,8 @@ interface AuditFiles {
 }
 /** Encrypts entries, which contain user and file names. */
 interface AuditCipher {
+  /** It goes with a log that is handed over. */
+  readonly key: Uint8Array;
   encrypt(text: Uint8Array): string;
   /** @returns undefined if it was encrypted with another key */
   decrypt(text: string): string | undefined;
@@ -643,6 +645,8 @@ interface DataNodeOptions {
   readonly spareDirectory?: SpareDirectory;
   /** Audit log files. Without them the node refuses operations that a bucket requires to be audited. */
   readonly auditFiles?: AuditFiles;
+  /** The cluster's certificate authority, in PEM. Without it, the audit log has the console's address for its users. */
+  readonly authority?: () => string | undefined;
   readonly clock: Clock;
   readonly random: Random;
   /** Samples this process's CPU use, memory and event loop delay. */

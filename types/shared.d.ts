@@ -2079,12 +2079,16 @@ export interface AuditEntry {
   readonly operation: string;
   /** Name of the access key. Undefined if there was none; `address` then identifies the caller. */
   readonly key: string | undefined;
+  /** The key's label, or the access key that was chosen for it. Absent if it has neither, or was deleted. */
+  readonly keyLabel?: string;
+  /** If the key is a service account: its user, by the name that the console shows. */
+  readonly user?: string;
   /** Set if the caller had a session: the person or program that it belongs to, and its id. */
   readonly person?: string;
   readonly session?: string;
-  /** The component that made the call, if it was not a client: `gateway`, `DataNode 3`. */
+  /** The component that made the call, if it was not a client: `gateway`, `console`, `DataNode 3`. */
   readonly by: string | undefined;
-  /** IP address and port of the caller. */
+  /** IP address of the caller, or of the client of a gateway or the console. With a port, if that is known. */
   readonly address: string | undefined;
   readonly bucket: string | undefined;
   /** For a listing, the prefix. */
@@ -2124,6 +2128,8 @@ export interface AcceptedAuditFinding {
 export type AuditCheck =
   | {
       readonly node: number;
+      /** If the node has left the cluster: the DataNode that has its log now. */
+      readonly keptBy?: number;
       /** The number of entries present. */
       readonly entries: number;
       /** When the log's oldest file was started; undefined if it has no files. */
@@ -2771,9 +2777,9 @@ export interface AuditQuery extends OperationOptions {
   readonly bucket?: string;
   /** Paths that begin with it. */
   readonly prefix?: string;
-  /** Name of an access key. */
+  /** A key, by its name, its label or one of its access keys. */
   readonly key?: string;
-  /** The person or program that a session belongs to. */
+  /** The person or program that a session belongs to, or a user, named like `key`, with their service accounts. */
   readonly person?: string;
   /** In ms since 1970, like `until`. */
   readonly since?: number;
@@ -2872,6 +2878,11 @@ export interface WatchOptions extends Omit<WatchCursorOptions, "continues"> {
   readonly follow?: boolean | undefined;
   /** Also reports a file, as it is now, if only a lock or an older version has changed. Reports may then repeat. */
   readonly withHistory?: boolean | undefined;
+  /**
+   * In a versioned bucket, reports each version and delete marker that still exists, oldest first, and not only a
+   * file's newest state. A batch can then have several changes of a file, and a repeated change can follow a newer one.
+   */
+  readonly everyVersion?: boolean | undefined;
   /** Lets the watch step over changed files whose only records are lost, instead of failing with `corrupt`. */
   readonly onGap?: ListOptions["onGap"];
   /** Called with each failure after which the watch tries again. */
@@ -3623,8 +3634,8 @@ export interface Audit {
   /**
    * The entries of all DataNodes, oldest first, including the logs' own notes.
    *
-   * @throws QuorumError `unavailable` from the loop, after all available entries, if a DataNode did not answer; entries
-   * that only it has are missing
+   * @throws QuorumError `unavailable` from the loop, after all available entries, if a DataNode was silent for 5 s, or
+   * if no SuperNode could tell which keys `key` or `person` stand for; entries may then be missing
    */
   entries(query?: AuditQuery): AsyncIterable<AuditEntry>;
   /**
@@ -3635,7 +3646,7 @@ export interface Audit {
   gap(query?: Pick<AuditQuery, "since" | "signal" | "timeoutMs">): Promise<string | undefined>;
   /**
    * Reads the whole logs, and checks them against the hashes reported to the SuperNode while they were written. Returns
-   * one result per node, including nodes that have left the cluster and taken their logs with them.
+   * one result per node, including nodes that have left the cluster, with or without handing their logs over.
    */
   verify(options?: MaintenanceOptions): Promise<readonly AuditCheck[]>;
   /**
@@ -4969,10 +4980,12 @@ export interface DeleteChange extends Pick<
   "name" | "bucket" | "path" | "version" | "modifiedAt" | "cursor"
 > {
   readonly type: "delete";
+  /** The id of the delete marker, if the delete has made one. */
+  readonly versionId?: string;
 }
 export type FileChange = PutChange | DeleteChange;
 export interface ChangeBatch {
-  /** At most one for each file, so they can be handled in parallel. May be empty. */
+  /** Without `everyVersion`, at most one for each file, so they can be handled in parallel. May be empty. */
   readonly changes: readonly FileChange[];
   /** Once this batch and all before it are handled, a watch can resume here. */
   readonly cursor: string;
@@ -5737,6 +5750,12 @@ export interface Time {
    */
   accept(options?: OperationOptions): Promise<readonly NodeTime[]>;
 }
+/** The client of a program with users of its own, as the audit log records it. */
+export interface ActedFor {
+  /** The name of its access key; empty if it has none. The console leaves it out. */
+  readonly key?: string;
+  readonly address: string;
+}
 export interface ChunkCacheOptions {
   /** Created if it is missing. The content is stored unencrypted, in files that only their owner can read. */
   readonly directory: string;
@@ -5805,6 +5824,8 @@ export interface ConnectOptions {
    * `aws:SourceIp` must then hold for it, as well as for this machine's.
    */
   readonly forwardedFor?: string | undefined;
+  /** For the console: its SuperNode's signature of the browser's address, which the audit log then records. */
+  readonly addressVoucher?: string | undefined;
   /** These default to the operating system's; a simulation injects its own. */
   readonly network?: Network;
   readonly clock?: Clock;
@@ -5815,10 +5836,11 @@ export interface ConnectOptions {
   readonly tracer?: Tracer;
   /**
    * For a program with users of its own, such as a gateway: returns the user on whose behalf the current operation
-   * runs, or undefined. The audit log records it as the access key. Called as each operation begins. DataNodes trust it
+   * runs, or undefined. The audit log records it as the access key, and any address as the
+   * caller's. Called as each operation begins. DataNodes trust it
    * from gateways with a certificate, and in clusters without TLS.
    */
-  readonly actsFor?: () => string | undefined;
+  readonly actsFor?: () => string | ActedFor | undefined;
   /**
    * Whether a busy client may send its small puts, deletes and reads to one DataNode, which saves the cluster CPU time.
    * If several clients suddenly start to write the same file many times a second, a pinned write can, rarely, end as

@@ -238,7 +238,15 @@ export class Client implements QuorumFs {
       hashOnThreads: options.hashOnThreads,
     });
     setMaxListeners(0, this.#closeController.signal);
-    this.#feed = { clock, random, dataNodes, view, control: this.#control, closed: this.#closeController.signal };
+    this.#feed = {
+      clock,
+      random,
+      dataNodes,
+      view,
+      actsFor: options.actsFor,
+      control: this.#control,
+      closed: this.#closeController.signal,
+    };
     this.uploads = this.#transfers.uploads;
     this.layout = layoutOf({ control: this.#control, nodeCount: () => dataNodes.targets.size, clock, random });
     const nodes = () => new Map([...dataNodes.targets].map(([id, { bulk }]) => [id, bulk]));
@@ -275,7 +283,7 @@ export class Client implements QuorumFs {
     this.time = timeOf({ fs: this, nodes });
     this.superNodes = superNodesOf(this.#control);
     this.workloadReports = workloadReportsOf(this.#control);
-    this.audit = auditOf({ control: this.#control, nodes });
+    this.audit = auditOf({ control: this.#control, nodes, listKeys: (call) => this.keys.list(call), clock });
     const position = () => this.#clusterWatch.view?.position;
     const adoptView = this.#clusterWatch.adopt.bind(this.#clusterWatch);
     this.keys = accessKeysOf({ control: this.#control, nodes, position, adoptView, clock, random });

@@ -13,11 +13,12 @@ import {
 } from "@quorumfs/core";
 import { privateFile, systemClock, systemRandom } from "@quorumfs/platform";
 import { grpcNetwork, probePort } from "@quorumfs/rpc";
-import { forwardedForHeader, knownAuthority, type Login, proveAccess } from "@quorumfs/security";
+import { addressVoucherHeader, forwardedForHeader, knownAuthority, type Login, proveAccess } from "@quorumfs/security";
 import { type ChunkCacheOptions, DiskChunkCache } from "./adapters/disk-chunk-cache.js";
 import { holdProcess } from "./adapters/hold-process.js";
 import { DiskSpillFile } from "./adapters/spill-file.js";
 import { loginUpdateAt, storedLogin } from "./adapters/stored-logins.js";
+import type { ActedFor } from "./operation/acted-for.js";
 import { Client } from "./client.js";
 import { ClusterCache } from "./cluster/cluster-cache.js";
 import { RenewedLogin } from "./login-renewal.js";
@@ -60,6 +61,8 @@ export interface ConnectOptions {
    * `aws:SourceIp` must then hold for it, as well as for this machine's.
    */
   readonly forwardedFor?: string | undefined;
+  /** For the console: its SuperNode's signature of the browser's address, which the audit log then records. */
+  readonly addressVoucher?: string | undefined;
   /** These default to the operating system's; a simulation injects its own. */
   readonly network?: Network;
   readonly clock?: Clock;
@@ -70,10 +73,11 @@ export interface ConnectOptions {
   readonly tracer?: Tracer;
   /**
    * For a program with users of its own, such as a gateway: returns the user on whose behalf the current operation
-   * runs, or undefined. The audit log records it as the access key. Called as each operation begins. DataNodes trust it
+   * runs, or undefined. The audit log records it as the access key, and any address as the
+   * caller's. Called as each operation begins. DataNodes trust it
    * from gateways with a certificate, and in clusters without TLS.
    */
-  readonly actsFor?: () => string | undefined;
+  readonly actsFor?: () => string | ActedFor | undefined;
   /**
    * Whether a busy client may send its small puts, deletes and reads to one DataNode, which saves the cluster CPU time.
    * If several clients suddenly start to write the same file many times a second, a pinned write can, rarely, end as
@@ -134,7 +138,10 @@ export async function connect(options: ConnectOptions): Promise<QuorumFs> {
   const network = login
     ? loginNetwork(options.network ?? networkOf(login.current, log), login, {
         clock,
-        forwardedFor: options.forwardedFor ?? login.current.forwardedFor,
+        headers: {
+          [forwardedForHeader]: options.forwardedFor ?? login.current.forwardedFor,
+          [addressVoucherHeader]: options.addressVoucher,
+        },
       })
     : plaintextNetwork(options.network ?? grpcNetwork({ log }));
   const { cacheFile, connectFromCache = true } = options;
@@ -193,9 +200,12 @@ function withLoginHint({ code, message, details, cause }: QuorumError, path: str
 function loginNetwork(
   network: Network,
   login: RenewedLogin,
-  { clock, forwardedFor }: { readonly clock: Clock; readonly forwardedFor: string | undefined },
+  { clock, headers }: { readonly clock: Clock; readonly headers: Readonly<Record<string, string | undefined>> },
 ): Network {
   const { clusterId, key } = login.current;
+  const added = Object.entries(headers).flatMap(([name, value]) =>
+    value === undefined ? [] : [[name, value] as const],
+  );
   return {
     listen: (options) => network.listen(options),
     connect: (options) => {
@@ -207,10 +217,7 @@ function loginNetwork(
       return network.connect({
         ...options,
         server: { ...server, clusterId },
-        identity:
-          forwardedFor === undefined
-            ? options.identity
-            : new Map([...options.identity, [forwardedForHeader, forwardedFor]]),
+        identity: new Map([...options.identity, ...added]),
         credentials: key && (() => proveAccess(login.current.key ?? key, name, clock.wallMs())),
       });
     },

@@ -112,6 +112,7 @@ export type { DamageInfo, NodeScrub, ScrubInfo } from "./model/scrub.js";
 export type { BucketParts, BucketSpace, SpaceReport, UsedSpace, VolumeParts, VolumeSpace } from "./model/space.js";
 export type { FileState, StateQuery, StateSummary } from "./model/file-state.js";
 export type { NodeInfo, NodeLoadInfo, SyncInfo } from "./model/node.js";
+export type { ActedFor } from "./operation/acted-for.js";
 export { connect, type ConnectOptions } from "./connect.js";
 export type { ChunkCacheOptions } from "./adapters/disk-chunk-cache.js";
 export type {

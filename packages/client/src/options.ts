@@ -462,9 +462,9 @@ export interface AuditQuery extends OperationOptions {
   readonly bucket?: string;
   /** Paths that begin with it. */
   readonly prefix?: string;
-  /** Name of an access key. */
+  /** A key, by its name, its label or one of its access keys. */
   readonly key?: string;
-  /** The person or program that a session belongs to. */
+  /** The person or program that a session belongs to, or a user, named like `key`, with their service accounts. */
   readonly person?: string;
   /** In ms since 1970, like `until`. */
   readonly since?: number;

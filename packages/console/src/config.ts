@@ -14,6 +14,8 @@ export interface ConsoleConfig {
   readonly names?: readonly string[];
   /** With a certificate, also serves plain HTTP to other machines. Default false. */
   readonly allowsHttp?: boolean;
+  /** Addresses or ranges of the proxies whose `X-Forwarded-For` the audit log believes. Default: none. */
+  readonly trustedProxies?: readonly string[] | undefined;
   /** The login that the server's settings have created, which the login page names. Default: none. */
   readonly login?: "first-key" | "root-user" | undefined;
   /** How the command for a new machine begins, quoted for the shell. Default: `quorumfs-server`. */

@@ -1,4 +1,4 @@
-import { connect, type Login, type QuorumFs, RenewedLogin } from "@quorumfs/client";
+import { connect, type ConnectOptions, type Login, type QuorumFs, RenewedLogin } from "@quorumfs/client";
 import { type CancelTimer, type Clock, type Log, type Network, QuorumError, type Random } from "@quorumfs/core";
 
 // A running SuperNode answers at once, and a person is waiting.
@@ -15,6 +15,9 @@ export interface ConnectionOptions {
   readonly login: RenewedLogin | Login | false;
   /** The browser's address, for conditions on `aws:SourceIp`. */
   readonly forwardedFor?: string | undefined;
+  /** These name the browser in the audit log: the first with a login, and the second without TLS. */
+  readonly addressVoucher?: string | undefined;
+  readonly actsFor?: ConnectOptions["actsFor"];
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -35,14 +38,16 @@ export class Connection {
   /** @throws QuorumError `unavailable`; `permission_denied` if the login is not valid, or no longer valid */
   client(): Promise<QuorumFs> {
     if (this.#closed) throw new QuorumError({ code: "unavailable", message: "the console is closing" });
-    const { endpoints, network, login, forwardedFor, clock, random, log } = this.#options;
-    const options = { endpoints, login, forwardedFor, clock, random, log, timeoutMs: connectTimeoutMs };
-    this.#client ??= connect({ ...options, ...(network && { network }) }).catch((error: unknown) => {
-      this.#client = undefined;
-      // Its renewal may have failed as `unavailable`, but a session that has run out needs a new login.
-      if (clock.wallMs() < (this.login?.session?.expiresAtMs ?? Infinity)) throw error;
-      throw new QuorumError({ code: "permission_denied", message: "the session has ended", cause: error });
-    });
+    const { endpoints, network, login, forwardedFor, addressVoucher, actsFor, clock, random, log } = this.#options;
+    const options = { endpoints, login, forwardedFor, addressVoucher, clock, random, log, timeoutMs: connectTimeoutMs };
+    this.#client ??= connect({ ...options, ...(network && { network }), ...(actsFor && { actsFor }) }).catch(
+      (error: unknown) => {
+        this.#client = undefined;
+        // Its renewal may have failed as `unavailable`, but a session that has run out needs a new login.
+        if (clock.wallMs() < (this.login?.session?.expiresAtMs ?? Infinity)) throw error;
+        throw new QuorumError({ code: "permission_denied", message: "the session has ended", cause: error });
+      },
+    );
     return this.#client;
   }
 

@@ -1,7 +1,8 @@
+import type { IncomingMessage } from "node:http";
 import { signOn } from "@quorumfs/client";
 import type { Clock, KeyService, Log, Network, Random, TlsSource } from "@quorumfs/core";
 import { consolePageDirectory } from "@quorumfs/platform";
-import { allowsPlaintextDefault, serveHttp } from "@quorumfs/service/http";
+import { allowsPlaintextDefault, parseTrustedProxies, serveHttp } from "@quorumfs/service/http";
 import type { Metrics } from "@quorumfs/service/metrics";
 import { Connection } from "./connection.js";
 import { NamedKeys } from "./files/named-keys.js";
@@ -29,7 +30,8 @@ import { workloadRoutes } from "./routes/workload.js";
 import type { Authentication } from "./server/authentication.js";
 import { checkConsoleConfig, type ConsoleConfig } from "./config.js";
 import { requestHandler } from "./server/request-handler.js";
-import { KeyAuthentication } from "./server/key-authentication.js";
+import { auditAddressOf, currentBrowser, namingBrowsers } from "./server/browser.js";
+import { KeyAuthentication, type KeyAuthenticationOptions } from "./server/key-authentication.js";
 import { Logouts } from "./server/logouts.js";
 import { Page } from "./server/page.js";
 import { TokenAuthentication } from "./server/token-authentication.js";
@@ -66,6 +68,8 @@ export interface ConsoleSecurity {
   readonly clusterId: string;
   /** The CA certificate of the cluster's servers, as PEM. */
   readonly authority: () => string;
+  /** Signs a browser's address for the audit log. Without it, the log has the console's address. */
+  readonly vouchFor?: (address: string) => string | undefined;
   /** `optional`: metrics are served without TLS, too. */
   readonly tlsMode: "optional" | "required";
   /** The machines share a secret, as those of `quorumfs-server` do. */
@@ -108,7 +112,8 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
   const ownLogin = security && { endpoints, clusterId: security.clusterId, authority: security.authority() };
   const connection = new Connection({ ...options, network, login: ownLogin ?? false });
   const logouts = new Logouts({ own: connection, clock, log });
-  const byKey = security && keyAuthentication(options, security, logouts);
+  const proxies = parseTrustedProxies(options.config.trustedProxies);
+  const byKey = security && keyAuthentication(options, security, { logouts, proxies });
   const authentication = byKey ?? tokenAuthentication(options, token);
   const signOns = byKey && signOnRoutes(() => signOn({ endpoints, authority: security.authority() }), byKey);
   if (security && token !== undefined) {
@@ -126,7 +131,9 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
   };
   const hasSecret = security?.hasSecret ?? false;
   const linkKey = security?.linkKey;
-  const links = linkKey && ownLogin && linkRoutes({ linkKey, login: ownLogin, own: connection, random, log });
+  const voucherFor = (request: IncomingMessage) => security?.vouchFor?.(auditAddressOf(request, proxies));
+  const links =
+    linkKey && ownLogin && linkRoutes({ linkKey, login: ownLogin, own: connection, voucherFor, random, log });
   const { openNamedKeys: open, encryptsByDefault } = options;
   const namedKeys = new NamedKeys({ open, encryptsByDefault, own: connection, clock, random, log });
   const handler = requestHandler({
@@ -167,7 +174,7 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
     whenTaken: "next",
     names,
     allowsRewrittenHost: authentication.needs !== "nothing",
-    handler,
+    handler: security ? handler : namingBrowsers(handler, proxies),
     tls,
     allowsPlaintext: (request) =>
       options.config.allowsHttp === true ||
@@ -196,21 +203,30 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
  * that the console keeps from it.
  */
 function tokenAuthentication(options: ConsoleOptions, token: string | undefined): Authentication {
-  return new TokenAuthentication(token, new Viewer({ ...options, login: false, workloadSlot: { isTaken: false } }));
+  return new TokenAuthentication(
+    token,
+    new Viewer({ ...options, login: false, actsFor: currentBrowser, workloadSlot: { isTaken: false } }),
+  );
 }
 
 /** For a cluster with TLS. Each login gets its own {@link Viewer}, so that the cluster enforces its rights. */
-function keyAuthentication(options: ConsoleOptions, security: ConsoleSecurity, logouts: Logouts): KeyAuthentication {
+function keyAuthentication(
+  options: ConsoleOptions,
+  security: ConsoleSecurity,
+  parts: Pick<KeyAuthenticationOptions, "logouts" | "proxies">,
+): KeyAuthentication {
   const { endpoints, clock, random, log } = options;
   // Shared by all logins, so that only one workload runs at a time.
   const workloadSlot = { isTaken: false };
   return new KeyAuthentication({
     cookieKey: security.cookieKey,
-    logouts,
+    ...parts,
     loginFor: (key) => ({ endpoints, clusterId: security.clusterId, authority: security.authority(), key }),
     // Do not pass this process's network: it has the SuperNode's certificate, and with it every right.
-    viewerFor: (login, forwardedFor, onRefused) =>
-      new Viewer({ endpoints, login, forwardedFor, clock, random, log, workloadSlot, onRefused }),
+    viewerFor: (login, { forwardedFor, auditAddress }, onRefused) => {
+      const browser = { forwardedFor, addressVoucher: security.vouchFor?.(auditAddress) };
+      return new Viewer({ endpoints, login, ...browser, clock, random, log, workloadSlot, onRefused });
+    },
     clock,
     random,
     log,

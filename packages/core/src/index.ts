@@ -250,6 +250,7 @@ export {
   writtenStatements,
 } from "./policy/inclusion.js";
 export { keepingDenialsOfSource, lostPolicy, withDenialsOfSource } from "./policy/site-denials.js";
+export { keysKnownAs, shownNameOf, userNameOf } from "./access/key-names.js";
 export { ipAddressIn, type IpRange, isInRange, isLocalAddress, parseIpRange } from "./policy/ip-range.js";
 export { type AdminObstacle, adminObstacles, type AdminTask } from "./access/admin-task.js";
 export {

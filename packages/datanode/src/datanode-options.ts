@@ -50,6 +50,8 @@ export interface DataNodeOptions {
   readonly spareDirectory?: SpareDirectory;
   /** Audit log files. Without them the node refuses operations that a bucket requires to be audited. */
   readonly auditFiles?: AuditFiles;
+  /** The cluster's certificate authority, in PEM. Without it, the audit log has the console's address for its users. */
+  readonly authority?: () => string | undefined;
   readonly clock: Clock;
   readonly random: Random;
   /** Samples this process's CPU use, memory and event loop delay. */

@@ -28,9 +28,11 @@ import { SpareRecords } from "./damage/spare/spare-records.js";
 import { dataNodeMetrics, type DataNodeSources } from "./metrics.js";
 import { AuditHeads } from "./observe/audit/audit-heads.js";
 import { AuditLog } from "./observe/audit/audit-log.js";
+import { InheritedLogs } from "./observe/audit/inherited-logs.js";
 import { Observability } from "./observe/observe.js";
 import { withMetadataApart, withReserveUsed } from "./serve/admission/load-meter.js";
 import { FileAudit, noteAuditChanges } from "./serve/audit/file-audit.js";
+import { Handover } from "./serve/audit/handover.js";
 import { holdsChunk } from "./serve/chunks/chunk-routes.js";
 import { Feed } from "./serve/feed/feed.js";
 import { noteLostJournal } from "./rebuild/lost-journal.js";
@@ -204,18 +206,27 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     fullBelow: config.fullBelow,
     ...ports,
   });
-  const audit =
-    options.auditFiles &&
-    (await AuditLog.open({
-      files: options.auditFiles,
-      keepMs: config.auditKeepMs,
-      bytesMax: config.auditBytesMax,
-      ...ports,
-    }).catch(async (thrown: unknown) => {
-      await chunks.close();
-      throw thrown;
-    }));
-  const fileAudit = new FileAudit({ audit, view: () => local.store.view, clock });
+  const auditOptions = options.auditFiles && {
+    files: options.auditFiles,
+    keepMs: config.auditKeepMs,
+    bytesMax: config.auditBytesMax,
+    ...ports,
+  };
+  const [audit, inherited] = auditOptions
+    ? await Promise.all([AuditLog.open(auditOptions), InheritedLogs.open(auditOptions)]).catch(
+        async (thrown: unknown) => {
+          await chunks.close();
+          throw thrown;
+        },
+      )
+    : [];
+  const fileAudit = new FileAudit({
+    audit,
+    view: () => local.store.view,
+    userOf: (key) => cluster.userOf(key),
+    authority: () => options.authority?.(),
+    clock,
+  });
   const { onRefusedCall } = fileAudit;
   const cluster: Cluster = new Cluster({
     local,
@@ -235,14 +246,17 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     ...ports,
   });
   if (audit) noteAuditChanges(local.store, audit);
-  const auditHeads =
-    audit && new AuditHeads({ audit, node: () => local.self.id, record: cluster.recordAuditHead, ...ports });
+  const auditing = audit && inherited && { audit, inherited, node: () => local.self.id, ...ports };
+  const hasLeft = (node: number) => local.store.view.hasHadNode(node) && !local.store.view.hasNode(node);
+  const heads = auditing && new AuditHeads({ ...auditing, hasLeft, record: cluster.recordAuditHead });
+  const handover = heads && new Handover({ ...auditing, heads, fileAudit, store: local.store, peers: cluster.peers });
   const shared = { ...config, ...ports, jobs, disk, tracer, observe, local, chunks, cluster, audit, fileAudit };
   const vote: Voting = new Voting({ ...shared, epochs, context, replica, owed: chunks.owed, hasCaughtUp });
   const content = createContent({ ...shared, store: local.store, vote, owedFiles });
   const serve: Serving = new Serving({
     ...shared,
     ...content,
+    inherited,
     conflicts,
     time,
     vote,
@@ -291,7 +305,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     observe.close();
     diskWatch.close();
     time.close();
-    await cluster.stop();
+    await Promise.all([cluster.stop(), handover?.close()]);
     const backgroundEnded = Promise.all([feed.close(), maintain.close()]);
     // Drain clients first, because their requests still need this node's votes.
     await Promise.all([
@@ -301,7 +315,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     vote.stop();
     fileAudit.close();
     await audit?.close();
-    await auditHeads?.close();
+    await heads?.close();
     await cluster.close();
     await backgroundEnded;
     sources = undefined;
@@ -357,6 +371,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
         const load = withReserveUsed(volumes, config.fullBelow);
         return {
           ...load,
+          auditHandover: handover?.status ?? { isOwed: false, obstacle: "" },
           diskUsedBytes: shareOfVolume(load.diskUsedBytes),
           diskFreeBytes: shareOfVolume(load.diskFreeBytes),
         };
@@ -387,7 +402,8 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   cluster.start(() => {
     observe.start();
     diskWatch.start();
-    auditHeads?.start();
+    heads?.start();
+    handover?.start();
     feed.start();
     maintain.start();
     log.info("datanode.serving", { node: nodeId, address, incarnation });

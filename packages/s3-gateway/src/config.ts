@@ -1,13 +1,6 @@
 import { resolve } from "node:path";
 import type { ChunkCacheOptions } from "@quorumfs/client";
-import {
-  invalidArgument,
-  type KmsSettings,
-  parseBytes,
-  parseDuration,
-  parseIpRange,
-  requireWholeNumber,
-} from "@quorumfs/core";
+import { invalidArgument, type KmsSettings, parseBytes, parseDuration, requireWholeNumber } from "@quorumfs/core";
 import type { EncryptionSettings } from "@quorumfs/platform";
 import { parseJoin, parseTlsNames } from "@quorumfs/security";
 import {
@@ -21,7 +14,7 @@ import {
   logFlags,
   Secret,
 } from "@quorumfs/service/flags";
-import { parseGatewayUrl, parsePortOrOff } from "@quorumfs/service/http";
+import { parseGatewayUrl, parsePortOrOff, parseTrustedProxies } from "@quorumfs/service/http";
 import type { GatewayTlsSettings } from "./adapters/gateway-tls.js";
 
 /** The gateway's settings. */
@@ -121,10 +114,7 @@ export function s3GatewayConfig(given: Partial<S3GatewayConfig> = {}): S3Gateway
     if (isCorsOrigin(origin)) continue;
     throw invalidArgument(`origin ${JSON.stringify(origin)} is not valid; write it like https://app.example.com, or *`);
   }
-  for (const range of config.trustedProxies ?? []) {
-    if (!parseIpRange(range))
-      throw invalidArgument(`--trusted-proxy ${JSON.stringify(range)} is not valid; write it like 10.0.0.0/8`);
-  }
+  parseTrustedProxies(config.trustedProxies);
   return { ...config, domains, ...(websiteDomains && { websiteDomains }) };
 }
 
@@ -248,7 +238,7 @@ export const flags = {
     type: "string",
     array: true,
     default: [],
-    describe: "Address or range of a proxy whose X-Forwarded-For and X-Forwarded-Proto count in policies",
+    describe: "Address or range of a proxy whose X-Forwarded headers count in the audit log, and in policies over S3",
   },
   "public-acls": {
     choices: ["ignore", "honor"] as const,

@@ -1,9 +1,10 @@
 /** What one thread of a gateway needs to answer requests on the connections that it is given. */
 import { hostname } from "node:os";
 import type { QuorumFs } from "@quorumfs/client";
-import { type Clock, type Log, noop, parseIpRange, type Random, type TlsSource } from "@quorumfs/core";
+import { type Clock, type Log, noop, type Random, type TlsSource } from "@quorumfs/core";
 import type { PrivateFile } from "@quorumfs/platform";
 import type { RefusalAudit } from "@quorumfs/security";
+import { parseTrustedProxies } from "@quorumfs/service/http";
 import { refusalLogOf } from "./auth/refusal-log.js";
 import { type BucketChange, BucketNames } from "./buckets/bucket-names.js";
 import { SettingsCache } from "./buckets/settings-cache.js";
@@ -67,7 +68,7 @@ export function servingOf(options: ServingOptions): Serving {
     refusesExistingBuckets,
     refusalReasons: new FailureLog(parts),
   };
-  const proxies = (config.trustedProxies ?? []).flatMap((range) => parseIpRange(range) ?? []);
+  const proxies = parseTrustedProxies(config.trustedProxies);
   const handler = new RequestHandler({
     ...shared,
     context,

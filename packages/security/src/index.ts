@@ -10,6 +10,7 @@ export {
   type SealedBlock,
 } from "./audit/audit-chain.js";
 export { RefusalAudit } from "./audit/refusal-audit.js";
+export { addressVoucherHeader, vouchedAddressOf, vouchForAddress } from "./audit/vouched-address.js";
 export { RefusalLimit } from "./audit/refusal-limit.js";
 export { validityOf } from "./adapters/validity.js";
 export { certificateFiles } from "./adapters/certificate-files.js";

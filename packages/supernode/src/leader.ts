@@ -415,7 +415,15 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     routes: withConditionalChanges(
       guardSuperNode(
         routes.map((route) => afterEvents(route, term, events)),
-        { state, keys: knownKeys, policies, refusals, admitsExpiredAfterMs: options.admitsExpiredAfterMs, clock },
+        {
+          state,
+          keys: knownKeys,
+          policies,
+          refusals,
+          authority: authority?.certificate,
+          admitsExpiredAfterMs: options.admitsExpiredAfterMs,
+          clock,
+        },
       ),
     ),
     start: (earlier) => {

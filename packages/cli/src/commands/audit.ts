@@ -1,5 +1,14 @@
 import type { AcceptedAuditFinding, AuditCheck, AuditEntry, AuditFinding, AuditQuery } from "@quorumfs/client";
-import { errorCodes, formatBytes, ignore, invalidArgument, QuorumError, requireWholeNumber } from "@quorumfs/core";
+import {
+  errorCodes,
+  formatBytes,
+  ignore,
+  invalidArgument,
+  ipAddressIn,
+  noop,
+  QuorumError,
+  requireWholeNumber,
+} from "@quorumfs/core";
 import { command, group } from "../command.js";
 import type { Context } from "../context.js";
 import { parseMoment } from "../options/moment.js";
@@ -22,8 +31,12 @@ const show = command({
   options: {
     bucket: { type: "string", describe: "Only files in this bucket", requiresArg: true },
     path: { type: "string", describe: "Only paths that begin with this", requiresArg: true },
-    key: { type: "string", describe: "Only what this access key did", requiresArg: true },
-    person: { type: "string", describe: "Only what this person did in a session", requiresArg: true },
+    key: { type: "string", describe: "Only what this key did: its name, label or access key", requiresArg: true },
+    person: {
+      type: "string",
+      describe: "Only what this person did, in a session or as a user with service accounts",
+      requiresArg: true,
+    },
     outcome: {
       type: "string",
       describe: "ok, failed, or the code of an error, such as permission_denied",
@@ -67,6 +80,9 @@ const show = command({
       ...(newest !== undefined && { newest }),
     };
     const cluster = await context.cluster();
+    // The entries need no SuperNode, and only that knows of departed nodes.
+    const findingGap = cluster.audit.gap(query);
+    findingGap.catch(noop);
     const rows = printer.rows<AuditEntry>({ line: entryLine });
     let failure: QuorumError | undefined;
     let count = 0;
@@ -82,8 +98,7 @@ const show = command({
     }
     await rows.end();
     if (count === 0) printer.note("quorumfs: no matching entries; only buckets with `quorumfs bucket audit` have any");
-    // The entries need no SuperNode, and only that knows of departed nodes.
-    const gap = await cluster.audit.gap(query).catch(ignore("unavailable", "unknown_outcome"));
+    const gap = await findingGap.catch(ignore("unavailable", "unknown_outcome"));
     if (gap !== undefined) printer.warning(gap);
     if (!failure) return;
     printer.problem(failure);
@@ -107,10 +122,13 @@ function entryLine(entry: AuditEntry): string {
     const subject = bucket === undefined ? "" : `bucket ${bucket}: `;
     return `${timeText(at)}  ${`(DataNode ${entry.node})`.padEnd(callerChars)}  ${printable(`${subject}${note}`)}`;
   }
+  // The address of a caller without a name is in the second column.
+  const address = (entry.key ?? entry.by) && entry.address && (ipAddressIn(entry.address) ?? entry.address);
   const details = [
     ...(entry.version === undefined ? [] : [`version ${entry.version}`]),
     ...(entry.size === undefined ? [] : [formatBytes(entry.size)]),
     ...(entry.session === undefined ? [] : [`session ${printable(entry.session)}`]),
+    ...(address === undefined ? [] : [`from ${printable(address)}`]),
   ];
   return [
     timeText(at),
@@ -126,8 +144,10 @@ function entryLine(entry: AuditEntry): string {
 // Wide enough for most key names, and for an address with its port.
 const callerChars = 21;
 
-function callerOf({ key, person, by, address = "" }: AuditEntry): string {
-  return person === undefined ? (key ?? by ?? address) : `${person} (${key})`;
+function callerOf({ key, keyLabel = key, user, person, by, address = "" }: AuditEntry): string {
+  if (person !== undefined) return `${person} (${keyLabel})`;
+  if (user !== undefined) return `${keyLabel} (of ${user})`;
+  return keyLabel ?? (by === "gateway" || by === "console" ? "anonymous" : by) ?? address;
 }
 
 const verify = command({
@@ -175,7 +195,8 @@ type CompletedCheck = Exclude<AuditCheck, { readonly error: QuorumError }>;
 async function showChecks({ printer }: Context, checks: readonly AuditCheck[]): Promise<void> {
   const completedChecks = checks.filter((check): check is CompletedCheck => check.error === undefined);
   if (printer.format === "table") {
-    const lines = completedChecks.flatMap(({ node, findings, accepted = [] }) => [
+    const lines = completedChecks.flatMap(({ node, keptBy, findings, accepted = [] }) => [
+      ...(keptBy === undefined ? [] : [`node ${node} has left the cluster; node ${keptBy} keeps its log`]),
       ...accepted.map((finding) => acceptedLine(node, finding)),
       ...findings.map((finding) => findingLine(node, finding)),
     ]);

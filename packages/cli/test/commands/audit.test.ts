@@ -62,7 +62,9 @@ function run(given: Partial<AuditedCluster>, ...args: readonly string[]) {
 test("show prints the key, operation, file and outcome, and escapes control characters", async () => {
   const { code, out, query } = await run({}, "show", "--bucket", "builds", "--path", "a", "--key", "ci");
   expect(code).toBe(0);
-  expect(out).toBe("1970-01-01 00:00:00Z  ci                     put     builds/a\\u001b[2J  ok  version 3, 2 KiB\n");
+  expect(out).toBe(
+    "1970-01-01 00:00:00Z  ci                     put     builds/a\\u001b[2J  ok  version 3, 2 KiB, from 10.0.0.7\n",
+  );
   expect(query).toMatchObject({ bucket: "builds", prefix: "a", key: "ci", newest: 50 });
 });
 
@@ -71,6 +73,14 @@ test("show names a caller without an access key by its address, and prints notes
   const { out } = await run({ entries: [{ ...entry, key: undefined }, note] }, "show", "--since", "1h");
   expect(out).toContain("Z  10.0.0.7:4711          put");
   expect(out).toContain("Z  (DataNode 2)           bucket builds: something is missing");
+});
+
+test("show names a key as the console does, and the user of a service account", async () => {
+  const entries = [
+    { ...entry, key: "root", keyLabel: "admin" },
+    { ...entry, key: "a1", keyLabel: "backup", user: "ada" },
+  ];
+  expect((await run({ entries }, "show")).out).toMatch(/Z {2}admin +put.*\n.*Z {2}backup \(of ada\) +put/);
 });
 
 test("show prints the entries that it received, then reports unreachable nodes", async () => {

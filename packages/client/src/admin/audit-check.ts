@@ -29,7 +29,9 @@ export interface AuditEvidence {
   readonly heads: readonly AuditHead[];
   /** The accepted gaps of all nodes. Findings within them are not reported again. */
   readonly accepted?: readonly AuditGap[];
-  /** The node has left the cluster, and its log cannot be read any more. */
+  /** The ids of the logs that were handed over. Each has a check of its own. */
+  readonly inherited?: ReadonlySet<string>;
+  /** The node has left the cluster. */
   readonly hasLeft?: boolean;
 }
 
@@ -222,14 +224,16 @@ export class AuditChecker {
 
   /** Looks for missing logs that this node was the last to report. */
   #checkOtherLogs(expired: readonly ExpiredAudit[]): void {
-    const { node, heads, hasLeft = false, accepted = [] } = this.#evidence;
-    if (hasLeft && ![...heads, ...accepted].some((record) => record.node === node)) {
+    const { node, heads, hasLeft = false, accepted = [], inherited } = this.#evidence;
+    if (hasLeft && !this.#start && ![...heads, ...accepted].some((record) => record.node === node)) {
       const message = "the node has left the cluster without reporting on its log; any entries that it had are missing";
       this.#report("removed", { entries: [0, 0], ms: [0, 0] }, message);
     }
     for (const { node: reportingNode, log, entries, atMs } of newestHeads(heads)) {
-      if (reportingNode !== node || log.toHex() === this.log) continue;
+      if (reportingNode !== node || log.toHex() === this.log || inherited?.has(log.toHex())) continue;
       const count = entries - expiredEntriesOf(log.toHex(), expired);
+      // An inherited log expires to its last entry.
+      if (entries > 0 && count <= 0) continue;
       const message = hasLeft
         ? `the node has left the cluster, and its log of ${entriesText(count)} or more is missing`
         : `a whole log of ${entriesText(count)} is missing`;

@@ -1,57 +1,83 @@
-/** Merges the entries of all nodes in time order, holding at most one message per node. */
+/** Merges the entries of all logs in time order, holding at most one message per log. */
 import {
   CancelScope,
+  type CancelSignal,
   checkBucketName,
   checkPrefix,
+  type Clock,
   invalidArgument,
   type NodeFailure,
+  noop,
   QuorumError,
   requireWholeNumber,
 } from "@quorumfs/core";
 import { type AuditFilter, AuditServiceService, type ListAuditEntriesResponse } from "@quorumfs/proto";
-import type { NodeChannels } from "../cluster/ask-nodes.js";
 import { type AuditEntry, toAuditEntry } from "../model/audit.js";
 import { toCallOptions } from "../operation/call-options.js";
 import type { AuditQuery } from "../options.js";
+import { type AuditSources, briefly, findLogs, type FoundLog, type NodeError, silenceMsMax } from "./audit-logs.js";
+import { AuditNames } from "./audit-names.js";
 
 /** Generous, because a log may be gigabytes long. */
 export const auditTimeoutMsDefault = 10 * 60_000;
 const newestMax = 10_000;
 
 export async function* auditEntries(
-  nodes: NodeChannels,
+  { nodes, listKeys, clock }: AuditSources,
   query: AuditQuery,
 ): AsyncGenerator<AuditEntry, void, undefined> {
   // On the wire, 0 means all entries.
   const newest = query.newest === undefined ? 0 : requireWholeNumber("newest", query.newest, { max: newestMax });
-  const request = { filter: filterOf(query), newest };
+  const given = filterOf(query);
   const { timeoutMs } = toCallOptions({ timeoutMs: auditTimeoutMsDefault, ...query });
   // Use a signal of our own: every stream adds a listener, and Node.js warns when the caller's signal has more than
   // ten.
   using signal = new CancelScope(query.signal);
-  const call = { timeoutMs, signal };
-  const streams = [...nodes()].map(
-    ([node, { channel }]) =>
-      new NodeEntries(node, channel.serverStream(AuditServiceService.listAuditEntries, request, call)),
-  );
+  const [{ logs, failures }, keys] = await Promise.all([
+    findLogs(nodes, briefly(query)),
+    listKeys(briefly(query)).catch((thrown: unknown) => QuorumError.from(thrown)),
+  ]);
+  // The entries need no SuperNode, but only that knows the other names of keys.
+  const names = new AuditNames(keys instanceof QuorumError ? [] : keys);
+  const filter = names.widen(given);
+  const streams = logs.map((log) => new NodeEntries(log, { filter, newest }, { timeoutMs, signal, clock }));
   await Promise.all(streams.map(async (stream) => stream.advance()));
-  if (request.newest === 0) yield* mergeByTime(streams);
-  else yield* await lastOf(mergeByTime(streams), request.newest);
-  throwIfAnyFailed(streams);
+  const merged = mergeByTime(streams);
+  for await (const entry of newest === 0 ? merged : await lastOf(merged, newest)) yield names.describe(entry);
+  const allFailures = [...failures, ...streams.flatMap(({ log, error }) => (error ? { node: log.holder, error } : []))];
+  throwIfAnyFailed(allFailures, failures.length + streams.length);
+  if (keys instanceof QuorumError && (given.key || given.person)) {
+    const message = `entries may be missing, because the other names of keys are unknown: ${keys.message}`;
+    throw new QuorumError({ code: "unavailable", message, cause: keys });
+  }
 }
 
-/** A cursor over one node's entries. */
+/** A cursor over the entries of one log. */
 class NodeEntries {
-  readonly node: number;
+  readonly log: FoundLog;
   readonly #messages: AsyncIterator<ListAuditEntriesResponse>;
+  readonly #isWanted: (entry: AuditEntry) => boolean;
+  readonly #stop: CancelScope;
+  readonly #clock: Clock;
   #lines: readonly string[] = [];
   #index = 0;
   /** Undefined means that there are no more. */
   entry: AuditEntry | undefined;
   error: QuorumError | undefined;
 
-  constructor(node: number, messages: AsyncIterable<ListAuditEntriesResponse>) {
-    this.node = node;
+  constructor(
+    log: FoundLog,
+    { filter, newest }: { readonly filter: AuditFilter; readonly newest: number },
+    { timeoutMs, signal, clock }: { readonly timeoutMs: number; readonly signal: CancelSignal; readonly clock: Clock },
+  ) {
+    this.log = log;
+    this.#clock = clock;
+    this.#stop = new CancelScope(signal);
+    const filtersHere = log.isOld && filter.furtherKeys.length + filter.keysOfPerson.length > 0;
+    this.#isWanted = (entry) => !filtersHere || isOfCaller(entry, filter);
+    const request = filtersHere ? { filter: { ...filter, key: "", person: "" }, newest: 0 } : { filter, newest };
+    const call = { timeoutMs, signal: this.#stop };
+    const messages = log.channel.serverStream(AuditServiceService.listAuditEntries, { ...request, log: log.log }, call);
     this.#messages = messages[Symbol.asyncIterator]();
   }
 
@@ -60,24 +86,42 @@ class NodeEntries {
     this.entry = undefined;
     // Skips lines that are not valid entries.
     while (!this.entry && this.#index < this.#lines.length) {
-      this.entry = toAuditEntry(this.node, this.#lines[this.#index] ?? "");
+      const entry = toAuditEntry(this.log.node, this.#lines[this.#index] ?? "");
+      if (entry && this.#isWanted(entry)) this.entry = entry;
       this.#index += 1;
     }
     return this.entry ? undefined : this.#fetch();
   }
 
   async #fetch(): Promise<void> {
+    const onSilence = () => {
+      this.error = new QuorumError({
+        code: "unavailable",
+        message: `it has not answered for ${silenceMsMax / 1000} s`,
+      });
+      this.#stop.abort();
+    };
+    const cancelTimer = this.log.isOld ? noop : this.#clock.after(silenceMsMax, onSilence);
     try {
       const next = await this.#messages.next();
       if (next.done === true) return;
       this.#lines = next.value.entries;
       this.#index = 0;
     } catch (thrown) {
-      this.error = QuorumError.from(thrown);
+      this.error ??= QuorumError.from(thrown);
       return;
+    } finally {
+      cancelTimer();
     }
     await this.advance();
   }
+}
+
+/** The part of a filter that a DataNode of 0.8.0 cannot apply. */
+function isOfCaller({ key = "", person, outcome }: AuditEntry, filter: AuditFilter): boolean {
+  const isOfKey = filter.key === "" || key === filter.key || filter.furtherKeys.includes(key);
+  const isOfPerson = filter.person === "" || person === filter.person || filter.keysOfPerson.includes(key);
+  return outcome === undefined || (isOfKey && isOfPerson);
 }
 
 async function* mergeByTime(streams: readonly NodeEntries[]): AsyncGenerator<AuditEntry, void, undefined> {
@@ -104,11 +148,10 @@ async function lastOf(entries: AsyncIterable<AuditEntry>, count: number): Promis
 }
 
 /** @throws QuorumError the first error if all nodes failed or if it is `cancelled`; otherwise `unavailable` */
-function throwIfAnyFailed(streams: readonly NodeEntries[]): void {
-  const failures = streams.flatMap(({ node, error }) => (error ? [{ node, error }] : []));
+function throwIfAnyFailed(failures: readonly NodeError[], askedCount: number): void {
   const [first] = failures;
   if (!first) return;
-  if (failures.length === streams.length || first.error.code === "cancelled") throw first.error;
+  if (failures.length === askedCount || first.error.code === "cancelled") throw first.error;
   const nodes: readonly NodeFailure[] = failures.map(({ node, error }) => ({ node, reason: error.message }));
   const reasons = nodes.map(({ node, reason }) => `node ${node}: ${reason}`).join(", ");
   const message = `entries of some DataNodes are missing (${reasons})`;
@@ -126,6 +169,8 @@ function filterOf(query: AuditQuery): AuditFilter {
     sinceMs: checkTime("since", since),
     untilMs: checkTime("until", until),
     outcome,
+    furtherKeys: [],
+    keysOfPerson: [],
   };
 }
 

@@ -2,15 +2,21 @@
  * Reads the audit logs of all DataNodes as one, and checks them for tampering. Here a _head_ is the hash of a log up to
  * some entry, as reported to the SuperNode, and a _gap_ is a part of a log that is missing or was changed.
  */
-import { QuorumError } from "@quorumfs/core";
-import { AuditGap, AuditServiceService, ListAuditHeadsResponse, type RecordRefusalsRequest } from "@quorumfs/proto";
-import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
+import { CancelScope, invalidArgument, QuorumError } from "@quorumfs/core";
+import {
+  AuditGap,
+  type AuditHead,
+  AuditServiceService,
+  ListAuditHeadsResponse,
+  type RecordRefusalsRequest,
+} from "@quorumfs/proto";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { type AuditCheck, type AuditEntry, type AuditFinding, toAcceptedFinding } from "../model/audit.js";
 import { toCallOptions } from "../operation/call-options.js";
 import type { AuditQuery, MaintenanceOptions, OperationOptions } from "../options.js";
 import { AuditChecker, type FindingRange, newestHeads } from "./audit-check.js";
 import { auditEntries, auditTimeoutMsDefault } from "./audit-entries.js";
+import { type AuditSources, briefly, findLogs, type FoundLog, type NodeError } from "./audit-logs.js";
 
 /**
  * The log of operations on files in the buckets that are audited (`buckets.setAudit`).
@@ -21,8 +27,8 @@ export interface Audit {
   /**
    * The entries of all DataNodes, oldest first, including the logs' own notes.
    *
-   * @throws QuorumError `unavailable` from the loop, after all available entries, if a DataNode did not answer; entries
-   * that only it has are missing
+   * @throws QuorumError `unavailable` from the loop, after all available entries, if a DataNode was silent for 5 s, or
+   * if no SuperNode could tell which keys `key` or `person` stand for; entries may then be missing
    */
   entries(query?: AuditQuery): AsyncIterable<AuditEntry>;
   /**
@@ -33,7 +39,7 @@ export interface Audit {
   gap(query?: Pick<AuditQuery, "since" | "signal" | "timeoutMs">): Promise<string | undefined>;
   /**
    * Reads the whole logs, and checks them against the hashes reported to the SuperNode while they were written. Returns
-   * one result per node, including nodes that have left the cluster and taken their logs with them.
+   * one result per node, including nodes that have left the cluster, with or without handing their logs over.
    */
   verify(options?: MaintenanceOptions): Promise<readonly AuditCheck[]>;
   /**
@@ -54,15 +60,10 @@ export interface Audit {
   recordRefusals(refusals: RecordRefusalsRequest, options?: OperationOptions): Promise<void>;
 }
 
-interface AuditSources {
-  readonly control: ControlPlane;
-  readonly nodes: NodeChannels;
-}
-
 export function auditOf(sources: AuditSources): Audit {
   const { control, nodes } = sources;
   return {
-    entries: (query = {}) => auditEntries(nodes, query),
+    entries: (query = {}) => auditEntries(sources, query),
     gap: (query = {}) => gapOf(sources, query),
     verify: async (options = {}) => (await checkLogs(sources, options)).map(({ check }) => check),
     async accept(node, { reason, ...options }) {
@@ -91,18 +92,24 @@ export function auditOf(sources: AuditSources): Audit {
 }
 
 async function gapOf({ control, nodes }: AuditSources, query: AuditQuery): Promise<string | undefined> {
-  const { heads, formerNodes, leftAtMs } = await listHeads(control, query);
-  // A node that was reset with a new store continues its log under a new id.
-  const keptLogs = new Set(heads.filter(({ node }) => nodes().has(node)).map(({ log }) => log.toHex()));
-  const hasLostEntries = (node: number): boolean => {
-    const own = heads.filter((head) => head.node === node);
-    if (own.length === 0) return true;
-    return own.some(({ log, entries }) => !keptLogs.has(log.toHex()) && (entries > 0 || formerNodes.includes(node)));
-  };
-  const departed = [...new Set([...formerNodes, ...heads.map(({ node }) => node)])]
+  const { heads, formerNodes, leftAtMs } = await listHeads(control, briefly(query));
+  const former = [...new Set([...formerNodes, ...heads.map(({ node }) => node)])]
     .filter((node) => !nodes().has(node) && (leftAtMs.get(node) ?? Infinity) >= (query.since ?? 0))
-    .filter(hasLostEntries)
     .sort((a, b) => a - b);
+  const hasLostEntries = (node: number, kept: readonly AuditHead[]): boolean => {
+    const own = newestHeads(heads.filter((head) => head.node === node));
+    if (own.length === 0) return !kept.some((head) => head.node === node);
+    const isKept = ({ log, entries }: AuditHead) =>
+      kept.some((head) => head.entries >= entries && Buffer.compare(head.log, log) === 0);
+    return own.some((head) => !isKept(head) && (head.entries > 0 || formerNodes.includes(node)));
+  };
+  // A member reports on a log that it has inherited, or that it continues under a new id after a reset.
+  const reported = heads.filter(({ node }) => nodes().has(node));
+  const suspects = former.filter((node) => hasLostEntries(node, reported));
+  if (suspects.length === 0) return undefined;
+  // The report on an inherited log may still be on its way.
+  const { inherited } = await findLogs(nodes, briefly(query));
+  const departed = suspects.filter((node) => hasLostEntries(node, [...reported, ...inherited]));
   if (departed.length === 0) return undefined;
   const [subject, logs] = departed.length === 1 ? ["DataNode", "its log"] : ["DataNodes", "their logs"];
   return `entries are missing, because ${subject} ${departed.join(", ")} left the cluster with ${logs}`;
@@ -110,47 +117,64 @@ async function gapOf({ control, nodes }: AuditSources, query: AuditQuery): Promi
 
 async function checkLogs(
   { control, nodes }: AuditSources,
-  options: MaintenanceOptions,
+  { nodes: named, ...options }: MaintenanceOptions,
 ): Promise<readonly { readonly check: AuditCheck; readonly gaps: readonly FindingRange[] }[]> {
   const { heads, accepted, formerNodes } = await listHeads(control, options);
-  const members = nodes();
-  const departedNodes = new Set([...formerNodes, ...[...heads, ...accepted].map(({ node }) => node)]);
-  for (const node of members.keys()) departedNodes.delete(node);
-  const nodesToCheck = options.nodes ?? [...members.keys(), ...departedNodes];
-  const readLog = (node: number) =>
-    askNodes(nodes, { timeoutMs: auditTimeoutMsDefault, ...options, nodes: [node] }, async (channel, callOptions) => {
-      const checker = new AuditChecker({ node, heads, accepted });
-      const pieces = channel.serverStream(AuditServiceService.readAuditLog, {}, callOptions);
+  const members = new Set(nodes().keys());
+  const { logs, inherited, failures } = await findLogs(nodes, options);
+  const known = new Set([...members, ...formerNodes, ...[...heads, ...accepted, ...logs].map(({ node }) => node)]);
+  const nodesToCheck = named ?? [...known];
+  for (const node of nodesToCheck) if (!known.has(node)) throw invalidArgument(`there is no DataNode ${node}`);
+  const evidence = { heads, accepted, inherited: new Set(inherited.map(({ log }) => log.toHex())) };
+  using signal = new CancelScope(options.signal);
+  const call = { ...toCallOptions({ timeoutMs: auditTimeoutMsDefault, ...options }), signal };
+  const readLog = async ({ node, holder, channel, log }: FoundLog): Promise<LogAnswer> => {
+    const checker = new AuditChecker({ ...evidence, node, hasLeft: node !== holder });
+    try {
+      const pieces = channel.serverStream(AuditServiceService.readAuditLog, { log }, call);
       for await (const { file, content } of pieces) checker.add(file, content);
-      return checker;
-    });
-  const answers = (await Promise.all(nodesToCheck.filter((node) => !departedNodes.has(node)).map(readLog))).flat();
+      return { node, checker, ...(node !== holder && { keptBy: holder }) };
+    } catch (thrown) {
+      return { node, error: QuorumError.from(thrown) };
+    }
+  };
+  const isChecked = ({ node }: { readonly node: number }) => nodesToCheck.includes(node);
+  const answers: LogAnswer[] = [
+    ...failures.filter(isChecked),
+    ...(await Promise.all(logs.filter(isChecked).map(readLog))),
+  ];
   // A node that was reset with a new store continues its log under a new id, which the SuperNode may not know yet.
-  const nodeByLog = new Map(answers.map(({ node, answer }) => [answer?.log, node]));
+  const nodeByLog = new Map(answers.map(({ node, checker }) => [checker?.log, node]));
   const reassignedHeads = newestHeads(heads).map((head) => ({
     ...head,
     node: nodeByLog.get(head.log.toHex()) ?? head.node,
   }));
-  for (const node of nodesToCheck.filter((id) => departedNodes.has(id))) {
-    answers.push({
-      node,
-      answer: new AuditChecker({ node, heads: [...heads, ...reassignedHeads], accepted, hasLeft: true }),
-    });
+  const withoutLog = new Set(nodesToCheck.filter((id) => !answers.some(({ node }) => node === id)));
+  for (const node of withoutLog) {
+    const checker = new AuditChecker({ ...evidence, node, heads: [...heads, ...reassignedHeads], hasLeft: true });
+    answers.push({ node, checker });
   }
   // Fetched last, because files may have expired during the read.
   const { expired } = await listHeads(control, options);
   return answers
     .sort((a, b) => a.node - b.node)
-    .map(({ node, answer, error }) => {
+    .map(({ node, checker, keptBy, error }) => {
       if (error) return { check: { node, error }, gaps: [] };
       const acceptedFindings = accepted.filter((gap) => gap.node === node).map(toAcceptedFinding);
-      return {
-        check: { node, ...answer.result(expired), ...(acceptedFindings.length > 0 && { accepted: acceptedFindings }) },
-        gaps: answer.gaps,
+      const check = {
+        node,
+        ...(keptBy !== undefined && { keptBy }),
+        ...checker.result(expired),
+        ...(acceptedFindings.length > 0 && { accepted: acceptedFindings }),
       };
+      return { check, gaps: checker.gaps };
     })
-    .filter(({ check }) => !departedNodes.has(check.node) || isNotable(check));
+    .filter(({ check }) => !withoutLog.has(check.node) || isNotable(check));
 }
+
+type LogAnswer =
+  | { readonly node: number; readonly checker: AuditChecker; readonly keptBy?: number; readonly error?: undefined }
+  | (NodeError & { readonly checker?: undefined; readonly keptBy?: undefined });
 
 function isNotable(check: AuditCheck): boolean {
   return check.error !== undefined || check.findings.length > 0 || check.accepted !== undefined;

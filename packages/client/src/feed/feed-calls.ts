@@ -3,11 +3,12 @@ import { backOffMs, CancelScope, type CancelSignal, pause, QuorumError } from "@
 import { type FeedCursor, FeedServiceService, type ReadChangesResponse } from "@quorumfs/proto";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
+import type { ActedFor } from "../operation/acted-for.js";
 import type { OperationDeps } from "../operation/operation-deps.js";
 import type { WatchOptions } from "../options.js";
 import { cursorExpired } from "./cursor.js";
 
-export interface FeedContext extends Pick<OperationDeps, "clock" | "random" | "dataNodes"> {
+export interface FeedContext extends Pick<OperationDeps, "clock" | "random" | "dataNodes" | "actsFor"> {
   readonly control: ControlPlane;
   /** @throws QuorumError `cancelled` once the client is closed */
   readonly view: () => ClusterView;
@@ -15,8 +16,12 @@ export interface FeedContext extends Pick<OperationDeps, "clock" | "random" | "d
   readonly closed: AbortSignal;
 }
 
-interface FeedCallOptions extends Pick<WatchOptions, "signal" | "onRetry" | "withHistory" | "everyVersion" | "onGap"> {
+export interface FeedCallOptions extends Pick<
+  WatchOptions,
+  "signal" | "onRetry" | "withHistory" | "everyVersion" | "onGap"
+> {
   readonly bucket: string;
+  readonly client?: string | ActedFor | undefined;
   readonly prefix: string;
   readonly continues?: FeedCursor | undefined;
   /** The timeout of one request, including its retries; may be Infinity. */
@@ -72,7 +77,9 @@ export class FeedCalls {
     call: { readonly timeoutMs: number; readonly signal: CancelSignal },
   ): Promise<ReadChangesResponse> {
     const { control, dataNodes, clock, view } = this.#context;
-    const { bucket, prefix, continues, withHistory, everyVersion, onGap } = this.#options;
+    const { bucket, prefix, continues, withHistory, everyVersion, onGap, client } = this.#options;
+    const named =
+      typeof client === "object" ? { actsFor: client.key, clientAddress: client.address } : { actsFor: client };
     if (!request.cursor && view().buckets.find(({ name }) => name === bucket)?.feedKeepMs === undefined) {
       await control.ask(FeedServiceService.startFeed, { bucket, prefix }, call);
     }
@@ -83,7 +90,7 @@ export class FeedCalls {
     tried.push(target.id);
     return target.bulk.channel.unary(
       FeedServiceService.readChanges,
-      { bucket, prefix, continues, withHistory, everyVersion, ...(onGap && { takesGaps: true }), ...request },
+      { bucket, prefix, continues, withHistory, everyVersion, ...named, ...(onGap && { takesGaps: true }), ...request },
       call,
     );
   }

@@ -6,12 +6,16 @@ import { checkTimeout } from "../operation/call-options.js";
 import type { WatchCursorOptions, WatchOptions } from "../options.js";
 import { SeenVersions } from "../retry/seen-versions.js";
 import { formatCursor, parseCursor } from "./cursor.js";
-import { FeedCalls, type FeedContext } from "./feed-calls.js";
+import { type FeedCallOptions, FeedCalls, type FeedContext } from "./feed-calls.js";
 
 // Once a watch has caught up, each request waits this long on the DataNode for new changes.
 const idleWaitMs = 2000;
 
-export function watchChanges(context: FeedContext, bucket: string, options: WatchOptions): Watch {
+type Options = WatchOptions & Pick<FeedCallOptions, "client">;
+
+export function watchChanges(context: FeedContext, bucket: string, given: WatchOptions): Watch {
+  // The loop may run outside of the request that has begun the watch.
+  const options = { ...given, client: context.actsFor?.() };
   return {
     batches: () => batchesOf(context, bucket, options),
     async *[Symbol.asyncIterator]() {
@@ -29,7 +33,7 @@ export async function currentCursor(
   return formatCursor(required(cursor, "cursor"));
 }
 
-async function* batchesOf(context: FeedContext, bucket: string, options: WatchOptions): AsyncGenerator<ChangeBatch> {
+async function* batchesOf(context: FeedContext, bucket: string, options: Options): AsyncGenerator<ChangeBatch> {
   const calls = callsFor(context, bucket, options);
   const isNew = options.withHistory ? () => true : duplicateFilter(options);
   let { since } = options;
@@ -49,7 +53,7 @@ async function* batchesOf(context: FeedContext, bucket: string, options: WatchOp
   }
 }
 
-function callsFor(context: FeedContext, bucket: string, options: WatchOptions & WatchCursorOptions): FeedCalls {
+function callsFor(context: FeedContext, bucket: string, options: Options & WatchCursorOptions): FeedCalls {
   checkBucketName(bucket);
   const retriesForever = options.follow !== false && options.timeoutMs === undefined;
   const timeoutMs = retriesForever ? Infinity : checkTimeout(options.timeoutMs);

@@ -19,12 +19,16 @@ export interface AuditEntry {
   readonly operation: string;
   /** Name of the access key. Undefined if there was none; `address` then identifies the caller. */
   readonly key: string | undefined;
+  /** The key's label, or the access key that was chosen for it. Absent if it has neither, or was deleted. */
+  readonly keyLabel?: string;
+  /** If the key is a service account: its user, by the name that the console shows. */
+  readonly user?: string;
   /** Set if the caller had a session: the person or program that it belongs to, and its id. */
   readonly person?: string;
   readonly session?: string;
-  /** The component that made the call, if it was not a client: `gateway`, `DataNode 3`. */
+  /** The component that made the call, if it was not a client: `gateway`, `console`, `DataNode 3`. */
   readonly by: string | undefined;
-  /** IP address and port of the caller. */
+  /** IP address of the caller, or of the client of a gateway or the console. With a port, if that is known. */
   readonly address: string | undefined;
   readonly bucket: string | undefined;
   /** For a listing, the prefix. */
@@ -71,6 +75,8 @@ export function toAcceptedFinding({ message, acceptedAtMs, acceptedBy, reason }:
 export type AuditCheck =
   | {
       readonly node: number;
+      /** If the node has left the cluster: the DataNode that has its log now. */
+      readonly keptBy?: number;
       /** The number of entries present. */
       readonly entries: number;
       /** When the log's oldest file was started; undefined if it has no files. */
@@ -117,12 +123,13 @@ export function toAuditEntry(node: number, line: string): AuditEntry | undefined
   const at = count("at");
   const operation = text("op");
   if (at === undefined || operation === undefined) return undefined;
-  const [reason, person, session] = ["reason", "person", "session"].map(text);
+  const [reason, person, session, user] = ["reason", "person", "session", "user"].map(text);
   return {
     node,
     at: wallDate(at),
     operation,
-    key: text("key"),
+    key: text("key") || undefined,
+    ...(user !== undefined && { user }),
     ...(person !== undefined && session !== undefined && { person, session }),
     by: text("by"),
     address: text("from"),

@@ -16,6 +16,7 @@ export interface AttemptOwner {
   readonly spec: OperationSpec;
   readonly operationId: Uint8Array;
   readonly actsFor: string | undefined;
+  readonly clientAddress: string | undefined;
   /** Called once, unless the attempt is cancelled first. */
   onEnd(attempt: Attempt, error: QuorumError | undefined, response: FileResponse | undefined): void;
   /** See {@link WaitingRequest}. Like `onSilence` and `onDown`, only called while the attempt runs. */
@@ -60,6 +61,7 @@ export class Attempt implements WaitingRequest {
         trace: tracer?.recordsSteps ?? false,
         traceparent: tracer?.traceparent ?? "",
         actsFor: owner.actsFor,
+        clientAddress: owner.clientAddress,
         pinned: isPinned ? true : undefined,
       },
       this,

@@ -1,4 +1,5 @@
 import type { Clock, Log, Random, Tracer } from "@quorumfs/core";
+import type { ActedFor } from "./acted-for.js";
 import type { OperationIds } from "../tracing/operation-ids.js";
 import type { RetryBudget } from "../retry/retry-budget.js";
 import type { DataNodes } from "../routing/data-nodes.js";
@@ -13,7 +14,7 @@ export interface OperationDeps {
   readonly log: Log;
   readonly tracer: Tracer;
   /** See `ConnectOptions`. */
-  readonly actsFor?: (() => string | undefined) | undefined;
+  readonly actsFor?: (() => string | ActedFor | undefined) | undefined;
   readonly ids: OperationIds;
   readonly dataNodes: DataNodes;
   readonly budget: RetryBudget;

@@ -37,6 +37,7 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
   /** Identifies a read in the DataNodes' logs. Empty for a mutation, which has a request id. */
   readonly operationId: Uint8Array;
   readonly actsFor: string | undefined;
+  readonly clientAddress: string | undefined;
   readonly #deps: OperationDeps;
   readonly #policy: RetryPolicy;
   readonly #ticket: QueueTicket;
@@ -57,7 +58,9 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
     this.spec = spec;
     this.#deps = deps;
     this.#startedAtMs = deps.clock.nowMs();
-    this.actsFor = deps.actsFor?.();
+    const client = deps.actsFor?.();
+    this.actsFor = typeof client === "object" ? client.key : client;
+    this.clientAddress = typeof client === "object" ? client.address : undefined;
     this.kind = kindOf(spec.request);
     this.operationId = this.kind === "write" ? noId : (spec.tracer?.operationId ?? deps.ids.next());
     this.#ticket = new QueueTicket(this, deps);

@@ -445,6 +445,13 @@ describe("notifications", () => {
       new Set(["photos ObjectCreated:Put a.jpg", "gone ObjectRemoved:Delete before.jpg"]),
     );
 
+    await fs.buckets.setSettings(Bucket, { versioning: "enabled" });
+    for (let count = 0; count < 3; count += 1) await fs.put(`${Bucket}/versions.jpg`, "");
+    await serveUntil(
+      "each version has arrived",
+      () => received.filter((line) => line.includes("versions")).length >= 3,
+    );
+
     await expect(fs.buckets.setFeed(Bucket, 0)).rejects.toMatchObject({ code: "precondition_failed" });
     expect((await cli("notify unregister hook")).err).toContain(`bucket ${Bucket} has a rule`);
     await put(Bucket);

@@ -24,6 +24,9 @@ export interface AuditEntryView {
   readonly operation: string;
   /** The name of the caller's access key. */
   readonly key: string | null;
+  /** What the page _Keys_ calls that key, if not by its name; and the user of a service account. */
+  readonly keyLabel: string | null;
+  readonly user: string | null;
   /** If the caller had a session: whom it belongs to, and its id. */
   readonly person: string | null;
   readonly session: string | null;

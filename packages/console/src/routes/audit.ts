@@ -26,9 +26,9 @@ export const auditRoutes: Routes = {
       signal,
     };
     const who = query.text("who");
-    const filters = (who ? [{ key: who }, { person: who }] : [{}]).flatMap((caller) =>
-      meaningsOfPath(query.text("path"), bucket).map((place) => ({ ...common, ...caller, ...place })),
-    );
+    // A person covers the key of that name, too.
+    const caller = who ? { person: who } : {};
+    const filters = meaningsOfPath(query.text("path"), bucket).map((place) => ({ ...common, ...caller, ...place }));
     const cluster = await client();
     const [gap, answers] = await Promise.all([
       cluster.audit.gap(common).catch((thrown: unknown) => {
@@ -89,7 +89,9 @@ function entryView(entry: AuditEntry): AuditEntryView {
     note = null,
     person = null,
     session = null,
+    keyLabel = null,
+    user = null,
   } = entry;
-  const caller = { key, person, session, by, address };
+  const caller = { key, keyLabel, user, person, session, by, address };
   return { atMs: at.getTime(), node, operation, ...caller, bucket, path, outcome, reason, version, size, note };
 }

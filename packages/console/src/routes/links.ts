@@ -94,6 +94,8 @@ async function encryptedFileOf(context: RequestContext): Promise<FileInfo | unde
 }
 
 export interface LinkRoutesOptions {
+  /** Names the visitor's address in the audit log. */
+  readonly voucherFor: (request: IncomingMessage) => string | undefined;
   readonly linkKey: Uint8Array;
   /** Without a key. */
   readonly login: Login;
@@ -163,7 +165,7 @@ function conditionsOf(request: IncomingMessage): readonly Record<string, string>
 async function withLogin(
   { accessKey, secretKey, bucket, path }: SealedLink,
   { context, transfer }: { readonly context: RequestContext; readonly transfer: Route },
-  { login, random, log }: LinkRoutesOptions,
+  { login, voucherFor, random, log }: LinkRoutesOptions,
 ): Promise<void> {
   const forwardedFor = addressOf(context.request);
   // The visitor has gone.
@@ -172,6 +174,7 @@ async function withLogin(
     endpoints: login.endpoints,
     login: { ...login, key: { accessKey, secretKey } },
     forwardedFor,
+    addressVoucher: voucherFor(context.request),
     clock: context.clock,
     random,
     log,

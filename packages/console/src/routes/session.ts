@@ -1,8 +1,9 @@
+import { userNameOf } from "@quorumfs/core";
 import type { About } from "../api/index.js";
 import type { Authentication } from "../server/authentication.js";
 import { expiredCookie } from "../server/cookie.js";
 import { Fields, readJson } from "@quorumfs/service/http";
-import { ownKeyView, userNameOf } from "../views/key-view.js";
+import { ownKeyView } from "../views/key-view.js";
 import type { Routes } from "./route.js";
 import { takeSignOnFailure } from "./sign-on.js";
 

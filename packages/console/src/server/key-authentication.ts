@@ -11,6 +11,7 @@ import {
   type CancelTimer,
   checkKeyPair,
   type Clock,
+  type IpRange,
   type KeyPair,
   type Log,
   claimsPrefix,
@@ -23,6 +24,7 @@ import {
 import { claimedClientsOf, type Fields, isEncrypted, Refusal } from "@quorumfs/service/http";
 import type { Viewer } from "../viewer.js";
 import type { Authentication, Session } from "./authentication.js";
+import { auditAddressOf } from "./browser.js";
 import { newCookie, readCookie } from "./cookie.js";
 import type { Logouts } from "./logouts.js";
 import { SharedLogins } from "./shared-logins.js";
@@ -45,13 +47,21 @@ export const addressesMax = 20;
 const logoutCheckMs = 5_000;
 const cookieBytes = 32;
 
+interface Browser {
+  /** See {@link addressOf}. */
+  readonly forwardedFor: string;
+  readonly auditAddress: string;
+}
+
 export interface KeyAuthenticationOptions {
+  /** The proxies that the audit log believes. Default: none. */
+  readonly proxies?: readonly IpRange[];
   /** The consoles that have these bytes accept each other's logins with an access key. */
   readonly cookieKey?: Uint8Array | undefined;
   readonly logouts: Pick<Logouts, "add" | "has">;
   readonly loginFor: (key: KeyPair) => Login;
   /** @param onRefused called when the cluster no longer accepts the login */
-  readonly viewerFor: (login: RenewedLogin, address: string, onRefused: () => void) => Viewer;
+  readonly viewerFor: (login: RenewedLogin, browser: Browser, onRefused: () => void) => Viewer;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -75,8 +85,12 @@ export class KeyAuthentication implements Authentication {
   }
 
   sessionOf(request: IncomingMessage): Session | undefined {
-    const address = addressOf(request);
-    return address === undefined ? undefined : this.#sessions.get(readCookie(request) ?? "")?.at(address);
+    const browser = this.#browserOf(request);
+    return browser.forwardedFor === "" ? undefined : this.#sessions.get(readCookie(request) ?? "")?.at(browser);
+  }
+
+  #browserOf(request: IncomingMessage): Browser {
+    return { forwardedFor: addressOf(request) ?? "", auditAddress: auditAddressOf(request, this.#options.proxies) };
   }
 
   async logIn(request: IncomingMessage, fields: Fields, signal?: AbortSignal): Promise<string> {
@@ -161,7 +175,7 @@ export class KeyAuthentication implements Authentication {
     const key = this.#keys.get(idOf(pair)) ?? this.#addKey(pair);
     key.pendingLogins += 1;
     try {
-      const sharer = await key.viewerAt(addressOf(request) ?? "").identify();
+      const sharer = await key.viewerAt(this.#browserOf(request)).identify();
       if (sharer instanceof QuorumError) return sharer;
       if (key.sessions.size === 0) this.#makeRoom(sharer);
       key.sharer = sharer;
@@ -246,8 +260,9 @@ class ActiveLogin {
     this.#onClosed = onClosed;
   }
 
-  viewerAt(address: string): Viewer {
-    const viewer = this.#viewers.get(address) ?? this.#viewerFor(this.#login, address, () => this.endAllSessions());
+  viewerAt(browser: Browser): Viewer {
+    const address = `${browser.auditAddress} ${browser.forwardedFor}`;
+    const viewer = this.#viewers.get(address) ?? this.#viewerFor(this.#login, browser, () => this.endAllSessions());
     this.#viewers.delete(address);
     for (const [oldAddress, old] of [...this.#viewers].slice(0, 1 - addressesMax)) {
       this.#viewers.delete(oldAddress);
@@ -291,8 +306,8 @@ class CookieSession {
   }
 
   /** The session, for a request from this address. */
-  at(address: string): Session {
-    const viewer = this.#login.viewerAt(address);
+  at(browser: Browser): Session {
+    const viewer = this.#login.viewerAt(browser);
     return {
       viewer,
       sharer: this.#login.sharer,

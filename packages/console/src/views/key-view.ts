@@ -1,5 +1,5 @@
 import type { AccessKeyInfo, ClusterStatus, GroupInfo } from "@quorumfs/client";
-import { anonymousName, fileOfPrefix, parseAccessRule, writtenAccessRules } from "@quorumfs/core";
+import { anonymousName, fileOfPrefix, parseAccessRule, userNameOf, writtenAccessRules } from "@quorumfs/core";
 import { revisionOf } from "@quorumfs/platform";
 import type { KeyView, OwnKey } from "../api/index.js";
 
@@ -49,14 +49,6 @@ function keyView(key: AccessKeyInfo, nowMs: number): KeyView {
     lastUsedAtMs: key.lastUsedAt?.getTime() ?? null,
     pairs: key.pairs.map(({ accessKey, expiresAt }) => ({ accessKey, expiresAtMs: expiresAt?.getTime() ?? null })),
   };
-}
-
-/**
- * People know a key by the access key that they have chosen for it, such as MinIO's root user `admin`, whose key is
- * named `root`. A generated access key means nothing to them.
- */
-export function userNameOf(name: string, accessKey: string | undefined): string {
-  return accessKey === undefined || /^[A-Z\d]{16,}$/.test(accessKey) ? name : accessKey;
 }
 
 function stateOf({ name, enabled, expiresAt, pairs }: AccessKeyInfo, nowMs: number): KeyView["state"] {

@@ -1,9 +1,9 @@
 import { expect, test } from "@jest/globals";
-import { startCluster, waitUntil } from "@quorumfs/test-support";
+import { moved, startCluster, waitUntil } from "@quorumfs/test-support";
 import { runInProcess } from "@quorumfs/test-support/cli";
 import { ask } from "@quorumfs/test-support/console-requests";
 
-test("the audit log finds a path as it shows it, and says that a removed node has taken entries along", async () => {
+test("the audit log finds a path as it shows it, names the browser, and says that a lost node has taken entries along", async () => {
   await using cluster = await startCluster({ nodes: 2, replicas: 1, console: true, superNode: { partitions: 4 } });
   const fs = await cluster.client();
   const page = async (query = "") => (await ask(cluster.consoleUrl, `/api/audit?${query}`)).json;
@@ -16,7 +16,18 @@ test("the audit log finds a path as it shows it, and says that a removed node ha
   expect(await found("path=docs/")).toEqual(["docs/plan", "other", "plan"]);
   expect((await page()).warning).toBeNull();
 
-  await fs.layout.remove(2);
+  await ask(cluster.consoleUrl, "/api/files/content?bucket=docs&path=up", {
+    method: "PUT",
+    body: "x",
+    localAddress: "127.0.0.2",
+  });
+  expect((await page("path=up")).entries[0]).toMatchObject({ operation: "put", by: "console", address: "127.0.0.2" });
+
+  await fs.layout.drain(2);
+  await moved(fs);
+  await cluster.stop(2);
+  await waitUntil("node 2 is down", async () => (await fs.status()).nodes.some(({ state }) => state === "down"));
+  await fs.layout.apply([{ node: 2, role: "lost" }]);
   const gap = "entries are missing, because DataNode 2 left the cluster with its log";
   await waitUntil("the gap is shown", async () => (await page()).warning === gap);
   expect((await page(`since=${Date.now() + 1000}`)).warning).toBeNull();

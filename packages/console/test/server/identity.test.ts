@@ -3,6 +3,7 @@ import { readdir, readFile, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { connect, logIn as logInToCluster } from "@quorumfs/client";
 import { type KeyPair, publicAccessBlock } from "@quorumfs/core";
 import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { buildOnce, buildTimeoutMs, waitUntil } from "@quorumfs/test-support";
@@ -59,7 +60,7 @@ beforeAll(async () => {
   buildOnce();
   home = await temporaryDirectory("quorumfs-home-");
   await writeFile(join(home.path, "secret"), "0123456789abcdef".repeat(4), { mode: 0o600 });
-  cluster = await startSignOnCluster(["--secret-file", join(home.path, "secret")]);
+  cluster = await startSignOnCluster(["--secret-file", join(home.path, "secret"), "--trusted-proxy", "127.0.0.9"]);
   operator = await withKey(cluster.adminKey);
 }, buildTimeoutMs + 120_000);
 
@@ -264,6 +265,46 @@ test("a session that is revoked with its id from the audit log ends, and the per
   expect([(await first("GET /api/cluster")).status, (await second("GET /api/cluster")).status]).toEqual([401, 200]);
   await operator("POST /api/access/revoke", { role: key, person });
   await waitUntil("the second stream has ended", () => secondStream.ended);
+});
+
+test("the audit log has the browser's address, which only the console and its trusted proxies can name", async () => {
+  const key = await cluster.keyFor("visitor", "write:home/seen/");
+  const send = await withKey(key);
+  const upload = (name: string, localAddress: string) => {
+    const headers = { ...send.cookieHeader(), "X-Forwarded-For": "198.51.100.1, 192.0.2.7" };
+    const path = `/api/files/content?bucket=home&path=seen/${name}`;
+    return ask(cluster.consoleUrl, path, { method: "PUT", headers, body: "x", localAddress });
+  };
+  await upload("direct", elsewhere);
+  await upload("proxied", "127.0.0.9");
+  const login = await logInToCluster(cluster.endpoint, key);
+  const claims = { forwardedFor: "192.0.2.8", addressVoucher: "a.b.c", actsFor: () => ({ address: "192.0.2.8" }) };
+  await using client = await connect({ endpoints: login.endpoints, login, ...claims });
+  await client.put("home/seen/claimed", "x");
+  const { entries } = (await operator("GET /api/audit?prefix=seen/&outcome=ok")).json;
+  const puts = entries.filter(({ operation }) => operation === "put");
+  expect(Object.fromEntries(puts.map(({ path, by, address }) => [path, `${by} ${address}`]))).toEqual({
+    "seen/direct": `console ${elsewhere}`,
+    "seen/proxied": "console 192.0.2.7",
+    "seen/claimed": expect.stringMatching(/^null (?!192)/),
+  });
+});
+
+test("the audit log and Check access know a user by their access key, and the log also their deleted service accounts", async () => {
+  const { keys } = cluster.admin;
+  await keys.create("k7", { allow: ["write:home/k7/"], pair: { accessKey: "ada", secretKey: "ada-secret" } });
+  const account = await keys.create("k8", { parent: "k7" });
+  await keys.confirm();
+  await (
+    await withKey(account)
+  )("PUT /api/files/content?bucket=home&path=k7/a", "x");
+  const found = async (who: string) =>
+    (await operator(`GET /api/audit?who=${who}`)).json.entries.find(({ operation }) => operation === "put");
+  expect(await found(account.accessKey)).toMatchObject({ key: "k8", user: "ada" });
+  await keys.delete("k8");
+  expect(await found("ada")).toMatchObject({ key: "k8", user: "ada", path: "k7/a" });
+  const question = { who: "ada", action: "PutObject", resource: "home/k7/b" };
+  expect((await operator("POST /api/access/check", question)).json).toMatchObject({ allowed: true });
 });
 
 test("addresses share a session's renewals, and a refused renewal ends the session", async () => {

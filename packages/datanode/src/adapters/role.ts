@@ -279,6 +279,7 @@ async function startRun(
         inProcess: host.isShared,
       }),
       certificateId: certificate?.id,
+      authority: () => certificate?.authority,
       insecure: config.insecure,
       encrypts: keyRing !== undefined,
       encryption: keyRing && { records: disk, chunks: content, keyRing, meter: storeMeter },

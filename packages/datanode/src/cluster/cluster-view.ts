@@ -99,6 +99,8 @@ export interface NodeView {
   readonly machine: string | undefined;
   readonly host: string | undefined;
   readonly isLost: boolean;
+  /** It leaves the cluster once it has handed everything over. */
+  readonly isLeaving: boolean;
 }
 
 const tlsModes: Readonly<Record<TlsMode, ClusterView["tlsMode"]>> = {
@@ -358,6 +360,7 @@ function nodeView(node: Node): NodeView {
     machine,
     host,
     isLost,
+    isLeaving: node.role === NodeRole.NODE_ROLE_LEAVING,
   };
 }
 

@@ -197,6 +197,11 @@ export class Cluster {
     return refuseGivenUp(this.#access.protect(routes), this.#options.local.store);
   }
 
+  /** The user of a service account; undefined for other keys, and in a cluster without TLS. */
+  userOf(key: string): string | undefined {
+    return this.#access.userOf(key);
+  }
+
   readonly checkScraper: ScraperCheck = (scraper) => this.#access.checkScraper(scraper);
 
   /** Joins the cluster. @throws QuorumError as {@link Membership.enter}; `cancelled` by `signal` */

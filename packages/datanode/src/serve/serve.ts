@@ -4,9 +4,11 @@ import type { LocalState } from "../cluster/local-state.js";
 import type { Timekeeper } from "../cluster/time/timekeeper.js";
 import type { Content } from "../content/content.js";
 import type { AuditLog } from "../observe/audit/audit-log.js";
+import type { InheritedLogs } from "../observe/audit/inherited-logs.js";
 import type { Observability } from "../observe/observe.js";
 import type { ChunkStore } from "../store/chunks/chunk-store.js";
 import type { Conflicts } from "../store/records/conflicts.js";
+import { votingCaller } from "../vote/replica/caller.js";
 import type { Voting } from "../vote/vote.js";
 import { Admission, type AdmissionLimits } from "./admission/admission.js";
 import { LoadMeter, type LoadMeterOptions } from "./admission/load-meter.js";
@@ -42,6 +44,7 @@ export interface ServingOptions
   readonly observe: Observability;
   /** Undefined if the node has no audit log. */
   readonly audit: AuditLog | undefined;
+  readonly inherited: InheritedLogs | undefined;
   readonly fileAudit: FileAudit;
   readonly limits: AdmissionLimits;
   /** If false, operations are not counted. */
@@ -64,7 +67,7 @@ export class Serving {
   readonly #chunks: ChunkRoutes;
 
   constructor(options: ServingOptions) {
-    const { local, vote, observe, audit, fileAudit, limits, tracer, clock, random, log } = options;
+    const { local, vote, observe, fileAudit, limits, tracer, clock, random, log } = options;
     const { self, store, localPartitions } = local;
     const { chunks, pieces, pages, current, lister, history, versions, notices, ownerWalks } = options;
     const { peers, buckets, follow } = options.cluster;
@@ -155,7 +158,7 @@ export class Serving {
       ...explainRoutes({ explainer, tagged, inspector, context }),
       ...this.#chunks.routes,
       ...conflictRoutes({ ...options, self, store }),
-      ...auditRoutes(audit, fileAudit),
+      ...auditRoutes({ ...options, self, store, callingNode: (call) => votingCaller(call, context) }),
     ];
     this.metrics = { admission, loadMeter };
   }

@@ -3,14 +3,15 @@
  * follows the request's async context, because SDK calls are made far from where the request was authenticated.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
+import type { ActedFor } from "@quorumfs/client";
 
-const names = new AsyncLocalStorage<string>();
+const clients = new AsyncLocalStorage<ActedFor>();
 
-export function actingFor<Result>(name: string, action: () => Result): Result {
-  return names.run(name, action);
+export function actingFor<Result>(client: ActedFor, action: () => Result): Result {
+  return clients.run(client, action);
 }
 
-/** The access key's name; undefined if the gateway is acting on its own behalf. */
-export function actsFor(): string | undefined {
-  return names.getStore();
+/** Undefined if the gateway is acting on its own behalf. */
+export function actsFor(): ActedFor | undefined {
+  return clients.getStore();
 }

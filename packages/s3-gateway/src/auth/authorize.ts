@@ -328,11 +328,17 @@ export class RequestAccess {
     return decision;
   }
 
+  /** Runs calls to the cluster so that the audit log names this request's caller and address. */
+  audited<Result>(action: () => Result): Result {
+    if (!this.#context.buckets.areAudited) return action();
+    return actingFor({ key: auditNameOf(this.identity), address: this.origin.auditAddress }, action);
+  }
+
   async #withStoredTags(request: ActionRequest): Promise<ActionRequest> {
-    const { fs, buckets } = this.#context;
+    const { fs } = this.#context;
     const versionId = this.originalOf(request.bucket) ? undefined : request.facts?.versionId;
     const stat = () => storedAttributes(fs, `${request.bucket}/${request.path}`, versionId);
-    return withExistingTags(request, await (buckets.areAudited ? actingFor(auditNameOf(this.identity), stat) : stat()));
+    return withExistingTags(request, await this.audited(stat));
   }
 
   async #admitDeletes(name: string): Promise<void> {
@@ -380,13 +386,13 @@ export class RequestAccess {
 
   /** @throws S3Error `NoSuchKey` if the caller may know that */
   async #isAllowedByAcl(request: ActionRequest, bucket: BucketInfo): Promise<boolean> {
-    const { fs, buckets, settings } = this.#context;
+    const { fs, settings } = this.#context;
     const honorsAcls = (await settings.of(bucket)).honorsAcls && (await settings.confirmed(bucket)).honorsAcls;
     const listing = await this.#decide({ action: "s3:ListBucket", bucket: bucket.name, path: request.path });
     const mayReadSome = this.decideNow({ ...request, existing: "later" }).outcome === "allowed";
     const mayList = listing.outcome === "allowed" && (listing.isByBucket || mayReadSome);
     const stat = () => (honorsAcls || mayList ? currentFile(fs, `${bucket.name}/${request.path}`) : undefined);
-    const file = await (buckets.areAudited ? actingFor(auditNameOf(this.identity), stat) : stat());
+    const file = await this.audited(stat);
     if (mayList && !file) throw new S3Error("NoSuchKey", "The specified key does not exist.");
     if (!honorsAcls || !file) return false;
     this.#objectPolicy = objectAclPolicy(aclOf(file));

@@ -1,7 +1,7 @@
 /** Where a request comes from, as conditions such as `aws:SourceIp` see it. */
 import type { IncomingMessage } from "node:http";
-import { ipAddressIn, type IpRange, isInRange, type Origin, parseIpRange } from "@quorumfs/core";
-import { claimedAddressesIn, isEncrypted, isProxied } from "@quorumfs/service/http";
+import { addressOf, ipAddressIn, type IpRange, type Origin } from "@quorumfs/core";
+import { claimedAddressesIn, clientAddressOf, isEncrypted, isProxied, isTrustedProxy } from "@quorumfs/service/http";
 import type { ProxyFault, ProxyWarnings } from "./proxy-warnings.js";
 
 /** Works out each part only if a condition asks for it. */
@@ -26,9 +26,15 @@ export class RequestOrigin implements Origin {
   get address(): string | undefined {
     const [fault, peer] = [this.#proxyFault(), ipAddressIn(this.#peer)];
     if (fault && peer !== undefined) this.#warnings?.warn(fault, peer);
-    // Each proxy appends the address that it sees. What stands before the last of our own is the client's claim.
-    const hops = [...this.#listed("x-forwarded-for"), this.#peer].map(ipAddressIn);
-    return hops.findLast((hop, index) => index === 0 || !this.#isProxy(hop));
+    return this.#client();
+  }
+
+  /** For the audit log: the client's address, with its port unless a proxy is in between. */
+  get auditAddress(): string {
+    const [client, peer] = [this.#client(), ipAddressIn(this.#peer)];
+    return client !== undefined && client !== peer
+      ? client
+      : addressOf(peer ?? this.#peer, this.#request.socket.remotePort ?? 0);
   }
 
   get claimedAddresses(): readonly string[] {
@@ -61,8 +67,11 @@ export class RequestOrigin implements Origin {
     return typeof value === "string" ? value.split(",").map((item) => item.trim()) : [];
   }
 
-  #isProxy(text: string | undefined): boolean {
-    const address = this.#proxies.length > 0 ? parseIpRange(text ?? "") : undefined;
-    return address !== undefined && this.#proxies.some((range) => isInRange(address, range));
+  #client(): string | undefined {
+    return clientAddressOf({ peer: this.#peer, headers: this.#request.headers }, this.#proxies);
+  }
+
+  #isProxy(address: string | undefined): boolean {
+    return isTrustedProxy(address, this.#proxies);
   }
 }

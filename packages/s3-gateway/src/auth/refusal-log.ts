@@ -1,5 +1,5 @@
 /** Records who was refused, and from which address. */
-import { ipAddressIn, type IpRange, type LogFields } from "@quorumfs/core";
+import type { IpRange, LogFields } from "@quorumfs/core";
 import type { RefusalAudit } from "@quorumfs/security";
 import type { Exchange } from "../http/exchange.js";
 import type { FailureLog } from "../operations/failure-log.js";
@@ -19,18 +19,14 @@ interface Refused {
 export type RefusalLog = ReturnType<typeof refusalLogOf>;
 
 export function refusalLogOf(audit: Pick<RefusalAudit, "record">, log: FailureLog, proxies: readonly IpRange[]) {
-  const clientOf = ({ request }: Exchange) => new RequestOrigin(request, proxies).address;
+  const originOf = ({ request }: Exchange) => new RequestOrigin(request, proxies);
   return {
     audit({ exchange, requestId }: Refused, attempt: Attempt, reason = "AccessDenied"): void {
-      const { remoteAddress = "", remotePort } = exchange.request.socket;
-      const client = clientOf(exchange);
-      // A proxy does not tell its client's port.
-      const address = client === ipAddressIn(remoteAddress) ? undefined : client;
-      audit.record({ ...attempt, reason, requestId, address: address ?? `${remoteAddress}:${remotePort}` });
+      audit.record({ ...attempt, reason, requestId, address: originOf(exchange).auditAddress });
     },
     /** Most administrative calls name no bucket whose audit log could have them. */
     logAdminCall({ exchange, requestId }: Refused, fields: LogFields): void {
-      log.warn("s3.admin-refused", { requestId, address: clientOf(exchange), ...fields });
+      log.warn("s3.admin-refused", { requestId, address: originOf(exchange).address, ...fields });
     },
   };
 }

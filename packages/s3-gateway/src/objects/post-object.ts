@@ -1,6 +1,4 @@
 /** PostObject: a browser uploads a file with a form. */
-import { auditNameOf } from "@quorumfs/core";
-import { actingFor } from "../auth/acting-for.js";
 import { factsOfHeaders } from "../auth/authorize.js";
 import { checkKey } from "../http/address.js";
 import type { Answer, AnswerHeaders } from "../http/answer.js";
@@ -18,7 +16,7 @@ export async function postObject(call: Call): Promise<Answer> {
   const form = await call.readForm();
   try {
     const { fields } = form;
-    const { identity, sizeRange } = call.checkPolicy(fields);
+    const { sizeRange } = call.checkPolicy(fields);
     const key = await storedKey(call.context, bucket, checkKey(fields.get("key") ?? ""));
     if (key === "") throw new S3Error("InvalidArgument", "User key must have a length greater than 0.");
     const tagging = fields.get("tagging");
@@ -33,7 +31,7 @@ export async function postObject(call: Call): Promise<Answer> {
       form.openFile({ isSha256Given, sizeRange, checksum: requestedChecksum(headers) });
     const store = () => storeObject(call, { key, headers, openBody });
     // The request itself is anonymous, because the signature is in the form.
-    const storing = call.context.buckets.areAudited ? actingFor(auditNameOf(identity), store) : store();
+    const storing = call.access.audited(store);
     const { etag, checksum, headers: objectHeaders } = await storing;
     const location = `${call.origin}${call.address.isBucketInHost ? "" : `/${bucket}`}/${encodeURIComponent(key)}`;
     const stored = { bucket, key, etag, location };

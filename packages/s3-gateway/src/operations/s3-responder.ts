@@ -1,7 +1,6 @@
 /** Answers an S3 request: authenticates it, finds its operation, checks the permission, and runs it. */
 import { type ActionRequest, auditNameOf, type ShareCounts, sharerOf, Shares } from "@quorumfs/core";
 import { isEncrypted } from "@quorumfs/service/http";
-import { actingFor } from "../auth/acting-for.js";
 import { attemptOf, operationNeeding } from "../auth/attempt.js";
 import { authenticate, checkOperationIsSigned } from "../auth/authenticate.js";
 import { RequestAccess } from "../auth/authorize.js";
@@ -163,7 +162,7 @@ class S3Responder implements Responder {
       },
     });
     const run = () => this.#options.keptSlashes.watch(call, operation.run(call));
-    return context.buckets.areAudited ? actingFor(auditNameOf(access.identity), run) : run();
+    return access.audited(run);
   }
 
   failed(failure: S3Error): void {

@@ -48,6 +48,23 @@ async function entriesOf(bucket: string): Promise<readonly AuditEntry[]> {
   return entries;
 }
 
+test("the audit log has the client's address, and believes only a trusted proxy about it", async () => {
+  await cluster.admin.buckets.create("origins", { audit: "all" });
+  await cluster.admin.put("origins/a", "x");
+  const { url, program } = await cluster.startGateway("proxied", "--trusted-proxy=127.0.0.9");
+  await using _ = program;
+  for (const localAddress of ["127.0.0.8", "127.0.0.9"]) {
+    const s3 = cluster.s3Client({ endpoint: url, requestHandler: { httpAgent: { localAddress } } });
+    const forwarded = changing(s3, ({ headers }) => (headers["x-forwarded-for"] = "198.51.100.1, 192.0.2.7"));
+    await (await forwarded.send(new GetObjectCommand({ Bucket: "origins", Key: "a" }))).Body?.transformToString();
+  }
+  const gets = (await entriesOf("origins")).filter(({ operation }) => operation === "get");
+  expect([...new Set(gets.map(({ address }) => address))]).toEqual([
+    expect.stringMatching(/^127.0.0.8:\d+$/),
+    "192.0.2.7",
+  ]);
+});
+
 test("a form upload is logged under the key that signed the form", async () => {
   await cluster.admin.buckets.create("forms", { audit: "writes" });
   const { accessKey, secretKey } = await cluster.admin.keys.create("signer", { allow: ["write:forms"] });

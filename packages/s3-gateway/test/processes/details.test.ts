@@ -486,7 +486,7 @@ describeWith("mc")("mc", () => {
 });
 
 describe("minio-js listens to a bucket", () => {
-  const listen = ({ accessKey, secretKey }, prefix: string, events = ["s3:ObjectCreated:*"]) => {
+  const listen = ({ accessKey, secretKey }, prefix: string, events = ["s3:ObjectCreated:*"], bucket = Bucket) => {
     const { hostname: endPoint, port } = new URL(cluster.s3Url);
     const client = new MinioClient({
       endPoint,
@@ -496,11 +496,23 @@ describe("minio-js listens to a bucket", () => {
       accessKey,
       secretKey,
     });
-    const poller = client.listenBucketNotification(Bucket, prefix, ".jpg", events);
+    const poller = client.listenBucketNotification(bucket, prefix, ".jpg", events);
     const [objects, errors] = [[], []];
     poller.on("notification", (record) => objects.push(record.s3.object)).on("error", (error) => errors.push(error));
     return { objects, errors, [Symbol.dispose]: () => poller.stop() };
   };
+
+  test("it gets each version of an object", async () => {
+    await cluster.admin.buckets.create("heard-versions", { versioning: "enabled" });
+    const write = async (path: string) => (await cluster.admin.put(`heard-versions/${path}`, "")).file.versionId;
+    using listener = listen(cluster.adminKey, "", undefined, "heard-versions");
+    await waitUntil("it listens", async () => (await write("first.jpg"), listener.objects.length > 0));
+    const written = [];
+    for (let count = 0; count < 10; count += 1) written.push(await write("a.jpg"));
+    const heard = () => listener.objects.filter(({ key }) => key === "a.jpg").map(({ versionId }) => versionId);
+    await waitUntil("the last one is heard", () => heard().includes(written.at(-1)));
+    expect(heard()).toEqual(written);
+  });
 
   test("it gets what matches, and metadata only if it may read; it is refused outside its rights", async () => {
     const key = await cluster.admin.keys.create("listener", {

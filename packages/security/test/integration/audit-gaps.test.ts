@@ -1,5 +1,7 @@
+import { globSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, test } from "@jest/globals";
-import { startCluster } from "@quorumfs/test-support";
+import { moved, startCluster } from "@quorumfs/test-support";
 
 test("a lost node's audit log is reported as missing until an operator accepts the gap", async () => {
   await using cluster = await startCluster({ nodes: 5, superNode: { partitions: 8 } });
@@ -15,6 +17,8 @@ test("a lost node's audit log is reported as missing until an operator accepts t
   const lose = async (node: number) => {
     const isDown = async () => (await client.status()).nodes.some(({ id, state }) => id === node && state === "down");
     await cluster.waitUntil(`node ${node} is down`, isDown);
+    const { warnings } = await client.layout.plan([{ node, role: "lost" }]);
+    expect(warnings).toContain(`the audit log of DataNode ${node} will be lost`);
     await client.layout.apply([{ node, role: "lost" }]);
     await cluster.waitUntil(`node ${node} has left`, async () => !(await findings()).includes("no answer"));
   };
@@ -39,4 +43,55 @@ test("a lost node's audit log is reported as missing until an operator accepts t
     { node: 5, accepted: [{ reason: "stolen" }] },
   ]);
   expect((await client.events({ kinds: ["audit.gap-accepted"] })).events).toHaveLength(2);
+});
+
+test("a node that leaves hands its log over, also one that it has inherited, and the check still proves them", async () => {
+  await using cluster = await startCluster({ nodes: 3, replicas: 1, superNode: { partitions: 6 } });
+  const client = await cluster.client();
+  await client.buckets.create("builds", { audit: "writes" });
+  const puts = async () => (await Array.fromAsync(client.audit.entries({ outcome: "ok" }))).filter(({ path }) => path);
+  for (let index = 0; index < 30; index += 1) await client.put(`builds/${index}`, "x");
+  const before = await puts();
+  expect(new Set(before.map(({ node }) => node)).size).toBe(3);
+  const keeperOf = async (node: number) => (await client.audit.verify({ nodes: [node] }))[0]?.keptBy;
+  const remove = async (node: number) => {
+    await client.layout.remove(node);
+    await cluster.waitUntil(`node ${node} has left`, async () => (await keeperOf(node)) !== undefined, 120_000);
+  };
+
+  // While no other node can take the log, the node stays. If its removal is called off, it records again.
+  await client.layout.drain(3);
+  await moved(client);
+  const cut = cluster.partition([3], [1, 2]);
+  await client.layout.remove(3);
+  for await (const { obstacles } of client.layout.watch({ timeoutMs: 120_000 })) {
+    if (obstacles.join().includes("DataNode 3 cannot hand over its audit log")) break;
+  }
+  await client.layout.stop();
+  await client.layout.apply([{ node: 3, role: "draining" }]);
+  cut.end();
+  await client.buckets.setAudit("builds", "all");
+  const hasNote = ({ node, note }) => node === 3 && note?.endsWith("to all");
+  await cluster.waitUntil("node 3 records again", async () =>
+    (await Array.fromAsync(client.audit.entries())).some(hasNote),
+  );
+  await moved(client);
+
+  await remove(3);
+  const heir = await keeperOf(3);
+  await remove(heir);
+  const last = 3 - heir;
+  await cluster.stop(last);
+  await cluster.restart(last);
+  await cluster.waitUntil("no gap is reported", async () => (await puts()) && (await client.audit.gap()) === undefined);
+
+  const linesOf = (entries) => entries.map(({ node, path }) => `${node} ${path}`).sort();
+  expect(linesOf(await puts())).toEqual(linesOf(before));
+  const proved = { findings: [], provedUntil: expect.anything() };
+  expect(await client.audit.verify()).toMatchObject([1, 2, 3].map((node) => ({ node, ...proved })));
+
+  const directory = join(cluster.dataDir, `datanode-${last}`, "audit");
+  const [path] = globSync(join(directory, "from-3-*-audit-*.log"));
+  writeFileSync(path, readFileSync(path, "utf8").replace('"op":"put"', '"op":"get"'));
+  expect(await client.audit.verify({ nodes: [3] })).toMatchObject([{ keptBy: last, findings: [{ kind: "edited" }] }]);
 });

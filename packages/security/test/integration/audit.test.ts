@@ -97,6 +97,19 @@ test("a node's entries are reported as missing while it is down", async () => {
   await untilAllAnswer();
 });
 
+test("a node that hangs is named, and does not hold up the entries of the others", async () => {
+  const hang = cluster.delayMessages({ from: [3], to: ["client"], delayMs: 3_600_000 });
+  const found: AuditEntry[] = [];
+  const reading = async () => {
+    for await (const entry of client.audit.entries()) found.push(entry);
+  };
+  const nodes = expect.arrayContaining([expect.objectContaining({ node: 3 })]);
+  await expect(reading()).rejects.toMatchObject({ code: "unavailable", details: { nodes } });
+  expect(found.length).toBeGreaterThan(0);
+  hang.end();
+  await untilAllAnswer();
+});
+
 test("a proxy can name the user that it acts for", async () => {
   let user: string | undefined = "alice";
   const gateway = await cluster.client({ actsFor: () => user });

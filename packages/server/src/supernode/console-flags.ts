@@ -34,6 +34,12 @@ export const consoleFlags = {
     default: false,
     describe: "With TLS, also serve the console to other machines over HTTP, for example behind a proxy",
   },
+  "trusted-proxy": {
+    type: "string",
+    array: true,
+    default: [],
+    describe: "Address or range of a proxy whose X-Forwarded headers count in the audit log, and in policies over S3",
+  },
   "console-login": {
     choices: ["key", "first-key", "root-user"],
     default: "key",

@@ -1,6 +1,7 @@
 import { checkConsoleConfig, type ConsoleConfig } from "@quorumfs/console";
 import { invalidArgument, type KmsSettings, QuorumError } from "@quorumfs/core";
 import { type FlagValues, kmsSettingsOf } from "@quorumfs/service/flags";
+import { parseTrustedProxies } from "@quorumfs/service/http";
 import { readTextFile, Secret } from "@quorumfs/service/settings";
 import type { consoleFlags } from "./console-flags.js";
 
@@ -13,6 +14,7 @@ export interface ConsoleSettings {
   readonly allowsHttp: boolean;
   readonly login: ConsoleConfig["login"];
   readonly joinCommand?: string | undefined;
+  readonly trustedProxies?: readonly string[];
   /** Undefined: use the SuperNode's own certificate, if the cluster has TLS. */
   readonly certificate: CertificateSettings | undefined;
   readonly kms?: KmsSettings | undefined;
@@ -74,6 +76,9 @@ export function consoleSettings(flags: ConsoleFlags): ConsoleSettings | undefine
 
 /** {@link consoleSettings} from the command line. Reads the token file. */
 export function consoleSettingsOf(values: FlagValues<typeof consoleFlags>): ConsoleSettings | undefined {
+  const trustedProxies = values["trusted-proxy"].map(String);
+  // The console starts later, and would only log this mistake.
+  parseTrustedProxies(trustedProxies);
   const settings = consoleSettings({
     host: values["console-host"],
     port: values["console-port"],
@@ -90,6 +95,7 @@ export function consoleSettingsOf(values: FlagValues<typeof consoleFlags>): Cons
     settings && {
       ...settings,
       joinCommand: values["console-join-command"],
+      ...(trustedProxies.length > 0 && { trustedProxies }),
       kms: kmsSettingsOf(values),
       ...(values["kms-auto-encryption"] && { encryptsByDefault: true }),
     }
@@ -120,6 +126,7 @@ export function consoleConfig({
   allowsHttp,
   login,
   joinCommand,
+  trustedProxies,
 }: ConsoleSettings): ConsoleConfig {
-  return { host, port, names, allowsHttp, login, joinCommand, token: token?.reveal() };
+  return { host, port, names, allowsHttp, login, joinCommand, trustedProxies, token: token?.reveal() };
 }

@@ -17,6 +17,7 @@ import {
   invalidArgument,
   ipAddressIn,
   jwtClaims,
+  keysKnownAs,
   noPolicy,
   parseIsoTime,
   type Policy,
@@ -98,7 +99,7 @@ async function check(request: CheckAccessRequest, options: ExplainOptions): Prom
   }
   const bucket = hasBucket ? checkBucketName(request.bucket) : undefined;
   const { claims, facts, existingTags, ...circumstances } = parseContext(request.context, options.clock.wallMs());
-  const identity = identityNamed(request.who, claims, options);
+  const identity = identityNamed(keyNameOf(request.who, options), claims, options);
   if (!identity) return { allowed: false, reason: `${request.who} is disabled, revoked or has expired`, statement: "" };
   const path = isList || scope === "object" ? request.path : undefined;
   const shown = options.state.snapshotReadAs(request.bucket);
@@ -179,6 +180,17 @@ function parseContext(
   if (unknown)
     throw invalidArgument(`${JSON.stringify(unknown.key.slice(0, 80))} is not a condition key that can be given`);
   return parsed;
+}
+
+/** Also takes an access key or a label. @throws QuorumError `invalid_argument` if several keys have that label */
+function keyNameOf(who: string, { keys }: ExplainOptions): string {
+  if (who === anonymousName || who.startsWith("group/")) return who;
+  const all = [...keys.state.keys.values()].map(({ key }) => key);
+  const names = keysKnownAs(who, all).map(({ name }) => name);
+  if (names.length <= 1) return names[0] ?? who;
+  throw invalidArgument(
+    `several keys are called ${JSON.stringify(who)}; name one of them: ${names.slice(0, 10).join(", ")}`,
+  );
 }
 
 /** @returns undefined if the key is not valid now. @throws QuorumError `not_found` */

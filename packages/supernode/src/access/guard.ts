@@ -105,6 +105,8 @@ export function guardSuperNode(
     readonly keys: KnownKeys;
     readonly policies: BucketPolicies;
     readonly refusals: RefusalAudit;
+    /** The certificate of the cluster's authority, in PEM. */
+    readonly authority: string | undefined;
     readonly admitsExpiredAfterMs: () => number;
     readonly clock: Clock;
   },
@@ -123,7 +125,7 @@ export function guardSuperNode(
   });
   const guard = new Guard(callers, clock);
   guard.onKeyUsed = (name) => keys.noteUse(name);
-  guard.onFailed = (failed) => auditIfRefused(refusals, failed);
+  guard.onFailed = (failed) => auditIfRefused(refusals, failed, options.authority);
   keys.onChange(() => guard.recheck());
   return guard.protect(routes.map((route) => withClusterCheck(route, state.clusterId)));
 }

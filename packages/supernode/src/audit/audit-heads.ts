@@ -29,8 +29,8 @@ export class AuditHeads {
   readonly #options: AuditHeadsOptions;
   readonly #heads: SealedTable;
   readonly #expired: SealedTable;
-  /** For each node, oldest first: the heads that may still be thinned out, and the last permanent one. */
-  readonly #recent = new Map<number, AuditHead[]>();
+  /** For each log of a node, oldest first: the heads that may still be thinned out, and the last permanent one. */
+  readonly #recent = new Map<string, AuditHead[]>();
 
   constructor(options: AuditHeadsOptions) {
     const { disk, clock } = options;
@@ -38,14 +38,14 @@ export class AuditHeads {
     this.#heads = new SealedTable(disk.table("audit-heads"));
     this.#expired = new SealedTable(disk.table("audit-expired"));
     const sinceMs = clock.wallMs() - thinnedAfterMs;
-    for (const head of this.list().heads) if (head.atMs >= sinceMs) this.#recentOf(head.node).push(head);
+    for (const head of this.list().heads) if (head.atMs >= sinceMs) this.#recentOf(head).push(head);
   }
 
   /** Resolves when the head is durable. @param expiredEntries how many of the log's oldest entries have expired */
   async record(head: AuditHead, expiredEntries: number): Promise<void> {
     const { disk, clock } = this.#options;
     const newHead = { ...head, atMs: clock.wallMs() };
-    const recent = this.#recentOf(head.node);
+    const recent = this.#recentOf(head);
     const dropped = headsToDrop(recent, newHead.atMs);
     const writes: TableWrite[] = [
       this.#heads.write(keyOf(newHead), AuditHead.encode(newHead).finish()),
@@ -56,7 +56,7 @@ export class AuditHeads {
     recent.push(newHead);
     const droppedSet = new Set(dropped);
     this.#recent.set(
-      head.node,
+      logKeyOf(head).toHex(),
       recent.filter((one) => !droppedSet.has(one) && one.atMs >= newHead.atMs - thinnedAfterMs),
     );
   }
@@ -94,8 +94,8 @@ export class AuditHeads {
     ];
   }
 
-  #recentOf(node: number): AuditHead[] {
-    return this.#recent.getOrInsert(node, []);
+  #recentOf(head: AuditHead): AuditHead[] {
+    return this.#recent.getOrInsert(logKeyOf(head).toHex(), []);
   }
 }
 

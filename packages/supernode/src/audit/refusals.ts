@@ -1,6 +1,6 @@
 import { auditNameOf } from "@quorumfs/core";
 import { AccessServiceService, AdminServiceService, FeedServiceService } from "@quorumfs/proto";
-import type { FailedCall, RefusalAudit } from "@quorumfs/security";
+import { type FailedCall, type RefusalAudit, vouchedAddressOf } from "@quorumfs/security";
 
 /** The audit log's name for each call whose request names a bucket. */
 const operationByPath = new Map<string, string>([
@@ -19,14 +19,19 @@ const operationByPath = new Map<string, string>([
 ]);
 
 /** Adds a refused call to the audit log of its bucket. */
-export function auditIfRefused(audit: RefusalAudit, { path, request, call, error }: FailedCall): void {
+export function auditIfRefused(
+  audit: RefusalAudit,
+  { path, request, call, error }: FailedCall,
+  authority: string | undefined,
+): void {
   const operation = operationByPath.get(path);
-  const { principal, peer: address } = call;
+  const { principal, peer } = call;
   // A gateway records the refusals of its own clients.
   const isClient = principal?.kind === "key" || principal?.kind === "anonymous";
   if (!operation || !isClient || error.code !== "permission_denied") return;
   const field = (name: string) => String(Reflect.get(Object(request), name) ?? "");
   const subject = { bucket: field("bucket") || field("name"), path: field("path") };
   const key = principal.kind === "key" ? auditNameOf(principal) : "";
+  const address = vouchedAddressOf(call, authority) ?? peer;
   audit.record({ ...subject, operation, key, address, reason: "", requestId: "" });
 }

@@ -64,7 +64,7 @@ export interface FormerNode {
   /** Empty if it is not known. */
   readonly storeId: Uint8Array;
   readonly leftAtMs: number;
-  /** Present if a bucket was audited when it left, which means that it took an audit log with it. */
+  /** Present if a bucket was audited when it left, and it has not handed its audit log over. */
   readonly wasAudited?: true;
   /** Present if it was declared lost: the id of its certificate, which is no longer accepted. */
   readonly lostCertificateId?: string;

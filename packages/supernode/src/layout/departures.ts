@@ -35,7 +35,7 @@ export function departures(view: DepartureView): Departures {
   const pending: { member: Member; obstacle: string }[] = [];
   for (const member of members) {
     if (member.role === "active" || holders.has(member.id)) continue;
-    const obstacle = member.role === "lost" ? undefined : obstacleOf(view, member);
+    const obstacle = member.role === "lost" ? undefined : (obstacleOf(view, member) ?? auditObstacleOf(view, member));
     if (obstacle === undefined) ready.push(member);
     else pending.push({ member, obstacle });
   }
@@ -58,4 +58,19 @@ function obstacleOf({ layout, healthOf, loadOf, hasLearned }: DepartureView, { i
   return partitionsLeft === undefined
     ? `DataNode ${id} has not reported what it still holds`
     : `DataNode ${id} still has data of ${partitionsLeft} ${partitionsLeft === 1 ? "partition" : "partitions"} that other nodes must fetch`;
+}
+
+/** A node that is only drained stays a member, and keeps its audit log. */
+function auditObstacleOf({ loadOf }: DepartureView, { id, role }: Member): string | undefined {
+  const handover = loadOf(id)?.auditHandover;
+  if (role !== "leaving" || !handover?.isOwed) return undefined;
+  return handover.obstacle === ""
+    ? `DataNode ${id} still has its audit log to hand over`
+    : `DataNode ${id} cannot hand over its audit log: ${handover.obstacle}`;
+}
+
+/** Whether a node's audit log, if it has one, is lost when it leaves. */
+export function takesAuditLog({ id, role }: Member, loadOf: DepartureView["loadOf"]): boolean {
+  const load = loadOf(id);
+  return role === "lost" || (role === "leaving" && load !== undefined && !load.auditHandover);
 }

@@ -14,6 +14,7 @@ import {
   tablesInUse,
 } from "@quorumfs/core";
 import type { ShardTable } from "@quorumfs/proto";
+import { isAnyAudited } from "../buckets/audit-mode.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireLayout } from "../cluster/forming.js";
 import type { ControlChange } from "../cluster/control-store.js";
@@ -230,6 +231,7 @@ export class LayoutChanges {
       members,
       tables: tablesInUse(state),
       quorumsAt: (replicas) => state.quorumsAt(replicas),
+      isAudited: isAnyAudited(state.buckets),
       healthOf: (id) => state.healthOf(id),
       loadOf: (id) => state.loadOf(id),
     };

@@ -26,7 +26,7 @@ import type { Notice } from "../events/event-log.js";
 import { isTakingSnapshot } from "../snapshots/snapshot-list.js";
 import { Absences } from "./absences.js";
 import { type Change, isUnderWay } from "./change.js";
-import { departures, type Departures } from "./departures.js";
+import { departures, type Departures, takesAuditLog } from "./departures.js";
 import type { LayoutChanges } from "./layout-changes.js";
 import { nextStep, type Step } from "./next-step.js";
 import { Obstruction } from "./obstruction.js";
@@ -297,13 +297,17 @@ export class LayoutDriver {
     const leftAtMs = clock.wallMs();
     const retired = result.ready
       .filter(({ role }) => role === "leaving" || role === "lost")
-      .map(({ id, storeId, role, certificateId }) => ({
-        id,
-        storeId,
-        leftAtMs,
-        ...(isAnyAudited(state.buckets) && { wasAudited: true as const }),
-        ...(role === "lost" && certificateId !== "" && { lostCertificateId: certificateId }),
-      }));
+      .map((member) => {
+        const { id, storeId, role, certificateId } = member;
+        const wasAudited = isAnyAudited(state.buckets) && takesAuditLog(member, (node) => state.loadOf(node));
+        return {
+          id,
+          storeId,
+          leftAtMs,
+          ...(wasAudited && { wasAudited }),
+          ...(role === "lost" && certificateId !== "" && { lostCertificateId: certificateId }),
+        };
+      });
     if (retired.length > 0) {
       await state.apply({ retired });
       for (const { id } of retired) {

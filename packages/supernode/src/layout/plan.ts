@@ -6,6 +6,8 @@ import type { Health } from "../membership/membership.js";
 
 /** The inputs of a plan. */
 export interface PlanView {
+  /** Whether any bucket is audited. Default: false. */
+  readonly isAudited?: boolean;
   readonly layout: Layout;
   readonly members: readonly Member[];
   /** The shard tables in use. Default: none. */

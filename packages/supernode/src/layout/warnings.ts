@@ -15,6 +15,7 @@ import {
 import type { ShardTable } from "@quorumfs/proto";
 import { placementNodes, unitOf } from "../cluster/machines.js";
 import type { Member } from "../cluster/member.js";
+import { takesAuditLog } from "./departures.js";
 import type { Plan, PlanView } from "./plan.js";
 import { placedBucket } from "./protection.js";
 import { shardWarnings } from "./shard-warnings.js";
@@ -36,6 +37,7 @@ export function warningsOf(
     ...spaceWarnings(view, plan),
     ...shardWarnings(view, plan),
     ...lostNodeWarnings(plan),
+    ...auditWarnings(view, plan),
   ];
 }
 
@@ -161,6 +163,15 @@ function lostNodeWarnings({ members }: Omit<Plan, "warnings">): readonly string[
   return members
     .filter(({ role }) => role === "lost")
     .map(({ id }) => `DataNode ${id} can never join again; data that only it has is lost`);
+}
+
+function auditWarnings({ isAudited, loadOf }: PlanView, { members }: Omit<Plan, "warnings">): readonly string[] {
+  return members
+    .filter((member) => (isAudited || loadOf(member.id)?.auditHandover?.isOwed) && takesAuditLog(member, loadOf))
+    .map(({ id, role }) => {
+      const advice = role === "lost" ? "" : "; to keep it, upgrade the node from 0.8.0 first";
+      return `the audit log of DataNode ${id} will be lost${advice}`;
+    });
 }
 
 function roughSize(bytes: number): string {

@@ -132,17 +132,23 @@ function emptyNote(buckets: readonly BucketView[]): HTMLElement {
  * An entry with a `note` is not an operation, but a DataNode's remark about its log, such as that entries are missing.
  * `by` is the component that made the call, such as `gateway`, if it was not a client.
  */
-function whoCell({ key, person, session, by, address, note: text, node }: AuditEntryView): Child {
+function whoCell({ key, keyLabel, user, person, session, by, address, note: text, node }: AuditEntryView): Child {
   if (text !== null) return h("span", { class: "muted" }, `DataNode ${node}`);
-  const origin = [address && `from ${address.replace(/:\d+$/, "")}`, by && `via ${by}`].filter(Boolean).join(" ");
+  const origin = [address && `from ${address.replace(/(?<=\]|\.\d+):\d+$/, "")}`, by && `via ${by}`]
+    .filter(Boolean)
+    .join(" ");
   if (key !== null && person !== null && session !== null) {
     const revoke = button("Revoke", () => revokeSessions(key, { person, session }), {
       class: "link",
       "aria-label": `Revoke the session of ${person}`,
     });
-    return [displayName(person), h("div", { class: "muted small session" }, `as ${key} ${origin} · `, revoke)];
+    return [
+      displayName(person),
+      h("div", { class: "muted small session" }, `as ${keyLabel ?? key} ${origin} · `, revoke),
+    ];
   }
-  return [key ?? "no key", h("span", { class: "muted small" }, ` ${origin}`)];
+  const owner = user === null ? "" : ` service account of ${user}`;
+  return [displayName(keyLabel ?? key ?? "no key"), h("span", { class: "muted small" }, `${owner} ${origin}`)];
 }
 
 function subjectCell({ bucket, path, note: text, version, size }: AuditEntryView): Child {

@@ -189,7 +189,7 @@ function nameCell(key: KeyView): Child {
     h("div", { class: "row" }, label ?? userName, name === ownKey()?.name && h("span", { class: "tag" }, "you")),
     name === "anonymous" && h("div", { class: "muted small" }, "requests without a key"),
     parent && h("div", { class: "muted small" }, "service account"),
-    // Policies, the audit log and the command line go by this name.
+    // Policies and the command line go by this name.
     (label ?? userName) !== name && h("div", { class: "muted small break" }, `key ${name}`),
     // The first pair is the newest. The others remain from rotations, until they expire.
     pairs.map(

@@ -105,6 +105,10 @@ export class NodeAccess {
     this.#unsubscribe = store.onInstalled(() => this.#guard.recheck());
   }
 
+  userOf(key: string): string | undefined {
+    return this.#keys?.named(key, Infinity)?.identity?.parent?.name;
+  }
+
   /** The revision of the keys that this node enforces; undefined without TLS. */
   get keysRevision(): number | undefined {
     return this.#keys?.rightsRevision;

@@ -44,6 +44,7 @@ export function unwrapAuditKey(
 
 export function auditCipher(key: Uint8Array, randomBytes: RandomBytes): AuditCipher {
   return {
+    key,
     encrypt: (text) => encrypt(key, text, randomBytes),
     decrypt: (text) => decrypt(key, text)?.toString("utf8"),
   };

@@ -16,6 +16,8 @@ export interface AuditFiles {
 
 /** Encrypts entries, which contain user and file names. */
 export interface AuditCipher {
+  /** It goes with a log that is handed over. */
+  readonly key: Uint8Array;
   encrypt(text: Uint8Array): string;
   /** @returns undefined if it was encrypted with another key */
   decrypt(text: string): string | undefined;

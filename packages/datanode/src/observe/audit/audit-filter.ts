@@ -8,6 +8,8 @@ interface Entry {
   readonly path?: string;
   /** The name of the caller's access key. */
   readonly key?: string;
+  /** The user, if the key is a service account. */
+  readonly user?: string;
   readonly person?: string;
   /** Absent from the log's own notes. */
   readonly outcome?: string;
@@ -18,18 +20,21 @@ export function auditMatcher(filter: AuditFilter | undefined): (line: string) =>
   if (!filter) return () => true;
   // An empty string, or an `untilMs` of 0, does not restrict. The outcome "failed" means anything but "ok".
   const { bucket, prefix, key, person, sinceMs, untilMs, outcome } = filter;
+  const keys = new Set([key, ...filter.furtherKeys]);
+  const keysOfPerson = new Set<string | undefined>(filter.keysOfPerson);
   // Most lines can be rejected without parsing.
   const requiredSubstrings = [
     ...(bucket === "" ? [] : [`"bucket":${JSON.stringify(bucket)}`]),
-    ...(key === "" ? [] : [`"key":${JSON.stringify(key)}`]),
+    ...(key === "" || keys.size > 1 ? [] : [`"key":${JSON.stringify(key)}`]),
   ];
   const matches = ({ at, ...entry }: Entry): boolean => {
     if (at < sinceMs || (untilMs !== 0 && at > untilMs)) return false;
     if (bucket !== "" && entry.bucket !== undefined && entry.bucket !== bucket) return false;
     if (entry.outcome === undefined) return true;
     if (bucket !== "" && entry.bucket !== bucket) return false;
-    if (key !== "" && entry.key !== key) return false;
-    if (person !== "" && entry.person !== person) return false;
+    if (key !== "" && !keys.has(entry.key ?? "")) return false;
+    const isOfPerson = entry.person === person || keysOfPerson.has(entry.key) || keysOfPerson.has(entry.user);
+    if (person !== "" && !isOfPerson) return false;
     if (outcome === "failed" ? entry.outcome === "ok" : outcome !== "" && entry.outcome !== outcome) return false;
     return (entry.path ?? "").startsWith(prefix);
   };

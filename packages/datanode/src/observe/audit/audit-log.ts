@@ -8,42 +8,23 @@
  * Entries that are written together form a block. It ends with a seal: a line with the hash that continues the chain.
  * Each file is a segment. The `entries` of a segment, or of a point in the chain, counts the log's entries before it.
  */
-import { type CancelTimer, type Clock, expiryTimeMs, type Log, noop, QuorumError, type Random } from "@quorumfs/core";
-import { AuditChainReader, auditFileStart, type AuditPoint, firstAuditPoint, sealAuditBlock } from "@quorumfs/security";
+import { type CancelTimer, noop, QuorumError, type Random } from "@quorumfs/core";
+import { auditFileStart, type AuditPoint, firstAuditPoint, sealAuditBlock } from "@quorumfs/security";
 import { type AuditBlock, AuditBlocks } from "./audit-blocks.js";
-import type { AuditFiles } from "./audit-files.js";
-import {
-  type AuditRetention,
-  type AuditSegment,
-  expiredEntries,
-  findAudit,
-  isSegmentFull,
-  readPieces,
-  readStart,
-  segmentName,
-} from "./audit-segments.js";
+import { type AuditSegment, findAudit, isSegmentFull, segmentName } from "./audit-segments.js";
+import { type AuditPosition, StoredLog, type StoredLogOptions } from "./stored-log.js";
 
 const writeEveryMs = 500;
 const retryAfterMs = 1000;
 /** About 50,000 entries. Operations that are already running may still add theirs. */
 const waitingBytesMax = 16 * 1024 * 1024;
 
-export interface AuditLogOptions extends AuditRetention {
-  readonly files: AuditFiles;
-  readonly clock: Clock;
+export interface AuditLogOptions extends StoredLogOptions {
   readonly random: Random;
-  readonly log: Log;
 }
 
-/** The durable position of the log. */
-export interface AuditPosition extends AuditPoint {
-  /** The log's random name. */
-  readonly log: string;
-}
-
-export class AuditLog {
+export class AuditLog extends StoredLog {
   readonly #options: AuditLogOptions;
-  readonly #segments: AuditSegment[];
   readonly #blocks = new AuditBlocks();
   readonly #name: string;
   #durableEnd: AuditPoint;
@@ -55,12 +36,14 @@ export class AuditLog {
   #isClosed = false;
   /** The number of entries dropped for lack of room. */
   #droppedEntries = 0;
+  /** Set while the log is being handed over, which ends it. */
+  isLeaving = false;
   readonly counts = { entries: 0, bytes: 0, failures: 0 };
 
   private constructor(options: AuditLogOptions, existingLog: Awaited<ReturnType<typeof findAudit>>, name: string) {
+    super(options, existingLog?.segments ?? []);
     this.#options = options;
     this.#name = name;
-    this.#segments = existingLog?.segments ?? [];
     this.#durableEnd = existingLog?.point ?? firstAuditPoint;
   }
 
@@ -78,6 +61,7 @@ export class AuditLog {
   /** Why audited operations must be refused right now; undefined if they may run. */
   get refusal(): string | undefined {
     if (this.#failure !== undefined) return this.#failure;
+    if (this.isLeaving) return "the node is leaving the cluster";
     return this.#blocks.bytes > waitingBytesMax ? "its disk is too slow" : undefined;
   }
 
@@ -86,9 +70,8 @@ export class AuditLog {
     return this.#options.files.hasRoom?.() === false;
   }
 
-  /** The durable end of the log; undefined if nothing was ever recorded. */
   get position(): AuditPosition | undefined {
-    return this.#segments.length === 0 ? undefined : { log: this.#name, ...this.#durableEnd };
+    return this.segments.length === 0 ? undefined : { log: this.#name, ...this.#durableEnd };
   }
 
   /** @param entry a line of JSON */
@@ -109,67 +92,15 @@ export class AuditLog {
     this.append(JSON.stringify({ at: this.#options.clock.wallMs(), op: "note", ...fields, note: text }));
   }
 
-  /** How many entries have expired. Report this number to the SuperNode before calling {@link removeExpired}. */
-  get expired(): number {
-    return expiredEntries(this.#segments, { ...this.#options, nowMs: expiryTimeMs(this.#options.clock) });
-  }
-
-  /** Deletes the files that hold only entries from among the first `entries`. */
-  async removeExpired(entries: number): Promise<void> {
-    const { files, log } = this.#options;
-    for (let next = this.#segments[1]; next && next.entries <= entries; next = this.#segments[1]) {
-      const name = this.#segments.shift()?.name ?? "";
-      await files.remove(name);
-      log.info("audit.expired", { file: name });
-    }
-  }
-
-  /** The raw files in pieces, up to their last seal. Only the first piece of a file carries its name. */
-  async *read(): AsyncGenerator<{ readonly file: string; readonly content: Uint8Array }, void, undefined> {
-    for (const segment of this.#segments.map(({ name, bytes }) => ({ name, bytes }))) {
-      let file = segment.name;
-      for await (const content of readPieces(this.#options.files, segment)) {
-        yield { file, content };
-        file = "";
-      }
-    }
-  }
-
-  /** The files that may have entries in a time range, oldest first. */
-  segmentsBetween(sinceMs: number, untilMs: number): readonly Pick<AuditSegment, "name" | "bytes">[] {
-    return this.#segments
-      .filter(({ atMs }, index) => atMs <= untilMs && (this.#segments[index + 1]?.atMs ?? Infinity) >= sinceMs)
-      .map(({ name, bytes }) => ({ name, bytes }));
-  }
-
-  /** The entries of a file, in groups. Entries that cannot be decrypted are skipped. */
-  async *lines(segment: Pick<AuditSegment, "name" | "bytes">): AsyncGenerator<readonly string[], void, undefined> {
-    const { files } = this.#options;
-    const reader = new AuditChainReader((await readStart(files, segment.name))?.hash ?? firstAuditPoint.hash);
-    for await (const piece of readPieces(files, segment)) {
-      for (const { text } of reader.read(piece)) yield this.#decryptLines(text.toString("utf8"));
-    }
-  }
-
-  /** Drops the file's header line (`log`), and replaces each encrypted line (`box`) with the entries in it. */
-  #decryptLines(text: string): readonly string[] {
-    const lines = text.split("\n").filter((line) => line !== "" && !line.startsWith('{"log":'));
-    return lines.flatMap((line) => {
-      if (!line.startsWith('{"box":"')) return [line];
-      const plain = this.#options.files.cipher?.decrypt(line.slice('{"box":"'.length, -'"}'.length));
-      return plain === undefined ? [] : plain.split("\n").filter((plainLine) => plainLine !== "");
-    });
-  }
-
   /** Writes pending entries. Never rejects; failures show in {@link refusal}. */
   async flush(): Promise<void> {
     await this.#writing;
-    await this.#write();
+    if (!this.#isClosed) await this.#write();
   }
 
   /** Rotates an old, idle file so that it can expire. */
   rotateIfIdle(): void {
-    const last = this.#segments.at(-1);
+    const last = this.segments.at(-1);
     if (!last || !this.#blocks.isEmpty || last.entries === this.#durableEnd.entries) return;
     if (!isSegmentFull(last, this.#options.clock.wallMs())) return;
     this.#blocks.addEmpty();
@@ -182,9 +113,21 @@ export class AuditLog {
     await this.flush();
     this.#isClosed = true;
     this.#cancelTimer?.();
+    this.#cancelTimer = undefined;
     // If entries could not be written, leave the log unclosed, so that the next start notes the gap.
-    if (this.#segments.length === 0 || !this.#blocks.isEmpty) return;
+    if (this.segments.length === 0 || !this.#blocks.isEmpty) return;
     await this.#store({ text: new Uint8Array(0), entries: 0 }, true).catch(noop);
+  }
+
+  /** Whether all entries are on disk. */
+  get isWritten(): boolean {
+    return this.#blocks.isEmpty;
+  }
+
+  /** Continues a log that was closed for a handover. */
+  reopen(): void {
+    this.#isClosed = false;
+    if (!this.#blocks.isEmpty) this.#schedule(writeEveryMs);
   }
 
   #schedule(afterMs: number): void {
@@ -234,7 +177,7 @@ export class AuditLog {
     const write = (this.#pendingWrite ??= this.#seal(block, isClosing));
     const { segment, bytes, point } = write;
     await files.write(segment.name, segment.bytes, bytes);
-    if (segment !== this.#segments.at(-1)) this.#segments.push(segment);
+    if (segment !== this.segments.at(-1)) this.segments.push(segment);
     segment.bytes += bytes.length;
     this.#durableEnd = point;
     this.#pendingWrite = undefined;
@@ -245,7 +188,7 @@ export class AuditLog {
     const { files, clock } = this.#options;
     const before = this.#durableEnd;
     const atMs = clock.wallMs();
-    const last = this.#segments.at(-1);
+    const last = this.segments.at(-1);
     // A file is named after the entries before it, so the next one can begin only once this one has an entry.
     const isNew = !last || (isSegmentFull(last, atMs) && last.entries < before.entries);
     const segment = isNew ? { name: segmentName(before.entries), entries: before.entries, atMs, bytes: 0 } : last;

@@ -58,17 +58,7 @@ export async function findAudit(
   files: AuditFiles,
   { newName, log }: { readonly newName: () => string; readonly log: Log },
 ): Promise<ExistingAuditLog | undefined> {
-  const segments: AuditSegment[] = [];
-  let name: string | undefined;
-  for (const file of await files.list()) {
-    const entries = namePattern.exec(file.name)?.[1];
-    if (entries === undefined) continue;
-    const start = await readStart(files, file.name);
-    name ??= start?.log;
-    // A file with a damaged header expires with its neighbours.
-    const atMs = start?.atMs ?? segments.at(-1)?.atMs ?? 0;
-    segments.push({ name: file.name, entries: Number(entries), atMs, bytes: file.bytes });
-  }
+  const { name, segments } = await listSegments(files);
   for (let last = segments.at(-1); last; last = segments.at(-1)) {
     const { seal, bytes } = await endOf(files, last);
     if (bytes < last.bytes) log.warn("audit.cut-off", { file: last.name, bytes: last.bytes - bytes });
@@ -81,6 +71,26 @@ export async function findAudit(
     segments.pop();
   }
   return undefined;
+}
+
+/** The files of a log, oldest first, and the name that they give it. */
+export async function listSegments(files: AuditFiles): Promise<{ name: string | undefined; segments: AuditSegment[] }> {
+  const segments: AuditSegment[] = [];
+  let name: string | undefined;
+  for (const file of await files.list()) {
+    const entries = namePattern.exec(file.name)?.[1];
+    if (entries === undefined) continue;
+    const start = await readStart(files, file.name);
+    name ??= start?.log;
+    // A file with a damaged header expires with its neighbours.
+    const atMs = start?.atMs ?? segments.at(-1)?.atMs ?? 0;
+    segments.push({ name: file.name, entries: Number(entries), atMs, bytes: file.bytes });
+  }
+  return { name, segments };
+}
+
+export function isSegmentName(name: string): boolean {
+  return namePattern.test(name);
 }
 
 export async function readStart(files: AuditFiles, name: string) {

@@ -1,13 +1,14 @@
 /** Records who did what to which file, in buckets that have auditing enabled. */
-import { auditNameOf, parseAuditName, type CallContext, type Clock, type Principal, QuorumError } from "@quorumfs/core";
+import { type CallContext, type Clock, QuorumError } from "@quorumfs/core";
 import type { ChangeVersionRequest, FileInfo, OmittedRefusals, RecordRefusalsRequest } from "@quorumfs/proto";
 import { type OnRefused, RefusalLimit } from "@quorumfs/security";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
 import type { AuditLog } from "../../observe/audit/audit-log.js";
 import type { FileOperationMessage, FileResult } from "../files/call.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
+import { AuditedCaller, type CallerSources, keyFields, type NamedClient } from "./audited-caller.js";
 
-export interface FileAuditOptions {
+export interface FileAuditOptions extends CallerSources {
   /** Undefined if this node has no audit log; it then refuses operations that must be audited. */
   readonly audit: AuditLog | undefined;
   readonly view: () => Pick<ClusterView, "bucketNamed">;
@@ -24,11 +25,9 @@ export interface RefusedOperation {
   readonly path: string;
 }
 
-export interface OperationNames {
+interface OperationNames extends NamedClient {
   /** Identifies a read; a mutation uses its request id. */
   readonly operationId: Uint8Array;
-  /** The access key that a gateway acts for, if any. */
-  readonly actsFor?: string | undefined;
 }
 
 const writeOperations: ReadonlySet<FileOperationMessage["$case"]> = new Set(["put", "delete", "changeVersion"]);
@@ -36,6 +35,7 @@ const writeOperations: ReadonlySet<FileOperationMessage["$case"]> = new Set(["pu
 export class FileAudit {
   readonly #options: FileAuditOptions;
   readonly #refusalLimit: RefusalLimit;
+  #running = 0;
 
   constructor(options: FileAuditOptions) {
     this.#options = options;
@@ -52,7 +52,9 @@ export class FileAudit {
     const bucket = this.#options.view().bucketNamed(operation.value.bucket);
     if (bucket && !isRecorded(bucket, operation.$case)) return undefined;
     if (bucket) this.#requireLog(bucket.name, { needsRoom: operation.$case === "get" });
+    this.#running += 1;
     return (error, result) => {
+      this.#running -= 1;
       // Refused for overload or lack of space: nothing happened, and the client retries.
       if (error?.code === "resource_exhausted") return;
       const isDryRun = operation.$case === "put" && operation.value.mutation?.dryRun === true;
@@ -62,6 +64,11 @@ export class FileAudit {
       if (!auditedBucket || !isRecorded(auditedBucket, operation.$case)) return;
       this.#options.audit?.append(this.#entry(caller, operation, names, { error, result }));
     };
+  }
+
+  /** Whether every operation that has begun has its entry. */
+  get isIdle(): boolean {
+    return this.#running === 0;
   }
 
   /** Records a refusal. Refusals are recorded in every audited bucket, whatever its audit mode. */
@@ -74,7 +81,9 @@ export class FileAudit {
     const path = this.#refusalLimit.admit({ ...refused, key: caller.key });
     if (path === undefined) return;
     const operationFields = `"op":${JSON.stringify(operation)},"bucket":${JSON.stringify(bucket)},"path":${JSON.stringify(path)}`;
-    audit?.appendIfRoom(`{"at":${clock.wallMs()},${caller.text()}${operationFields},"outcome":"permission_denied"}`);
+    audit?.appendIfRoom(
+      `{"at":${clock.wallMs()},${caller.text(this.#options)}${operationFields},"outcome":"permission_denied"}`,
+    );
   }
 
   /**
@@ -91,7 +100,7 @@ export class FileAudit {
     if (first) this.#requireLog(first.bucket);
     const by = principal?.kind === "supernode" ? "supernode" : "gateway";
     for (const { key, address, operation, bucket, path, reason, requestId } of refused) {
-      const callerFields = { ...(key !== "" && parseAuditName(key)), by, from: address };
+      const callerFields = { ...keyFields(key, this.#options), by, from: address };
       const operationFields = {
         op: operation,
         bucket,
@@ -149,65 +158,17 @@ export class FileAudit {
   #entry(
     caller: AuditedCaller,
     operation: FileOperationMessage,
-    { operationId, actsFor }: OperationNames,
+    names: OperationNames,
     { error, result }: { readonly error: QuorumError | undefined; readonly result: FileResult | undefined },
   ): string {
     const { value } = operation;
     const path = "path" in value ? value.path : value.prefix;
-    const id = ("mutation" in value && value.mutation?.requestId) || operationId;
+    const id = ("mutation" in value && value.mutation?.requestId) || names.operationId;
     return (
-      `{"at":${this.#options.clock.wallMs()},${caller.text(actsFor)}"op":"${nameOf(operation)}","bucket":"${value.bucket}",` +
+      `{"at":${this.#options.clock.wallMs()},${caller.text(this.#options, names)}"op":"${nameOf(operation)}","bucket":"${value.bucket}",` +
       `"path":${JSON.stringify(path)},"outcome":"${result ? "ok" : QuorumError.from(error).code}"` +
       `${result ? versionTextOf(result) : ""}${id.length === 0 ? "" : `,"request":"${id.toHex()}"`}}`
     );
-  }
-}
-
-/** The caller as it appears in audit entries. Built once per session, since thousands of entries repeat it. */
-export class AuditedCaller {
-  /** Name of the caller's access key; empty if it has none. */
-  readonly key: string;
-  readonly #principal: Principal | undefined;
-  readonly #from: string;
-  readonly #text: string;
-
-  constructor({ principal, peer }: Pick<CallContext, "principal" | "peer">) {
-    this.key = principal?.kind === "key" ? principal.name : "";
-    this.#principal = principal;
-    this.#from = `"from":${JSON.stringify(peer)},`;
-    this.#text = `${principalText(principal)}${this.#from}`;
-  }
-
-  /**
-   * The caller's JSON fields, each followed by a comma, for insertion into an entry.
-   *
-   * @param actsFor trusted only from gateways, or when authentication is off
-   */
-  text(actsFor?: string): string {
-    const kind = this.#principal?.kind;
-    if (actsFor === undefined || (kind !== "gateway" && kind !== "trusted")) return this.#text;
-    return `${keyText(actsFor)}"by":"gateway",${this.#from}`;
-  }
-}
-
-function keyText(auditName: string): string {
-  return `${JSON.stringify(parseAuditName(auditName)).slice(1, -1)},`;
-}
-
-function principalText(principal: Principal | undefined): string {
-  switch (principal?.kind) {
-    case "key":
-      return keyText(auditNameOf(principal));
-    case "datanode":
-      return `"by":"DataNode ${principal.node ?? 0}",`;
-    case "supernode":
-    case "gateway":
-    case "anonymous":
-      return `"by":"${principal.kind}",`;
-    // Only the address identifies such a caller.
-    case "trusted":
-    case undefined:
-      return "";
   }
 }
 

@@ -146,12 +146,14 @@ export class FeedReader {
   }
 
   async #nextChanges(
-    bucket: BucketView,
+    named: BucketView,
     requestCursor: FeedCursor,
     request: ReadChangesRequest,
     signal: CancelSignal,
   ): Promise<ReadChangesResponse> {
     const { view } = this.#options.store;
+    // Versioning may have been turned on while the request waited.
+    const bucket = view.buckets.get(named.id) ?? named;
     const cursor = withoutFormerNodes(requestCursor, view);
     const scope = { view, bucket, cursor };
     const { pages, failures } = await this.#readLogs(view, cursor, request);

@@ -12,7 +12,8 @@ import { LogStamps } from "../../store/feed/log-stamps.js";
 import { noRequestId } from "../../vote/coordinator/operations.js";
 import { callerOf } from "../../vote/replica/caller.js";
 import type { Voting } from "../../vote/vote.js";
-import { AuditedCaller, type FileAudit } from "../audit/file-audit.js";
+import { AuditedCaller } from "../audit/audited-caller.js";
+import type { FileAudit } from "../audit/file-audit.js";
 import { ClusterLogs } from "./cluster-logs.js";
 import { FeedReader } from "./feed-reader.js";
 import { LocalLog } from "./local-log.js";
@@ -96,8 +97,9 @@ export class Feed {
 }
 
 /** The feed reveals as much as a listing. @throws QuorumError `unavailable` if it must be audited and cannot be */
-function auditAsListing(audit: FileAudit, { bucket, prefix }: ReadChangesRequest, call: CallContext): void {
+function auditAsListing(audit: FileAudit, request: ReadChangesRequest, call: CallContext): void {
+  const { bucket, prefix, actsFor, clientAddress } = request;
   const listing = { $case: "list", value: ListRequest.fromPartial({ bucket, prefix }) } as const;
-  const record = audit.begin(new AuditedCaller(call), listing, { operationId: noRequestId });
+  const record = audit.begin(new AuditedCaller(call), listing, { operationId: noRequestId, actsFor, clientAddress });
   record?.(undefined, { $case: "list", value: ListResponse.fromPartial({}) });
 }

@@ -9,7 +9,8 @@ import { copyAt } from "../../content/pieces/piece-peers.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import type { Conflicts, StoredConflict } from "../../store/records/conflicts.js";
 import { noRequestId } from "../../vote/coordinator/operations.js";
-import { AuditedCaller, type FileAudit } from "../audit/file-audit.js";
+import { AuditedCaller } from "../audit/audited-caller.js";
+import type { FileAudit } from "../audit/file-audit.js";
 
 /** Well below the limit of a message. */
 const pieceBytes = 1024 * 1024;

@@ -32,7 +32,8 @@ import {
 import { errorToDetail, type LaneCaller, type ServedLane, serveLane } from "@quorumfs/rpc";
 import { requireFileAccess, type TagCheck } from "@quorumfs/security";
 import { Caller } from "../admission/admission.js";
-import { AuditedCaller, type FileAudit } from "../audit/file-audit.js";
+import { AuditedCaller } from "../audit/audited-caller.js";
+import type { FileAudit } from "../audit/file-audit.js";
 import { OperationTracer } from "../../observe/tracing/operation-tracer.js";
 import type { LaneMeter } from "../../observe/lane-meter.js";
 import type { FileOperationMessage, FileResult } from "./call.js";

@@ -20,7 +20,8 @@ import type { VersionHistory } from "../../content/files/history.js";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
 import { queueFullRefusal } from "../../store/chunks/queue-full-refusal.js";
 import type { FileRequest } from "../../vote/coordinator/operations.js";
-import { AuditedCaller, type FileAudit } from "../audit/file-audit.js";
+import { AuditedCaller } from "../audit/audited-caller.js";
+import type { FileAudit } from "../audit/file-audit.js";
 import { timeoutMsDefault } from "./call.js";
 import { checkFile } from "./requests.js";
 

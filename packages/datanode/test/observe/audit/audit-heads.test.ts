@@ -20,7 +20,15 @@ function fixture() {
     if (!superNode.isUp) throw new Error("no SuperNode answers");
     told.push(request);
   };
-  const heads = new AuditHeads({ audit: audit as unknown as AuditLog, node: () => 2, record, clock, log: silentLog });
+  const others = { inherited: { all: [], removeObsolete: async () => undefined }, hasLeft: () => false };
+  const heads = new AuditHeads({
+    audit: audit as unknown as AuditLog,
+    ...others,
+    node: () => 2,
+    record,
+    clock,
+    log: silentLog,
+  });
   return { clock, told, removed, audit, superNode, heads };
 }
 

@@ -10,6 +10,8 @@ import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { openAuditFiles } from "../../../src/observe/audit/adapters/open-audit-files.js";
 import type { AuditFiles } from "../../../src/observe/audit/audit-files.js";
 import { AuditLog, type AuditLogOptions } from "../../../src/observe/audit/audit-log.js";
+import { InheritedLogs } from "../../../src/observe/audit/inherited-logs.js";
+import { headAt, type StoredLog } from "../../../src/observe/audit/stored-log.js";
 
 const dayMs = 24 * 60 * 60 * 1000;
 
@@ -39,7 +41,7 @@ async function blocksOf(audit: AuditLog): Promise<readonly SealedBlock[]> {
   return blocks;
 }
 
-async function linesOf(audit: AuditLog): Promise<readonly string[]> {
+async function linesOf(audit: StoredLog): Promise<readonly string[]> {
   const lines: string[] = [];
   for (const segment of audit.segmentsBetween(0, Infinity)) {
     for await (const some of audit.lines(segment)) lines.push(...some);
@@ -217,6 +219,41 @@ test("a node with encryption hides names in the log, even after a key rotation",
   after.close();
   expect(await linesOf(last)).toEqual(['{"at":1,"path":"secret/plan"}']);
   expect((await blocksOf(last)).every(({ isWhole }) => isWhole)).toBe(true);
+});
+
+test("an inherited log stays encrypted, counts only when it is complete, survives a restart, and expires", async () => {
+  const filesOf = (name: string, key: number) => {
+    const dataDirectory = mkdtempSync(join(root, name));
+    const ring = KeyRing.open({ dataDirectory, isEncrypted: false, key: Buffer.alloc(32, key), log: silentLog });
+    const files = openAuditFiles({ directory: join(root, name), keys: ring.keys, log: silentLog });
+    ring.close();
+    return files;
+  };
+  const leaving = await open(filesOf("leaving", 1));
+  leaving.append('{"at":1,"path":"secret/plan"}');
+  await leaving.close();
+  const ports = { clock, random: systemRandom(), log: silentLog };
+  const heirOptions = { files: filesOf("heir", 2), keepMs: 90 * dayMs, bytesMax: 1e9, ...ports };
+  const head = headAt(7, leaving.position);
+  const [{ file, content }] = await Array.fromAsync(leaving.read());
+  const end = { bytes: content.length, untilMs: clock.wallMs(), key: leaving.key };
+
+  await (await InheritedLogs.open(heirOptions)).store(head, { file, offset: 0, content });
+  const restarted = await InheritedLogs.open(heirOptions);
+  await expect(restarted.complete(head, end)).rejects.toThrow("incomplete");
+  await expect(restarted.store(head, { file: "../key", offset: 0, content })).rejects.toThrow("not the name");
+  await restarted.store(head, { file, offset: 0, content });
+  await restarted.complete(head, end);
+  const stored = readdirSync(join(root, "heir")).map((name) => readFileSync(join(root, "heir", name), "latin1"));
+  expect(stored.join()).not.toMatch(new RegExp(`secret|${leaving.key.toHex()}`));
+
+  const inherited = await InheritedLogs.open(heirOptions);
+  const [copy] = inherited.all;
+  expect([copy.node, copy.expired, await linesOf(copy)]).toEqual([7, 0, ['{"at":1,"path":"secret/plan"}']]);
+  await clock.advance(91 * dayMs);
+  await copy.removeExpired(copy.expired);
+  await inherited.removeObsolete();
+  expect(readdirSync(join(root, "heir"))).toEqual(["key"]);
 });
 
 test("other users of the machine cannot read the log", async () => {

@@ -4,7 +4,8 @@ import { AuditMode } from "@quorumfs/proto";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { bucketView } from "../../../src/cluster/cluster-view.js";
 import type { AuditLog } from "../../../src/observe/audit/audit-log.js";
-import { AuditedCaller, FileAudit } from "../../../src/serve/audit/file-audit.js";
+import { AuditedCaller } from "../../../src/serve/audit/audited-caller.js";
+import { FileAudit } from "../../../src/serve/audit/file-audit.js";
 import type { FileOperationMessage, FileResult } from "../../../src/serve/files/call.js";
 
 const noBytes = new Uint8Array(0);
@@ -32,10 +33,15 @@ function fixture(refusal?: string) {
           audit: modes[name],
         })
       : undefined;
-  return { entries, files: new FileAudit({ audit, view: () => ({ bucketNamed }), clock: new VirtualClock() }) };
+  const sources = { userOf: (key: string) => (key === "app" ? "alice" : undefined), authority: () => undefined };
+  return {
+    entries,
+    files: new FileAudit({ audit, view: () => ({ bucketNamed }), ...sources, clock: new VirtualClock() }),
+  };
 }
 
-const callerOf = (principal: Principal): AuditedCaller => new AuditedCaller({ principal, peer: "10.0.0.7:4711" });
+const callerOf = (principal: Principal): AuditedCaller =>
+  new AuditedCaller({ principal, peer: "10.0.0.7:4711", identity: new Map() });
 const ci = callerOf({ kind: "key", name: "ci", rules: [] });
 
 const remove = (bucket: string): FileOperationMessage => {
@@ -78,16 +84,21 @@ test("the bucket's audit mode decides what is recorded, but every audited bucket
   expect(entries).toEqual([expect.objectContaining({ bucket: "changes", op: "get", outcome: "permission_denied" })]);
 });
 
-test("a gateway can act for an access key, but another access key cannot", () => {
-  const names = { operationId: noBytes, actsFor: "alice" };
+test("a gateway can name its client's key and address, but an access key cannot", () => {
+  const names = { operationId: noBytes, actsFor: "app", clientAddress: "192.0.2.7" };
   const by = (principal: Principal): unknown => {
     const { entries, files } = fixture();
     files.begin(callerOf(principal), remove("changes"), names)?.(undefined, deleted);
     return entries[0];
   };
-  expect(by({ kind: "gateway", certificateId: "" })).toMatchObject({ key: "alice", by: "gateway" });
-  expect(by({ kind: "trusted" })).toMatchObject({ key: "alice" });
-  expect(by({ kind: "key", name: "mallory", rules: [] })).toMatchObject({ key: "mallory" });
+  expect(by({ kind: "gateway", certificateId: "" })).toMatchObject({
+    key: "app",
+    user: "alice",
+    by: "gateway",
+    from: "192.0.2.7",
+  });
+  expect(by({ kind: "trusted" })).toMatchObject({ key: "app", from: "192.0.2.7" });
+  expect(by({ kind: "key", name: "mallory", rules: [] })).toMatchObject({ key: "mallory", from: "10.0.0.7:4711" });
 });
 
 test("refuses audited operations when the log is unavailable, and serves the rest", () => {

@@ -6,7 +6,7 @@ import { hostname } from "node:os";
 import { checkConsoleConfig, type Console, type ConsoleOptions, startConsole } from "@quorumfs/console";
 import { addressOf, type Clock, isWildcard, type Log } from "@quorumfs/core";
 import { type CertificateFromFiles, servedCertificates } from "@quorumfs/platform";
-import { type ClusterSecret, openKeyService } from "@quorumfs/security";
+import { type ClusterSecret, openKeyService, vouchForAddress } from "@quorumfs/security";
 import { isLoopback } from "@quorumfs/service/http";
 import { type Metrics, processMetrics } from "@quorumfs/service/metrics";
 import type { DemandedTls } from "@quorumfs/supernode/process";
@@ -60,6 +60,7 @@ export async function openConsole(settings: ConsoleSettings, ports: ConsolePorts
       machinesAccessKey: secret?.key.accessKey,
       cookieKey: secret && Buffer.from(secret.sign("console cookies"), "hex"),
       linkKey: secret && Buffer.from(secret.sign("console links"), "hex"),
+      vouchFor: (browser: string) => security.tls.own && vouchForAddress(browser, security.tls.own),
       tlsMode: security.tlsMode,
       authority: () => security.tls.authority,
     },

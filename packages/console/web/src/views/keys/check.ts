@@ -46,7 +46,11 @@ export function checkPanel({ keys, groups, actions }: Identities): HTMLElement {
     event.preventDefault();
     void check();
   };
-  const names = new Set([...keys.map(({ name }) => name), ...groups.map(({ name }) => `group/${name}`), "anonymous"]);
+  const names = new Set([
+    ...keys.flatMap(({ name, label, userName }) => [label ?? userName, name]),
+    ...groups.map(({ name }) => `group/${name}`),
+    "anonymous",
+  ]);
   return panel(
     { title: "Check access" },
     h(

@@ -130,7 +130,7 @@ export interface ListAuditHeadsResponse {
   expired: ExpiredAudit[];
   /** Oldest first. */
   accepted: AuditGap[];
-  /** DataNodes that left while a bucket was audited. Each had a log, even if it never reported a head. */
+  /** DataNodes that left with their log while a bucket was audited. Each had one, even if it never reported a head. */
   formerNodes: number[];
   /** When each former DataNode left. */
   leftAtMs: Map<number, number>;
