@@ -19,6 +19,7 @@ import { DataDirectory } from "./adapters/data-directory.js";
 import { anyFreePort, onFreePorts } from "./adapters/free-ports.js";
 import { askPeer, handshakePath, handshakeRoute } from "./adapters/handshake.js";
 import { leaveHealthCheckNote } from "./adapters/health-check-note.js";
+import { watchLateDrives } from "./adapters/late-drive.js";
 import { lookUpOwnNames, thisMachine } from "./adapters/look-up-names.js";
 import { readyRoute } from "./adapters/ready-route.js";
 import { onMountedVolume } from "./adapters/mounted-volume.js";
@@ -149,7 +150,7 @@ async function start(given: ServerConfig): Promise<Running> {
   const mayGetSuperNode = directory.clusterId === "" && !config.isSuperNode;
   leaveHealthCheckNote(listen, http.port, log);
   return {
-    ended: server.run(),
+    ended: Promise.race([server.run(), watchLateDrives(config, directory)]),
     log,
     closeTimeoutMs: closeTimeoutMsFor(places.plan.length + (mayGetSuperNode ? 1 : 0)),
     close: async () => {

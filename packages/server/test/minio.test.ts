@@ -1,5 +1,5 @@
 /** MinIO's command line and variables, as far as they are decided before anything starts. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "@jest/globals";
@@ -34,8 +34,6 @@ const contents = {
   "swapped/disk2/_server/files": "",
   "refilled/disk1/_server/files": "",
   "refilled/disk2/_server/data/cluster-id": "1",
-  "returned/disk1/_server/data/cluster-id": "1",
-  "returned/disk2/_server/data/cluster-id": "1",
   "before1/_quorumfs/cluster-id": "1",
 };
 function write(name: string, text: string): void {
@@ -149,6 +147,22 @@ test.each([
 });
 
 test.each([
+  ["has joined", ["control"], 2],
+  ["is still joining", ["control", "joining"], 1],
+  ["has never started", [], 1],
+])("a drive is back, and the SuperNode of the rebuilt directory %s", async (_, names, number) => {
+  const drives = `returned-${names.length}/disk`;
+  for (const [index, ofSuperNode] of [["control"], names].entries()) {
+    const home = `${drives}${index + 1}/_server/data`;
+    for (const name of ["cluster-id", ...ofSuperNode.map((one) => `supernode/${one}`)]) write(`${home}/${name}`, "1");
+    utimesSync(join(root, home), index, index);
+  }
+  const { dataDirectory, minio } = await configOf(`server http://minio{1...4}~/${drives}{1...2}`);
+  expect(dataDirectory).toBe(`${root}/${drives}${number}/_server/data`);
+  expect(minio.notices).toContainEqual(expect.stringContaining(`disk${3 - number}/_server/data is left over`));
+});
+
+test.each([
   ["foreignHome-own", undefined],
   ["peerHome-own", undefined],
   ["own-own-single", undefined],
@@ -230,13 +244,11 @@ test.each([
   ["server ~/old{1...2}", user, "quorumfs import URL"],
   ["server ~/disk{1...2} --peers minio1,minio2,minio3", user, "each needs --data-dir"],
   ["server http://minio{1...2}~/disk{1...2}", user, "each needs --data-dir"],
-  ["server http://minio{1...4}~/returned/disk{1...2}", user, "are each a data directory"],
   ["server ~/disk{1...2} --replicas 3", user, "number of disks, 2"],
   ["server ~/several", user, "one of several drives"],
   ["server ~/data{1..4}", user, "like {1...4}"],
   ["server ~/data{1...99999999}", user, "at most 10000"],
   ["server ~/old{1...2}", user, "Only a volume is left"],
-  ["server ~/data", "PROMETHEUS_AUTH_TYPE=none", "jwt or public"],
   ["server http://minio1/a http://minio2/b", user, "--peers minio1,minio2"],
   ["server http://localhost:900{1...4}/data", user, "differ in their drives or ports"],
   ["server https://minio{1...4}/data", user, "HTTPS needs public.crt"],

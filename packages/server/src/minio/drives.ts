@@ -97,11 +97,10 @@ export function drivesOf(patterns: readonly string[], files: LocalFiles, homeDir
       mounted.filter((path) => path !== single),
       files,
     );
-  const dataDirectory =
-    store ??
-    (peers.length >= peersToRebuildMin
-      ? dataDirectoryAmong(mounted.length > 0 ? mounted : paths, files)
-      : join(files.stateDirectory(homeDirectory), `quorumfs-server-${hash("sha256", first).slice(0, 12)}`));
+  const [dataDirectory, ...leftOver] =
+    store === undefined && peers.length >= peersToRebuildMin
+      ? dataDirectoriesAmong(mounted.length > 0 ? mounted : paths, files)
+      : [store ?? join(files.stateDirectory(homeDirectory), `quorumfs-server-${hash("sha256", first).slice(0, 12)}`)];
   return {
     dataDirectory,
     paths,
@@ -113,6 +112,10 @@ export function drivesOf(patterns: readonly string[], files: LocalFiles, homeDir
     bucketDirectory: isDataDirectory ? undefined : single,
     hasParity: peers.length > 0 || (single === undefined && paths.length > 2),
     notices: [
+      ...leftOver.map(
+        (path) =>
+          `${path} is left over, since ${dataDirectory} is this machine's data directory; delete it once the cluster is healthy`,
+      ),
       ...unserved.map(({ name }) => unservedNotice(join(drive, name))),
       ...(single === undefined && isOneVolume ? [`${paths.join(", ")} are on one file system, and fail together`] : []),
       ...(single !== undefined && paths.length > 1
@@ -131,10 +134,19 @@ function refuseMixedDrives(store: string, others: readonly string[], files: Loca
   }
 }
 
-/** For one of several machines. Most drives decide which machine this is, so that a foreign one cannot take over. */
-function dataDirectoryAmong(paths: readonly string[], files: LocalFiles): string {
+/** Where one of several machines keeps its data directory, if this is the drive that has it. */
+export function dataDirectoryOn(drive: string): string {
+  return join(drive, copyDirectoryName, "data");
+}
+
+/**
+ * For one of several machines. Most drives decide which machine this is, so that a foreign one cannot take over.
+ *
+ * @returns the one to use, and those that are left over from a start without some drive
+ */
+function dataDirectoriesAmong(paths: readonly string[], files: LocalFiles): readonly [string, ...string[]] {
   const drives = paths.map((path) => {
-    const home = join(path, copyDirectoryName, "data");
+    const home = dataDirectoryOn(path);
     const isUsed = files.list(path)?.includes(copyDirectoryName) === true;
     const hasHome = files.list(home)?.includes("cluster-id") === true;
     // The copy on a peer's drive is overwritten here, but the one in its data directory still tells whose it was.
@@ -148,18 +160,29 @@ function dataDirectoryAmong(paths: readonly string[], files: LocalFiles): string
   const own = drives.filter(
     ({ copy }) => !copy || newest === "tie" || (copy.clusterId === newest?.clusterId && !isFromPeer(copy, copies)),
   );
-  const homes = own.flatMap(({ home, hasHome }) => (hasHome ? home : []));
-  if (homes.length > 1) {
-    throw invalidArgument(
-      `${homes.join(" and ")} are each a data directory; keep the one that this machine has used last, and move the others away`,
-    );
-  }
+  const homes = bestFirst(
+    own.flatMap(({ home, hasHome }) => (hasHome ? home : [])),
+    files,
+  );
   if (homes.length > 0 && new Set(own.flatMap(({ copy }) => (copy && machineOf(copy)) ?? [])).size > 1)
     throw invalidArgument(`${paths.join(", ")} belong to different machines; remove or empty the foreign drive`);
   // If its drive is gone, it is rebuilt on one that is in use, since an empty path may lack its mount.
   const drive = own.find(({ copy }) => copy) ?? own.find(({ isUsed }) => isUsed) ?? own[0];
   assert(drive !== undefined, "the drive with the newest copy is this machine's");
-  return homes[0] ?? drive.home;
+  return [homes[0] ?? drive.home, ...homes.slice(1)];
+}
+
+/**
+ * A rebuilt directory has replaced the earlier one only if its SuperNode has joined. Until then, the earlier one may have
+ * the cluster's last store. Otherwise the later start counts, which has left its trace by taking the lock. A wrong clock
+ * does no harm there: a SuperNode that has been replaced learns of it, and joins anew.
+ */
+function bestFirst(homes: readonly string[], files: LocalFiles): readonly string[] {
+  const hasJoined = (home: string) => {
+    const names = files.list(join(home, "supernode")) ?? [];
+    return names.includes("control") && !names.includes("joining");
+  };
+  return homes.toSorted((a, b) => +hasJoined(b) - +hasJoined(a) || files.changedAtMs(b) - files.changedAtMs(a));
 }
 
 /** A drive that cannot be read has no copy, and must not stop the start. */

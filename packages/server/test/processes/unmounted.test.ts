@@ -29,9 +29,8 @@ describeIf(canRunContainers, "the right to make namespaces")("without its drive"
     port = await freePorts({ host: "127.0.0.1", count: 182, random: systemRandom() });
     namespace = spawn("unshare", ["--mount", "sh", "-c", "echo; exec cat"]);
     await once(namespace.stdout, "data");
-    const enter = `#!/bin/sh\nexec nsenter --target ${namespace.pid} --mount env --chdir="${directory}" "$@"\n`;
+    const enter = `#!/bin/sh\nexec nsenter --target ${namespace.pid} --mount env --chdir="${directory}/$WORKING_DIRECTORY" "$@"\n`;
     writeFileSync(join(directory, "enter"), enter, { mode: 0o755 });
-    writeFileSync(join(directory, "node"), `#!/bin/sh\nexec ./enter "${process.execPath}" "$@"\n`, { mode: 0o755 });
     await sh(`mkdir -p home var-tmp drives/{1,2,3,new} mnt/disk{1,2,3};  touch fstab
       mount --bind fstab /etc/fstab;  mount --bind var-tmp /var/tmp
       for drive in drives/*; do mount -t tmpfs -o size=1g drive $drive; done`);
@@ -50,14 +49,13 @@ describeIf(canRunContainers, "the right to make namespaces")("without its drive"
   function start(name: "server" | "datanode" | "supernode", line: string, variables = {}): Program {
     const ports = [`--port=${port}`, ...(name === "server" ? [`--s3-port=${port + 181}`] : [])];
     const environment = {
-      TEST_NODE: join(directory, "node"),
       HOME: join(directory, "home"),
       XDG_STATE_HOME: "",
       MINIO_ROOT_USER: credentials.user,
       MINIO_ROOT_PASSWORD: credentials.password,
       ...variables,
     };
-    return new Program(binary(name), [...line.split(" "), ...ports], environment, directory);
+    return new Program(binary(name), [...line.split(" "), ...ports], environment, directory, ["./enter"]);
   }
 
   const s3 = (path: string, flags = "") =>
@@ -107,6 +105,40 @@ describeIf(canRunContainers, "the right to make namespaces")("without its drive"
 
     await sh("mount --bind drives/new mnt/disk3");
     await server.said(/server\.disk-filling .*disk3/);
+  });
+
+  test("machines that boot without their drives found no cluster, and keep their keys if the first drive is late", async () => {
+    const mount = (disk: number) => sh(`for n in 1 2 3; do mount --bind drives/$n-${disk} mnt/$n/disk${disk}; done`);
+    await sh(`mkdir -p mnt/{1,2,3}/disk{1,2} drives/{1,2,3}-{1,2}
+      for drive in drives/?-?; do mount -t tmpfs -o size=1g drive $drive; done`);
+    await using running = new AsyncDisposableStack();
+    const boot = (numbers: readonly number[]) =>
+      numbers.map((number) => {
+        const line = `server http://127.0.0.{1...3}/proc/self/cwd/disk{1...2} --host 127.0.0.${number}`;
+        const own = { WORKING_DIRECTORY: `mnt/${number}`, MINIO_ADDRESS: `127.0.0.${number}:${port + 181}` };
+        return running.use(start("server", line, own));
+      });
+    const allSay = (machines: readonly Program[], text: RegExp) => Promise.all(machines.map((one) => one.said(text)));
+    await Promise.all([1, 2].map(mount));
+    const first = boot([1, 2, 3]);
+    await allSay(first, ready);
+    await s3("notes", "-X PUT");
+    await s3("notes/a", "-X PUT -d milk");
+    await Promise.all(first.map((machine) => machine[Symbol.asyncDispose]()));
+    await sh("umount mnt/?/disk?");
+
+    // The third machine stays off, so the cluster has no other way back.
+    const second = boot([1, 2]);
+    await allSay(second, waits("disk1"));
+    expect(await sh("find mnt -mindepth 3")).toBe("");
+    await mount(2);
+    await allSay(second, /server\.directory-rebuilt/);
+    await mount(1);
+    await allSay(second, /disk1 is back/);
+    await Promise.all(second.map(({ ended }) => ended));
+
+    await allSay(boot([1, 2]), ready);
+    expect(await s3("notes/a")).toBe("milk");
   });
 
   test("a SuperNode waits, but not on a new drive, an emptied one, or once its note is deleted", async () => {

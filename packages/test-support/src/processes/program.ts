@@ -25,8 +25,11 @@ export class Program implements AsyncDisposable {
     args: readonly string[],
     environment: Readonly<Record<string, string>> = {},
     cwd?: string,
+    /** A command that runs the rest of its line in its own place, such as `nsenter`. */
+    enter: readonly string[] = [],
   ) {
-    this.#child = spawn(process.execPath, [script, ...args], {
+    const [program, ...rest] = [...enter, process.execPath, script, ...args];
+    this.#child = spawn(program, rest, {
       cwd,
       env: { ...ownEnvironment(), ...threadPool.environmentOf(script), ...environment },
       // Such a server stops when its input ends.

@@ -22,6 +22,7 @@ export const systemFiles: LocalFiles = {
       return undefined;
     }
   },
+  changedAtMs: (path) => (existsSync(path) ? statSync(path).mtimeMs : 0),
   stateDirectory: (homeDirectory) =>
     isWritable(homeDirectory)
       ? join(homeDirectory, ".local", "state")
