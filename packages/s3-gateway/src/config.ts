@@ -20,8 +20,8 @@ import type { GatewayTlsSettings } from "./adapters/gateway-tls.js";
 /** The gateway's settings. */
 export interface S3GatewayConfig {
   readonly host: string;
-  /** Whether S3 is also served on 127.0.0.1 and ::1, where the port is free. Default: no. */
-  readonly servesLoopback?: boolean;
+  /** S3 is also served on each of these addresses at which the port is free. */
+  readonly otherHosts?: readonly string[];
   /** 0 takes any free port. */
   readonly port: number;
   /** The URL in share links and in the console. Default: made from the host and the port. */
@@ -174,10 +174,12 @@ export const flags = {
     describe: "With TLS, also serve other machines over HTTP, for example behind a proxy",
   },
   host: { type: "string", default: "127.0.0.1", describe: "Address to listen on" },
-  "also-loopback": {
-    type: "boolean",
-    default: false,
-    describe: "Listen on 127.0.0.1 and ::1 too, where the port is free",
+  "also-host": {
+    type: "string",
+    array: true,
+    default: [],
+    defaultDescription: "none",
+    describe: "Further address to listen on, if the port is free there",
   },
   port: { type: "number", default: portDefault, describe: "Port to listen on; 0: any free port" },
   "public-url": {
@@ -326,7 +328,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
   return {
     gateway: s3GatewayConfig({
       host: values.host,
-      ...(values["also-loopback"] && { servesLoopback: true }),
+      ...(values["also-host"].length > 0 && { otherHosts: values["also-host"].map(String) }),
       port: values.port,
       ...(values.beside !== "" && { beside: values.beside }),
       ...(values["public-url"] !== "" && { publicUrl: parseGatewayUrl(values["public-url"]) }),

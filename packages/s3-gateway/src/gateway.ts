@@ -135,9 +135,9 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     await server.close();
     throw thrown;
   });
-  const loopbacks = config.servesLoopback ? ["127.0.0.1", "::1"].filter((other) => other !== host) : [];
-  const loopbackPorts = await Promise.all(
-    loopbacks.map((other) => openPort("s3", { host: other, port: s3Port.port }).catch(noop)),
+  const otherHosts = config.otherHosts?.filter((other) => other !== host) ?? [];
+  const otherPorts = await Promise.all(
+    otherHosts.map((other) => openPort("s3", { host: other, port: s3Port.port }).catch(noop)),
   );
   settings.start();
   readings = () => {
@@ -166,7 +166,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   return {
     address,
     close: async () => {
-      for (const open of [s3Port, sitePort, ...loopbackPorts]) open?.close();
+      for (const open of [s3Port, sitePort, ...otherPorts]) open?.close();
       await Promise.all([server.close(), threads?.close()]);
       health.close();
       closing.abort();

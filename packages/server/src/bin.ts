@@ -20,7 +20,7 @@ import { anyFreePort, onFreePorts } from "./adapters/free-ports.js";
 import { askPeer, handshakePath, handshakeRoute } from "./adapters/handshake.js";
 import { leaveHealthCheckNote } from "./adapters/health-check-note.js";
 import { watchLateDrives } from "./adapters/late-drive.js";
-import { lookUpOwnNames, thisMachine } from "./adapters/look-up-names.js";
+import { lookUpOwnNames, thisMachine, withAddresses } from "./adapters/look-up-names.js";
 import { readyRoute } from "./adapters/ready-route.js";
 import { onMountedVolume } from "./adapters/mounted-volume.js";
 import { systemPlaces } from "./adapters/places.js";
@@ -70,7 +70,7 @@ await runBinary({
       homeDirectory: homeDirectory(),
       anyHost,
     });
-    minioSettings = translated.minio;
+    minioSettings = await withAddresses(translated.minio);
     const s3Port = environmentName("s3-port");
     const chosen = translated.environment[s3Port] === "0" && { [s3Port]: String(await anyFreePort()) };
     const ours = { ...translated.environment, ...chosen };

@@ -33,8 +33,9 @@ export const ownFlags = {
   },
   port: {
     type: "number",
-    defaultDescription: `${firstPortDefault}; a second server with MinIO's command finds a free one`,
-    describe: "First port; the ports up to 180 above it move with it",
+    defaultDescription: String(firstPortDefault),
+    describe:
+      "First port; the ports up to 180 above it move with it. A second server with MinIO's command finds a free one",
   },
   "s3-port": { type: "number", default: 9000, describe: "Port for S3 clients" },
   "s3-processes": { type: "number", default: 1, describe: "Processes that serve S3, in place of --s3-threads" },
@@ -63,9 +64,8 @@ export const ownFlags = {
   rebalance: {
     type: "boolean",
     default: false,
-    defaultDescription: "on with MinIO's command",
     describe:
-      "When this machine or one of its disks is new, run `quorumfs layout apply` automatically, and raise the copies to --replicas",
+      "When this machine or one of its disks is new, run `quorumfs layout apply` automatically, and raise the copies to --replicas; on with MinIO's command",
   },
   "access-key": {
     type: "string",
@@ -98,7 +98,7 @@ const managedFlags: ReadonlySet<string> = new Set([
   ...["advertise", "join", "supernode", "endpoint", "metrics-host", "metrics-port", "node-id", "initial-nodes"],
   ...["tls", "insecure", "authority-dir", "spare", "count-operations", "socket-dir", "copy-dir"],
   ...["console-host", "console-port", "console-token", "console-token-file", "console-login"],
-  ...["console-url", "console-join-command", "beside", "survive-implied", "also-loopback"],
+  ...["console-url", "console-join-command", "beside", "survive-implied", "also-host"],
 ]);
 
 function withoutManagedFlags(all: Settings, ...alsoExcluded: readonly string[]): Settings {

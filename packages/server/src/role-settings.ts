@@ -9,6 +9,7 @@ import { addressAt, endpointsOf, isWildcard, portOffsets, type ServerConfig } fr
 import { copyDirectoryName } from "./disks/server-copy.js";
 import type { Role } from "./flags.js";
 import { joinCommand } from "./join-command.js";
+import type { MinioSettings } from "./minio/settings.js";
 import type { consoleFlags } from "./supernode/console-flags.js";
 
 /**
@@ -64,8 +65,7 @@ export function gatewaySettings(config: ServerConfig): Partial<FlagValues<typeof
     ...(config.oneProcess && { "s3-threads": "1" }),
     ...sharedSettings("s3", config),
     host: minio?.s3Host ?? listen,
-    // As in MinIO, so that health checks can ask localhost. But servers on 127.0.0.2 and 127.0.0.1 may share a port.
-    "also-loopback": minio !== undefined && !/^(::$|127\.(?!0\.0\.1$))/.test(minio.s3Host),
+    "also-host": minio ? otherS3HostsOf(minio) : [],
     port: config.s3Port,
     processes: config.s3Processes,
     endpoint: [...endpointsOf(config)],
@@ -76,6 +76,12 @@ export function gatewaySettings(config: ServerConfig): Partial<FlagValues<typeof
     "metrics-host": listen,
     "metrics-port": String(self.port + portOffsets.s3Metrics),
   };
+}
+
+/** As in MinIO, health checks can ask localhost. But servers on 127.0.0.2 and 127.0.0.1 may share a port. */
+function otherS3HostsOf({ s3Host, s3Addresses = [] }: MinioSettings): string[] {
+  const loopbacks = /^(::$|127\.(?!0\.0\.1$))/.test(s3Host) ? [] : ["127.0.0.1", "::1"];
+  return [...new Set([...s3Addresses, ...loopbacks])];
 }
 
 function sharedSettings(role: Role, config: ServerConfig) {
@@ -95,6 +101,9 @@ function consolePortOf({ minio, self }: ServerConfig): number | "off" {
 
 /** A browser keeps the host by which it has reached S3, so the console must listen there too. */
 function consoleUrlOf({ minio }: ServerConfig, port: number | "off"): string {
-  const listensThere = !minio || isWildcard(minio.console.host) || minio.console.host === minio.s3Host;
+  const listensThere =
+    !minio ||
+    isWildcard(minio.console.host) ||
+    [minio.s3Host, ...(minio.s3Addresses ?? [])].includes(minio.console.host);
   return minio?.redirectUrl ?? (listensThere ? `:${port}` : "");
 }

@@ -203,6 +203,12 @@ test.each([
   expect(minio.notices).toEqual([]);
 });
 
+test("a mistyped MINIO_PROMETHEUS_AUTH_TYPE is named, and opens nothing", async () => {
+  const { s3, minio } = await configOf("server ~/data", `${user} BROWSER=off PROMETHEUS_AUTH_TYPE="public"`);
+  expect(s3).not.toContain("--minio-metrics=public");
+  expect(minio.notices).toEqual([expect.stringContaining("neither jwt nor public")]);
+});
+
 test("what is no domain or origin is named, and opens nothing", async () => {
   const variables = "DOMAIN=https://example.com API_CORS_ALLOW_ORIGIN=example.com,https://example.com/app";
   const { s3, minio } = await configOf("server ~/data", `${user} ${variables}`);

@@ -27,7 +27,7 @@ export function parseLocalKeys(text: string, source: string): readonly [LocalKey
     const secret = parseKeyText(encoded);
     if (!secret || !isKmsKeyName(name)) {
       throw invalidArgument(
-        `line ${index + 1} of ${source} must be NAME:KEY, with a KEY from: openssl rand -base64 32`,
+        `line ${index + 1} of ${source} must be NAME:KEY, with only letters, digits and _.- in NAME, and a KEY from: openssl rand -base64 32`,
       );
     }
     return {

@@ -41,7 +41,10 @@ export async function onFreePorts(config: ServerConfig, directory: DataDirectory
   const usual = Number(await file.read()) || firstPortDefault;
   for (const port of new Set([usual, ...otherFirstPorts])) {
     const ports = portsFrom(port, config);
-    if (ports.some((one) => one === s3Port || one === minio.console.port) || !(await claim(listen, port))) continue;
+    // The console opens first, and would take the S3 port.
+    const overlaps =
+      ports.some((one) => one === s3Port || one === minio.console.port) || port + portOffsets.console === s3Port;
+    if (overlaps || !(await claim(listen, port))) continue;
     if (isInUse(await failureToListen(listen, ports, port === usual ? patienceMs : 0))) continue;
     if (port !== usual) await file.write(`${port}\n`);
     const self = { ...config.self, port };

@@ -6,6 +6,7 @@ import { setTimeout } from "node:timers/promises";
 import { QuorumError } from "@quorumfs/core";
 import { createLog } from "@quorumfs/service/log";
 import { isWildcard, namesOf, type ServerValues } from "../config.js";
+import type { MinioSettings } from "../minio/settings.js";
 import { type Machine, ownHostsAmong } from "../own-name.js";
 
 /** A machine that knows itself by its host name or an address does not wait longer for a slow resolver. */
@@ -25,6 +26,15 @@ export async function lookUpOwnNames(values: ServerValues): Promise<Machine> {
   if (host !== undefined) return thisMachine();
   if (listedPeers.length === 0) return lookUp(isWildcard(listen) ? [hostname().toLowerCase()] : []);
   return lookUpPeers([...new Set(listedPeers.flatMap((peer) => (peer.port === port ? peer.host : [])))], values);
+}
+
+/** Node.js listens on a name's first address, and MinIO on all. So S3 gets them all, and the console one of IPv4. */
+export async function withAddresses(minio: MinioSettings): Promise<MinioSettings> {
+  const { s3Host, console: page } = minio;
+  const { resolved } = await lookUp([...new Set([s3Host, page.host])]);
+  const [first = "", ...others] = resolved?.get(page.host) ?? [];
+  const host = (isIP(first) === 6 && others.find((address) => isIP(address) === 4)) || page.host;
+  return { ...minio, s3Addresses: resolved?.get(s3Host), console: { ...page, host } };
 }
 
 async function lookUp(hosts: readonly string[]): Promise<Machine> {

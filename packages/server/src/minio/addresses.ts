@@ -1,4 +1,5 @@
 /** Where S3 and the console listen. */
+import { isIPv6, SocketAddress } from "node:net";
 import { invalidArgument } from "@quorumfs/core";
 import type { MinioCommand } from "./command.js";
 import type { Variables } from "./variables.js";
@@ -27,7 +28,10 @@ export function addressesOf({ flags }: MinioCommand, variables: Variables, anyHo
 
 function parseAddress(origin: string, text: string, anyHost: string): GivenAddress {
   const [, name, ipv6, port] = /^(?:([\w.-]*)|\[([\da-f:.]+)\]):(\d+)$/i.exec(text) ?? [];
-  if (port === undefined || Number(port) > 65_535)
+  if (port === undefined || Number(port) > 65_535 || (ipv6 !== undefined && !isIPv6(ipv6)))
     throw invalidArgument(`${origin} must give HOST:PORT or :PORT, got ${JSON.stringify(text)}`);
-  return { host: name === "localhost" ? "127.0.0.1" : (ipv6 ?? (name || anyHost)), port: Number(port), origin };
+  // An IPv6 address has many spellings, and a wildcard must be recognized in each.
+  const host = ipv6 ? new SocketAddress({ address: ipv6, family: "ipv6" }).address : name?.toLowerCase();
+  if (!host || host === "::") return { host: anyHost, port: Number(port), origin };
+  return { host: host === "localhost" ? "127.0.0.1" : host, port: Number(port), origin };
 }

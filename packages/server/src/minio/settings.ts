@@ -21,6 +21,8 @@ import { type WebhookTarget, webhookTargetsOf } from "./webhooks.js";
 export interface MinioSettings {
   /** The address on which S3 is served. The cluster's own ports follow `--listen`. */
   readonly s3Host: string;
+  /** Set if `s3Host` is a name that has been looked up. S3 is served on all its addresses. */
+  readonly s3Addresses?: readonly string[] | undefined;
   /** Without a port, the console has its usual one. */
   readonly console: { readonly host: string; readonly port: number | "off" | undefined };
   /** Where browsers at the S3 port are sent, if not to the console's port. Empty: nowhere. */
@@ -93,9 +95,7 @@ export function translateMinio(
   const [domains, corsOrigins] = [domainsOf(variables), corsOriginsOf(variables, environment)];
   const consoleUrl = consoleUrlOf(variables);
   const metricsAuth = variables.take("PROMETHEUS_AUTH_TYPE")?.toLowerCase();
-  if (metricsAuth !== undefined && metricsAuth !== "jwt" && metricsAuth !== "public") {
-    throw invalidArgument("MINIO_PROMETHEUS_AUTH_TYPE must be jwt or public");
-  }
+  const protectsMetrics = metricsAuth !== undefined && metricsAuth !== "public";
   const encryptsByDefault = variables.peek("KMS_AUTO_ENCRYPTION") && variables.takeSwitch("KMS_AUTO_ENCRYPTION");
   const parity = parityOf(variables);
   const ours = {
@@ -119,7 +119,7 @@ export function translateMinio(
     region: variables.take(...variablesOf.region),
     "refuse-existing-buckets": "true",
     "abandon-uploads": variables.take("API_STALE_UPLOADS_EXPIRY"),
-    "minio-metrics": metricsAuth === "jwt" ? "token" : metricsAuth,
+    "minio-metrics": protectsMetrics ? "token" : metricsAuth,
     ...namedKeysOf(variables),
     "kms-auto-encryption": encryptsByDefault ? "true" : undefined,
     "log-level": flags.quiet === "true" ? "warn" : undefined,
@@ -136,7 +136,8 @@ export function translateMinio(
   const redirectUrl = variables.takeSwitch("BROWSER_REDIRECT") && consolePort !== "off" ? consoleUrl?.origin : "";
   const notices = [
     ...(root.isDefault && root.isEnabled ? [defaultUserNotice] : []),
-    ...(metricsAuth === "jwt" && consolePort !== "off" ? [ownMetricsNotice] : []),
+    ...(protectsMetrics && metricsAuth !== "jwt" ? [unknownAuthNotice] : []),
+    ...(protectsMetrics && consolePort !== "off" ? [ownMetricsNotice] : []),
     ...variables.notices,
     ...drives.notices,
     ...(drives.hasParity && !parity && drives.peers.length < twoFailures.machinesMin ? [copiesNotice] : []),
@@ -183,6 +184,8 @@ const defaultUserNotice =
   "the default user minioadmin works only from loopback; for other addresses, set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD";
 
 const copiesNotice = "objects are stored as full copies; see `quorumfs protect` for parity";
+
+const unknownAuthNotice = "MINIO_PROMETHEUS_AUTH_TYPE is neither jwt nor public, so the metrics need a token";
 
 const ownMetricsNotice =
   "MINIO_PROMETHEUS_AUTH_TYPE protects only the S3 port; /metrics on the console's port needs no token";

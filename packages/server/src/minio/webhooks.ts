@@ -24,12 +24,12 @@ export function webhookTargetsOf(variables: Variables): readonly WebhookTarget[]
     const [, id] = /^NOTIFY_WEBHOOK_ENABLE(_.+|)$/.exec(variable) ?? [];
     if (id === undefined || isOff(variables.take(variable))) return [];
     const [url = "", token] = ["ENDPOINT", "AUTH_TOKEN"].map((name) => variables.take(`NOTIFY_WEBHOOK_${name}${id}`));
-    if (!/^https?:\/\//.test(url) || !URL.canParse(url)) {
+    if (!/^https?:\/\//i.test(url) || !URL.canParse(url)) {
       throw invalidArgument(`MINIO_NOTIFY_WEBHOOK_ENDPOINT${id} must be an http:// or https:// URL`);
     }
     const name = id.slice(1) || "_";
     readFrom(`MINIO_${variable}`, () => checkTargetName(name));
-    return { name, url: new Secret(url), token: token === undefined ? undefined : new Secret(token) };
+    return { name, url: new Secret(new URL(url).href), token: token === undefined ? undefined : new Secret(token) };
   });
 }
 
