@@ -121,7 +121,7 @@ async function backup(stage: Stage): Promise<void> {
         mc: `mc mirror saved-mc minio/mc-${live}`,
         s5cmd: `s5cmd sync saved-s5cmd/ s3://s5cmd-${live}/`,
       },
-      check: `quorumfs diff ./${tree} restored-${tree}; rm -r saved-*`,
+      check: `quorumfs diff ./${tree} restored-${tree}; rm -rf saved-* .local/state/quorumfs/backup-disks`,
     });
   }
 }

@@ -6,9 +6,9 @@ import {
   type Damage,
   directoryPlace,
   extractFile,
+  inKnownPlace,
   listSnapshots,
   pruneSnapshots,
-  requireMounted,
   restoreSnapshot,
   verifySnapshots,
 } from "@quorumfs/connectors/backup";
@@ -44,7 +44,7 @@ type KeysFlag = { readonly keys: boolean | undefined };
 
 export async function create(
   context: Context,
-  values: Arguments<"secrets-key", "plain-secrets" | "allow-unmounted" | "full"> &
+  values: Arguments<"secrets-key", "plain-secrets" | "allow-unmounted" | "new-place" | "full"> &
     LossFlags &
     KeysFlag & { readonly buckets: readonly string[]; readonly live: boolean | undefined },
 ): Promise<void> {
@@ -60,13 +60,11 @@ export async function create(
   const secrets = values.keys === false ? undefined : keptSecrets;
   const judgement = judgementOf(context, values);
   const options = { buckets, secrets, secretsKey, full, live: values.live, judgement } as const;
-  const result = await withRun(context, values, async (run) => {
-    const { XDG_STATE_HOME, HOME } = context.environment;
-    const state = XDG_STATE_HOME || (HOME ? join(HOME, ".local", "state") : undefined);
-    const stateDirectory = state && join(state, "quorumfs", "backup-disks");
-    if (run.place.s3Prefix === undefined)
-      await requireMounted(values.place, { stateDirectory, allowsUnmounted: values["allow-unmounted"] });
-    return createSnapshot(run, await context.cluster({ failFast: false }), options);
+  const { "allow-unmounted": allowsUnmounted, "new-place": isNew } = values;
+  const result = await withRun(context, values, (run) => {
+    const save = async () => createSnapshot(run, await context.cluster({ failFast: false }), options);
+    if (run.place.s3Prefix !== undefined) return save();
+    return inKnownPlace(run, { environment: context.environment, allowsUnmounted, isNew }, save);
   });
   const { id, files, bytes, copied, addedBytes, unreadable } = result;
   await context.printer.one(

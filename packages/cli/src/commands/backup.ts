@@ -36,6 +36,7 @@ const create = command({
     },
     ...allowLossOption,
     "allow-unmounted": { ...toggle, describe: "Write to PLACE although a disk that belongs there is not mounted" },
+    "new-place": { ...toggle, describe: "Go on although PLACE lacks the backup that it had, as with a new disk" },
     keys: { type: "boolean", describe: "Include access keys", defaultDescription: "unless buckets are named" },
     full: { ...toggle, describe: "Copy every file again, to replace what is damaged in the backup" },
     live: {

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { invalidArgument, noop, QuorumError } from "@quorumfs/core";
+import { invalidArgument, noop, QuorumError, type Random } from "@quorumfs/core";
 import { dateOf, isoTime } from "./adapters/host.js";
 import {
   type BucketIndex,
@@ -61,9 +61,12 @@ export function rethrowUnlessCorrupt(thrown: unknown): QuorumError {
  * hash in its name.
  */
 export class Repository {
+  /** Tells this backup from another at the same path. Undefined until {@link identify} has given it one. */
+  readonly id: string | undefined;
   readonly #place: Place;
 
-  private constructor(place: Place) {
+  private constructor(place: Place, id?: string) {
+    this.id = id;
     this.#place = place;
   }
 
@@ -73,10 +76,10 @@ export class Repository {
     if (!marker) {
       throw new QuorumError({ code: "not_found", message: `${place.url} is not a backup: it has no ${markerName}` });
     }
-    const version = tryParseJson<{ version?: unknown }>(marker)?.version;
+    const { version, id } = tryParseJson<{ version?: unknown; id?: string }>(marker) ?? {};
     if (typeof version !== "number" || version < 1) throw corruptError(`${markerName} in ${place.url} is damaged`);
     if (version > formatVersion) throw invalidArgument(`${place.url} has format ${version}; use a newer quorumfs`);
-    return new Repository(place);
+    return new Repository(place, id);
   }
 
   /** Initializes a new backup if the place is empty. */
@@ -90,6 +93,14 @@ export class Repository {
     }
     await place.write(markerName, Buffer.from(JSON.stringify({ version: formatVersion })));
     return new Repository(place);
+  }
+
+  /** @returns the backup's id, which it gets now if it has none */
+  async identify(random: Random): Promise<string> {
+    if (this.id !== undefined) return this.id;
+    const id = random.bytes(16).toHex();
+    await this.#place.write(markerName, Buffer.from(JSON.stringify({ version: formatVersion, id })));
+    return id;
   }
 
   /** Newest first: each comes before its parent. */

@@ -31,16 +31,39 @@ describeIf(mayMount, "root, and a mount namespace")("a backup in a directory", (
   }
 
   const unmounted = expect.stringMatching(/^4 .*no disk is mounted at \S+\/disk; mount it/);
+  const gone = expect.stringMatching(/^4 .*no longer has its backup; mount its disk/);
 
-  test("is not begun anew while its disk is away, but on a new disk, or with --allow-unmounted", async () => {
+  test.each(["ours", "minios/_quorumfs"])(
+    "is not begun anew in a recreated container with data in %s",
+    async (data) => {
+      const said = await shell(`
+      export QUORUMFS_IMAGE_VOLUMES=$PWD/ours,$PWD/minios;  mkdir -p ${data} backup bare
+      contained() { export HOME=$(mktemp -dp $PWD);  mount --bind $1 backup;  backup create backup files;  umount backup; }
+      mount -t tmpfs first disk;  mkdir disk/quorumfs;  contained disk/quorumfs;  umount disk
+      mkdir disk/quorumfs;  contained disk/quorumfs;  ls disk/quorumfs
+      contained bare;  ls bare`);
+      expect(said).toEqual(["0", expect.stringMatching(/^4 .*mount it and restart the container/), gone]);
+    },
+  );
+
+  test("is continued only if it is one that this path has had, and disks can take turns", async () => {
+    const said = await shell(`
+      backup create stray files;  backup create disk files
+      swap() { mv disk away;  mv stray disk;  mv away stray; }
+      swap;  backup create disk files;  backup create disk files --new-place
+      swap;  backup create disk files`);
+    expect(said).toEqual(["0", "0", expect.stringMatching(/^4 .*has another backup/), "0", "0"]);
+  });
+
+  test("is not begun anew while its disk is away, but with --new-place or --allow-unmounted", async () => {
     const said = await shell(`
       ln -s disk link
       mount -t tmpfs first disk;  backup create disk files;  umount disk
       backup create link/other files;  ls disk
-      mount -t tmpfs second disk;  backup create disk files;  umount disk
+      mount -t tmpfs second disk;  backup create disk files;  backup create disk files --new-place;  umount disk
       backup create disk files --allow-unmounted
       backup create disk files`);
-    expect(said).toEqual(["0", unmounted, "0", "0", "0"]);
+    expect(said).toEqual(["0", unmounted, gone, "0", "0", "0"]);
   });
 
   test("is not begun at all while a disk that /etc/fstab names is away", async () => {

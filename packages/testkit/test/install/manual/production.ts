@@ -52,6 +52,13 @@ export function describeProduction(installation: Installation): void {
       expect(await host(11).run("cat report.pdf")).toBe("figures");
     });
 
+    step(page, "--new-place", "start a backup on a new disk, but never by itself", async (block) => {
+      await host(11).run("rm -r /mnt/backup/quorumfs/*");
+      await expect(host(11).run("systemctl start quorumfs-backup")).rejects.toThrow("no longer has its backup");
+      await host(11).run(block);
+      await host(11).run("systemctl start quorumfs-backup");
+    });
+
     notRun(page, "systemctl restart", "the same commands as in docs/UPGRADE.md, which servers.ts runs on one machine");
 
     step(page, "backup restore", "after a lost disk, restore the files and the application's key", async (block) => {
