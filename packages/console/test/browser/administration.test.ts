@@ -256,6 +256,20 @@ describe(`on a screen of ${screen.width} px`, () => {
     await see("Remove older versions except the newest 1");
     await press("Public access");
     await choose("read");
+    // Neither a name that was left out nor one click opens the whole bucket.
+    const isValid = () =>
+      dialog()
+        .locator("form")
+        .evaluate((form) => form.checkValidity());
+    for (const name of ["", " ", "*", "/"]) {
+      await field("Folder or file").fill(name);
+      expect(await isValid()).toBe(false);
+    }
+    await choose("the whole bucket");
+    expect(await isValid()).toBe(false);
+    await choose("Make every file in this bucket public");
+    expect(await isValid()).toBe(true);
+    await choose("a part of the bucket");
     await field("Folder or file").fill("press/");
     await look("bucket-public");
     await submit("Save");
@@ -267,6 +281,10 @@ describe(`on a screen of ${screen.width} px`, () => {
     await submit("Save");
     await see("in logos/*", panel("Access"));
     expect((await settings()).policy).toContain("/press/*");
+    await press("Public access");
+    await dialog().getByRole("button", { name: "Remove" }).first().click();
+    await submit("Save");
+    expect(JSON.parse((await settings()).policy).Statement.flatMap(({ Resource }) => Resource)).toHaveLength(1);
     expect((await settings()).lifecycle).toEqual([{ id: "rule-1", keepOlder: 1, disabled: true }]);
     await follow("Buckets");
     await see("public", row(bucket));

@@ -1,5 +1,5 @@
 /** The dialog that opens folders of a bucket to everybody. It sends only the folders that the user has changed. */
-import { signal } from "alien-signals";
+import { computed, signal } from "alien-signals";
 import type { PublicAccess, PublicFolder, SettingsRequest } from "../../../../src/api/index.js";
 import { button } from "../../ui/button.js";
 import { checkbox } from "../../ui/checkbox.js";
@@ -23,6 +23,8 @@ const hints: Readonly<Record<PublicAccess | "kept", string>> = {
 
 interface Row {
   readonly id: number;
+  /** The whole bucket is a choice of its own, so that a name which was left out never opens it. */
+  readonly scope: Signal<"folder" | "bucket">;
   readonly prefix: Signal<string>;
   /** `kept` leaves the folder as it is. */
   readonly access: Signal<PublicAccess | "kept">;
@@ -32,18 +34,21 @@ interface Row {
 
 export function changePublicAccess(bucket: EditedBucket, editPolicy: () => unknown): Promise<void> {
   const { publicFolders, grants } = bucket.details();
-  const rowOf = (folder: PublicFolder | undefined, id: number): Row => ({
-    id,
+  const before = new Map(publicFolders.map((folder) => [folder.path, accessOf(folder)]));
+  let lastId = 0;
+  const rowOf = (folder?: PublicFolder): Row => ({
+    id: (lastId += 1),
+    scope: signal<"folder" | "bucket">(folder?.path === "" ? "bucket" : "folder"),
     prefix: signal(folder?.path ?? ""),
     access: signal(folder ? accessOf(folder) : "none"),
     unusual: folder?.isPlain === false ? folder : undefined,
   });
-  const rows = signal(publicFolders.length > 0 ? publicFolders.map(rowOf) : [rowOf(undefined, 0)]);
+  const rows = signal(publicFolders.length > 0 ? publicFolders.map((folder) => rowOf(folder)) : [rowOf()]);
   const closesAll = signal(false);
   const request = (): Omit<SettingsRequest, "revision"> => {
     if (closesAll()) return { publicAccess: "none" };
-    const after = new Map(rows().flatMap(({ prefix, access }) => (access() === "none" ? [] : [[prefix(), access()]])));
-    const before = new Map(publicFolders.map((folder) => [folder.path, accessOf(folder)]));
+    const open = rows().filter(({ access }) => access() !== "none");
+    const after = new Map(open.map(({ scope, prefix, access }) => [scope() === "bucket" ? "" : prefix(), access()]));
     const closed = [...before.keys()].filter((prefix) => !after.has(prefix)).map((prefix) => [prefix, "none"] as const);
     const changed = [...after].flatMap(([prefix, access]) =>
       access === "kept" || access === before.get(prefix) ? [] : [[prefix, access] as const],
@@ -53,17 +58,21 @@ export function changePublicAccess(bucket: EditedBucket, editPolicy: () => unkno
   const folderFields = (close: () => void): HTMLElement =>
     h(
       "div",
-      { class: "stack", hidden: () => closesAll() },
+      { class: "stack" },
       each({
         parent: h("div", { class: "stack" }),
         items: () => rows(),
         key: ({ id }) => id,
-        build: (row) => rowFields(row()),
+        build: (row) =>
+          rowFields(row(), {
+            ofWholeBucket: before.get(""),
+            remove: () => rows(rows().filter(({ id }) => id !== row().id)),
+          }),
       }),
       h(
         "div",
         { class: "row" },
-        button("Add a folder", () => rows([...rows(), rowOf(undefined, rows().length)])),
+        button("Add a folder", () => rows([...rows(), rowOf()])),
         button("Edit as JSON", () => {
           close();
           editPolicy();
@@ -75,7 +84,7 @@ export function changePublicAccess(bucket: EditedBucket, editPolicy: () => unkno
   return settingsDialog(bucket, {
     title: "Public access",
     build: (close) => [
-      folderFields(close),
+      slot(() => (closesAll() ? undefined : folderFields(close))),
       checkbox({ label: "Close all public access, also by ACLs and by the key anonymous", value: closesAll }),
     ],
     request,
@@ -87,9 +96,29 @@ function accessOf({ rights, isPlain }: PublicFolder): PublicAccess | "kept" {
   return rights.includes("list") ? "list" : "read";
 }
 
-function rowFields({ prefix, access, unusual }: Row): HTMLElement {
-  const prefixField = (): HTMLElement =>
-    textField({ label: pathLabel, value: prefix, hint: pathHint, input: { placeholder: "the whole bucket" } });
+/** @param options.ofWholeBucket what was allowed in the whole bucket when the dialog opened */
+function rowFields(
+  { scope, prefix, access, unusual }: Row,
+  { ofWholeBucket, remove }: { readonly ofWholeBucket: PublicAccess | "kept" | undefined; readonly remove: () => void },
+): HTMLElement {
+  const scopeChoice = (): HTMLElement =>
+    segmented({
+      label: "In",
+      labelled: true,
+      value: scope,
+      choices: [
+        { value: "folder", label: "a part of the bucket" },
+        { value: "bucket", label: "the whole bucket" },
+      ],
+    });
+  const scopeField = (): HTMLElement | undefined => {
+    // Slashes and stars alone would mean the whole bucket, too.
+    const input = { required: true, pattern: String.raw`.*[^\s*\/].*`, title: "The name of a folder or file" };
+    if (scope() === "folder") return textField({ label: pathLabel, value: prefix, hint: pathHint, input });
+    if (access() === ofWholeBucket) return undefined;
+    return checkbox({ label: "Make every file in this bucket public", value: signal(false), isRequired: true });
+  };
+  const isEditable = computed(() => !unusual && access() !== "none");
   const opening = [
     { value: "read", label: "read" },
     { value: "list", label: "read and list" },
@@ -108,6 +137,8 @@ function rowFields({ prefix, access, unusual }: Row): HTMLElement {
         ...(unusual ? [{ value: "kept", label: `at most ${formatList(unusual.rights)}` } as const] : opening),
       ],
     }),
-    slot(() => (unusual || access() === "none" ? undefined : prefixField())),
+    slot(() => (isEditable() ? scopeChoice() : undefined)),
+    slot(() => (isEditable() ? scopeField() : undefined)),
+    h("div", { class: "row" }, button("Remove", remove)),
   );
 }
