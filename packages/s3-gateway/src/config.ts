@@ -72,6 +72,10 @@ export function isDomain(text: string): boolean {
   return /^[a-z0-9]([\w.-]*[a-z0-9])?$/i.test(text);
 }
 
+export function isRegion(text: string): boolean {
+  return /^[\w-]{1,64}$/.test(text);
+}
+
 /** An origin as browsers send it, or a pattern. */
 export function isCorsOrigin(text: string): boolean {
   const isPattern = text.includes("*") && /^([a-z*][\w+.*-]*:\/\/)?[\w.:*[\]-]+$/i.test(text);
@@ -96,7 +100,7 @@ export function s3GatewayConfig(given: Partial<S3GatewayConfig> = {}): S3Gateway
     throw invalidArgument(`--max-transfers must be a whole number above 0, got ${transfersMax}`);
   }
   requireWholeNumber("the port", port, { min: 0, max: 65_535 });
-  if (config.region !== undefined && !/^[\w-]{1,64}$/.test(config.region)) {
+  if (config.region !== undefined && !isRegion(config.region)) {
     throw invalidArgument(`region ${JSON.stringify(config.region)} is not valid; write it like eu-west-1`);
   }
   if (config.consoleUrl !== undefined && !/^(:\d{1,5}|https?:\/\/[!-~]+)$/.test(config.consoleUrl)) {

@@ -203,6 +203,11 @@ test.each([
   expect(minio.notices).toEqual([]);
 });
 
+test("a wrong region or expiry is named, and does not stop the start", async () => {
+  const { minio } = await configOf("server ~/data", `${user} REGION="eu-west-1" API_STALE_UPLOADS_EXPIRY=soon`);
+  expect(minio.notices).toEqual(Array(2).fill(expect.stringContaining("is ignored: write it like")));
+});
+
 test("a mistyped MINIO_PROMETHEUS_AUTH_TYPE is named, and opens nothing", async () => {
   const { s3, minio } = await configOf("server ~/data", `${user} BROWSER=off PROMETHEUS_AUTH_TYPE="public"`);
   expect(s3).not.toContain("--minio-metrics=public");
@@ -253,6 +258,8 @@ test.each([
   ["server ~/disk{1...2} --replicas 3", user, "number of disks, 2"],
   ["server ~/several", user, "one of several drives"],
   ["server ~/data{1..4}", user, "like {1...4}"],
+  ["server ~/disk{1,2}", user, "like {1...4}"],
+  ["server ~/disk1 ~/disk1/", user, "named twice"],
   ["server ~/data{1...99999999}", user, "at most 10000"],
   ["server ~/old{1...2}", user, "Only a volume is left"],
   ["server http://minio1/a http://minio2/b", user, "--peers minio1,minio2"],
@@ -289,8 +296,6 @@ test.each([
   "ROOT_PASSWORD_FILE=~/user ROOT_USER=admin",
   "ROOT_USER_FILE=~/certs ROOT_PASSWORD=password",
   "SERVER_URL=s3.example.com",
-  "REGION_NAME=eu/west",
-  "API_STALE_UPLOADS_EXPIRY=soon",
   "KMS_AUTO_ENCRYPTION=on",
   "DEFAULT_BUCKETS=Big",
   "NOTIFY_WEBHOOK_ENABLE_a.b=on NOTIFY_WEBHOOK_ENDPOINT_a.b=http://hook",

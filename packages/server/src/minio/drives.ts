@@ -64,6 +64,15 @@ export function drivesOf(patterns: readonly string[], files: LocalFiles, homeDir
   if (first === undefined) throw invalidArgument("name a directory for the data, as in `server /data`");
   if (paths.length > 1 && paths.some((path) => path.includes(",")))
     throw invalidArgument("a drive's path cannot have a comma");
+  const keys = drives.map(({ host, port, path }) => `${host}:${port}${path}`);
+  const repeated = drives[keys.findIndex((key, index) => keys.indexOf(key) !== index)];
+  if (repeated) throw invalidArgument(`the drive ${repeated.path} is named twice`);
+  // In a container, a new directory of such a name would be on no volume.
+  const unexpanded = paths.find((path) => /\{.*\}/.test(path) && !files.list(path));
+  if (unexpanded !== undefined)
+    throw invalidArgument(
+      `the drive ${unexpanded} does not exist; replace its variable, or write a range like {1...4}`,
+    );
   // Whatever lies on a bare mount point must not decide anything.
   const mounted = paths.filter((path) => !files.lacksDrive(path));
   for (const path of mounted) refuseMinioData(path, files);

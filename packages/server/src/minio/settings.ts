@@ -1,6 +1,7 @@
 /** Turns MinIO's command and its `MINIO_*` variables into the server's settings, and into what has no flag here. */
 import { join, normalize } from "node:path";
 import { addressOf, invalidArgument, isLoopback } from "@quorumfs/core";
+import { isRegion } from "@quorumfs/s3-gateway/config";
 import { parseLocalKeys } from "@quorumfs/security";
 import { environmentName } from "@quorumfs/service/settings";
 import { addressesOf } from "./addresses.js";
@@ -116,9 +117,9 @@ export function translateMinio(
     "console-name": isLoopback(consoleHost) ? consoleUrl?.hostname : undefined,
     domain: domains.names.join(","),
     "cors-origin": corsOrigins.names.join(","),
-    region: variables.take(...variablesOf.region),
+    region: variables.takeIfValid(variablesOf.region, isRegion),
     "refuse-existing-buckets": "true",
-    "abandon-uploads": variables.take("API_STALE_UPLOADS_EXPIRY"),
+    "abandon-uploads": variables.takeIfValid(variablesOf["abandon-uploads"], isDuration),
     "minio-metrics": protectsMetrics ? "token" : metricsAuth,
     ...namedKeysOf(variables),
     "kms-auto-encryption": encryptsByDefault ? "true" : undefined,
@@ -199,6 +200,10 @@ function parityOf(variables: Variables): number | undefined {
   const [, parity] = /^EC:(\d+)$/.exec(text) ?? [];
   if (parity === undefined) throw invalidArgument(`MINIO_${name} must be EC: and a number, such as EC:2`);
   return Number(parity);
+}
+
+function isDuration(text: string): boolean {
+  return /^(\d+(\.\d+)?(ms|s|m|h|d))+$/.test(text);
 }
 
 function namedKeysOf(variables: Variables) {

@@ -26,6 +26,8 @@ const hints: Advice = [
   [/^NOTIFY_WEBHOOK_QUEUE_/, "events wait in the bucket's change feed"],
   [/^NOTIFY_WEBHOOK_/, "a target needs both MINIO_NOTIFY_WEBHOOK_ENABLE=on and MINIO_NOTIFY_WEBHOOK_ENDPOINT"],
   [/^NOTIFY_/, "notifications go only to webhooks"],
+  [/^(SITE_)?REGION(_NAME)?$/, "write it like eu-west-1"],
+  [/^API_STALE_UPLOADS_EXPIRY$/, "write it like 24h"],
   [/^PROMETHEUS_/, "the console draws its charts without Prometheus"],
   [/^COMPRESS/, "objects are stored as they are"],
   [/^(STORAGE_CLASS|ERASURE)_/, "see `quorumfs bucket set --store`"],

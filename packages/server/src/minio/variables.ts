@@ -63,6 +63,12 @@ export class Variables {
     return names.map((name) => this.peek(name)).find((value) => value !== undefined);
   }
 
+  /** For a setting with which MinIO starts even if it is wrong. Such a value stays untaken, and is named as ignored. */
+  takeIfValid(names: readonly string[], isValid: (value: string) => boolean): string | undefined {
+    const value = names.map((name) => this.peek(name)).find((one) => one !== undefined);
+    return value !== undefined && isValid(value) ? this.take(...names) : undefined;
+  }
+
   /** The full name of the first of these that is set. */
   originOf(...names: readonly string[]): string | undefined {
     const name = names.find((one) => this.#values.has(one));
