@@ -19,7 +19,7 @@ export async function createKeyAndBuckets(
   log: Log,
 ): Promise<void> {
   if (minio) await applyMinioSettings(cluster, minio, log);
-  const existingBuckets = new Set((await cluster.buckets.list()).map(({ name }) => name));
+  const existingBuckets = new Set((await cluster.buckets.list({ internal: true })).map(({ name }) => name));
   for (const name of new Set(buckets)) if (!existingBuckets.has(name)) await cluster.buckets.create(name);
   if (!firstKey) return;
   const pair = { accessKey: firstKey.accessKey, secretKey: firstKey.secretKey.reveal() };

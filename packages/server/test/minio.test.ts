@@ -41,7 +41,7 @@ function write(name: string, text: string): void {
   writeFileSync(join(root, name), text);
 }
 for (const [name, text] of Object.entries(contents)) write(name, text);
-for (const name of ["empty", "lost+found"]) mkdirSync(join(root, "folders", name));
+for (const name of ["empty", "lost+found", ".snapshots"]) mkdirSync(join(root, "folders", name));
 afterAll(() => rmSync(root, { recursive: true }));
 
 const user = "ROOT_USER=admin ROOT_PASSWORD=password";

@@ -46,7 +46,7 @@ export function parseDefaultBuckets(text: string): readonly DefaultBucket[] {
 
 /** Sets a policy only on a bucket that has never had settings, so that a restart does not open one that was closed. */
 export async function createDefaultBuckets({ buckets }: QuorumFs, wanted: readonly DefaultBucket[]): Promise<void> {
-  const existing = new Map((await buckets.list()).map((bucket) => [bucket.name, bucket]));
+  const existing = new Map((await buckets.list({ internal: true })).map((bucket) => [bucket.name, bucket]));
   for (const [name, policy] of new Map(wanted.map((bucket) => [bucket.name, bucket.policy]))) {
     const bucket = existing.get(name);
     if (!bucket) await buckets.create(name);

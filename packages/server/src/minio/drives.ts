@@ -7,7 +7,7 @@
  */
 import { hash } from "node:crypto";
 import { join, resolve } from "node:path";
-import { assert, checkBucketName, invalidArgument } from "@quorumfs/core";
+import { assert, checkBucketName, invalidArgument, isInternalBucket } from "@quorumfs/core";
 import {
   copyDirectoryName,
   isFromPeer,
@@ -226,10 +226,10 @@ function parseDrive(text: string): Drive {
   return { scheme: url.protocol, host: url.hostname, port: url.port, path: resolve(decodeURI(url.pathname)) };
 }
 
+/** A hidden directory, such as `.snapshots`, is another program's. */
 function isBucketName(name: string): boolean {
   try {
-    checkBucketName(name);
-    return true;
+    return !isInternalBucket(checkBucketName(name));
   } catch {
     return false;
   }
