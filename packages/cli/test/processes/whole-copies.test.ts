@@ -161,6 +161,20 @@ test("mc mirror lists a file that differs and is kept, and then removes nothing"
   expect(await tagsIn(to)).toEqual(whole);
 });
 
+test("mc mirror replaces a newer file of the same size, and one with other metadata", async () => {
+  await cluster.admin.put(`${to}/open`, "y");
+  await cluster.admin.put(`${to}/secret`, "x", { attributes: { ...tagged, owner: "zoe" } });
+  await bench.write({ "newer/open": "y" });
+  for (const target of [`t/${to}`, bench.path("newer")]) {
+    expect(await mc("full", `mirror s/${from} ${target}`)).toMatchObject(listed("--overwrite"));
+    for (const flag of [" --overwrite", ""])
+      expect(await mc("full", `mirror s/${from} ${target}${flag}`)).toEqual({ code: 0, err: "" });
+  }
+  expect(await bench.read("newer")).toEqual({ open: "x", secret: "x" });
+  expect(await run("full", `diff ${from}/open ${to}/open --allow-loss metadata`)).toMatchObject({ code: 0 });
+  expect((await cluster.admin.stat(`${to}/secret`)).file.attributes).not.toHaveProperty("owner");
+});
+
 test("mc copies a name that ends with a slash to a bucket, and lists one with content that no directory takes", async () => {
   await cluster.admin.put(`${from}/empty/`, "");
   await cluster.admin.put(`${from}/odd/`, "x");

@@ -1,13 +1,14 @@
 /** `mc cp` and `mc mirror`, between local files and buckets, or between buckets. */
+import { createHash } from "node:crypto";
 import { basename, join, resolve } from "node:path";
 import { type ByteSource, ignore, invalidArgument, QuorumError } from "@quorumfs/core";
-import { contentTypeOfName, digestOf, metaPrefix, NameGuard, standardHeaderSet } from "@quorumfs/platform";
+import { contentTypeOfName, metaPrefix, NameGuard, standardHeaderSet } from "@quorumfs/platform";
 import { sourceOfBody } from "../s3/content.js";
 import type { S3Headers } from "../s3/s3-client.js";
 import { unlessDenied } from "../unless-missing.js";
 import { type Entry, readLocal, removeLocal, statLocal, walkLocal, writeLocal } from "./adapters/local.js";
 import type { Invocation, McCommand } from "./command.js";
-import { copyObject, lacksProtection, type RemoteObject } from "./object-copy.js";
+import { copyObject, lacksParts, type ObjectCopy, type RemoteObject } from "./object-copy.js";
 import { forEach, type Remote } from "./remote.js";
 
 /** An operand. Paths are relative to it as a folder; the empty path is the operand itself, as a file. */
@@ -132,30 +133,43 @@ interface Copy {
 }
 
 /** @returns undefined if one side is local */
-function objectsOf({ source, target, entry, to }: Copy): Record<"from" | "to", RemoteObject> | undefined {
-  return source.objectAt && target.objectAt && { from: source.objectAt(entry.path), to: target.objectAt(to) };
+function objectCopyOf({ source, target, entry, to }: Copy, mc: Invocation): ObjectCopy | undefined {
+  if (!source.objectAt || !target.objectAt) return undefined;
+  return {
+    from: source.objectAt(entry.path),
+    to: target.objectAt(to),
+    size: entry.size,
+    headersOf: (ofSource) => headersOf(source.nameOf(entry.path), mc, ofSource),
+  };
 }
 
+/** Times prove nothing: listings have whole seconds, and a newer file of the same size may be another one. */
 async function isCurrent(existing: Entry, job: Copy, mc: Invocation): Promise<boolean> {
-  if (existing.size !== job.entry.size) return false;
-  if (existing.modifiedMs < job.entry.modifiedMs && (mc.has("overwrite") || !(await hasSameContent(job)))) return false;
-  const objects = objectsOf(job);
-  return !objects || !(await lacksProtection(objects, mc));
+  if (existing.size !== job.entry.size || !(await hasSameContent(existing, job))) return false;
+  const objects = objectCopyOf(job, mc);
+  return !objects || !(await lacksParts(objects, mc));
 }
 
-/** A new checkout makes every file newer, which alone is no reason to fail. */
-async function hasSameContent({ source, target, entry, to }: Copy): Promise<boolean> {
-  const ofTarget = await unlessDenied(target.read(to).then((content) => digestOf(content)));
-  return ofTarget === (await digestOf(await source.read(entry.path)));
+/** Equal ETags prove it. Those of parts and of encrypted objects can differ for the same content, so that is read. */
+async function hasSameContent(existing: Entry, { source, target, entry, to }: Copy): Promise<boolean> {
+  const md5Of = async (place: Place, path: string): Promise<string> => {
+    const hash = createHash("md5");
+    await (await place.read(path)).writeTo(async (piece) => void hash.update(piece));
+    return hash.digest("hex");
+  };
+  const ofSource = entry.etag ?? (await md5Of(source, entry.path));
+  const ofTarget = existing.etag ?? (await md5Of(target, to));
+  if (ofSource !== "" && ofSource === ofTarget) return true;
+  const read = target.isLocal ? ofTarget : await unlessDenied(md5Of(target, to));
+  return read !== undefined && read === (source.isLocal ? ofSource : await md5Of(source, entry.path));
 }
 
 async function copy(job: Copy, mc: Invocation): Promise<void> {
   const { source, target, entry, to } = job;
   const names = { source: source.nameOf(entry.path), target: target.nameOf(to) };
-  const objects = objectsOf(job);
-  const headersFor = (ofSource?: S3Headers) => headersOf(names.source, mc, ofSource);
-  if (!objects) await target.write(to, await source.read(entry.path), headersFor(), entry.size);
-  else if (!(await copyObject({ ...objects, size: entry.size, headersOf: headersFor }, mc))) return;
+  const objects = objectCopyOf(job, mc);
+  if (!objects) await target.write(to, await source.read(entry.path), headersOf(names.source, mc), entry.size);
+  else if (!(await copyObject(objects, mc))) return;
   await mc.say(`\`${names.source}\` -> \`${names.target}\``, { ...names, size: entry.size });
 }
 

@@ -2,8 +2,9 @@
  * What `mc cp` and `mc mirror` carry from one bucket to another: the current content, its metadata, its tags and its
  * encryption. As with S3's CopyObject, the copy gets the ACL and the locks of its new place.
  */
+import { isDeepStrictEqual } from "node:util";
 import { assert, type ByteSource, type CopyPart, type LossVerdict, QuorumError } from "@quorumfs/core";
-import { metaPrefix, standardHeaderSet } from "@quorumfs/platform";
+import { decodeWords, metaPrefix, standardHeaderSet } from "@quorumfs/platform";
 import { sortedTags } from "../history/version.js";
 import { sourceOfBody } from "../s3/content.js";
 import type { S3Headers } from "../s3/s3-client.js";
@@ -86,21 +87,36 @@ export async function copyObject(job: ObjectCopy, { judgement }: Invocation): Pr
   return false;
 }
 
-/** Whether an object of the same size and no older lacks the tags or the encryption of its source, or may. */
-export async function lacksProtection({ from, to }: Pick<ObjectCopy, "from" | "to">, mc: Invocation): Promise<boolean> {
-  const [source, copy] = await Promise.all([protectionOf(from), protectionOf(to)]);
+/** Whether an object of the same content lacks the metadata, the tags or the encryption of its source, or may. */
+export async function lacksParts({ from, to, headersOf }: ObjectCopy, mc: Invocation): Promise<boolean> {
+  const [source, copy] = await Promise.all([describe(from), describe(to)]);
+  // A key that may only write and list sees nothing of the copy.
+  if (!source || !copy) return true;
   const matters = (part: CopyPart): boolean => mc.judgement.verdictOn(part) !== "allowed";
+  const isSame = isDeepStrictEqual(decoded(headersOf(source.metadata)), decoded(copy.metadata));
+  if (matters("metadata") && !isSame) return true;
   if (matters("encryption") && source.isEncrypted && !copy.isEncrypted) return true;
   if (source.tags === undefined) return matters("denials");
   return source.tags !== (copy.tags ?? "") && (matters("denials") || matters("tags"));
 }
 
-async function protectionOf(object: RemoteObject) {
-  // A key that may only write and list sees nothing of the copy.
-  const head = await unlessDenied(object.remote.objects.head(object.key));
-  if (!head) return { isEncrypted: false, tags: undefined };
-  const tags = await tagsOf(object, head.header(tagCountHeader));
-  return { isEncrypted: head.header(encryptionHeader) !== "", tags: tags && sortedTags(tags) };
+async function describe(object: RemoteObject) {
+  const head = await unlessDenied(object.remote.connection.open({ method: "HEAD", key: object.key }));
+  if (!head) return undefined;
+  const { headers, discard } = head;
+  discard();
+  const tags = await tagsOf(object, headers[tagCountHeader]);
+  return { metadata: metadataOf(headers), isEncrypted: encryptionHeader in headers, tags: tags && sortedTags(tags) };
+}
+
+/** Stores return text beyond ASCII either as it is or as RFC 2047. */
+function decoded(headers: S3Headers): Map<string, string> {
+  const metadata = Object.entries(headers).filter(([name]) => isMetadata(name));
+  return new Map(metadata.map(([name, value]) => [name, decodeWords(value)]));
+}
+
+function isMetadata(name: string): boolean {
+  return standardHeaderSet.has(name) || name.startsWith(metaPrefix) || name === redirectHeader;
 }
 
 /** @returns undefined if the object has tags, or may have, and the key cannot read them */
@@ -117,7 +133,7 @@ async function tagsOf({ remote, key }: RemoteObject, count: string | undefined):
 
 function metadataOf(headers: Answered): S3Headers {
   const kept = Object.entries(headers)
-    .filter(([name]) => standardHeaderSet.has(name) || name.startsWith(metaPrefix) || name === redirectHeader)
+    .filter(([name]) => isMetadata(name))
     .map(([name, value = ""]) => [name, Buffer.from(value, "latin1").toString()] as const);
   return Object.fromEntries(kept);
 }

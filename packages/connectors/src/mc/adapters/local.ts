@@ -19,6 +19,8 @@ export interface Entry {
   readonly path: string;
   readonly size: number;
   readonly modifiedMs: number;
+  /** Only of a listed object. */
+  readonly etag?: string;
   /** Whether a link to a directory leads to it, so that it really lies elsewhere. */
   readonly isBehindLink?: boolean;
 }
