@@ -14,6 +14,7 @@ export const soakParts = {
   storage: packages("storage", "supernode"),
   datanode: [...packages("datanode", "rpc"), ...testkit("integration/")],
   server: packages("server"),
+  starts: ["packages/server/test/processes/differential/starts"],
   health: ["packages/server/test/processes/health"],
   disks: ["packages/server/test/processes/own-disks"],
   sectors: ["packages/server/test/processes/bad-sectors"],

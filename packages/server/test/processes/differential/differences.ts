@@ -2,6 +2,7 @@
  * Every known difference from MinIO. Any other fails the differential tests. Prefer to mend one; if it has to stay, make
  * its entry so narrow that it hides nothing else.
  */
+import { startDifferences } from "./starts/known.js";
 
 export interface Difference {
   /** What QuorumFS does, and what MinIO does instead. */
@@ -11,4 +12,4 @@ export interface Difference {
   readonly isHarmless?: true;
 }
 
-export const differences: readonly Difference[] = [];
+export const differences: readonly Difference[] = [...startDifferences];
