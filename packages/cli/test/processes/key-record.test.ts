@@ -200,7 +200,7 @@ test("a restore and a replication to a site without the key say so, until it is 
   await using site = await startSite({ s3: true });
   const name = `version ${second.version} of the key main`;
   const restored = await quorumfs(`backup restore ${at("backup")} kept --to restored`, site);
-  expect(restored.err).toContain(`files need ${name}, which is missing`);
+  expect(restored).toMatchObject({ code: 9, err: expect.stringContaining(`files need ${name}: it is missing`) });
 
   for (const [here, there] of [
     [cluster, site],
