@@ -607,7 +607,7 @@ export { parsePercentage } from "./units/percentage.js";
 export { tryParseJson } from "./units/json.js";
 export { keyOf } from "./units/key-of.js";
 export { requireWholeNumber } from "./units/whole-number.js";
-export { decideInSnapshot } from "./snapshots/access.js";
+export { decideInSnapshot, presentTagsOf, withPresentTags } from "./snapshots/access.js";
 export { claimOf, planGraft } from "./snapshots/graft.js";
 export {
   isPreservedId,

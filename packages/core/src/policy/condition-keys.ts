@@ -56,7 +56,7 @@ const keys: readonly (readonly [ConditionKey["name"], ConditionKey["type"], Cond
   ["s3:prefix", "string", ({ request }) => (request.action.startsWith("s3:ListBucket") ? request.path : undefined)],
   ["s3:delimiter", "string", fact("delimiter")],
   ["s3:max-keys", "number", fact("maxKeys")],
-  ["s3:VersionId", "string", ({ request }) => request.facts?.versionId || undefined],
+  ["s3:VersionId", "string", versionIdOf],
   ["s3:x-amz-acl", "string", fact("acl")],
   ["s3:x-amz-copy-source", "string", fact("copySource")],
   ["s3:x-amz-metadata-directive", "string", fact("metadataDirective")],
@@ -133,6 +133,11 @@ function userNameOf(identity: Identity): string | undefined {
 export function userIdOf(identity: Identity): string {
   const { name, session } = identity;
   return userNameOf(identity) ?? (session ? `${name}:${session.claims?.["jwt:sub"]}` : "anonymous");
+}
+
+/** A snapshot has two values, so that a condition can name all snapshots, or one. */
+function versionIdOf({ request: { facts } }: Question): string | readonly string[] | undefined {
+  return facts?.snapshot === undefined ? facts?.versionId || undefined : ["snapshot", `snapshot/${facts.snapshot}`];
 }
 
 function existingTagsOf({ request: { action, existing } }: Question): ReturnType<typeof parseS3Tags> | undefined {

@@ -22,6 +22,8 @@ export interface Condition {
    */
   holds(question: Question, effect: Statement["effect"]): boolean | undefined;
   readonly isAboutExistingTags: boolean;
+  /** It asks for a snapshot by its `s3:VersionId`. */
+  readonly namesSnapshots: boolean;
   /** Only certain callers can meet it, so a statement for everybody is not public. */
   readonly selectsCallers: boolean;
   /** Set if it allows only listings whose prefixes match one of these. */
@@ -158,6 +160,10 @@ function conditionOf(operatorName: string, key: ConditionKey, { place, isOfMinio
       ? values.map((value) => patternAt(value, value.text, operatorName === "StringLike"))
       : undefined,
     isAboutExistingTags,
+    namesSnapshots:
+      key.name === "s3:VersionId" &&
+      /^String(Like|Equals)$/.test(operatorName) &&
+      values.some(({ text }) => text.startsWith("snapshot")),
     holds: (question, effect) => {
       const { action, existing } = question.request;
       if (isAboutExistingTags && typeof existing !== "object" && hasExistingTags(action))

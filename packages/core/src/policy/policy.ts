@@ -303,10 +303,17 @@ class PolicyStatement implements Statement {
   }
 
   applies(question: Question): boolean {
+    if (question.request.facts?.snapshot !== undefined && this.#keepsSnapshotsClosed(question.identity)) return false;
     if (this.#isAboutKeyUse?.(question.request) && this.#fits(question)) return true;
     if (!(this.isOfMinio ? this.#appliesInMinio(question) : this.#applies(question))) return false;
     const effects = this.#cap?.filter((statement) => statement.applies(question)).map(({ effect }) => effect);
     return effects === undefined || (effects.length > 0 && !effects.includes("Deny"));
+  }
+
+  /** A snapshot has files that were deleted to hide them, so strangers get in only by a statement that is about it. */
+  #keepsSnapshotsClosed({ kind }: Identity): boolean {
+    const isForStrangers = this.isPublic || (this.effect === "Allow" && kind === "anonymous");
+    return isForStrangers && !this.#conditions.some(({ namesSnapshots }) => namesSnapshots);
   }
 
   #appliesInMinio(question: Question): boolean {

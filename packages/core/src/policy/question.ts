@@ -75,6 +75,8 @@ export interface RequestFacts {
   readonly maxKeys?: string | undefined;
   /** Empty for a request about versions that names none. */
   readonly versionId?: string | undefined;
+  /** The name of the snapshot that is read; empty if it is not known which. */
+  readonly snapshot?: string | undefined;
   readonly acl?: string | undefined;
   readonly copySource?: string | undefined;
   readonly metadataDirective?: string | undefined;

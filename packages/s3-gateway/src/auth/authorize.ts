@@ -20,6 +20,7 @@ import {
   objectAclPolicy,
   type Policy,
   policyAtSite,
+  presentTagsOf,
   type RequestFacts,
   scopeOf,
   withExistingTags,
@@ -29,7 +30,7 @@ import type { CachedSettings, SettingsCache } from "../buckets/settings-cache.js
 import { isoDateOf } from "../http/adapters/http-date.js";
 import type { Address } from "../http/address.js";
 import { decodePercent, parameterOf, type RequestHead } from "../http/request-head.js";
-import { aclOf, currentFile, storedAttributes } from "../objects/stored-file.js";
+import { aclOf, currentFile, storedFile } from "../objects/stored-file.js";
 import type { FailureLog } from "../operations/failure-log.js";
 import { S3Error } from "../s3-error.js";
 import { actingFor } from "./acting-for.js";
@@ -154,6 +155,8 @@ export class RequestAccess {
   #served: FileInfo | undefined;
   /** The real buckets of the snapshots that the request names. */
   #originals: Map<string, BucketInfo> | undefined;
+  /** What {@link presentTagsOf} has found for files of snapshots, by name. */
+  #presentTags: Map<string, string | undefined> | undefined;
 
   /** @param onRefused audits the refusal of anything but the operation itself */
   constructor(
@@ -298,7 +301,10 @@ export class RequestAccess {
     const hasAcl = this.#objectPolicy !== noPolicy && honorsAcls && isOwnObject;
     const question = { identity: this.identity, request, origin: this.origin, wallMs: this.#context.clock.wallMs() };
     const original = this.originalOf(request.bucket);
-    if (original) return decideInSnapshot(question, original, statements);
+    if (original) {
+      const presentTags = this.#presentTags?.get(`${request.bucket}/${request.path}`);
+      return decideInSnapshot(question, { original, policy: statements, presentTags });
+    }
     const policy = statements.length > 0 ? policyAtSite(this.#bucketOf(request), statements) : statements;
     return decide(question, hasAcl ? [...policy, ...this.#objectPolicy] : policy);
   }
@@ -316,6 +322,7 @@ export class RequestAccess {
   async #decide(request: ActionRequest): Promise<Decision> {
     const { settings } = this.#context;
     const bucket = this.#bucketOf(request);
+    if (bucket && this.originalOf(request.bucket)) await this.#findPresentTags(request, bucket);
     if (!bucket || this.#isAllowedAtOnce(request)) return this.decideNow(request);
     const cached = await settings.of(bucket);
     const needsTags = dependsOnTags(request, (one) => this.#decideWith(one, cached));
@@ -334,11 +341,28 @@ export class RequestAccess {
     return actingFor({ key: auditNameOf(this.identity), address: this.origin.auditAddress }, action);
   }
 
+  async #findPresentTags(request: ActionRequest, original: BucketInfo): Promise<void> {
+    const { fs, settings } = this.#context;
+    const [untagged, name] = [{ ...request, existing: undefined }, `${request.bucket}/${request.path}`];
+    if (this.#presentTags?.has(name) || this.#isAllowedAtOnce(untagged)) return;
+    const cached = await settings.of(original);
+    if (!dependsOnTags(untagged, (one) => this.#decideWith(one, cached))) return;
+    const find = async () => {
+      const shown = original.versioning && (await storedFile(fs, name, undefined));
+      return presentTagsOf(shown?.versionId, async (versionId) => {
+        const file = await storedFile(fs, `${original.name}/${request.path}`, versionId);
+        return file && Object.entries(file.attributes);
+      });
+    };
+    const tags = await this.audited(find);
+    (this.#presentTags ??= new Map()).set(name, tags);
+  }
+
   async #withStoredTags(request: ActionRequest): Promise<ActionRequest> {
     const { fs } = this.#context;
     const versionId = this.originalOf(request.bucket) ? undefined : request.facts?.versionId;
-    const stat = () => storedAttributes(fs, `${request.bucket}/${request.path}`, versionId);
-    return withExistingTags(request, await this.audited(stat));
+    const stat = () => storedFile(fs, `${request.bucket}/${request.path}`, versionId);
+    return withExistingTags(request, (await this.audited(stat))?.attributes);
   }
 
   async #admitDeletes(name: string): Promise<void> {

@@ -13,14 +13,14 @@ export function aclOf({ attributes }: Pick<FileInfo, "attributes">): PublicAcl |
 }
 
 /** @returns undefined if there is no such version */
-export async function storedAttributes(
+export async function storedFile(
   fs: Pick<QuorumFs, "stat">,
   name: string,
   versionId: string | undefined,
-): Promise<FileInfo["attributes"] | undefined> {
+): Promise<FileInfo | undefined> {
   // The operation reports a malformed name or id, if the caller gets that far.
   const found = await fs.stat(name, versionId ? { versionId } : {}).catch(ignore("not_found", "invalid_argument"));
-  return found?.file.attributes;
+  return found?.file;
 }
 
 /**

@@ -139,16 +139,16 @@ function actionsOf({ $case, value }: FileOperation): readonly ActionRequest[] {
     case "list":
       return listActions(value);
     case "readVersion": {
-      const { bucket, path } = value;
+      const { bucket, path, snapshot } = value;
       const versionId = versionIdAskedBy(value);
-      return [{ action: actionOnVersion("s3:GetObject", versionId), bucket, path, facts: { versionId } }];
+      return [{ action: actionOnVersion("s3:GetObject", versionId), bucket, path, facts: { versionId, snapshot } }];
     }
     case "listVersions":
       // With a version among its facts, the key `anonymous` does not allow it.
       return listActions(value).map((request) => ({
         ...request,
         action: "s3:ListBucketVersions",
-        facts: { ...request.facts, versionId: "" },
+        facts: { ...request.facts, versionId: "", snapshot: value.snapshot },
       }));
     case "changeVersion":
       return [...changeActions(value), ...originActions(value.mutation)];
@@ -207,7 +207,7 @@ function changeActions(request: ChangeVersionRequest): ActionRequest[] {
     case "restore":
       // The new version gets the tags and the ACL of the old one, if that has any.
       return [
-        onVersion("s3:GetObject"),
+        { ...onVersion("s3:GetObject"), facts: { ...facts, snapshot: request.snapshot } },
         ...(["s3:PutObject", "s3:PutObjectTagging", "s3:PutObjectAcl"] as const).map((action) =>
           withExistingTags(onFile(action)),
         ),

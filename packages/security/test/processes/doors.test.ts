@@ -263,19 +263,20 @@ describe("a Deny by stored tags", () => {
     );
   });
 
-  test("is explained for a snapshot by the real bucket's policy, and by the tags of that moment", async () => {
+  test("is explained for a snapshot by the real bucket's policy, by the tags of that moment, and by those of today", async () => {
     const { buckets, snapshots, access } = cluster.admin;
     const policies = { user: statements, group: statements, session: statements, bucket: [] };
     const { bucket: own, user: who } = await install({ policies, requests: [] });
     const put = (path, level) => cluster.admin.put(`${own}/${path}`, "", tagged(`level=${level}`));
-    await Promise.all([put("open", "open"), put("secret", "secret"), put("hidden", "open")]);
+    await Promise.all([put("open", "open"), put("secret", "secret"), put("hidden", "open"), put("since", "open")]);
     const { readAs } = await snapshots.create(own);
-    await Promise.all([put("open", "secret"), put("secret", "open")]);
+    await Promise.all([put("open", "open"), put("since", "secret"), put("secret", "open")]);
     const hiding = { Effect: "Deny", Principal: "*", Action: "s3:GetObject", Resource: `arn:aws:s3:::${own}/hidden` };
     await buckets.setSettings(own, { policy: textOf([hiding]) });
     const may = async (path, action = "GetObject") =>
       (await access.check({ who, action, resource: `${readAs}/${path}` })).allowed;
     expect([await may("open"), await may("secret"), await may("hidden")]).toEqual([true, false, false]);
+    expect(await may("since")).toBe(false);
     expect(await may("open", "PutObject")).toBe(false);
   });
 
@@ -552,23 +553,32 @@ describe.each([undefined, "enabled"])("a snapshot, with versioning %s,", (versio
     return key;
   }
 
+  const opening = (id) => [
+    allow(current, ofBucket, toAll),
+    allow(older, ofBucket, { ...toAll, Condition: { StringEquals: { "s3:VersionId": id } } }),
+  ];
   const grants: [name: string, own: object[], shared: object[], reads: boolean, lists: boolean][] = [
     ["both kinds of actions", [allow([...current, ...older], ofBucket)], [], true, true],
-    ["the bucket's policy", [], [allow([...current, ...older], ofBucket, toAll)], true, true],
+    ["a public policy", [], [allow([...current, ...older], ofBucket, toAll)], false, false],
+    ["a public policy for snapshots", [], opening("snapshot"), true, true],
+    ["a public policy for this one", [], opening("snapshot/then"), true, true],
+    ["a public policy for another", [], opening("snapshot/other"), false, false],
     ["actions on current files", [allow(current, "*")], [], false, false],
     ["actions on versions", [allow(older, "*")], [], Boolean(versioning), true],
     ["its own name", [allow("s3:*", arn("BUCKET--then*"))], [], false, false],
     ["the user's Deny", [everything, deny(older, ofBucket)], [], false, false],
     ["the bucket's Deny", [everything], [deny(older, ofBucket, toAll)], false, false],
     ["a Deny of current files", [everything], [deny("s3:GetObject", ofBucket, toAll)], Boolean(versioning), true],
-    ["an Allow by its tags", [ifLevel("Allow", "open", "s3:*")], [], true, false],
+    ["an Allow by its tags", [ifLevel("Allow", "open", "s3:*")], [], Boolean(versioning), false],
     ["a Deny by its tags", [everything, ifLevel("Deny", "open", "s3:*")], [], false, true],
   ];
   /** CI tries each rule once, and both settings only where versioning changes the answer. */
   const inCi = versioning
     ? ["actions on versions", "a Deny of current files", "a Deny by its tags"]
     : [
-        "the bucket's policy",
+        "a public policy",
+        "a public policy for this one",
+        "a public policy for another",
         "actions on current files",
         "actions on versions",
         "its own name",
@@ -610,7 +620,7 @@ describe.each([undefined, "enabled"])("a snapshot, with versioning %s,", (versio
   if (isSoak || !versioning)
     test("is closed to the public, and open to a key as far as its rules go", async () => {
       await cluster.admin.buckets.setSettings(bucket, { acl: "public-read" });
-      await grant([], [allow(current, ofBucket, toAll)]);
+      await grant([], [allow([...current, ...older], ofBucket, toAll)]);
       const { keys } = cluster.admin;
       await keys.create("anonymous", { allow: [`read,list:${bucket}`] });
       for (const prefix of ["a", "b"]) {
@@ -627,7 +637,32 @@ describe.each([undefined, "enabled"])("a snapshot, with versioning %s,", (versio
       for (const rest of [path, `${path}?versionId=null`, `${path}?tagging`, "missing", "", "?versions"])
         expect([rest, await statusOf(`${target.bucket}/${rest}`)]).toEqual([rest, 403]);
       await keys.delete("anonymous");
+      await grant([], opening("snapshot/then"));
+      await waitUntil("it is open", async () => (await statusOf(`${target.bucket}/${path}`)) === 200);
     });
+
+  test("gives a file only while its present tags allow that too", async () => {
+    const { admin } = cluster;
+    const file = `${bucket}/later.bin`;
+    const { versionId } = (await admin.put(file, contentOf("later.bin"))).file;
+    // In place, as S3 does it.
+    const inPlace = versioning && { versionId };
+    const { readAs } = await admin.snapshots.create(bucket, { name: "untagged" });
+    const key = await grant([everything, ifLevel("Deny", "secret", "s3:*")], []);
+    await using fs = await open(key);
+    const later = { bucket: readAs, folder: "", path: "later.bin" };
+    const reads = async () => [await s3Door(s3At(url, key)).get(later), await sdkDoor(fs).get(later)];
+    expect(await reads()).toEqual([true, true]);
+    const handle = await fs.open(`${readAs}/later.bin`);
+    await admin.setAttributes(file, tagged("level=secret").attributes, inPlace);
+    expect(await reads()).toEqual([false, false]);
+    const denied = { code: "permission_denied" };
+    await expect(handle.read({ offset: 0, length: 10 })).rejects.toMatchObject(denied);
+    handle.close();
+    await expect(fs.snapshots.restore(file, "untagged")).rejects.toMatchObject(denied);
+    await admin.setAttributes(file, {}, inPlace);
+    expect(await reads()).toEqual([true, true]);
+  });
 
   test("does not open the chunks of a current file whose tags have since hidden it", async () => {
     const key = await grant([everything, ifLevel("Deny", "secret", "s3:GetObject")], []);

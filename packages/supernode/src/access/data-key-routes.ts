@@ -19,7 +19,9 @@ import {
   notAllowed,
   parseEncryption,
   parseSnapshotBucket,
+  presentTagsOf,
   QuorumError,
+  withPresentTags,
   requireAction,
   type Route,
   s3EnvelopeAttribute,
@@ -46,7 +48,7 @@ import {
 import { requireFileAccess, type TagCheck } from "@quorumfs/security";
 import type { ClusterState } from "../cluster/cluster-state.js";
 
-type StoredFile = Parameters<typeof openSealedAttribute>[0];
+type StoredFile = Parameters<typeof openSealedAttribute>[0] & { readonly versionId?: string | undefined };
 
 /** The named keys of this process. Using them takes the SDK, so the entry point injects this. It checks no rights. */
 export interface KeyHolder {
@@ -137,6 +139,16 @@ async function getDataKey(
   if (refusal) throw refusal;
   if (!found || envelopeOf(found.file)?.wrapped !== wrapped) return {};
   const { file, content } = found;
+  const original = checkTags && options.state.snapshotReadAs(bucket)?.bucket;
+  if (original) {
+    const tags = await presentTagsOf(original.versioning ? file.versionId : undefined, async (id) => {
+      const present = await holder.readStart(`${original.name}/${path}`, { versionId: id, length: 0 });
+      return present && Object.entries(present.file.attributes);
+    });
+    const attributes = Object.entries(file.attributes);
+    const forbidden = tags !== undefined && checkTags(withPresentTags({ attributes }, tags));
+    if (forbidden) throw forbidden;
+  }
   const dataKey = await holder.unwrap(file);
   verifyFirstSegment({ name: file.name, dataKey, parts: openSealedAttribute(file, dataKey).parts }, content);
   return { dataKey };

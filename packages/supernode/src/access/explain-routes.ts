@@ -30,6 +30,7 @@ import {
   scopeOf,
   type Semaphore,
   unaryRoute,
+  presentTagsOf,
   withExistingTags,
   withoutKeyPrefix,
 } from "@quorumfs/core";
@@ -38,6 +39,7 @@ import {
   type BucketAccess,
   type CheckAccessRequest,
   type CheckAccessResponse,
+  type FileInfo,
   IdentityServiceService,
 } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
@@ -48,7 +50,7 @@ import { requireDocument } from "./key-identity.js";
 
 export interface ExplainOptions {
   readonly state: ClusterState;
-  readonly dataNodes: Pick<DataNodes, "attributesOf">;
+  readonly dataNodes: Pick<DataNodes, "find">;
   readonly keys: AccessKeys;
   readonly knownKeys: KnownKeys;
   /** The lock that serializes all changes to the cluster. */
@@ -106,14 +108,19 @@ async function check(request: CheckAccessRequest, options: ExplainOptions): Prom
   if (shown && !/^s3:(Get|List)/.test(action))
     return { allowed: false, reason: `bucket ${bucket} is a snapshot, which is read-only`, statement: "" };
   const policy = bucket === undefined ? noPolicy : await bucketPolicyOf(shown?.bucket.name ?? bucket, options);
-  const decideOn = (one: ActionRequest) => {
+  const decideOn = (one: ActionRequest, presentTags?: string) => {
     const question = { identity, request: one, ...circumstances };
-    return shown ? decideInSnapshot(question, shown.bucket, policy) : decide(question, policy);
+    return shown ? decideInSnapshot(question, { original: shown.bucket, policy, presentTags }) : decide(question, policy);
   };
-  const storedAttributes = () =>
-    shown
-      ? options.dataNodes.attributesOf({ ...shown, bucket: shown.bucket.name, path: request.path })
-      : options.dataNodes.attributesOf(request, facts.versionId);
+  const storedTags = async (): Promise<{ attributes?: FileInfo["attributes"] | undefined; today?: string | undefined }> => {
+    const { dataNodes } = options;
+    if (!shown) return { attributes: (await dataNodes.find(request, facts.versionId))?.attributes };
+    const real = { bucket: shown.bucket.name, path: request.path };
+    const file = await dataNodes.find({ ...shown, ...real });
+    const attributesOf = async (versionId?: string) => (await dataNodes.find(real, versionId))?.attributes;
+    const today = await presentTagsOf(shown.bucket.versioning ? file?.versionId : undefined, attributesOf);
+    return { attributes: file?.attributes, today };
+  };
   const asked = {
     action,
     bucket,
@@ -121,8 +128,8 @@ async function check(request: CheckAccessRequest, options: ExplainOptions): Prom
     facts: { ...facts, namedKey: facts.kmsKeyId && withoutKeyPrefix(facts.kmsKeyId) },
   };
   const given = existingTags === undefined ? undefined : { [s3TagsAttribute]: existingTags };
-  const attributes = given ?? (dependsOnTags(asked, decideOn) ? await storedAttributes() : undefined);
-  const decision = decideOn(withExistingTags(asked, attributes));
+  const stored = !given && dependsOnTags(asked, decideOn) ? await storedTags() : {};
+  const decision = decideOn(withExistingTags(asked, given ?? stored.attributes), stored.today);
   return {
     allowed: decision.outcome === "allowed",
     reason: describeDecision(decision),

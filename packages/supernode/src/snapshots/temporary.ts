@@ -13,7 +13,7 @@ const lifeMs = 7 * dayMs;
 
 export function mayTakeTemporary(principal: Principal | undefined, bucket: string): boolean {
   const actions = ["s3:ListBucketVersions", "s3:GetObjectVersion"] as const;
-  const request = { bucket, path: "", facts: { versionId: "snapshot" }, existing: "later" } as const;
+  const request = { bucket, path: "", facts: { versionId: "snapshot", snapshot: "" }, existing: "later" } as const;
   return principal?.kind === "key" && actions.every((action) => may(principal, { ...request, action }));
 }
 

@@ -13,6 +13,7 @@ import {
 import {
   AuditServiceService,
   Consistency,
+  type FileInfo,
   FileServiceService,
   type RecordRefusalsRequest,
   ReplicaServiceService,
@@ -90,10 +91,10 @@ export class DataNodes {
   }
 
   /** @returns undefined if the version does not exist */
-  async attributesOf(
+  async find(
     file: { readonly bucket: string; readonly path: string; readonly snapshot?: string },
     versionId = "",
-  ): Promise<ReadonlyMap<string, string> | undefined> {
+  ): Promise<FileInfo | undefined> {
     const [channel, options] = [this.#nextChannel(), { timeoutMs: answerTimeoutMs }];
     try {
       const found = await (versionId || file.snapshot
@@ -103,7 +104,7 @@ export class DataNodes {
             { ...file, consistency: Consistency.CONSISTENCY_UNSPECIFIED },
             options,
           ));
-      return found.file?.attributes;
+      return found.file;
     } catch (thrown) {
       if (QuorumError.from(thrown).code === "not_found") return undefined;
       throw thrown;

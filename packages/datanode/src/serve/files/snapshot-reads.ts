@@ -4,7 +4,10 @@ import {
   type CancelSignal,
   comparePaths,
   gapOfFile,
+  isDeleteMarker,
   ListAssembly,
+  parseVersionId,
+  presentTagsOf,
   QuorumError,
   Semaphore,
   shownBy,
@@ -132,6 +135,22 @@ function lostEntryError({ bucket, path }: FileRequest, { name }: Snapshot): Quor
   return new QuorumError({
     code: "corrupt",
     message: `the record of ${bucket.name}/${path} in snapshot ${name} is lost`,
+  });
+}
+
+/** See {@link presentTagsOf}. */
+export function presentTagsOfShown(
+  shown: Value,
+  {
+    file,
+    history,
+    signal,
+  }: { readonly file: FileRequest; readonly history: VersionHistory; readonly signal: CancelSignal },
+): Promise<string | undefined> {
+  const options = { withContent: false, signal };
+  return presentTagsOf(file.bucket.versioning && snapshotFileInfo(file.path, shown).versionId, async (id) => {
+    const found = await (id ? history.version(file, parseVersionId(id), options) : history.read(file, options));
+    return found?.value.kind === "live" && !isDeleteMarker(found.value) ? found.value.attributes : undefined;
   });
 }
 

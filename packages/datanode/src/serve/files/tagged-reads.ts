@@ -3,15 +3,18 @@
  * file, so it is done only for callers whose right depends on tags.
  */
 import {
+  blockOf,
   type CallContext,
   type Clock,
   hasTwin,
   may,
   QuorumError,
+  type RequestFacts,
   sameBytes,
   Semaphore,
   type Value,
   withExistingTags,
+  withPresentTags,
 } from "@quorumfs/core";
 import { tagCheckOfRead } from "@quorumfs/security";
 import type { Buckets } from "../../cluster/buckets.js";
@@ -24,6 +27,7 @@ import { AuditedCaller } from "../audit/audited-caller.js";
 import type { FileAudit } from "../audit/file-audit.js";
 import { timeoutMsDefault } from "./call.js";
 import { checkFile } from "./requests.js";
+import { presentTagsOfShown } from "./snapshot-reads.js";
 
 export interface TaggedReadsOptions {
   readonly buckets: Buckets;
@@ -77,27 +81,43 @@ export class TaggedReads {
   mayReadChunk(bucket: string, { owner: { path }, upload, index }: ChunkKey, call: CallContext): Promise<boolean> {
     const { history, current } = this.#options;
     const { principal, signal } = call;
-    const allows = (action: "s3:GetObject" | "s3:GetObjectVersion", { attributes }: Value) =>
-      may(principal, withExistingTags({ action, bucket, path }, attributes));
+    type Tagged = Pick<Value, "attributes">;
+    const allows = (action: "s3:GetObject" | "s3:GetObjectVersion", { attributes }: Tagged, facts?: RequestFacts) =>
+      may(principal, withExistingTags({ action, bucket, path, facts }, attributes));
     return this.#withHead({ bucket, path }, call, async (head, file) => {
       if (!head) return false;
       const hasChunk = async (version: Value) =>
         (await current.open(file, version, signal)).ranges.some(
           (range) => sameBytes(range.upload, upload) && index >= range.first && index < range.first + range.count,
         );
-      const readsVersions =
-        hasTwin(file.bucket) && may(principal, { action: "s3:GetObjectVersion", bucket, path, existing: "later" });
+      const isVersioned = file.bucket.versioning !== undefined;
+      // A chunk's name does not say through which snapshot the caller has got it. The view may lack the newest.
+      const names = ["", ...(file.bucket.snapshots?.list ?? []).map(({ name }) => name)];
+      const readable = (facts: RequestFacts | undefined) =>
+        hasTwin(file.bucket) &&
+        may(principal, { action: "s3:GetObjectVersion", bucket, path, facts, existing: "later" });
+      const asVersion = isVersioned && readable(undefined);
+      const inSnapshot = names.map((snapshot) => ({ versionId: "snapshot", snapshot })).find(readable);
       // As for the record: without versioning, a policy about the file also holds in its snapshots.
+      const allowsInSnapshot = (version: Tagged) =>
+        inSnapshot !== undefined &&
+        allows("s3:GetObjectVersion", version, inSnapshot) &&
+        (isVersioned || allows("s3:GetObject", version));
       const allowsVersion = (version: Value) =>
-        allows("s3:GetObjectVersion", version) &&
-        (file.bucket.versioning !== undefined || allows("s3:GetObject", version));
-      const readsHead = allows("s3:GetObject", head) || (readsVersions && allowsVersion(head));
+        (asVersion && !blockOf(version).original && allows("s3:GetObjectVersion", version)) ||
+        allowsInSnapshot(version);
+      // Only a preserved state can have outdated tags.
+      const allowsToday = async (version: Value) => {
+        if (!blockOf(version).original) return true;
+        const tags = await presentTagsOfShown(version, { file, history, signal });
+        return tags === undefined || allowsInSnapshot(withPresentTags(version, tags));
+      };
+      const readsHead = allows("s3:GetObject", head) || allowsVersion(head);
       if (readsHead && (await hasChunk(head))) return true;
-      const older = readsVersions
-        ? history.largeEntries(file, head, { deadlineMs: () => file.deadlineMs, signal })
-        : [];
+      const older =
+        asVersion || inSnapshot ? history.largeEntries(file, head, { deadlineMs: () => file.deadlineMs, signal }) : [];
       for await (const version of older) {
-        if (allowsVersion(version) && (await hasChunk(version))) return true;
+        if (allowsVersion(version) && (await hasChunk(version)) && (await allowsToday(version))) return true;
       }
       if (!readsHead) return false;
       throw new QuorumError({ code: "not_found", message: "no version that the caller may read has the chunk" });

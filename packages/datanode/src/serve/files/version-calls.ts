@@ -10,6 +10,7 @@ import {
   QuorumError,
   type Random,
   snapshotBucketName,
+  withPresentTags,
   type Value,
   type VersionChange,
   versionIdText,
@@ -46,7 +47,7 @@ import type { FileChanges } from "./file-changes.js";
 import { contentFields, manifestTagOf } from "./known-manifest.js";
 import { checkFile, listQuery, type MutationParams, parseMutation, refuseDryRun } from "./requests.js";
 import { ciphertextRefusal, fileInfo, gapsFor, voteOf, withRequestId } from "./responses.js";
-import { snapshotFileInfo, type SnapshotReads } from "./snapshot-reads.js";
+import { presentTagsOfShown, snapshotFileInfo, type SnapshotReads } from "./snapshot-reads.js";
 import { asPromise, startCancellable } from "../../content/files/current-file.js";
 import type { ReadOptions, VersionHistory } from "../../content/files/history.js";
 import {
@@ -117,6 +118,7 @@ export class VersionCalls {
     if (!found) throw versionNotFound(displayName, versionId || undefined);
     const { value, holders, place, isEntry = false } = found;
     if (blockOf(value).isMarker) throw deleteMarkerError(displayName, blockOf(value));
+    if (snapshot !== undefined && scope.call.checkTags) await this.#checkPresentTags(path, value, scope);
     const refusal = withContent && ciphertextRefusal(request, value);
     if (refusal) throw refusal;
     return {
@@ -140,6 +142,10 @@ export class VersionCalls {
     try {
       if (change.kind === "amend") change = await this.#keepingHiddenTags(change, request, scope);
       const snapshot = request.snapshot === undefined ? undefined : await snapshots.toRestore(file, request.snapshot);
+      if (snapshot && call.checkTags) {
+        const shown = await snapshots.read(file, snapshot.name, { withContent: false, signal });
+        if (shown) await this.#checkPresentTags(file.path, shown.value, scope);
+      }
       const changed =
         bucket.versioning || snapshot
           ? await changes.change({ ...file, change, snapshot, checkTarget: call.checkTags }, signal)
@@ -152,6 +158,14 @@ export class VersionCalls {
     } catch (thrown) {
       throw withRequestId(QuorumError.from(thrown), params.requestId);
     }
+  }
+
+  /** @throws QuorumError `permission_denied` if the tags that a snapshot's file has today forbid the call */
+  async #checkPresentTags(path: string, shown: Value, scope: CallScope): Promise<void> {
+    const { history } = this.#options;
+    const tags = await presentTagsOfShown(shown, { file: fileOf(path, scope), history, signal: scope.signal });
+    const forbidden = tags !== undefined && scope.call.checkTags?.(withPresentTags(shown, tags));
+    if (forbidden) throw forbidden;
   }
 
   /** New attributes cannot be meant to remove the tags or the ACL if the caller may not see those. */
