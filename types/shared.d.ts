@@ -439,6 +439,10 @@ export declare const eventKinds: {
     readonly severity: "info";
     readonly meaning: "A client certificate was issued for an access key.";
   };
+  readonly "node.confirmed": {
+    readonly severity: "info";
+    readonly meaning: "An operator has accepted a DataNode that had joined through a revoked key.";
+  };
   readonly "token.created": {
     readonly severity: "info";
     readonly meaning: "A join token was created.";
@@ -975,6 +979,8 @@ interface RequestFacts {
   readonly maxKeys?: string | undefined;
   /** Empty for a request about versions that names none. */
   readonly versionId?: string | undefined;
+  /** The name of the snapshot that is read; empty if it is not known which. */
+  readonly snapshot?: string | undefined;
   readonly acl?: string | undefined;
   readonly copySource?: string | undefined;
   readonly metadataDirective?: string | undefined;
@@ -2994,6 +3000,13 @@ export interface RevocationResult {
     /** Those that still work: the caller's, the machines', the last operator's, and those before `madeSince`. */
     readonly kept: readonly string[];
   };
+  /** The servers that may have joined with a token of this key, or of one that it has made. Absent if there are none. */
+  readonly joined?: {
+    /** They stay members, and suspect until they are confirmed or removed. */
+    readonly nodes: readonly number[];
+    /** The IP addresses that SuperNodes have joined from. */
+    readonly superNodes: readonly string[];
+  };
 }
 export interface RevocationsOptions extends OperationOptions {
   /**
@@ -3114,6 +3127,8 @@ export interface AccessKeys {
    * @throws QuorumError `unavailable` if no node could be reached
    */
   revoke(name: string, options?: RevokeOptions): Promise<RevocationResult>;
+  /** Accepts DataNodes that {@link revoke} has named as the cluster's own. Other ids are ignored. */
+  confirmNodes(ids: readonly number[], options?: OperationOptions): Promise<void>;
   /**
    * Waits until all servers enforce the keys, groups and named policies as they are now, for about 14 seconds at
    * most. It brings them to the DataNodes that this client reaches and the SuperNode does not.
@@ -3391,6 +3406,22 @@ export interface GroupInfo {
   /** Its members are refused everything. If {@link Access.setGroup} omits this, it stays as it is. */
   readonly disabled?: boolean | undefined;
 }
+/** What `quorumfs apply` has recorded about one file. */
+export interface AppliedFile {
+  /** The name that the file gives itself, or else the last part of its path. */
+  readonly name: string;
+  readonly isNamed: boolean;
+  /** The machine and the path that it was last applied from; empty for standard input. */
+  readonly place: string;
+  /** All buckets that it declares. */
+  readonly buckets: readonly string[];
+  /** `kind` is `bucket`, `key`, `role`, `group` or `policy`. The format of `text` is private to the command line. */
+  readonly grants: readonly {
+    readonly kind: string;
+    readonly name: string;
+    readonly text: string;
+  }[];
+}
 export interface SetDocumentOptions extends RevisionOptions {
   /** Only reports whether it would change. */
   readonly dryRun?: boolean | undefined;
@@ -3450,6 +3481,15 @@ export interface Access {
   setGroup(name: string, group: Partial<Omit<GroupInfo, "name">>, options?: SetDocumentOptions): Promise<boolean>;
   /** @returns whether it existed. @throws QuorumError `precondition_failed` while it has members, or a role maps to it */
   deleteGroup(name: string, options?: SetDocumentOptions): Promise<boolean>;
+  /** By id. A caller that is no operator gets only those that are about nothing but buckets which it administers. */
+  appliedFiles(options?: OperationOptions): Promise<ReadonlyMap<string, AppliedFile>>;
+  /** Stores a record, if one is given, in place of those with the ids in `replaces`. It changes no right. */
+  setAppliedFile(
+    file: AppliedFile | undefined,
+    options: OperationOptions & {
+      readonly replaces: readonly string[];
+    },
+  ): Promise<void>;
   /** How a request would be decided, as of now. It sends no request to the file. */
   check(question: AccessQuestion, options?: OperationOptions): Promise<AccessAnswer>;
   /** Lists the principals with access to a bucket: `anonymous`, then the groups, then the keys. */
@@ -4526,6 +4566,8 @@ export interface ClusterStatus {
     readonly bucket: string;
     readonly problem: string;
   }[];
+  /** The DataNodes that may have joined through a revoked key, until they are confirmed or removed. Absent if none. */
+  readonly suspectNodes?: readonly number[];
   /** N: the number of replicas of each file. */
   readonly replicas: number;
   /** The scheme that new buckets get, such as `6+3`. Absent if they get N copies. */

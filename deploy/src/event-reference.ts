@@ -72,6 +72,7 @@ const advice: Readonly<Record<EventKind, string>> = {
   "session.revoked": "",
   "policy.changed": "",
   "group.changed": "",
+  "node.confirmed": "",
   "token.created": "",
   "repair.started": "",
   "repair.completed": "",

@@ -121,6 +121,7 @@ export type {
   AccessQuestion,
   BucketAccessInfo,
   GroupInfo,
+  AppliedFile,
   NamedPolicy,
   SetDocumentOptions,
 } from "./admin/access.js";

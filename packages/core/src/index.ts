@@ -106,7 +106,7 @@ export {
   type Right,
   rights,
 } from "./access/access-rule.js";
-export { isBasicPolicy, withPublicAccess } from "./access/bucket-policy.js";
+export { isBasicPolicy, withAnonymousRules, withPublicAccess } from "./access/bucket-policy.js";
 export {
   actionsToChange,
   actionsToRead,
@@ -270,7 +270,7 @@ export {
   toMinioPolicy,
   uncappedBucketPolicy,
 } from "./policy/minio-policies.js";
-export { compilePolicy, compileStoredPolicy } from "./policy/policy.js";
+export { compilePolicy, compileStoredPolicy, statementsOf } from "./policy/policy.js";
 export {
   type ActionRequest,
   claimsMax,

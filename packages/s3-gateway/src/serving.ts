@@ -66,6 +66,7 @@ export function servingOf(options: ServingOptions): Serving {
     encryptsByDefault,
     region,
     refusesExistingBuckets,
+    credentials,
     refusalReasons: new FailureLog(parts),
   };
   const proxies = parseTrustedProxies(config.trustedProxies);

@@ -1,6 +1,6 @@
 /** The access key and the buckets that the settings ask for, so that a container is usable without a second step. */
 import type { QuorumFs } from "@quorumfs/client";
-import { type Log, QuorumError } from "@quorumfs/core";
+import { isMinioDefaultPair, type Log, QuorumError } from "@quorumfs/core";
 import type { ServerConfig } from "./config.js";
 import { createDefaultBuckets } from "./minio/default-buckets.js";
 import { setOpenIdRoles } from "./minio/openid.js";
@@ -22,7 +22,8 @@ export async function createKeyAndBuckets(
   const existingBuckets = new Set((await cluster.buckets.list({ internal: true })).map(({ name }) => name));
   for (const name of new Set(buckets)) if (!existingBuckets.has(name)) await cluster.buckets.create(name);
   if (!firstKey) return;
-  const pair = { accessKey: firstKey.accessKey, secretKey: firstKey.secretKey.reveal() };
+  const given = { accessKey: firstKey.accessKey, secretKey: firstKey.secretKey.reveal() };
+  const pair = { ...given, ...(isMinioDefaultPair(given) && { loopbackOnly: false }) };
   const keys = await cluster.keys.list();
   const skip = (reason: string) => log.warn("server.key-not-set", { key: keyName, reason });
   const owner = keys.find(

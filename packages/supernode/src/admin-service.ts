@@ -8,6 +8,7 @@ import {
   type SchemeUse,
   type SchemeUses,
 } from "@quorumfs/proto";
+import type { AccessKeys } from "./access/access-keys.js";
 import { callerKeyOf, visibleBuckets, visibleCluster } from "./access/visible.js";
 import type { Buckets } from "./buckets/buckets.js";
 import type { Deletion } from "./buckets/deletion.js";
@@ -25,6 +26,7 @@ export interface AdminServiceOptions {
   readonly deletion: Deletion;
   readonly driver: LayoutDriver;
   readonly scheduler: SnapshotScheduler;
+  readonly keys: Pick<AccessKeys, "suspectNodes">;
   readonly initialNodes: number;
   readonly version: string;
   readonly startedAtMs: number;
@@ -93,6 +95,7 @@ function statusFor(principal: Principal | undefined, options: AdminServiceOption
     authorityExpiresAtMs: options.authorityExpiresAtMs,
     askedToSurvive: options.askedToSurvive,
     failingSchedules: problems.size > 0 ? { problems } : undefined,
+    suspectNodes: options.keys.suspectNodes().map(({ id }) => id),
   };
 }
 

@@ -1,5 +1,7 @@
 import { type Clock, duplexRoute, type Route, serverStreamRoute, unaryRoute, sharerOf } from "@quorumfs/core";
 import { ClusterServiceService } from "@quorumfs/proto";
+import type { AccessState } from "./access/access-state.js";
+import { requireUnsuspected } from "./access/suspect-nodes.js";
 import type { ClusterState } from "./cluster/cluster-state.js";
 import { requireConfirmed, requireFollowable } from "./cluster/confirmation.js";
 import { LoadReports } from "./load-reports.js";
@@ -15,6 +17,7 @@ export interface ClusterServiceOptions {
   readonly heartbeats: Heartbeats;
   readonly queries: StateQueries;
   readonly loadsEveryMs: number;
+  readonly access: AccessState;
   readonly relayPort: () => number | undefined;
   readonly clock: Clock;
   /** Aborted when the SuperNode stops. */
@@ -27,9 +30,11 @@ export function clusterRoutes(options: ClusterServiceOptions): readonly Route[] 
   const { join, heartbeat, watchLayout, getFileSystemState, listFilesOnNode } = ClusterServiceService;
   const reports = new LoadReports(options);
   return [
-    unaryRoute(join, (request, { principal }) =>
-      joins.join(request, principal?.kind === "datanode" ? principal.certificateId : ""),
-    ),
+    unaryRoute(join, async (request, { principal }) => {
+      const certificateId = principal?.kind === "datanode" ? principal.certificateId : "";
+      requireUnsuspected(options.access, certificateId, state.members);
+      return joins.join(request, certificateId);
+    }),
     duplexRoute(heartbeat, (stream, call) => heartbeats.serve(stream, call)),
     serverStreamRoute(watchLayout, ({ position, revision, loads }, call) => {
       requireFollowable(state, position);

@@ -19,6 +19,7 @@ import type { Metrics } from "@quorumfs/service/metrics";
 import type { ProcessFacts, VolumeMeasurement } from "@quorumfs/service/process";
 import { AccessKeys } from "./access/access-keys.js";
 import { accessRoutes } from "./access/access-routes.js";
+import { appliedFileRoutes } from "./access/applied-files.js";
 import { awaitKeysRoute } from "./access/await-keys.js";
 import { dataKeyRoutes, type KeyHolder } from "./access/data-key-routes.js";
 import { Documents } from "./access/documents.js";
@@ -241,6 +242,8 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     disk,
     commit: (writes) => state.apply({}, writes),
     isBlocked: blockTestOf(state, settingsOf),
+    hasBucket: (name) => state.bucket(name) !== undefined,
+    members: () => state.members,
     isShared: () => state.buckets.some(({ site }) => site?.withUsers),
     newChangeId: (isRevocation) => newChangeId(state.buckets, { random, isRevocation }),
     changes,
@@ -259,6 +262,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     log,
   });
   const deletion = new Deletion({
+    keys,
     auditModes,
     state,
     changes,
@@ -331,6 +335,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const relaysTo = () => relayedNodes(state, { address: address(), hostName: options.hostName });
   const routes = [
     ...clusterRoutes({
+      access: keys.state,
       state,
       joins,
       heartbeats,
@@ -348,6 +353,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       deletion,
       driver,
       scheduler,
+      keys,
       initialNodes,
       version,
       startedAtMs: clock.wallMs(),
@@ -368,6 +374,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     ...targets.routes,
     jobRateRoute({ state, changes, notice }),
     ...protectionRoutes({ state, changes, layoutChanges, driver, roster, notice }),
+    ...appliedFileRoutes({ access: keys.state, changes }),
     ...accessRoutes({
       keys,
       documents,
@@ -444,7 +451,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       void usage.record();
       void policies.follow(stopping.signal);
       void keys.closeDefaultPair(stopping.signal);
-      void followBlocks({ state, access: keys.state, changes, stopping: stopping.signal });
+      void followBlocks({ state, keys, changes, stopping: stopping.signal });
       void new SnapshotUpkeep({ ...snapshotOptions, snapshots }).run();
       void scheduler.run();
       schedule?.start();

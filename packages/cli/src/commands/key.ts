@@ -261,20 +261,36 @@ const revoke = command({
   async run({ operands: [name = ""], values: { since } }, context) {
     const madeSince = since === undefined ? undefined : dateAt(parseMoment("since", since, context.clock));
     await using cluster = await context.connect(context.config, { connectFromCache: true });
-    const { unreached, made } = await cluster.keys.revoke(name, { ...operationOptions(context), madeSince });
+    const { unreached, made, joined } = await cluster.keys.revoke(name, { ...operationOptions(context), madeSince });
     const text = factBlock(`access key ${name} revoked`, [
       ["also revoked", made?.revoked],
       ["disabled", made?.disabled],
       ["still works", made?.kept],
+      ["suspect DataNodes", joined?.nodes.map(String)],
+      ["suspect SuperNodes", joined?.superNodes],
     ]);
-    await context.printer.one({ name, revoked: true, unreached, ...(made && { made }) }, text);
+    await context.printer.one(
+      { name, revoked: true, unreached, ...(made && { made }), ...(joined && { joined }) },
+      text,
+    );
     if (made)
       context.printer.note(
         `${name} has made these keys. \`quorumfs key rotate\` brings a revoked one back, and \`quorumfs key enable\` a disabled one.`,
       );
+    if (joined?.nodes.length)
+      context.printer.note(
+        `These DataNodes may have joined with a token of ${name}, and still get files. Find them in \`quorumfs node list\`, ` +
+          "and run `quorumfs node confirm ID` for each that is yours, and `quorumfs node remove ID` for the others.",
+      );
+    if (joined?.superNodes.length)
+      context.printer.note(
+        `SuperNodes at these addresses have joined with a token of ${name}, and know all secrets. If one is not yours, ` +
+          "remove it, replace the authority, and rotate all keys.",
+      );
     if (unreached.includes(0))
       context.printer.note(
-        "Its service accounts have ended. Other keys that it has made work until a SuperNode is back.",
+        "Its service accounts have ended. Other keys that it has made work until a SuperNode is back. " +
+          "`quorumfs doctor` then names the DataNodes that have joined with its tokens.",
       );
     if (name === anonymousName) {
       context.printer.note(

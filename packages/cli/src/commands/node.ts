@@ -151,6 +151,28 @@ const trust = command({
   },
 });
 
+const confirmNodes = command({
+  names: ["confirm"],
+  operands: "<id..>",
+  shape: "ID...",
+  describe: "Accept DataNodes as yours that have joined through an access key that was revoked",
+  details: "The name of a machine, in place of an id, stands for all its DataNodes.",
+  options: {},
+  examples: [["$0 node confirm 4", "key revoke or doctor has named node 4, and you know its machine"]],
+  async run({ operands }, context) {
+    const cluster = await context.cluster();
+    const call = operationOptions(context);
+    const [nodes, { suspectNodes = [] }] = await Promise.all([cluster.nodes(call), cluster.status(call)]);
+    const ids = operands.flatMap((name) => idsOf(name, nodes)).filter((id) => suspectNodes.includes(id));
+    if (ids.length === 0) {
+      const message = `no DataNode named ${operands.join(" or ")} needs a confirmation; see quorumfs doctor`;
+      throw new QuorumError({ code: "precondition_failed", message });
+    }
+    await cluster.keys.confirmNodes(ids, call);
+    await context.printer.one({ confirmed: ids }, `node ${ids.join(", ")} confirmed`);
+  },
+});
+
 async function change(
   context: Context,
   request: {
@@ -217,6 +239,6 @@ function checkNodes(changes: readonly NodeChange[], nodes: readonly NodeInfo[]):
 
 export const node = group({
   name: "node",
-  describe: "List DataNodes, ask if they may stop, and drain, remove, replace or trust them",
-  commands: [list, mayStop, drain, activate, remove, replace, trust],
+  describe: "List DataNodes, ask if they may stop, and drain, remove, replace, trust or confirm them",
+  commands: [list, mayStop, drain, activate, remove, replace, trust, confirmNodes],
 });

@@ -144,6 +144,8 @@ export interface AccessKeys {
    * @throws QuorumError `unavailable` if no node could be reached
    */
   revoke(name: string, options?: RevokeOptions): Promise<RevocationResult>;
+  /** Accepts DataNodes that {@link revoke} has named as the cluster's own. Other ids are ignored. */
+  confirmNodes(ids: readonly number[], options?: OperationOptions): Promise<void>;
   /**
    * Waits until all servers enforce the keys, groups and named policies as they are now, for about 14 seconds at
    * most. It brings them to the DataNodes that this client reaches and the SuperNode does not.
@@ -230,6 +232,9 @@ export function accessKeysOf(watch: AccessKeyWatch & ListRevocationsDeps): Acces
       if (name !== anonymousName) return revoke(watch, name, options);
       await setEnabled(control, { name, enabled: false }, options);
       return { unreached: [] };
+    },
+    async confirmNodes(ids, options = {}) {
+      await control.ask(AccessServiceService.confirmNodes, { nodes: [...ids] }, options);
     },
     confirm: (options = {}) => confirmKeys(watch, options),
     revocations: (options = {}) => listRevocations(watch, options),

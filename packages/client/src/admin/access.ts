@@ -26,6 +26,19 @@ export interface GroupInfo {
   readonly disabled?: boolean | undefined;
 }
 
+/** What `quorumfs apply` has recorded about one file. */
+export interface AppliedFile {
+  /** The name that the file gives itself, or else the last part of its path. */
+  readonly name: string;
+  readonly isNamed: boolean;
+  /** The machine and the path that it was last applied from; empty for standard input. */
+  readonly place: string;
+  /** All buckets that it declares. */
+  readonly buckets: readonly string[];
+  /** `kind` is `bucket`, `key`, `role`, `group` or `policy`. The format of `text` is private to the command line. */
+  readonly grants: readonly { readonly kind: string; readonly name: string; readonly text: string }[];
+}
+
 export interface SetDocumentOptions extends RevisionOptions {
   /** Only reports whether it would change. */
   readonly dryRun?: boolean | undefined;
@@ -89,6 +102,13 @@ export interface Access {
   setGroup(name: string, group: Partial<Omit<GroupInfo, "name">>, options?: SetDocumentOptions): Promise<boolean>;
   /** @returns whether it existed. @throws QuorumError `precondition_failed` while it has members, or a role maps to it */
   deleteGroup(name: string, options?: SetDocumentOptions): Promise<boolean>;
+  /** By id. A caller that is no operator gets only those that are about nothing but buckets which it administers. */
+  appliedFiles(options?: OperationOptions): Promise<ReadonlyMap<string, AppliedFile>>;
+  /** Stores a record, if one is given, in place of those with the ids in `replaces`. It changes no right. */
+  setAppliedFile(
+    file: AppliedFile | undefined,
+    options: OperationOptions & { readonly replaces: readonly string[] },
+  ): Promise<void>;
   /** How a request would be decided, as of now. It sends no request to the file. */
   check(question: AccessQuestion, options?: OperationOptions): Promise<AccessAnswer>;
   /** Lists the principals with access to a bucket: `anonymous`, then the groups, then the keys. */
@@ -129,6 +149,11 @@ export function accessOf(deps: RevocationDeps): Access {
     setGroup: (name, { allow = [], policies = [], disabled }, options) =>
       set({ kind: "group", name, text: JSON.stringify({ rules: allow, policies, disabled } satisfies Group) }, options),
     deleteGroup: (name, options) => set({ kind: "group", name, text: "" }, options),
+    appliedFiles: async (options = {}) => (await control.ask(service.listAppliedFiles, {}, options)).files,
+    async setAppliedFile(given, { replaces, ...options }) {
+      const file = given && { ...given, buckets: [...given.buckets], grants: [...given.grants] };
+      await control.ask(service.setAppliedFile, { file, replaces: [...replaces] }, options);
+    },
     async check({ who, action, resource = "", context = {} }, options = {}) {
       const [bucket = "", ...path] = resource.split("/");
       const request = { who, action, bucket, path: path.join("/"), context: new Map(Object.entries(context)) };

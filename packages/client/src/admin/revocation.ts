@@ -51,6 +51,13 @@ export interface RevocationResult {
     /** Those that still work: the caller's, the machines', the last operator's, and those before `madeSince`. */
     readonly kept: readonly string[];
   };
+  /** The servers that may have joined with a token of this key, or of one that it has made. Absent if there are none. */
+  readonly joined?: {
+    /** They stay members, and suspect until they are confirmed or removed. */
+    readonly nodes: readonly number[];
+    /** The IP addresses that SuperNodes have joined from. */
+    readonly superNodes: readonly string[];
+  };
 }
 
 export interface RevocationsOptions extends OperationOptions {
@@ -93,11 +100,12 @@ export async function revoke(
   // A caller that revokes its own key is refused by the nodes that know it already.
   const unreached = failures.filter(({ error }) => error.code !== "permission_denied").map(({ node }) => node);
   if (isAccepted) {
-    const { revokedAccounts, disabledKeys, keptKeys } = answer;
+    const { revokedAccounts, disabledKeys, keptKeys, suspectNodes: nodeIds, suspectSuperNodes: superNodes } = answer;
     const hasMade = revokedAccounts.length + disabledKeys.length + keptKeys.length > 0;
     return {
       unreached,
       ...(hasMade && { made: { revoked: revokedAccounts, disabled: disabledKeys, kept: keptKeys } }),
+      ...(nodeIds.length + superNodes.length > 0 && { joined: { nodes: nodeIds, superNodes } }),
     };
   }
   if (failures.length < answers.length) return { unreached: [0, ...unreached] };

@@ -20,6 +20,8 @@ export interface ClusterStatus {
   readonly outdated?: true;
   /** The buckets whose snapshot schedule has failed at its last attempt. Absent if there are none. */
   readonly failingSchedules?: readonly { readonly bucket: string; readonly problem: string }[];
+  /** The DataNodes that may have joined through a revoked key, until they are confirmed or removed. Absent if none. */
+  readonly suspectNodes?: readonly number[];
   /** N: the number of replicas of each file. */
   readonly replicas: number;
   /** The scheme that new buckets get, such as `6+3`. Absent if they get N copies. */
@@ -69,6 +71,7 @@ export function toClusterStatus(response: GetStatusResponse): ClusterStatus {
     ...(response.failingSchedules && {
       failingSchedules: [...response.failingSchedules.problems].map(([bucket, problem]) => ({ bucket, problem })),
     }),
+    ...(response.suspectNodes.length > 0 && { suspectNodes: response.suspectNodes }),
     replicas: cluster.replicas,
     ...(cluster.defaultStore?.scheme && { defaultScheme: schemeName(cluster.defaultStore.scheme) }),
     ...(response.askedToSurvive !== undefined && { askedToSurvive: response.askedToSurvive }),

@@ -146,6 +146,10 @@ export const eventKinds = {
   "policy.changed": { severity: "info", meaning: "A named policy was created, replaced or deleted." },
   "group.changed": { severity: "info", meaning: "A group was created, changed or deleted." },
   "key.certified": { severity: "info", meaning: "A client certificate was issued for an access key." },
+  "node.confirmed": {
+    severity: "info",
+    meaning: "An operator has accepted a DataNode that had joined through a revoked key.",
+  },
   "token.created": { severity: "info", meaning: "A join token was created." },
   "repair.started": { severity: "info", meaning: "A DataNode is behind the others and is catching up." },
   "repair.completed": { severity: "info", meaning: "A DataNode is back in sync." },

@@ -82,6 +82,17 @@ export function checkRootAccounts({ earlierRootAccounts = [] }: Facts): readonly
   ];
 }
 
+/** Such a node gets files like any other, and only the owner can tell whose it is. */
+export function checkSuspectNodes({ status }: Facts): readonly CheckResult[] {
+  return (status.suspectNodes ?? []).map((id) => {
+    const address = status.nodes.find((node) => node.id === id)?.address;
+    return error(
+      `node ${id} at ${address} may have joined through an access key that was revoked`,
+      `if it is yours, run quorumfs node confirm ${id}; else quorumfs node remove ${id}`,
+    );
+  });
+}
+
 function isOnThisMachine(address: string): boolean {
   return isLoopback(address.replace(/:\d+$/, "").replace(/^\[(.*)\]$/, "$1"));
 }

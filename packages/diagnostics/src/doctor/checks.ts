@@ -26,7 +26,7 @@ import { checkLinks } from "./check-links.js";
 import { checkPolicies } from "./check-policies.js";
 import { checkQuarantine } from "./check-quarantine.js";
 import { checkShards } from "./check-shards.js";
-import { checkPassword, checkRootAccounts, checkTls } from "./check-tls.js";
+import { checkPassword, checkRootAccounts, checkSuspectNodes, checkTls } from "./check-tls.js";
 import { checkZones } from "./check-zones.js";
 import type { Facts } from "./facts.js";
 import type { Finding, CheckResult } from "./finding.js";
@@ -59,6 +59,7 @@ const checks: Readonly<Record<string, (facts: Facts) => readonly CheckResult[]>>
   files: checkFileDescriptors,
   tls: checkTls,
   password: (facts) => [...checkPassword(facts), ...checkRootAccounts(facts)],
+  joins: checkSuspectNodes,
   policies: checkPolicies,
   minio: checkMinioRules,
   versions: checkVersions,

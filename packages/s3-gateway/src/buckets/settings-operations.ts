@@ -1,6 +1,7 @@
 /** A bucket's policy, public access block, CORS rules and tags, translated between S3's documents and the cluster's. */
 import { isUtf8 } from "node:buffer";
 import {
+  type AccessRule,
   actionsToChange,
   auditNameOf,
   type BucketSettings,
@@ -19,6 +20,7 @@ import {
   takesMinioPolicy,
   toMinioBucketPolicy,
   uncappedBucketPolicy,
+  withAnonymousRules,
 } from "@quorumfs/core";
 import { type Answer, noContent } from "../http/answer.js";
 import { element, text, xmlDocument } from "../http/xml.js";
@@ -171,25 +173,55 @@ function policyAsSaved(policy: string, call: Call, settings: BucketSettings): st
   return isClientOfMinio(call) ? uncappedBucketPolicy(policy) : policy;
 }
 
-export const bucketPolicy = operationsFor("policy", {
+const storedPolicy = operationsFor("policy", {
   parse: policyToStore,
-  answer: (policy, call, settings) => ({
-    status: 200,
-    headers: { "Content-Type": "application/json" },
-    body: Buffer.from(policyAsSaved(policy, call, settings)),
-  }),
+  answer: (policy, call, settings) => policyAnswer(policyAsSaved(policy, call, settings)),
   invalid: "MalformedPolicy",
   missing: ["NoSuchBucketPolicy", "The bucket policy does not exist"],
   putStatus: 204,
 });
 
-/** Like Ceph and MinIO, this also answers for a bucket without a policy, which its ACL may have made public. */
+function policyAnswer(policy: string): Answer {
+  return { status: 200, headers: { "Content-Type": "application/json" }, body: Buffer.from(policy) };
+}
+
+/** S3 clients know no key `anonymous`. So they see its rules as a part of the policy, and replace them with it. */
+export const bucketPolicy: typeof storedPolicy = {
+  async get(call) {
+    const rules = anonymousRulesFor(call);
+    if (rules.length === 0) return storedPolicy.get(call);
+    const settings = await settingsOf(call);
+    await call.access.require(call.access.request({}));
+    const saved = settings.policy && policyAsSaved(settings.policy, call, settings);
+    return policyAnswer(withAnonymousRules(saved, call.bucket, rules));
+  },
+  put: (call) => endingAnonymousRules(call, storedPolicy.put),
+  delete: (call) => endingAnonymousRules(call, storedPolicy.delete),
+};
+
+async function endingAnonymousRules(call: Call, change: (call: Call) => Promise<Answer>): Promise<Answer> {
+  const answer = await change(call);
+  if (anonymousRulesFor(call).length === 0) return answer;
+  await call.access.require(call.access.request({}));
+  await call.fs.keys.removeAnonymousRules(call.bucket);
+  return answer;
+}
+
+/** The SuperNode has left out those that a public access block overrides. */
+function anonymousRulesFor({ context, bucket }: Call): readonly AccessRule[] {
+  return context.credentials.anonymousRules.filter((rule) => rule.bucket === bucket);
+}
+
+/** Like Ceph and MinIO, this also answers for a bucket without a policy, which may be public in another way. */
 export async function getBucketPolicyStatus(call: Call): Promise<Answer> {
   const { access, bucket, context } = call;
   const { settings, honorsAcls } = await context.settings.of(await call.bucketInfo());
   await access.require(access.request({}));
   const { policy, acl } = settings;
-  const isPublic = (policy !== undefined && isPolicyPublic(policy, bucket)) || (honorsAcls && isPublicAcl(acl));
+  const isPublic =
+    (policy !== undefined && isPolicyPublic(policy, bucket)) ||
+    (honorsAcls && isPublicAcl(acl)) ||
+    anonymousRulesFor(call).length > 0;
   return xmlAnswer("PolicyStatus", [text("IsPublic", isPublic)]);
 }
 

@@ -4,7 +4,7 @@ import type { Log, Random } from "@quorumfs/core";
 import type { GatewayKeyService } from "../named-keys.js";
 import type { BucketInfo, FileInfo, QuorumFs } from "@quorumfs/client";
 import type { AccessContext, RequestAccess } from "../auth/authorize.js";
-import type { Identity } from "../auth/identity.js";
+import type { Credentials, Identity } from "../auth/identity.js";
 import { snapshotBucketInfo } from "../buckets/snapshot-buckets.js";
 import type { Address } from "../http/address.js";
 import { clientOriginOf } from "../http/client-origin.js";
@@ -19,6 +19,7 @@ import type { FanOuts } from "./fan-outs.js";
 export interface GatewayContext extends AccessContext {
   readonly region: string | undefined;
   readonly refusesExistingBuckets?: boolean | undefined;
+  readonly credentials: Pick<Credentials, "anonymousRules">;
   readonly uploads: UploadRecords;
   readonly fanOuts: FanOuts;
   /** The named keys, if the gateway has any. Its calls throw S3 errors. */

@@ -109,6 +109,7 @@ export const routePermissions = {
   "/quorumfs.v1.AccessService/Administer": "each request",
   "/quorumfs.v1.AccessService/AwaitAccessKeys": operate,
   "/quorumfs.v1.AccessService/ConfirmAccessKeys": { nodes: ["gateway"] },
+  "/quorumfs.v1.AccessService/ConfirmNodes": operate,
   "/quorumfs.v1.AccessService/CreateAccessKey": operate,
   "/quorumfs.v1.AccessService/CreateLink": "each request",
   "/quorumfs.v1.AccessService/DeleteAccessKey": operate,
@@ -236,6 +237,9 @@ export const routePermissions = {
   "/quorumfs.v1.IdentityService/ListAccessDocuments": operateOrSite,
   "/quorumfs.v1.IdentityService/ListBucketAccess": operate,
   "/quorumfs.v1.IdentityService/SetAccessDocument": operate,
+  // The handlers of the next two routes check further rights.
+  "/quorumfs.v1.IdentityService/ListAppliedFiles": "known",
+  "/quorumfs.v1.IdentityService/SetAppliedFile": "known",
 
   "/quorumfs.v1.MaintenanceService/AcceptClock": operate,
   "/quorumfs.v1.MaintenanceService/TrustStore": operate,

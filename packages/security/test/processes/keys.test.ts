@@ -267,6 +267,50 @@ test("a bucket that was closed while the key anonymous was disabled stays closed
   await admin.keys.delete("anonymous");
 });
 
+test("S3 shows the rules of the key anonymous as the bucket's policy, and they end with that or with the bucket", async () => {
+  const { accessKey, secretKey } = await admin.keys.create("publisher", { allow: ["all:*"] });
+  const credentials = { accessKeyId: accessKey, secretAccessKey: secretKey };
+  const client = new S3Client({ endpoint: url, region: "us-east-1", forcePathStyle: true, credentials });
+  using _ = { [Symbol.dispose]: () => client.destroy() };
+  const isPublic = async (Bucket) => (await send(client, "GetBucketPolicyStatus", { Bucket })).PolicyStatus.IsPublic;
+  for (const name of ["brief", "kept"]) await admin.buckets.create(name);
+  await admin.put("kept/a", "x");
+  await admin.keys.create("anonymous", { allow: ["read:brief", "read:kept", "read,list:wiki/a"] });
+  await admin.keys.confirm();
+  expect([await isPublic("brief"), await isPublic("site")]).toEqual([true, false]);
+  expect(JSON.parse((await send(client, "GetBucketPolicy", { Bucket: "wiki" })).Policy).Statement).toMatchObject([
+    { Action: ["s3:GetObject"], Resource: ["arn:aws:s3:::wiki/a*"] },
+    { Action: ["s3:ListBucket"], Condition: { StringLike: { "s3:prefix": ["a*"] } } },
+  ]);
+
+  await send(client, "DeleteBucketPolicy", { Bucket: "wiki" });
+  await admin.buckets.delete("brief");
+  await admin.buckets.create("brief");
+  await admin.put("brief/a", "x");
+  const statusOf = async (bucket) => (await fetch(`${url}/${bucket}/a`, { method: "HEAD" })).status;
+  expect(await Promise.all(["brief", "wiki", "kept"].map(statusOf))).toEqual([403, 403, 200]);
+  expect(await isPublic("brief")).toBe(false);
+  await admin.keys.delete("anonymous");
+});
+
+test("a key that administers a bucket sees and changes only the records of files about that bucket", async () => {
+  const owner = await clientOf("keeper", "all:kept");
+  const fileOf = (kind, name) => ({
+    name,
+    isNamed: true,
+    place: "",
+    buckets: [],
+    grants: [{ kind, name, text: "{}" }],
+  });
+  await admin.access.setAppliedFile(fileOf("key", "kept"), { replaces: [] });
+  await owner.access.setAppliedFile(fileOf("bucket", "kept"), { replaces: [] });
+  expect([...(await owner.access.appliedFiles()).values()]).toEqual([fileOf("bucket", "kept")]);
+  for (const file of [fileOf("key", "kept"), fileOf("bucket", "wiki")])
+    await expect(owner.access.setAppliedFile(file, { replaces: [] })).rejects.toMatchObject(denied);
+  const replaces = [...(await admin.access.appliedFiles()).keys()];
+  await expect(owner.access.setAppliedFile(undefined, { replaces })).rejects.toMatchObject(denied);
+});
+
 test("the last operator cannot be locked out, even if another one remains for a while", async () => {
   const { keys } = admin;
   const expiresAt = new Date(Date.now() + 3_600_000);
@@ -461,12 +505,26 @@ describe("a revocation", () => {
     await joinWith(token);
     await joinWith(token, "gateway");
 
-    const { made } = await admin.keys.revoke("stolen", { madeSince });
+    await cluster.startNode(2, "--join", `${token}@${cluster.endpoint}`);
+
+    const { made, joined } = await admin.keys.revoke("stolen", { madeSince });
+    expect(joined).toEqual({ nodes: [2], superNodes: [] });
+    const doctor = async () => (await runAsUser(join(cluster.directory, "home"), ["doctor", "--no-disk"])).stdout;
+    expect(await doctor()).toMatch(/^error +joins +node 2 at .*\n.*node confirm 2/m);
+    await expect(thief.keys.confirmNodes([2])).rejects.toMatchObject(denied);
+    await expect(quorumfs("node", "confirm", "1")).rejects.toThrow("needs a confirmation");
+    expect(await quorumfs("node", "confirm", "2")).toContain("node 2 confirmed");
+    expect(await admin.status()).not.toHaveProperty("suspectNodes");
     expect(made?.disabled).toEqual(["backdoor", "certified", expect.stringMatching(/^gateway-/), "rotated"]);
     expect(made?.kept).toEqual(expect.arrayContaining(["admin", "earlier"]));
     expect(await stateOf("backdoor", "rotated", "earlier", "untouched")).toEqual([false, false, true, true]);
     await expect(joinWith(token)).rejects.toThrow("was revoked");
     await joinWith((await admin.security.createJoinToken()).token);
+
+    const ofLeaver = await (await clientOf("leaver", "operate:*")).security.createJoinToken({ validMs: 7_200_000 });
+    await joinWith(ofLeaver.token);
+    await admin.keys.delete("leaver");
+    await expect(joinWith(ofLeaver.token, "gateway")).rejects.toThrow("was deleted");
   });
 });
 

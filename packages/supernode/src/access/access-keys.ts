@@ -49,9 +49,10 @@ import { withDefaultPairOnLoopback } from "./default-pair.js";
 import { changedIdentity, changeTo } from "./key-identity.js";
 import { storedRules } from "./key-store.js";
 import { KeyUse } from "./key-use.js";
-import { rowsToLink, rowsToLinkGateway, rowsToLinkToken, rowsToUnlink, type Token } from "./makers.js";
+import { type Made, rowsToLink, rowsToLinkServer, rowsToLinkToken, rowsToUnlink, type Token } from "./makers.js";
 import { checkOperatorsRemain, hasOperator } from "./operators.js";
 import { planRevocation, type RevocationOutcome, type RevocationTerms, revokedUpTo } from "./revocation.js";
+import { type CertifiedNode, suspectRows, suspectsAmong } from "./suspect-nodes.js";
 
 /** Kept low, so that an old pair that is still in use gets noticed: it has the same rights as the newest. */
 const pairsMax = 5;
@@ -70,6 +71,8 @@ export interface AccessKeysOptions extends AccessStateOptions {
   readonly machinesPair: KeyPair | undefined;
   /** Whether another site has copies of the keys, and could bring a deleted one back. */
   readonly isShared?: () => boolean;
+  /** The cluster's DataNodes. Default: none. */
+  readonly members?: () => readonly CertifiedNode[];
   readonly notice: Notice;
   readonly random: Random;
 }
@@ -407,6 +410,7 @@ export class AccessKeys {
         ...source,
         revokedAtMs,
         machinesPair,
+        members: this.#options.members?.() ?? [],
         wallMs,
       });
       if (!source.isInForce) this.#checkOperatorsRemain(name, change.keys.get(name));
@@ -443,12 +447,34 @@ export class AccessKeys {
     );
   }
 
-  /** Call before a gateway that has joined with this token gets its certificate. @throws QuorumError `not_found` */
-  noteGateway(name: string, token: Token): Promise<void> {
+  /** Call before a server that has joined with this token gets its certificate. @param server a gateway's key, or `serverMade` */
+  noteServer(server: Made, token: Token): Promise<void> {
     const { changes, clock } = this.#options;
     return changes.run(async () => {
-      const rows = rowsToLinkGateway(this.state, { token, key: this.get(name).key, wallMs: clock.wallMs() });
+      const rows = rowsToLinkServer(this.state, { token, server, wallMs: clock.wallMs() });
       if (rows.size > 0) await this.state.commit({ rows });
+    });
+  }
+
+  /** The DataNodes that have joined through a revoked key, and that no operator has confirmed. */
+  suspectNodes(): CertifiedNode[] {
+    return suspectsAmong(this.state, this.#options.members?.() ?? []);
+  }
+
+  /** Ignores the nodes that need no confirmation. */
+  confirmNodes(ids: readonly number[], by: string): Promise<void> {
+    const { changes, notice } = this.#options;
+    return changes.run(async () => {
+      const nodes = this.suspectNodes().filter(({ id }) => ids.includes(id));
+      if (nodes.length === 0) return;
+      await this.state.commit({
+        rows: suspectRows(
+          nodes.map(({ certificateId }) => certificateId),
+          false,
+        ),
+      });
+      for (const { id } of nodes)
+        notice("node.confirmed", `node ${id} was confirmed by ${by}`, { fields: { node: id, by } });
     });
   }
 
@@ -459,15 +485,21 @@ export class AccessKeys {
       // A disabled key opens nothing, but it loses the rules too, or enabling it would open the bucket again.
       if (!stored || (dryRun && !stored.key.enabled)) return [];
       const removed = stored.key.rules.filter((rule) => parseAccessRule(rule).bucket === bucket);
-      if (dryRun || removed.length === 0) return removed;
-      const rules = stored.key.rules.filter((rule) => !removed.includes(rule));
-      // A key needs a rule.
-      const left = rules.length === 0 ? undefined : { ...stored, key: { ...stored.key, rules } };
-      await this.state.commit({ keys: new Map([[anonymousName, left]]), isRevocation: true });
-      if (rules.length === 0) this.#recordEvent("key.deleted", anonymousName, "was deleted", by);
-      else this.#recordEvent("key.changed", anonymousName, `had its rules for bucket ${bucket} removed`, by);
+      if (!dryRun) await this.closeToAnonymous(bucket, by);
       return removed;
     });
+  }
+
+  /** Takes a bucket out of the rules of `anonymous`. Call only while holding the `changes` lock. */
+  async closeToAnonymous(bucket: string, by: string): Promise<void> {
+    const stored = this.#keys.get(anonymousName);
+    const rules = stored?.key.rules.filter((rule) => parseAccessRule(rule).bucket !== bucket) ?? [];
+    if (!stored || rules.length === stored.key.rules.length) return;
+    // A key needs a rule.
+    const left = rules.length === 0 ? undefined : { ...stored, key: { ...stored.key, rules } };
+    await this.state.commit({ keys: new Map([[anonymousName, left]]), isRevocation: true });
+    if (rules.length === 0) this.#recordEvent("key.deleted", anonymousName, "was deleted", by);
+    else this.#recordEvent("key.changed", anonymousName, `had its rules for bucket ${bucket} removed`, by);
   }
 
   /** Mends the keys that an earlier release has stored with MinIO's default pair open. Watchers need a new revision. */

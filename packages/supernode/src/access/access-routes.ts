@@ -103,6 +103,10 @@ export function accessRoutes(options: AccessRoutesOptions): readonly Route[] {
         : await keys.revoke(request.name, atMs, source);
       return RevokeAccessKeyResponse.create({ ...outcome, revokedAtMs: atMs });
     }),
+    unaryRoute(AccessServiceService.confirmNodes, async ({ nodes }, { principal }) => {
+      await keys.confirmNodes(nodes, describePrincipal(principal));
+      return {};
+    }),
     unaryRoute(AccessServiceService.removeAnonymousRules, async (request, call) => {
       const { bucket, dryRun } = request;
       if (!dryRun) requireAction(call.principal, { action: "s3:PutBucketPolicy", bucket, isPartial: true });

@@ -30,6 +30,8 @@ export interface StoredKey extends AccessKeySecrets {
 
 /** The name of a row, before that of a bucket whose block overrides a rule of the key `anonymous`. */
 const blockedPrefix = "blocked/";
+/** The same for a bucket that did not exist yet when `anonymous` got a rule for it. */
+const awaitedPrefix = "awaited/";
 
 export interface AccessStateOptions {
   readonly disk: Disk;
@@ -39,6 +41,8 @@ export interface AccessStateOptions {
   readonly newChangeId?: (isRevocation: boolean) => string | undefined;
   /** Whether a bucket keeps the key `anonymous` out; see `public-blocks.ts`. Default: none does. */
   readonly isBlocked?: (bucket: string) => boolean;
+  /** Default: all exist. */
+  readonly hasBucket?: (bucket: string) => boolean;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -141,9 +145,15 @@ export class AccessState {
     await write().finally(() => this.#conditions.delete(condition));
   }
 
-  /** Makes a new revision if {@link blockedBuckets} is out of date. Call only while holding the `changes` lock. */
+  /** Makes a new revision if what is stored about buckets is out of date. Call only while holding the `changes` lock. */
   async commitBlocks(): Promise<void> {
-    if (this.#blockedAfter({}) !== this.#blockedBuckets) await this.commit({});
+    if (this.#blockedAfter({}) !== this.#blockedBuckets || this.#awaitedRows({}).size > 0) await this.commit({});
+  }
+
+  /** The buckets that `anonymous` has rules for, and that have been deleted since. */
+  deletedPublicBuckets(): string[] {
+    const awaited = this.rowNames(awaitedPrefix);
+    return this.#missingPublicBuckets({}).filter((bucket) => !awaited.includes(awaitedPrefix + bucket));
   }
 
   /** Call only while holding the `changes` lock. @throws QuorumError `resource_exhausted`; `precondition_failed` */
@@ -170,7 +180,7 @@ export class AccessState {
     const revision = Math.max(this.#revision + 1, clock.wallMs());
     const histories = this.#historiesAfter(change);
     const blocked = this.#blockedAfter(change);
-    const rows = new Map(change.rows);
+    const rows = new Map([...(change.rows ?? []), ...this.#awaitedRows(change)]);
     if (blocked !== this.#blockedBuckets) {
       for (const bucket of this.#blockedBuckets) rows.set(blockedPrefix + bucket, undefined);
       for (const bucket of blocked) rows.set(blockedPrefix + bucket, Uint8Array.of(1));
@@ -192,11 +202,31 @@ export class AccessState {
   }
 
   /** @returns the same array if nothing changes */
-  #blockedAfter({ keys }: AccessChange<StoredKey>): readonly string[] {
-    const { rules = [] } = (keys?.has(anonymousName) ? keys : this.#keys).get(anonymousName)?.key ?? {};
-    const named = new Set(rules.map((rule) => parseAccessRule(rule).bucket));
-    const blocked = [...named].filter((bucket) => this.#options.isBlocked?.(bucket)).sort();
+  #blockedAfter(change: AccessChange<StoredKey>): readonly string[] {
+    const blocked = this.#publicBucketsAfter(change).filter((bucket) => this.#options.isBlocked?.(bucket));
     return blocked.join() === this.#blockedBuckets.join() ? this.#blockedBuckets : blocked;
+  }
+
+  /** Marks the missing buckets that the change opens, and unmarks those that have come, or lose their rules. */
+  #awaitedRows(change: AccessChange<StoredKey>): Map<string, Uint8Array | undefined> {
+    if (!this.#keys.has(anonymousName) && !change.keys?.has(anonymousName)) return new Map();
+    const [before, missing] = [this.#publicBucketsAfter({}), this.#missingPublicBuckets(change)];
+    const ended = this.rowNames(awaitedPrefix).filter((row) => !missing.includes(row.slice(awaitedPrefix.length)));
+    const added = missing.filter((bucket) => !before.includes(bucket));
+    return new Map([
+      ...ended.map((row) => [row, undefined] as const),
+      ...added.map((bucket) => [awaitedPrefix + bucket, Uint8Array.of(1)] as const),
+    ]);
+  }
+
+  #missingPublicBuckets(change: AccessChange<StoredKey>): string[] {
+    return this.#publicBucketsAfter(change).filter((bucket) => this.#options.hasBucket?.(bucket) === false);
+  }
+
+  /** The buckets in the rules of `anonymous`, sorted. */
+  #publicBucketsAfter({ keys }: AccessChange<StoredKey>): string[] {
+    const { rules = [] } = (keys?.has(anonymousName) ? keys : this.#keys).get(anonymousName)?.key ?? {};
+    return [...new Set(rules.map((rule) => parseAccessRule(rule).bucket))].sort();
   }
 
   #checkConditions(change: AccessChange): void {

@@ -1,7 +1,7 @@
 /**
  * MinIO's default pair can arrive by many ways: an import, a restore, a second site, a declared key, or a store of an
  * earlier release. So the rule is applied where keys are stored. Only a `loopbackOnly` of false lifts it, which a server
- * sends if MINIO_ROOT_USER and MINIO_ROOT_PASSWORD name that very pair.
+ * sends if its own settings name that very pair.
  */
 import { isMinioDefaultPair } from "@quorumfs/core";
 import type { AccessKey, AccessKeyPair, AccessKeySecrets } from "@quorumfs/proto";

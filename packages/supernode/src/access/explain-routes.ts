@@ -110,9 +110,14 @@ async function check(request: CheckAccessRequest, options: ExplainOptions): Prom
   const policy = bucket === undefined ? noPolicy : await bucketPolicyOf(shown?.bucket.name ?? bucket, options);
   const decideOn = (one: ActionRequest, presentTags?: string) => {
     const question = { identity, request: one, ...circumstances };
-    return shown ? decideInSnapshot(question, { original: shown.bucket, policy, presentTags }) : decide(question, policy);
+    return shown
+      ? decideInSnapshot(question, { original: shown.bucket, policy, presentTags })
+      : decide(question, policy);
   };
-  const storedTags = async (): Promise<{ attributes?: FileInfo["attributes"] | undefined; today?: string | undefined }> => {
+  const storedTags = async (): Promise<{
+    attributes?: FileInfo["attributes"] | undefined;
+    today?: string | undefined;
+  }> => {
     const { dataNodes } = options;
     if (!shown) return { attributes: (await dataNodes.find(request, facts.versionId))?.attributes };
     const real = { bucket: shown.bucket.name, path: request.path };

@@ -10,15 +10,23 @@ import type { AccessKey } from "@quorumfs/proto";
 import type { AccessState } from "./access-state.js";
 
 type Rows = Map<string, Uint8Array | undefined>;
-type Made = Pick<AccessKey, "name" | "createdAtMs">;
+export type Made = Pick<AccessKey, "name" | "createdAtMs">;
 export interface Token {
   readonly expiresAtMs: number;
 }
 
 /** A row is named `made/MAKER/KEY`, and holds the time of the latest such deed. */
 const prefix = "made/";
-/** No key can have this name. */
-const tokenName = "(token)";
+/** No key can have these names. */
+const tokenName = "(join-token)";
+/** 0.8.0 has not recorded which DataNodes have joined with a token. */
+const untrackedTokenName = "(token)";
+const serverPattern = /^\((datanode|supernode) (.*)\) 0$/;
+
+/** A DataNode by the id in its certificate, or a SuperNode by the IP address that it has joined from. */
+export function serverMade(kind: "datanode" | "supernode", id: string): Made {
+  return { name: `(${kind} ${id})`, createdAtMs: 0 };
+}
 
 /** The name of the caller's key. For a session, that is the user or the role which it comes from. */
 export function makerOf(principal: Principal | undefined): string | undefined {
@@ -38,12 +46,12 @@ export function rowsToLink(
   return new Map(maker === key.name ? [] : [[`${prefix}${idOf(own)}/${idOf(key)}`, Buffer.from(String(wallMs))]]);
 }
 
-/** A join token is a step on the way from its maker to a gateway's key. Its expiry, in seconds, tells it from others. */
-function madeOf({ expiresAtMs }: Token): Made {
-  return { name: tokenName, createdAtMs: Math.ceil(expiresAtMs / 1000) };
+/** A join token is a step on the way from its maker to a server. Its expiry, in seconds, tells it from others. */
+function madeOf({ expiresAtMs }: Token, name = tokenName): Made {
+  return { name, createdAtMs: Math.ceil(expiresAtMs / 1000) };
 }
 
-/** Also drops the links to expired tokens that no gateway has used. @throws as {@link rowsToLink} */
+/** Also drops the links to expired tokens that no server has used. @throws as {@link rowsToLink} */
 export function rowsToLinkToken(
   state: AccessState,
   { maker, token, wallMs }: { readonly maker: string; readonly token: Token; readonly wallMs: number },
@@ -57,13 +65,28 @@ export function rowsToLinkToken(
 }
 
 /** Empty if the token has no recorded maker. */
-export function rowsToLinkGateway(
+export function rowsToLinkServer(
   state: AccessState,
-  { token, key, wallMs }: { readonly token: Token; readonly key: Made; readonly wallMs: number },
+  { token, server, wallMs }: { readonly token: Token; readonly server: Made; readonly wallMs: number },
 ): Rows {
-  const id = idOf(madeOf(token));
-  const hasMaker = state.rowNames(prefix).some((row) => targetOf(row) === id);
-  return new Map(hasMaker ? [[`${prefix}${id}/${idOf(key)}`, Buffer.from(String(wallMs))]] : []);
+  const targets = new Set(state.rowNames(prefix).map(targetOf));
+  const ids = [tokenName, untrackedTokenName].map((name) => idOf(madeOf(token, name))).filter((id) => targets.has(id));
+  return new Map(ids.map((id) => [`${prefix}${id}/${idOf(server)}`, Buffer.from(String(wallMs))]));
+}
+
+/** A token ends with the key that has made it. @throws QuorumError `permission_denied` */
+export function requireTokenMaker(state: AccessState, token: Token, wallMs: number): void {
+  const ids = [tokenName, untrackedTokenName].map((name) => idOf(madeOf(token, name)));
+  const links = state.rowNames(prefix).filter((row) => ids.includes(targetOf(row)));
+  const works = ({ enabled, expiresAtMs = Infinity }: AccessKey) => enabled && wallMs < expiresAtMs;
+  const hasMaker = (link: string) => {
+    const key = state.keys.get(link.slice(prefix.length, link.indexOf(" ")))?.key;
+    return key !== undefined && link.startsWith(`${prefix}${idOf(key)}/`) && works(key);
+  };
+  if (links.length === 0 || links.some(hasMaker)) return;
+  const message =
+    "the access key that has made this join token was deleted or disabled, or has expired; get a new token";
+  throw new QuorumError({ code: "permission_denied", message });
 }
 
 /** Drops the links to keys that are being deleted, unless further links lead on from them. */
@@ -74,15 +97,22 @@ export function rowsToUnlink(state: AccessState, keys: readonly Made[]): Rows {
 }
 
 /**
- * The keys that this one has made, also by way of others. A service account counts as made with its user.
+ * The keys that this one has made, and the servers that have joined with its tokens, also by way of other keys. A
+ * service account counts as made with its user.
  *
  * @param options.spared the names of keys that are left out, with all that is reached only through them
  */
 export function madeBy(
   state: AccessState,
   maker: Made,
-  { sinceMs, spared = [] }: { readonly sinceMs: number; readonly spared?: readonly string[] },
-): string[] {
+  options: {
+    readonly sinceMs: number;
+    readonly spared?: readonly string[];
+    /** The certificates of the cluster's DataNodes. */
+    readonly members?: readonly string[];
+  },
+): Record<"keys" | "dataNodes" | "superNodes", string[]> {
+  const { sinceMs, spared = [], members = [] } = options;
   const present = new Map(Array.from(state.keys.values(), ({ key }) => [idOf(key), key.name]));
   const accounts = new Map<string, string[]>();
   for (const { key } of state.keys.values()) {
@@ -97,7 +127,20 @@ export function madeBy(
     for (const next of [...linked.map(targetOf), ...(accounts.get(id) ?? [])])
       if (!spared.includes(present.get(next) ?? "")) reached.add(next);
   }
-  return [...reached].slice(1).flatMap((id) => present.get(id) ?? []);
+  const ids = [...reached].slice(1);
+  const serversIn = (some: readonly string[], kind: string) =>
+    some.flatMap((id) => {
+      const [, found, server = ""] = serverPattern.exec(id) ?? [];
+      return found === kind ? server : [];
+    });
+  // Any DataNode of unknown origin may have joined with such a token.
+  const isUntracked = ids.some((id) => id.startsWith(`${untrackedTokenName} `));
+  const tracked = new Set(isUntracked ? serversIn(state.rowNames(prefix).map(targetOf), "datanode") : members);
+  return {
+    keys: ids.flatMap((id) => present.get(id) ?? []),
+    dataNodes: [...serversIn(ids, "datanode"), ...members.filter((member) => !tracked.has(member))],
+    superNodes: serversIn(ids, "supernode"),
+  };
 }
 
 /** The time tells a key from an earlier or later one with its name. */

@@ -13,7 +13,8 @@ import {
 } from "@quorumfs/core";
 import type { Bucket } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
-import type { AccessState, StoredKey } from "./access-state.js";
+import type { AccessKeys } from "./access-keys.js";
+import type { StoredKey } from "./access-state.js";
 
 /** Tells whether a bucket keeps the key `anonymous` out. Call the result only while holding the `changes` lock. */
 export function blockTestOf(
@@ -40,19 +41,26 @@ export function withoutBlockedRules(stored: StoredKey, blockedBuckets: readonly 
 
 /**
  * Catches the blocks that no change of settings has brought: those stored without a row here, of a bucket that is created
- * or deleted, and one whose leader crashed between its two commits.
+ * or deleted, and one whose leader crashed between its two commits. Also ends the rules for buckets that an earlier
+ * release has deleted, or that a rebuilt store lacks.
  */
 export async function followBlocks(options: {
   readonly state: ClusterState;
-  readonly access: AccessState;
+  readonly keys: AccessKeys;
   readonly changes: Semaphore;
   readonly stopping: CancelSignal;
 }): Promise<void> {
-  const { state, access, changes, stopping } = options;
+  const { state, keys, changes, stopping } = options;
+  const catchUp = async () => {
+    // An old copy of the store may lack buckets that exist.
+    for (const bucket of state.isOutdated ? [] : keys.state.deletedPublicBuckets())
+      await keys.closeToAnonymous(bucket, "the SuperNode, since that bucket no longer exists");
+    await keys.state.commitBlocks();
+  };
   while (!stopping.aborted) {
     const changed = state.changed.next(stopping);
     // After a failure, the next change tries again.
-    if (access.keys.has(anonymousName)) await changes.run(() => access.commitBlocks()).catch(noop);
+    if (keys.has(anonymousName)) await changes.run(catchUp).catch(noop);
     await changed;
   }
 }

@@ -7,6 +7,7 @@ import type { RevokeAccessKeyResponse } from "@quorumfs/proto";
 import type { AccessState, StoredKey } from "./access-state.js";
 import { madeBy } from "./makers.js";
 import { hasOperator, mayOperate } from "./operators.js";
+import { type CertifiedNode, suspectRows } from "./suspect-nodes.js";
 
 /** Holds the time of the last revocation of an operator. Join tokens are signed with it, and so end with it. */
 const tokensRow = "tokens-revoked";
@@ -20,6 +21,7 @@ export interface RevocationTerms {
   /** The caller's key, which stays as it is. */
   readonly caller?: string | undefined;
   readonly machinesPair: KeyPair | undefined;
+  readonly members: readonly CertifiedNode[];
   readonly wallMs: number;
 }
 
@@ -27,8 +29,8 @@ export function planRevocation(
   state: AccessState,
   stored: StoredKey,
   terms: RevocationTerms,
-): { keys: Map<string, StoredKey>; rows: Map<string, Uint8Array>; outcome: RevocationOutcome } {
-  const { revokedAtMs, sinceMs = defaultSinceMs(stored, terms), caller, machinesPair, wallMs } = terms;
+): { keys: Map<string, StoredKey>; rows: Map<string, Uint8Array | undefined>; outcome: RevocationOutcome } {
+  const { revokedAtMs, sinceMs = defaultSinceMs(stored, terms), caller, machinesPair, members, wallMs } = terms;
   const { name } = stored.key;
   const revoked = revokedUpTo(stored, revokedAtMs);
   const keys = new Map([[name, revoked]]);
@@ -46,7 +48,9 @@ export function planRevocation(
     if (key.name === caller) return [caller, key.identity?.parent || caller];
     return machinesPair && secrets.has(machinesPair.accessKey) ? key.name : [];
   });
-  const disabled = working(madeBy(state, stored.key, { sinceMs, spared }));
+  const certificates = members.flatMap(({ certificateId }) => certificateId || []);
+  const made = madeBy(state, stored.key, { sinceMs, spared, members: certificates });
+  const disabled = working(made.keys);
   const withChanges = () => Array.from(state.keys, ([one, before]) => keys.get(one) ?? before);
   for (const one of disabled) keys.set(one.key.name, { ...one, key: { ...one.key, enabled: false } });
   // Only without a caller, or with one that is no operator by its own rules. The oldest is least likely the thief's.
@@ -57,13 +61,17 @@ export function planRevocation(
 
   const namesOf = (some: readonly StoredKey[]) => some.map(({ key }) => key.name).sort();
   const endsTokens = [...keys.values()].some(({ key }) => mayOperate(state, key));
+  const rows = suspectRows(made.dataNodes, true);
+  if (endsTokens) rows.set(tokensRow, Buffer.from(String(wallMs)));
   return {
     keys,
-    rows: new Map(endsTokens ? [[tokensRow, Buffer.from(String(wallMs))]] : []),
+    rows,
     outcome: {
       revokedAccounts: namesOf(accounts),
       disabledKeys: namesOf(disabled.filter(({ key }) => keys.has(key.name))),
-      keptKeys: namesOf(working(madeBy(state, stored.key, { sinceMs: 0 }))),
+      keptKeys: namesOf(working(madeBy(state, stored.key, { sinceMs: 0 }).keys)),
+      suspectNodes: members.filter(({ certificateId }) => made.dataNodes.includes(certificateId)).map(({ id }) => id),
+      suspectSuperNodes: made.superNodes.toSorted(),
     },
   };
 }

@@ -33,7 +33,7 @@ import { answerProof, checkHosts, gatewayKeyName, originsOf, readJoinToken, requ
 import type { AccessKeys } from "../access/access-keys.js";
 import type { GatewayKeys } from "../access/gateway-keys.js";
 import type { KnownKeys } from "../access/guard.js";
-import { makerOf } from "../access/makers.js";
+import { makerOf, requireTokenMaker, serverMade } from "../access/makers.js";
 import { tokenEpochOf } from "../access/revocation.js";
 import type { Notice } from "../events/event-log.js";
 import { type Authority, nodeCertificateDays } from "./authority.js";
@@ -85,7 +85,7 @@ class TrustService {
     const isNew = request.joinToken !== "";
     const name = isNew ? this.#nameByToken(request, call) : nameOf(call.principal);
     const subject = { hosts: checkHosts(request.hosts), publicKey: checkPublicKey(request.publicKey) };
-    const { gateways, clock } = this.#options;
+    const { gateways, storedKeys, clock } = this.#options;
     const wallMs = clock.wallMs();
     // If the old certificate is not valid yet, it may be this clock that is wrong. The new one is valid either way.
     const days = Math.max(nodeCertificateDays, Math.ceil(((call.proved?.untimely?.toMs ?? 0) - wallMs) / dayMs));
@@ -99,12 +99,16 @@ class TrustService {
       if (request.displacedId !== undefined) gateways.requireDisplaced(request.displacedId, place);
       if (isNew) {
         await gateways.add(name.id, record, { by, wallMs: expiryTimeMs(clock) });
-        await this.#options.storedKeys.noteGateway(gatewayKeyName(name.id), readJoinToken(request.joinToken));
-        // A revocation that has come meanwhile has not found the link.
-        authority.checkJoinToken(request.joinToken, this.#epoch);
       } else {
         await gateways.recordRenewal(name.id, record);
       }
+    }
+    if (isNew) {
+      const server =
+        name.role === "gateway" ? storedKeys.get(gatewayKeyName(name.id)).key : serverMade("datanode", name.id);
+      await storedKeys.noteServer(server, readJoinToken(request.joinToken));
+      // A revocation that has come meanwhile has not found the link.
+      authority.checkJoinToken(request.joinToken, this.#epoch);
     }
     return authority.issue({ ...name, ...subject, days });
   }
@@ -114,6 +118,7 @@ class TrustService {
     if (!proved) throw invalidArgument("a join token must only be sent over TLS");
     const authority = this.#authority();
     authority.checkJoinToken(joinToken, this.#epoch);
+    this.#requireMaker(joinToken);
     return { role: roleOf(kind), id: authority.idFor(publicKey) };
   }
 
@@ -124,7 +129,7 @@ class TrustService {
       kind: superNode ? "supernode" : "node",
       epoch: this.#epoch,
     });
-    if (!superNode) await this.#options.storedKeys.noteToken(token, makerOf(call.principal));
+    await this.#options.storedKeys.noteToken(token, makerOf(call.principal));
     const by = describePrincipal(call.principal);
     const nodeKinds = superNode ? "SuperNodes" : "DataNodes and gateways";
     this.#options.notice("token.created", `a join token for ${nodeKinds} was created by ${by}`, {
@@ -135,12 +140,20 @@ class TrustService {
 
   async shareAuthority(
     { joinToken }: ShareAuthorityRequest,
-    { proved, principal }: CallContext,
+    { proved, principal, peer }: CallContext,
   ): Promise<ShareAuthorityResponse> {
     if (joinToken === "") throw notAllowed(principal, "to join as a SuperNode without a token");
     const { clusterId, tlsMode } = this.#options;
     if (!proved) throw invalidArgument("a join token must only be sent over TLS");
-    return { ...this.#authority().share(joinToken, this.#epoch), clusterId, tlsMode };
+    // The token is checked twice, since a revocation that comes between has not found the link.
+    const share = () => this.#authority().share(joinToken, this.#epoch);
+    share();
+    this.#requireMaker(joinToken);
+    await this.#options.storedKeys.noteServer(
+      serverMade("supernode", peer.replace(/:\d+$/, "")),
+      readJoinToken(joinToken),
+    );
+    return { ...share(), clusterId, tlsMode };
   }
 
   async issueClientCertificate(
@@ -179,6 +192,11 @@ class TrustService {
       clusterId,
       wallMs: clock.wallMs(),
     });
+  }
+
+  #requireMaker(joinToken: string): void {
+    const { storedKeys, clock } = this.#options;
+    requireTokenMaker(storedKeys.state, readJoinToken(joinToken), clock.wallMs());
   }
 
   get #epoch(): string {

@@ -16,6 +16,7 @@ import {
   type Semaphore,
 } from "@quorumfs/core";
 import type { Bucket, DeleteBucketRequest } from "@quorumfs/proto";
+import type { AccessKeys } from "../access/access-keys.js";
 import type { FormerAuditModes } from "../audit/former-modes.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import type { Member } from "../cluster/member.js";
@@ -30,6 +31,7 @@ export interface DeletionOptions {
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
   readonly requests: RequestLog;
+  readonly keys: Pick<AccessKeys, "closeToAnonymous">;
   readonly auditModes: FormerAuditModes;
   readonly queries: StateQueries;
   readonly timeoutMs: number;
@@ -67,7 +69,11 @@ export class Deletion {
       const unfenced = await this.#awaitDataNodes(bucket, deadline);
       await this.#requireEmpty(bucket, unfenced, deadline);
       await this.#options.auditModes.remember(bucket);
-      await this.#options.changes.run(() => requests.apply({ removedBuckets: [bucket] }, requestId));
+      await this.#options.changes.run(async () => {
+        // First, so that no crash leaves the name open for the next bucket.
+        await this.#options.keys.closeToAnonymous(name, by);
+        await requests.apply({ removedBuckets: [bucket] }, requestId);
+      });
       log.info("bucket.deleted", { bucket: name, bucketId: bucket.id });
       notice("bucket.deleted", `bucket ${name} was deleted by ${by}`, { fields: { bucket: name, by } });
     } catch (thrown) {

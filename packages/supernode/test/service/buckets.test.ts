@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
-import { AdminServiceService } from "@quorumfs/proto";
+import { AccessKeySecrets, AccessServiceService, AdminServiceService } from "@quorumfs/proto";
+import { SealedTable } from "@quorumfs/storage";
 import { settle } from "@quorumfs/test-support/fakes";
 import { Fixture } from "./fixture.js";
 
@@ -170,5 +171,34 @@ describe("delete", () => {
     await expect(deleted).rejects.toMatchObject({ code: "unavailable" });
     await fixture.start();
     expect(await names()).toEqual(["files", "more"]);
+  });
+});
+
+describe("a rule of the key anonymous", () => {
+  const rules = async () => (await fixture.channel.unary(AccessServiceService.listAccessKeys, {}, {})).keys[0]?.rules;
+
+  test("waits for a bucket that does not exist yet, and ends with it", async () => {
+    const request = { name: "anonymous", rules: ["read:files", "read:later"], accessKey: "", secretKey: "" };
+    await fixture.channel.unary(AccessServiceService.createAccessKey, request, {});
+    await fixture.restart();
+    await fixture.reconnect();
+    await fixture.clock.advance(1000);
+    await fixture.createBucket("later");
+    expect(await rules()).toEqual(["read:files", "read:later"]);
+    const deleted = deleteBucket("later");
+    await fixture.clock.advance(1000);
+    await deleted;
+    expect(await rules()).toEqual(["read:files"]);
+  });
+
+  test("ends at the start if 0.8.0 has deleted its bucket", async () => {
+    const key = { name: "anonymous", rules: ["read:files", "read:gone"], enabled: true };
+    const row = AccessKeySecrets.encode(AccessKeySecrets.fromPartial({ key })).finish();
+    await fixture.disk.commit([
+      new SealedTable(fixture.disk.table("access-keys")).write(Buffer.from("anonymous"), row),
+    ]);
+    await fixture.restart();
+    await settle();
+    expect(await rules()).toEqual(["read:files"]);
   });
 });

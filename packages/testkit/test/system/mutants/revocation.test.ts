@@ -12,7 +12,11 @@ const directory = "supernode/src/access/";
 async function afterTheft({ AccessKeys }) {
   const clock = new VirtualClock();
   const ports = { clock, disk: new MemoryDisk(), random: systemRandom(), log: silentLog, notice: noop };
-  const keys = new AccessKeys({ ...ports, changes: new Semaphore({ unitsMax: 1 }) });
+  const members = [
+    { id: 1, certificateId: "own" },
+    { id: 2, certificateId: "new" },
+  ];
+  const keys = new AccessKeys({ ...ports, members: () => members, changes: new Semaphore({ unitsMax: 1 }) });
   const create = (name: string, maker?: string) =>
     keys.create(CreateAccessKeyRequest.fromPartial({ name, rules: ["operate:*"] }), "a test", maker);
   for (const name of ["other", "boss", "stolen"]) await create(name);
@@ -23,7 +27,8 @@ async function afterTheft({ AccessKeys }) {
   const token = { expiresAtMs: clock.wallMs() + 60_000 };
   await keys.noteToken(token, "stolen");
   await create("gateway-1");
-  await keys.noteGateway("gateway-1", token);
+  await keys.noteServer(keys.get("gateway-1").key, token);
+  await keys.noteServer({ name: "(datanode new)", createdAtMs: 0 }, token);
   // The next token drops the links of those that have expired unused.
   await clock.advance(120_000);
   await keys.noteToken({ expiresAtMs: clock.wallMs() + 60_000 }, "boss");
@@ -31,6 +36,11 @@ async function afterTheft({ AccessKeys }) {
   return {
     isBackdoorShut: !keys.get("backdoor").key.enabled,
     isGatewayShut: !keys.get("gateway-1").key.enabled,
+    isNodeSuspect:
+      keys
+        .suspectNodes()
+        .map(({ id }) => id)
+        .join() === "2",
     isCallerSpared: keys.get("boss").key.enabled,
     isLateCallRefused: await create("late", "stolen").then(
       () => false,
@@ -43,10 +53,11 @@ async function afterTheft({ AccessKeys }) {
 const mutants = [
   ["the maker of a key is recorded", "isBackdoorShut", "makers.ts", "maker === key.name ?", "true ?"],
   ["a link outlasts a deleted key", "isBackdoorShut", "makers.ts", "/`).length === 0", "/`).length >= 0"],
-  ["a gateway is linked to its token", "isGatewayShut", "makers.ts", "hasMaker ?", "false ?"],
+  ["a gateway is linked to its token", "isGatewayShut", "makers.ts", "targets.has(id)", "false"],
+  ["a DataNode becomes suspect", "isNodeSuspect", "revocation.ts", "made.dataNodes, true", "[], true"],
   ["a maker that is shut out is refused", "isLateCallRefused", "makers.ts", " || own.pairs.length === 0", ""],
   ["the caller is spared", "isCallerSpared", "revocation.ts", "key.name === caller", "false"],
-  ["join tokens end with an operator", "haveTokensEnded", "revocation.ts", "endsTokens ?", "false ?"],
+  ["join tokens end with an operator", "haveTokensEnded", "revocation.ts", "if (endsTokens)", "if (false)"],
 ].map(([rule, fact, file, find, replace]) => ({ rule, fact, patches: [{ file: directory + file, find, replace }] }));
 const unchanged = [];
 const load = mutantLoader(`${directory}access-keys.ts`, [unchanged, ...mutants.map(({ patches }) => patches)]);

@@ -214,6 +214,17 @@ export interface RevokeAccessKeyResponse {
   /** The other keys that it has made: those that are now disabled, and those that still work. */
   disabledKeys: string[];
   keptKeys: string[];
+  /** The DataNodes that may have joined with a token of the key, or of one that it has made. */
+  suspectNodes: number[];
+  /** The IP addresses from which SuperNodes have joined with such a token. */
+  suspectSuperNodes: string[];
+}
+
+export interface ConfirmNodesRequest {
+  nodes: number[];
+}
+
+export interface ConfirmNodesResponse {
 }
 
 export interface ListRevocationsRequest {
@@ -2224,7 +2235,14 @@ export const RevokeAccessKeyRequest: MessageFns<RevokeAccessKeyRequest> = {
 };
 
 function createBaseRevokeAccessKeyResponse(): RevokeAccessKeyResponse {
-  return { revokedAtMs: undefined, revokedAccounts: [], disabledKeys: [], keptKeys: [] };
+  return {
+    revokedAtMs: undefined,
+    revokedAccounts: [],
+    disabledKeys: [],
+    keptKeys: [],
+    suspectNodes: [],
+    suspectSuperNodes: [],
+  };
 }
 
 export const RevokeAccessKeyResponse: MessageFns<RevokeAccessKeyResponse> = {
@@ -2240,6 +2258,16 @@ export const RevokeAccessKeyResponse: MessageFns<RevokeAccessKeyResponse> = {
     }
     for (const v of message.keptKeys) {
       writer.uint32(826).string(v!);
+    }
+    if (message.suspectNodes.length !== 0) {
+      writer.uint32(834).fork();
+      for (const v of message.suspectNodes) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    for (const v of message.suspectSuperNodes) {
+      writer.uint32(842).string(v!);
     }
     return writer;
   },
@@ -2289,6 +2317,32 @@ export const RevokeAccessKeyResponse: MessageFns<RevokeAccessKeyResponse> = {
             message.keptKeys.push(reader.string());
             continue;
           }
+          case 104: {
+            if (tag === 832) {
+              message.suspectNodes.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 834) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.suspectNodes.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 105: {
+            if (tag !== 842) {
+              break;
+            }
+
+            message.suspectSuperNodes.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2310,6 +2364,120 @@ export const RevokeAccessKeyResponse: MessageFns<RevokeAccessKeyResponse> = {
     message.revokedAccounts = object.revokedAccounts?.map((e) => e) || [];
     message.disabledKeys = object.disabledKeys?.map((e) => e) || [];
     message.keptKeys = object.keptKeys?.map((e) => e) || [];
+    message.suspectNodes = object.suspectNodes?.map((e) => e) || [];
+    message.suspectSuperNodes = object.suspectSuperNodes?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseConfirmNodesRequest(): ConfirmNodesRequest {
+  return { nodes: [] };
+}
+
+export const ConfirmNodesRequest: MessageFns<ConfirmNodesRequest> = {
+  encode(message: ConfirmNodesRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.nodes.length !== 0) {
+      writer.uint32(10).fork();
+      for (const v of message.nodes) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ConfirmNodesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseConfirmNodesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag === 8) {
+              message.nodes.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 10) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.nodes.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ConfirmNodesRequest>): ConfirmNodesRequest {
+    return ConfirmNodesRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ConfirmNodesRequest>): ConfirmNodesRequest {
+    const message = createBaseConfirmNodesRequest();
+    message.nodes = object.nodes?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseConfirmNodesResponse(): ConfirmNodesResponse {
+  return {};
+}
+
+export const ConfirmNodesResponse: MessageFns<ConfirmNodesResponse> = {
+  encode(_: ConfirmNodesResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ConfirmNodesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseConfirmNodesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ConfirmNodesResponse>): ConfirmNodesResponse {
+    return ConfirmNodesResponse.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<ConfirmNodesResponse>): ConfirmNodesResponse {
+    const message = createBaseConfirmNodesResponse();
     return message;
   },
 };
@@ -5968,6 +6136,17 @@ export const AccessServiceService = {
       asBuffer(RevokeAccessKeyResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RevokeAccessKeyResponse => RevokeAccessKeyResponse.decode(value),
   },
+  /** Accepts DataNodes that a revocation has made suspect; see GetStatusResponse.suspect_nodes. Ignores others. */
+  confirmNodes: {
+    path: "/quorumfs.v1.AccessService/ConfirmNodes" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ConfirmNodesRequest): Buffer => asBuffer(ConfirmNodesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ConfirmNodesRequest => ConfirmNodesRequest.decode(value),
+    responseSerialize: (value: ConfirmNodesResponse): Buffer =>
+      asBuffer(ConfirmNodesResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ConfirmNodesResponse => ConfirmNodesResponse.decode(value),
+  },
   /** Served by DataNodes: the revocations that they have received, which the SuperNode may not know yet. */
   listRevocations: {
     path: "/quorumfs.v1.AccessService/ListRevocations" as const,
@@ -6195,6 +6374,8 @@ export interface AccessServiceServer extends UntypedServiceImplementation {
    * DataNodes also accept this call and forward it, so that it works while no SuperNode is up.
    */
   revokeAccessKey: handleUnaryCall<RevokeAccessKeyRequest, RevokeAccessKeyResponse>;
+  /** Accepts DataNodes that a revocation has made suspect; see GetStatusResponse.suspect_nodes. Ignores others. */
+  confirmNodes: handleUnaryCall<ConfirmNodesRequest, ConfirmNodesResponse>;
   /** Served by DataNodes: the revocations that they have received, which the SuperNode may not know yet. */
   listRevocations: handleUnaryCall<ListRevocationsRequest, ListRevocationsResponse>;
   /** Removes the rules by which the key `anonymous` opens a bucket, and the key itself if it has no others. Idempotent. */
@@ -6360,6 +6541,22 @@ export interface AccessServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RevokeAccessKeyResponse) => void,
+  ): ClientUnaryCall;
+  /** Accepts DataNodes that a revocation has made suspect; see GetStatusResponse.suspect_nodes. Ignores others. */
+  confirmNodes(
+    request: ConfirmNodesRequest,
+    callback: (error: ServiceError | null, response: ConfirmNodesResponse) => void,
+  ): ClientUnaryCall;
+  confirmNodes(
+    request: ConfirmNodesRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ConfirmNodesResponse) => void,
+  ): ClientUnaryCall;
+  confirmNodes(
+    request: ConfirmNodesRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ConfirmNodesResponse) => void,
   ): ClientUnaryCall;
   /** Served by DataNodes: the revocations that they have received, which the SuperNode may not know yet. */
   listRevocations(

@@ -507,7 +507,11 @@ export interface GetStatusResponse {
     | number
     | undefined;
   /** How many failures the leader's settings ask the cluster to survive. Absent if they do not say. */
-  askedToSurvive?: number | undefined;
+  askedToSurvive?:
+    | number
+    | undefined;
+  /** The DataNodes that may have joined through a key that was revoked, and that no operator has confirmed. */
+  suspectNodes: number[];
 }
 
 /** The snapshot schedules whose last attempt has failed. */
@@ -5038,6 +5042,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     failingSchedules: undefined,
     authorityExpiresAtMs: undefined,
     askedToSurvive: undefined,
+    suspectNodes: [],
   };
 }
 
@@ -5084,6 +5089,13 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.askedToSurvive !== undefined) {
       writer.uint32(488).uint32(message.askedToSurvive);
+    }
+    if (message.suspectNodes.length !== 0) {
+      writer.uint32(498).fork();
+      for (const v of message.suspectNodes) {
+        writer.uint32(v);
+      }
+      writer.join();
     }
     return writer;
   },
@@ -5213,6 +5225,24 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             message.askedToSurvive = reader.uint32();
             continue;
           }
+          case 62: {
+            if (tag === 496) {
+              message.suspectNodes.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 498) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.suspectNodes.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5256,6 +5286,7 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
       : undefined;
     message.authorityExpiresAtMs = object.authorityExpiresAtMs ?? undefined;
     message.askedToSurvive = object.askedToSurvive ?? undefined;
+    message.suspectNodes = object.suspectNodes?.map((e) => e) || [];
     return message;
   },
 };

@@ -117,6 +117,49 @@ export interface ListAccessDocumentsResponse {
   documents: AccessDocument[];
 }
 
+export interface AppliedFile {
+  /** The name that the file gives itself, or else the last part of its path. */
+  name: string;
+  isNamed: boolean;
+  /** The machine and the path that it was last applied from; empty for standard input. */
+  place: string;
+  /** All buckets that it declares. */
+  buckets: string[];
+  grants: AppliedGrant[];
+}
+
+export interface AppliedGrant {
+  /** `bucket`, `key`, `role`, `group` or `policy`. */
+  kind: string;
+  name: string;
+  /** JSON that says what the file has given it. Only the command line reads it. */
+  text: string;
+}
+
+export interface ListAppliedFilesRequest {
+}
+
+export interface ListAppliedFilesResponse {
+  /** By id. */
+  files: Map<string, AppliedFile>;
+}
+
+export interface ListAppliedFilesResponse_FilesEntry {
+  key: string;
+  value: AppliedFile | undefined;
+}
+
+export interface SetAppliedFileRequest {
+  file?:
+    | AppliedFile
+    | undefined;
+  /** The ids of the records that are deleted. */
+  replaces: string[];
+}
+
+export interface SetAppliedFileResponse {
+}
+
 export interface CheckAccessRequest {
   /** The name of a key, `anonymous`, or `group/NAME`. */
   who: string;
@@ -1094,6 +1137,478 @@ export const ListAccessDocumentsResponse: MessageFns<ListAccessDocumentsResponse
   fromPartial(object: DeepPartial<ListAccessDocumentsResponse>): ListAccessDocumentsResponse {
     const message = createBaseListAccessDocumentsResponse();
     message.documents = object.documents?.map((e) => AccessDocument.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseAppliedFile(): AppliedFile {
+  return { name: "", isNamed: false, place: "", buckets: [], grants: [] };
+}
+
+export const AppliedFile: MessageFns<AppliedFile> = {
+  encode(message: AppliedFile, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.isNamed !== false) {
+      writer.uint32(16).bool(message.isNamed);
+    }
+    if (message.place !== "") {
+      writer.uint32(26).string(message.place);
+    }
+    for (const v of message.buckets) {
+      writer.uint32(34).string(v!);
+    }
+    for (const v of message.grants) {
+      AppliedGrant.encode(v!, writer.uint32(42).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AppliedFile {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAppliedFile();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isNamed = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.place = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.buckets.push(reader.string());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.grants.push(AppliedGrant.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<AppliedFile>): AppliedFile {
+    return AppliedFile.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<AppliedFile>): AppliedFile {
+    const message = createBaseAppliedFile();
+    message.name = object.name ?? "";
+    message.isNamed = object.isNamed ?? false;
+    message.place = object.place ?? "";
+    message.buckets = object.buckets?.map((e) => e) || [];
+    message.grants = object.grants?.map((e) => AppliedGrant.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseAppliedGrant(): AppliedGrant {
+  return { kind: "", name: "", text: "" };
+}
+
+export const AppliedGrant: MessageFns<AppliedGrant> = {
+  encode(message: AppliedGrant, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.kind !== "") {
+      writer.uint32(10).string(message.kind);
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.text !== "") {
+      writer.uint32(26).string(message.text);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AppliedGrant {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAppliedGrant();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.text = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<AppliedGrant>): AppliedGrant {
+    return AppliedGrant.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<AppliedGrant>): AppliedGrant {
+    const message = createBaseAppliedGrant();
+    message.kind = object.kind ?? "";
+    message.name = object.name ?? "";
+    message.text = object.text ?? "";
+    return message;
+  },
+};
+
+function createBaseListAppliedFilesRequest(): ListAppliedFilesRequest {
+  return {};
+}
+
+export const ListAppliedFilesRequest: MessageFns<ListAppliedFilesRequest> = {
+  encode(_: ListAppliedFilesRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListAppliedFilesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListAppliedFilesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ListAppliedFilesRequest>): ListAppliedFilesRequest {
+    return ListAppliedFilesRequest.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<ListAppliedFilesRequest>): ListAppliedFilesRequest {
+    const message = createBaseListAppliedFilesRequest();
+    return message;
+  },
+};
+
+function createBaseListAppliedFilesResponse(): ListAppliedFilesResponse {
+  return { files: new Map() };
+}
+
+export const ListAppliedFilesResponse: MessageFns<ListAppliedFilesResponse> = {
+  encode(message: ListAppliedFilesResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    message.files.forEach((value, key) => {
+      ListAppliedFilesResponse_FilesEntry.encode({ key: key as any, value }, writer.uint32(10).fork()).join();
+    });
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListAppliedFilesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListAppliedFilesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            const entry1 = ListAppliedFilesResponse_FilesEntry.decode(reader, reader.uint32());
+            if (entry1.value !== undefined) {
+              message.files.set(entry1.key, entry1.value);
+            }
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ListAppliedFilesResponse>): ListAppliedFilesResponse {
+    return ListAppliedFilesResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ListAppliedFilesResponse>): ListAppliedFilesResponse {
+    const message = createBaseListAppliedFilesResponse();
+    message.files = (() => {
+      const m = new Map();
+      (object.files as Map<string, AppliedFile> ?? new Map()).forEach((value, key) => {
+        if (value !== undefined) {
+          m.set(key, AppliedFile.fromPartial(value));
+        }
+      });
+      return m;
+    })();
+    return message;
+  },
+};
+
+function createBaseListAppliedFilesResponse_FilesEntry(): ListAppliedFilesResponse_FilesEntry {
+  return { key: "", value: undefined };
+}
+
+export const ListAppliedFilesResponse_FilesEntry: MessageFns<ListAppliedFilesResponse_FilesEntry> = {
+  encode(message: ListAppliedFilesResponse_FilesEntry, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== undefined) {
+      AppliedFile.encode(message.value, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListAppliedFilesResponse_FilesEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListAppliedFilesResponse_FilesEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = AppliedFile.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ListAppliedFilesResponse_FilesEntry>): ListAppliedFilesResponse_FilesEntry {
+    return ListAppliedFilesResponse_FilesEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ListAppliedFilesResponse_FilesEntry>): ListAppliedFilesResponse_FilesEntry {
+    const message = createBaseListAppliedFilesResponse_FilesEntry();
+    message.key = object.key ?? "";
+    message.value = (object.value !== undefined && object.value !== null)
+      ? AppliedFile.fromPartial(object.value)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseSetAppliedFileRequest(): SetAppliedFileRequest {
+  return { file: undefined, replaces: [] };
+}
+
+export const SetAppliedFileRequest: MessageFns<SetAppliedFileRequest> = {
+  encode(message: SetAppliedFileRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.file !== undefined) {
+      AppliedFile.encode(message.file, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.replaces) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetAppliedFileRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetAppliedFileRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.file = AppliedFile.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.replaces.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<SetAppliedFileRequest>): SetAppliedFileRequest {
+    return SetAppliedFileRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<SetAppliedFileRequest>): SetAppliedFileRequest {
+    const message = createBaseSetAppliedFileRequest();
+    message.file = (object.file !== undefined && object.file !== null)
+      ? AppliedFile.fromPartial(object.file)
+      : undefined;
+    message.replaces = object.replaces?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseSetAppliedFileResponse(): SetAppliedFileResponse {
+  return {};
+}
+
+export const SetAppliedFileResponse: MessageFns<SetAppliedFileResponse> = {
+  encode(_: SetAppliedFileResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetAppliedFileResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetAppliedFileResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<SetAppliedFileResponse>): SetAppliedFileResponse {
+    return SetAppliedFileResponse.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<SetAppliedFileResponse>): SetAppliedFileResponse {
+    const message = createBaseSetAppliedFileResponse();
     return message;
   },
 };
@@ -2235,6 +2750,33 @@ export const IdentityServiceService = {
       asBuffer(ListAccessDocumentsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListAccessDocumentsResponse => ListAccessDocumentsResponse.decode(value),
   },
+  /**
+   * What the files of `quorumfs apply` have granted. A caller that is no operator gets only the records that are
+   * about nothing but buckets which it administers.
+   */
+  listAppliedFiles: {
+    path: "/quorumfs.v1.IdentityService/ListAppliedFiles" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListAppliedFilesRequest): Buffer =>
+      asBuffer(ListAppliedFilesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListAppliedFilesRequest => ListAppliedFilesRequest.decode(value),
+    responseSerialize: (value: ListAppliedFilesResponse): Buffer =>
+      asBuffer(ListAppliedFilesResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListAppliedFilesResponse => ListAppliedFilesResponse.decode(value),
+  },
+  /** Stores and deletes such records, and changes no right. Idempotent. */
+  setAppliedFile: {
+    path: "/quorumfs.v1.IdentityService/SetAppliedFile" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SetAppliedFileRequest): Buffer =>
+      asBuffer(SetAppliedFileRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SetAppliedFileRequest => SetAppliedFileRequest.decode(value),
+    responseSerialize: (value: SetAppliedFileResponse): Buffer =>
+      asBuffer(SetAppliedFileResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SetAppliedFileResponse => SetAppliedFileResponse.decode(value),
+  },
   /** How a request would be decided, and by which statement. */
   checkAccess: {
     path: "/quorumfs.v1.IdentityService/CheckAccess" as const,
@@ -2310,6 +2852,13 @@ export interface IdentityServiceServer extends UntypedServiceImplementation {
   setAccessDocument: handleUnaryCall<SetAccessDocumentRequest, SetAccessDocumentResponse>;
   /** All policies and groups, in order of name. */
   listAccessDocuments: handleUnaryCall<ListAccessDocumentsRequest, ListAccessDocumentsResponse>;
+  /**
+   * What the files of `quorumfs apply` have granted. A caller that is no operator gets only the records that are
+   * about nothing but buckets which it administers.
+   */
+  listAppliedFiles: handleUnaryCall<ListAppliedFilesRequest, ListAppliedFilesResponse>;
+  /** Stores and deletes such records, and changes no right. Idempotent. */
+  setAppliedFile: handleUnaryCall<SetAppliedFileRequest, SetAppliedFileResponse>;
   /** How a request would be decided, and by which statement. */
   checkAccess: handleUnaryCall<CheckAccessRequest, CheckAccessResponse>;
   /** The keys and groups that something allows into a bucket. */
@@ -2359,6 +2908,41 @@ export interface IdentityServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListAccessDocumentsResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * What the files of `quorumfs apply` have granted. A caller that is no operator gets only the records that are
+   * about nothing but buckets which it administers.
+   */
+  listAppliedFiles(
+    request: ListAppliedFilesRequest,
+    callback: (error: ServiceError | null, response: ListAppliedFilesResponse) => void,
+  ): ClientUnaryCall;
+  listAppliedFiles(
+    request: ListAppliedFilesRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListAppliedFilesResponse) => void,
+  ): ClientUnaryCall;
+  listAppliedFiles(
+    request: ListAppliedFilesRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListAppliedFilesResponse) => void,
+  ): ClientUnaryCall;
+  /** Stores and deletes such records, and changes no right. Idempotent. */
+  setAppliedFile(
+    request: SetAppliedFileRequest,
+    callback: (error: ServiceError | null, response: SetAppliedFileResponse) => void,
+  ): ClientUnaryCall;
+  setAppliedFile(
+    request: SetAppliedFileRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SetAppliedFileResponse) => void,
+  ): ClientUnaryCall;
+  setAppliedFile(
+    request: SetAppliedFileRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SetAppliedFileResponse) => void,
   ): ClientUnaryCall;
   /** How a request would be decided, and by which statement. */
   checkAccess(

@@ -1,0 +1,96 @@
+/**
+ * Remembers what each file of `quorumfs apply` has granted, so that the next run can end what has left the file, on
+ * whichever machine it runs. That run acts on the record with its own rights. So a record is open only to a caller that
+ * could itself change everything in it.
+ */
+import { hash } from "node:crypto";
+import {
+  may,
+  mayInCluster,
+  notAllowed,
+  type Principal,
+  QuorumError,
+  type Route,
+  type Semaphore,
+  unaryRoute,
+} from "@quorumfs/core";
+import { AppliedFile, IdentityServiceService, type SetAppliedFileRequest } from "@quorumfs/proto";
+import type { AccessState } from "./access-state.js";
+
+/** A row is named `applied/DIGEST`. */
+const prefix = "applied/";
+/** All records are listed in one message, which is limited to 4 MiB. */
+const bytesMax = 3 * 1024 * 1024;
+/** Other callers cannot take the room that operators need. */
+const othersBytesMax = 512 * 1024;
+
+export function appliedFileRoutes({
+  access,
+  changes,
+}: {
+  readonly access: AccessState;
+  readonly changes: Semaphore;
+}): readonly Route[] {
+  return [
+    unaryRoute(IdentityServiceService.listAppliedFiles, async (_request, { principal }) => ({
+      files: new Map([...filesIn(access)].filter(([, file]) => isOpenTo(principal, file))),
+    })),
+    unaryRoute(IdentityServiceService.setAppliedFile, (request, { principal }) =>
+      changes.run(async () => {
+        const rows = rowsFor(request, filesIn(access), principal);
+        if (rows.size > 0) await access.commit({ rows });
+        return {};
+      }),
+    ),
+  ];
+}
+
+/** @throws QuorumError `permission_denied`; `resource_exhausted` */
+function rowsFor(
+  { file, replaces }: SetAppliedFileRequest,
+  files: ReadonlyMap<string, AppliedFile>,
+  principal: Principal | undefined,
+): Map<string, Uint8Array | undefined> {
+  const replaced = [...files].filter(([id]) => replaces.includes(id));
+  const touched = [...replaced.map(([, one]) => one), ...(file ? [file] : [])];
+  if (!touched.every((one) => isOpenTo(principal, one))) throw notAllowed(principal, "to record what this file grants");
+  const rows = new Map<string, Uint8Array | undefined>(replaced.map(([id]) => [prefix + id, undefined]));
+  if (!file) return rows;
+  const bytesOf = (some: readonly AppliedFile[]) =>
+    some.reduce((sum, one) => sum + AppliedFile.encode(one).finish().length, 0);
+  const after = [...[...files].flatMap(([id, one]) => (replaces.includes(id) ? [] : one)), file];
+  const isFull =
+    bytesOf(after) > bytesMax ||
+    (!mayInCluster(principal, "operate") && bytesOf(after.filter(isOfBuckets)) > othersBytesMax);
+  if (isFull) {
+    const message =
+      "the cluster has no room to record what this file grants; empty and apply the files that you no longer use";
+    throw new QuorumError({ code: "resource_exhausted", message });
+  }
+  const row = AppliedFile.encode(file).finish();
+  return rows.set(prefix + hash("sha256", row).slice(0, 32), row);
+}
+
+/** Leaves out damaged rows. The next run of such a file records it again. */
+function filesIn(access: AccessState): Map<string, AppliedFile> {
+  return new Map(
+    access.rowNames(prefix).flatMap((name) => {
+      try {
+        return [[name.slice(prefix.length), AppliedFile.decode(access.row(name))] as const];
+      } catch (thrown) {
+        if (QuorumError.from(thrown).code === "corrupt") return [];
+        throw thrown;
+      }
+    }),
+  );
+}
+
+function isOfBuckets({ grants }: AppliedFile): boolean {
+  return grants.length > 0 && grants.every(({ kind }) => kind === "bucket");
+}
+
+function isOpenTo(principal: Principal | undefined, file: AppliedFile): boolean {
+  const administers = (bucket: string) => may(principal, { action: "s3:PutBucketPolicy", bucket, isPartial: true });
+  const buckets = [...file.buckets, ...file.grants.map(({ name }) => name)];
+  return mayInCluster(principal, "operate") || (isOfBuckets(file) && buckets.every(administers));
+}
