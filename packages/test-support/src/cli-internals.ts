@@ -1,1 +1,2 @@
-export { plan, readDeclaration } from "../../cli/src/declare/declaration.js";
+export { plan } from "../../cli/src/declare/declaration.js";
+export { readDeclaration } from "../../cli/src/declare/sections.js";

@@ -1,7 +1,7 @@
 // Makes the cluster match the values, and publishes the certificate of its authority.
 //
-// `quorumfs apply` leaves alone what its file does not name, and cannot tell what an earlier file named. So a ConfigMap
-// remembers the keys and the openings of buckets that came from the values, and those that have left them end here.
+// A ConfigMap remembers the keys and the openings of buckets that came from the values, and those that have left them
+// end here. Unlike the record of `quorumfs apply`, it also knows those of 0.8.0, and of a cluster that was restored.
 const { execFileSync } = process.getBuiltinModule("node:child_process");
 const { readFileSync } = process.getBuiltinModule("node:fs");
 
@@ -48,8 +48,9 @@ async function apply() {
   // Remembered first, since `apply` may fail halfway. A key that was made by hand counts only once it has succeeded.
   const isMadeByHand = (grant) => !earlier.includes(grant) && keys.some((name) => grant === `key ${name}`);
   await configMap("-grants", { grants: grants.filter((grant) => !isMadeByHand(grant)).join("\n") });
-  if (DECLARED !== "{}") run(["apply", "-", `--prune=${PRUNE}`], DECLARED);
-  if (UNPRUNED !== "{}") run(["apply", "-"], UNPRUNED);
+  const named = (name, file) => JSON.stringify({ ...JSON.parse(file), name }, null, 2);
+  run(["apply", "-", `--prune=${PRUNE}`], named("Helm's values", DECLARED));
+  run(["apply", "-"], named("Helm's monitoring", UNPRUNED));
   await configMap("-grants", { grants: grants.join("\n") });
 }
 

@@ -1,7 +1,9 @@
+import { ignore, noop } from "@quorumfs/core";
 import { readText } from "../adapters/read-text.js";
 import { command } from "../command.js";
 import { operationOptions } from "../context.js";
 import { noteLastingAccounts, noteUnconfirmed } from "../output/access-change.js";
+import type { Kept } from "../declare/endings.js";
 import type { Step } from "../declare/step.js";
 
 /** Loaded on demand, so that other commands do not wait for the YAML library. */
@@ -16,7 +18,8 @@ export const apply = command({
   shape: "FILE",
   describe: "Create and change buckets, keys, groups, policies and roles so that they match a YAML or JSON file",
   details:
-    "What the file does not name stays as it is, and applying it again changes nothing. - reads standard input.\n\n" +
+    "Access that the file has given earlier ends once it leaves the file. All else that it does not name stays as it is,\n" +
+    "and applying it again changes nothing. - reads standard input.\n\n" +
     "buckets:\n" +
     "- {name: app, versioning: on, quota: 500GiB}\n" +
     "keys:\n" +
@@ -34,12 +37,34 @@ export const apply = command({
     ["$0 apply buckets.yaml", "Make these changes"],
   ],
   async run({ operands: [file = ""], values: { "dry-run": dryRun, prune } }, context) {
-    const { plan, readDeclaration } = await loadDeclarationModule();
+    const [{ plan }, { readDeclaration }, { openRecord }] = await Promise.all([
+      loadDeclarationModule(),
+      import("../declare/sections.js"),
+      import("../declare/file-record.js"),
+    ]);
     const declaration = await readDeclaration(await readText(file, context.terminal, fileBytesMax), {
       ...context,
       file,
     });
-    const steps = await plan(declaration, { fs: await context.cluster(), options: operationOptions(context), prune });
+    const cluster = { fs: await context.cluster(), options: operationOptions(context) };
+    const record = await openRecord(cluster, declaration, file);
+    if (!record)
+      context.printer.note("quorumfs: access that has left the file stays until the SuperNodes are upgraded");
+    if (record?.doubt) context.printer.note(`quorumfs: ${record.doubt}`);
+    const kept: Kept[] = [];
+    const steps = await plan(declaration, {
+      ...cluster,
+      prune,
+      earlier: record?.earlier,
+      onKept: (one) => kept.push(one),
+    });
+    for (const { kind, name, reason } of kept)
+      context.printer.note(`quorumfs: ${kind} ${name} has left the file, but keeps its access: ${reason}`);
+    const done: Step[] = [];
+    const save = async () => {
+      const open = [...steps.slice(done.length), ...kept.filter(({ isOwed }) => isOwed)];
+      if (!dryRun) await record?.save({ done, open });
+    };
     const rows = context.printer.rows<Outcome>({ line: (outcome) => outcomeText(outcome, dryRun) });
     try {
       for (const step of steps) {
@@ -47,11 +72,17 @@ export const apply = command({
         const pair = dryRun
           ? undefined
           : await step.run().catch((thrown: unknown) => Promise.reject(entry.withLocation(thrown)));
+        done.push(step);
         await rows.add({ action, kind, name, fields, ...(pair ?? {}) });
       }
+    } catch (thrown) {
+      await save().catch(noop);
+      throw thrown;
     } finally {
       await rows.end();
     }
+    // A caller that may only look can still check that the cluster matches.
+    await (steps.length === 0 ? save().catch(ignore("permission_denied")) : save());
     const changesRights = steps.some(({ action, kind }) => action !== "create" && accessKinds.includes(kind));
     const withNewSecret = steps.filter(({ action, fields }) => action === "change" && fields?.includes("secretKey"));
     if (!dryRun)

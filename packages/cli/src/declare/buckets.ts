@@ -31,6 +31,7 @@ import { withDefaultScheme } from "../options/store-options.js";
 import { declaredStore, type DeclaredStore, exactDuration, readStore, storeChange } from "./bucket-store.js";
 import { parseJsonText } from "./documents.js";
 import type { Entry } from "./entry.js";
+import { type Given, withoutGiven } from "./given.js";
 import type { PlanContext, Step } from "./step.js";
 
 /** Settings that are declared in the same form that the SDK takes. */
@@ -66,6 +67,12 @@ export interface DeclaredBucket {
   /** The `public` field: what everybody may do. */
   readonly access: keyof typeof publicActions | undefined;
   readonly settings: BucketSettingsChange;
+  /** The access that an earlier run of the file has given. It ends, unless the fields above give it again. */
+  readonly given?: Given | undefined;
+}
+
+export function opensBucket({ access, settings: { acl, policy } }: DeclaredBucket): boolean {
+  return access === "read" || access === "list" || Boolean(acl ?? policy);
 }
 
 /** @throws QuorumError `invalid_argument` */
@@ -177,7 +184,7 @@ function protectionIn({ versioning, objectLock, quotaBytes }: BucketSettingsChan
  * @param prune also remove the quota and the {@link documentSettings}, unless they are declared
  */
 function settingsChange(
-  { name, settings, access }: DeclaredBucket,
+  { name, settings, access, given }: DeclaredBucket,
   before: BucketSettings,
   prune: boolean,
 ): BucketSettingsChange {
@@ -186,7 +193,12 @@ function settingsChange(
   const prunedSettings: BucketSettingsChange = Object.fromEntries(
     prune ? [...prunable, "quotaBytes"].map((kind) => [kind, null]) : [],
   );
-  const desiredSettings = { ...before, ...prunedSettings, ...settings };
+  const desiredSettings = {
+    ...before,
+    ...(given && withoutGiven(before, name, given)),
+    ...prunedSettings,
+    ...settings,
+  };
   if (access !== undefined) {
     // Acts like `bucket set --public`, but an `acl` or `publicAccessBlock` in the file takes precedence.
     const publicAccess = { bucket: name, actions: publicActions[access], prefixes: [""] };

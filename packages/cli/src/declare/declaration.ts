@@ -1,140 +1,89 @@
 /**
- * A file that declares buckets, notification targets, and who may do what. All of it is read, and compared with the cluster, before
- * anything changes, so that a mistake near its end does not leave the cluster half changed.
+ * Compares a declaration with the cluster. All of it is read and compared before anything changes, so that a mistake
+ * near its end does not leave the cluster half changed.
  */
-import { anonymousName, checkTargetName, isInternalBucket, QuorumError, withWrittenAllow } from "@quorumfs/core";
+import { anonymousName, isInternalBucket, QuorumError, withWrittenAllow } from "@quorumfs/core";
 import { yamlText } from "../output/yaml-text.js";
-import { declaredBucket, type DeclaredBucket, planBucket, readBucket } from "./buckets.js";
-import {
-  type DeclaredGroup,
-  type DeclaredPolicy,
-  parseJsonText,
-  planGroup,
-  planPolicy,
-  readGroup,
-  readPolicy,
-  resultingGroup,
-} from "./documents.js";
-import { Entry } from "./entry.js";
-import {
-  type DeclaredKey,
-  declaredKey,
-  isInternalKey,
-  planAnonymousRules,
-  planKey,
-  readKey,
-  readRole,
-  resultingGrants,
-  sitePolicies,
-  type Sources,
-} from "./keys.js";
+import { declaredBucket, planBucket } from "./buckets.js";
+import { parseJsonText, planGroup, planPolicy, resultingGroup } from "./documents.js";
+import { type Kept, planEndings } from "./endings.js";
+import { declaredKey, isInternalKey, planAnonymousRules, planKey, resultingGrants, sitePolicies } from "./keys.js";
 import { checkReferences, type CurrentAccess, mightOperate, withoutOtherSites } from "./references.js";
-import type { PlanContext, Step } from "./step.js";
+import type { Declaration, NamedEntry, Section } from "./sections.js";
+import type { EarlierGrant, PlanContext, Step } from "./step.js";
 
-interface NamedEntry {
-  readonly entry: Entry;
-  readonly name: string;
-}
-
-interface Section<Item extends NamedEntry> {
-  readonly entry: Entry;
-  readonly items: readonly Item[];
-}
-
-/** A section that the file lacks is undefined, and nothing of its kind is touched. */
-export interface Declaration {
-  readonly targets: Section<NamedEntry> | undefined;
-  readonly buckets: Section<DeclaredBucket> | undefined;
-  readonly policies: Section<DeclaredPolicy> | undefined;
-  readonly groups: Section<DeclaredGroup> | undefined;
-  readonly keys: Section<DeclaredKey> | undefined;
-  readonly roles: Section<DeclaredKey> | undefined;
-}
-
-/** @throws QuorumError `invalid_argument`, with the line of the mistake */
-export async function readDeclaration(text: string, sources: Sources): Promise<Declaration> {
-  const root = Entry.parse(text, sources.file === "-" ? "standard input" : sources.file);
-  const { buckets, policies, groups, keys, roles, notificationTargets } = root.fields([
-    "buckets",
-    "policies",
-    "groups",
-    "keys",
-    "roles",
-    "notificationTargets",
-  ]);
-  const declaration = {
-    targets: await readSection(notificationTargets, (entry) => {
-      entry.check(() => checkTargetName(entry.value));
-      return { entry, name: entry.text() };
-    }),
-    buckets: await readSection(buckets, readBucket),
-    policies: await readSection(policies, readPolicy),
-    groups: await readSection(groups, readGroup),
-    keys: await readSection(keys, (entry) => readKey(entry, sources)),
-    roles: await readSection(roles, (entry) => readRole(entry, sources)),
-  };
-  const twin = declaration.roles?.items.find((role) => declaration.keys?.items.some(({ name }) => name === role.name));
-  if (twin) throw twin.entry.error(`${twin.name} is declared twice, as a key and as a role`);
-  return declaration;
-}
-
-async function readSection<Item extends NamedEntry>(
-  entry: Entry | undefined,
-  read: (item: Entry) => Item | Promise<Item>,
-): Promise<Section<Item> | undefined> {
-  if (!entry) return undefined;
-  const items: Item[] = [];
-  for (const itemEntry of entry.items()) {
-    const item = await read(itemEntry);
-    if (items.some(({ name }) => name === item.name)) throw itemEntry.error(`${item.name} is declared twice`);
-    items.push(item);
-  }
-  return { entry, items };
+interface Planning extends PlanContext {
+  /** What earlier runs of the file have granted. */
+  readonly earlier?: readonly EarlierGrant[] | undefined;
+  readonly onKept?: (kept: Kept) => void;
 }
 
 /** The steps that make the cluster match, in the order in which they must run. Changes nothing. */
-export async function plan(declaration: Declaration, planning: PlanContext): Promise<Step[]> {
-  const { targets, buckets, policies, groups, keys, roles } = declaration;
-  const { fs, options, prune } = planning;
+export async function plan(file: Declaration, planning: Planning): Promise<Step[]> {
+  const { fs, options, prune, earlier = [] } = planning;
+  const hasBuckets = file.buckets ?? earlier.some(({ kind }) => kind === "bucket");
+  const hasAccounts = earlier.some(({ kind }) => kind !== "bucket");
+  const hasAccess = file.policies ?? file.groups ?? file.keys ?? file.roles ?? hasAccounts;
   const current = {
-    targets: targets ? (await fs.notificationTargets.list(options)).map((name) => ({ name })) : [],
-    buckets: buckets ? await fs.buckets.list({ ...options, internal: true }) : [],
-    ...((policies ?? groups ?? keys ?? roles) ? await currentAccess(planning) : { policies: [], groups: [], keys: [] }),
+    targets: file.targets ? (await fs.notificationTargets.list(options)).map((name) => ({ name })) : [],
+    buckets: hasBuckets ? await fs.buckets.list({ ...options, internal: true }) : [],
+    ...(hasAccess ? await currentAccess(planning) : { policies: [], groups: [], keys: [] }),
   };
+  const caller = hasAccounts ? (await fs.status(options)).key : undefined;
+  const callers = caller ? [caller.name, caller.parent ?? caller.name] : [];
+  const { declaration, closed, deleted, kept } = planEndings(file, { earlier, present: current, callers, prune });
+  const { targets, buckets, policies, groups, keys, roles } = declaration;
   const sources = fs.buckets.known().flatMap(({ site }) => (site?.withUsers && site.role === "copy" ? site.peer : []));
   const own = withoutOtherSites(current, sources);
-  // Deleting a key that can operate the cluster might lock its administrators out.
-  const prunable = prune ? own.keys.filter((key) => !isInternalKey(key) && !mightOperate(key, current)) : [];
   const confining = sitePolicies(planning);
   const ownPolicies = own.policies.filter(({ name }) => !confining.includes(name));
-  const remove = {
-    key: (name: string) => fs.keys.delete(name, options),
-    group: (name: string) => fs.access.deleteGroup(name, options),
-    policy: (name: string) => fs.access.deletePolicy(name, options),
-  };
+  const isPruned = (section: Section<NamedEntry> | undefined, name: string) =>
+    prune && section?.items.every((item) => item.name !== name);
+  const unwantedKeys = own.keys.filter(
+    (key) =>
+      deleted.keys.includes(key.name) ||
+      // Deleting a key that can operate the cluster might lock its administrators out.
+      (isPruned(key.trust ? file.roles : file.keys, key.name) && !isInternalKey(key) && !mightOperate(key, current)),
+  );
+  const deletions = (
+    kind: Step["kind"],
+    { entry = file.root }: Partial<Section<NamedEntry>> = {},
+    unwanted: readonly { readonly name: string }[] = [],
+    remove: (name: string) => Promise<unknown> = (name) => fs.keys.delete(name, options),
+  ): Step[] =>
+    unwanted.map(({ name }) => ({ action: "delete", kind, name, entry, run: async () => void (await remove(name)) }));
   // In this order, nothing is deleted while something else needs it.
   const accessDeletions = [
     ...deletions(
       "key",
       keys,
-      prunable.filter(({ parent }) => parent),
-      remove.key,
+      unwantedKeys.filter(({ parent }) => parent),
     ),
     ...deletions(
       "key",
       keys,
-      prunable.filter(({ parent, trust }) => !parent && !trust),
-      remove.key,
+      unwantedKeys.filter(({ parent, trust }) => !parent && !trust),
     ),
     ...deletions(
       "role",
       roles,
-      prunable.filter(({ trust }) => trust),
-      remove.key,
+      unwantedKeys.filter(({ trust }) => trust),
     ),
-    ...deletions("group", groups, prune ? own.groups : [], remove.group),
-    ...deletions("policy", policies, prune ? ownPolicies : [], remove.policy),
+    ...deletions(
+      "group",
+      groups,
+      own.groups.filter(({ name }) => deleted.groups.includes(name) || isPruned(file.groups, name)),
+      (name) => fs.access.deleteGroup(name, options),
+    ),
+    ...deletions(
+      "policy",
+      policies,
+      ownPolicies.filter(({ name }) => deleted.policies.includes(name) || isPruned(file.policies, name)),
+      (name) => fs.access.deletePolicy(name, options),
+    ),
   ];
+  for (const one of kept)
+    if (!accessDeletions.some(({ kind, name }) => kind === one.kind && name === one.name)) planning.onKept?.(one);
   checkOutcome(declaration, current, { deleted: accessDeletions, prune });
   const parentsFirst = keys && {
     ...keys,
@@ -146,6 +95,10 @@ export async function plan(declaration: Declaration, planning: PlanContext): Pro
       ? []
       : [{ action: "create", kind: target, name, entry, run: () => fs.notificationTargets.add(name, options) }];
   const steps = [
+    // Only the file's grants go from these, also with `prune`.
+    ...(await planSection({ entry: file.root, items: closed }, current.buckets, (item, bucket) =>
+      planBucket(item, bucket, { ...planning, prune: false }),
+    )),
     ...(await planSection(targets, current.targets, planTarget)),
     ...(await planSection(buckets, current.buckets, (item, bucket) => planBucket(item, bucket, planning))),
     ...(await planSection(policies, current.policies, (item, policy) => planPolicy(item, policy, planning))),
@@ -155,14 +108,14 @@ export async function plan(declaration: Declaration, planning: PlanContext): Pro
   ];
   const anonymous = keys?.items.find(({ name }) => name === anonymousName);
   const closings = await planSection(buckets, [], (item) => planAnonymousRules(item, anonymous, planning));
-  if (!prune) return [...steps, ...closings];
-  const userBuckets = current.buckets.filter(({ name }) => !isInternalBucket(name));
+  const prunedBuckets = current.buckets.filter(({ name }) => !isInternalBucket(name) && isPruned(buckets, name));
+  const prunedTargets = current.targets.filter(({ name }) => isPruned(targets, name));
   return [
     ...steps,
     ...accessDeletions,
     ...closings,
-    ...deletions("bucket", buckets, userBuckets, (name) => fs.buckets.delete(name, options)),
-    ...deletions(target, targets, current.targets, (name) => fs.notificationTargets.remove(name, options)),
+    ...deletions("bucket", buckets, prunedBuckets, (name) => fs.buckets.delete(name, options)),
+    ...deletions(target, targets, prunedTargets, (name) => fs.notificationTargets.remove(name, options)),
   ];
 }
 
@@ -219,25 +172,7 @@ async function planSection<Item extends NamedEntry, Existing extends { readonly 
   return steps;
 }
 
-function deletions(
-  kind: Step["kind"],
-  section: Section<NamedEntry> | undefined,
-  current: readonly { readonly name: string }[],
-  remove: (name: string) => Promise<unknown>,
-): Step[] {
-  if (!section) return [];
-  return current
-    .filter(({ name }) => !section.items.some((item) => item.name === name))
-    .map(({ name }) => ({
-      action: "delete",
-      kind,
-      name,
-      entry: section.entry,
-      run: async () => void (await remove(name)),
-    }));
-}
-
-/** Describes a cluster in the form that {@link readDeclaration} reads. It contains no secrets. */
+/** Describes a cluster in the form that `readDeclaration` reads. It contains no secrets. */
 export async function describe(
   { fs, options }: Omit<PlanContext, "prune">,
   { withKeys }: { readonly withKeys: boolean },

@@ -1,11 +1,21 @@
 import type { OperationOptions, QuorumFs } from "@quorumfs/client";
 import type { Entry } from "./entry.js";
+import type { Given } from "./given.js";
 
 export interface PlanContext {
   readonly fs: QuorumFs;
   readonly options: OperationOptions;
   /** Removes what the file does not name. */
   readonly prune: boolean;
+}
+
+/** What an earlier run of the file has granted. */
+export interface EarlierGrant {
+  readonly kind: string;
+  readonly name: string;
+  readonly given: Given;
+  /** The name of another file that declares it too. */
+  readonly alsoIn: string | undefined;
 }
 
 /** One change that brings the cluster closer to the file. */

@@ -7,6 +7,7 @@ import { CliBench } from "@quorumfs/test-support/cli";
 
 const [, example] = /```yaml\n(.*?)```/s.exec(readFileSync("docs/APPLY.md", "utf8"));
 let cluster, fs, bench;
+let files = 0;
 
 beforeAll(async () => {
   cluster = await startCluster({ nodes: 1, superNode: { partitions: 16 } });
@@ -26,7 +27,8 @@ function run(args, environment = { APP_SECRET: "secret of app" }) {
 }
 
 async function apply(text, flags = [], environment = undefined) {
-  await bench.write({ "a.yaml": text });
+  // Each text is a file of its own; ended-access.test.ts has those that change.
+  await bench.write({ "a.yaml": text && `${text}\nname: file-${(files += 1)}` });
   const { code, out, err } = await run(["apply", bench.path("a.yaml"), ...flags], environment);
   return code === 0 ? out.trimEnd() : `exit ${code}: ${err.replace(`quorumfs: ${bench.directory}/`, "").trimEnd()}`;
 }

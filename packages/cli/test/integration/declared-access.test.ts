@@ -33,7 +33,12 @@ async function run(line: string, { input = "", on = 0, CLIENT_SECRET = "first se
   return `${code === 0 ? "" : `exit ${code}: `}${out}${err}`.trimEnd();
 }
 
-const apply = (input: string, flags = "") => run(`apply -${flags}`, { input });
+let files = 0;
+/** Each text is a file of its own; ended-access.test.ts has those that change. */
+function apply(text: string, flags = "") {
+  const name = `"name": "file-${(files += 1)}"`;
+  return run(`apply -${flags}`, { input: /^\s*\{/.test(text) ? text.replace("{", `{${name}, `) : `${text}\n${name}` });
+}
 const steps = (text: string) => text.split("\n").filter((line) => !line.startsWith(" "));
 const keyNamed = async (name: string, client = fs) => (await client.keys.export()).find((key) => key.name === name);
 
