@@ -76,6 +76,7 @@ export class FakeSuperNode {
         ready: true,
         change: undefined,
         process: undefined,
+        suspectNodes: [],
       })),
     ];
   }

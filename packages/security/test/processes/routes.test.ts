@@ -186,7 +186,9 @@ describe("every route of every service", () => {
       "supernode AdminService/ListNotificationTargets",
       "supernode ClusterService/WatchLayout",
       "supernode ControlService/FindLeader",
+      "supernode IdentityService/ListAppliedFiles",
       "supernode IdentityService/ListLoginRoles",
+      "supernode IdentityService/SetAppliedFile",
       "supernode SuperNodeService/ListSuperNodes",
     ]);
     for (const route of admittedRoutes(answers)) expect(answers.get(route)).not.toContain("secret");

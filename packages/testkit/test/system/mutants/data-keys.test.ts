@@ -35,7 +35,10 @@ async function ask(
     unwrap: async () => dataKey,
     readStart: async (name: string) => ({ file: { name, size: content.length, attributes }, content }),
   };
-  const state = { bucket: (name: string) => (name === "box" ? { versioning: 1 } : undefined) };
+  const state = {
+    snapshotReadAs: () => undefined,
+    bucket: (name: string) => (name === "box" ? { versioning: 1 } : undefined),
+  };
   const route = dataKeyRoutes({ state, keyHolder }).find(({ method }) => method.path.endsWith(name));
   return route
     .handle(
