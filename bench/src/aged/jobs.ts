@@ -44,7 +44,7 @@ export const jobs: Readonly<Record<string, Job>> = {
   doctor: { command: "doctor" },
   quota: { command: `bucket set ${bucket} --quota 1TiB` },
   scrub: { begin: (machine) => machine.quorumfs("scrub start"), end: (machine) => machine.quorumfs("scrub pause") },
-  backup: { command: "backup create ./backup --no-keys --quiet" },
+  backup: { command: "backup create ./backup --no-keys --allow-plaintext --quiet" },
   "snapshot-list": { command: "snapshot list history --space" },
   "snapshot-delete": { begin: (machine) => machine.quorumfs("snapshot delete history first") },
   "snapshot-restore": {

@@ -63,12 +63,8 @@ export class HistoryPlanner {
     // An earlier run has left the refused versions out, so they must not take part in the comparison.
     const saved = file.saved.filter((entry) => {
       const isOlder = this.#isVersioned && entry !== file.saved.at(-1);
-      return (
-        !isOlder ||
-        !this.#plaintextRefusal(entry) ||
-        isPresent(entry, existing) ||
-        !fail(entry, this.#plaintextRefusal(entry))
-      );
+      const refusal = isOlder ? this.#plaintextRefusal(entry) : undefined;
+      return !refusal || isPresent(entry, existing) || !fail(entry, refusal);
     });
     const current = existing.at(-1)?.isDeleteMarker ? undefined : existing.at(-1);
     // Without the current version, an older one would pass for it.

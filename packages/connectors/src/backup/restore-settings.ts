@@ -259,16 +259,21 @@ export class SettingsRestorer {
   }
 
   #lose(kind: SettingKind): void {
-    const { options, saved, bucket, before, settingsBefore } = this.#restoration;
+    const { options, bucket } = this.#restoration;
     if (!this.#isAsked) return;
     const { judgement } = options;
     // The files have been judged by what protects them, so none is left out here.
     const part = judgement.verdictOn(partOfSetting[kind]) === "left out" ? "settings" : partOfSetting[kind];
-    const isOwn = before && !settingsBefore ? "this key may not read its settings" : "it existed, and keeps its own";
-    const reason = before ? isOwn : `a copy under another name gets no rules and no grants from ${saved.name}`;
     const value = kind === "policy" ? "" : ` ${JSON.stringify(this.#saved[kind])}`;
-    const message = `it lacks the saved ${settingTable[kind].title}${value}, because ${reason}`;
+    const message = `it lacks the saved ${settingTable[kind].title}${value}, because ${this.#reasonForLoss()}`;
     judgement.lose({ part, subject: `bucket ${bucket}`, message });
+  }
+
+  #reasonForLoss(): string {
+    const { saved, before, settingsBefore } = this.#restoration;
+    if (settingsBefore) return "it existed, and keeps its own settings";
+    if (before || !this.#isCopy) return "this key may not read its settings";
+    return `a copy under another name gets no rules and no grants from ${saved.name}`;
   }
 
   /** Catches up with what others have set. @returns the condition for a change; undefined if the key may not read */

@@ -260,7 +260,7 @@ async function partly(...args: readonly string[]): Promise<(leftOut: readonly St
 /** Makes a backup, and restores it to a new cluster. It must have all that the server can read, and name the rest. */
 async function expectBackupOf({ admin }: Machine, live: readonly Stored[]): Promise<void> {
   const backup = mkdtempSync(join(home, "backup-"));
-  const expectNamed = await partly("backup", "create", backup);
+  const expectNamed = await partly("backup", "create", backup, "--no-keys", "--allow-plaintext");
   await using elsewhere = await startCluster({ nodes: 1, superNode: { partitions: 16 } });
   await runAsUser(join(home, "elsewhere"), ["backup", "restore", backup, `--endpoint=${elsewhere.endpoints[0]}`]);
   const lacking = await lackingIn(await elsewhere.client(), live);
