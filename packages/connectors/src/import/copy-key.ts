@@ -197,7 +197,7 @@ async function reportingRefusal(pass: CopyPass, copy: Copy, what: string, change
 
 async function addNew(pass: CopyPass, histories: Histories): Promise<void> {
   let expected: Outcome = expectedOf(histories.copies);
-  const reservedIds = histories.copies.newest ? undefined : reservedIdsOf(histories.source.newest);
+  const reservedIds = histories.copies.newest ? undefined : await reservedIdsOf(histories.source);
   const hasMarkers = histories.source.inMemory?.some(({ isMarker }) => isMarker) ?? true;
   for await (const match of matchesOf(histories)) {
     if (match.kind === "both" || match.kind === "extra") continue;
@@ -211,8 +211,11 @@ async function addNew(pass: CopyPass, histories: Histories): Promise<void> {
   }
 }
 
-function reservedIdsOf(newest: SourceVersion | undefined): number | undefined {
-  const id = newest && numberOfVersionId(newest.id);
+async function reservedIdsOf(source: Histories["source"]): Promise<number | undefined> {
+  let id = source.newest && numberOfVersionId(source.newest.id);
+  // While versioning is suspended, the newest version has no number.
+  if (source.newest?.id === "null")
+    for await (const version of source.oldestFirst()) id = numberOfVersionId(version.id) ?? id;
   return id === undefined ? undefined : Math.min(reservedIdsMax, id + idsAhead);
 }
 

@@ -571,6 +571,13 @@ describeWith("minio")("quorumfs import", () => {
     expect(await runOther()).toMatchObject({ ...succeeds, last: { copied: 1, updated: 1, purged: 1 } });
     expect(await runOther("--verify")).toMatchObject(succeeds);
     await expectEqual(s3);
+
+    await newBucket("versioned", s3);
+    for (const text of ["first", "second"]) await put("a", text, s3);
+    await s3.putBucketVersioning({ Bucket, VersioningConfiguration: { Status: "Suspended" } });
+    await put("a", "without a number", s3);
+    expect(await runOther()).toMatchObject({ ...succeeds, last: { copied: 3 } });
+    await expectEqual(s3);
     s3.destroy();
   });
 });
