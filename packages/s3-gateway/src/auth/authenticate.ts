@@ -94,7 +94,9 @@ function identify(head: RequestHead, options: AuthenticateOptions): Authenticati
     return { identity: identityOf(credential, credentials), isPresigned, payload: payloadOf(), headers };
   }
   // Applications send their own token with every request, also for a public file. It gives no right here.
-  if (authorization !== "" && !/^Bearer\b/i.test(authorization))
+  // A form has its signature in its body, and may come with a proxy's password, as a link may.
+  const isForm = head.method === "POST" && /^multipart\/form-data\b/i.test(headers["content-type"] ?? "");
+  if (authorization !== "" && !isForm && !/^Bearer\b/i.test(authorization))
     throw new S3Error("InvalidArgument", "Unsupported Authorization Type");
   return { identity: anonymousIdentity(credentials), isPresigned, payload: payloadOf(), headers };
 }

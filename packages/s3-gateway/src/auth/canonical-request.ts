@@ -24,7 +24,7 @@ export function canonicalRequest(head: RequestHead, options: CanonicalOptions): 
   const { signedHeaders, payload, originals, urlForm = "canonical" } = options;
   let headers = "";
   for (const name of signedHeaders) {
-    headers += `${name}:${originals?.get(name) ?? headerValue(head, name)}\n`;
+    headers += `${name}:${originals?.get(name) ?? withSingleSpaces(headerValue(head, name))}\n`;
   }
   const url =
     urlForm === "as sent"
@@ -33,7 +33,7 @@ export function canonicalRequest(head: RequestHead, options: CanonicalOptions): 
   return `${head.method}\n${url}\n${headers}\n${signedHeaders.join(";")}\n${payload}`;
 }
 
-/** Joins repeated headers with a bare comma, and collapses runs of whitespace into one space. */
+/** Joins repeated headers with a bare comma. */
 export function headerValue(
   { headers, rawHeaders }: Pick<RequestHead, "headers" | "rawHeaders">,
   name: string,
@@ -41,7 +41,10 @@ export function headerValue(
   // Names come from the client, so inherited properties such as `constructor` must not match.
   const joined = Object.hasOwn(headers, name) ? (headers[name] ?? "") : "";
   // Node.js joins repeated headers with ", ", which could also occur within a single value.
-  const value = joined.includes(", ") ? (joinedValues(rawHeaders, name) ?? joined) : joined;
+  return joined.includes(", ") ? (joinedValues(rawHeaders, name) ?? joined) : joined;
+}
+
+function withSingleSpaces(value: string): string {
   return value.includes("  ") || value.includes("\t") ? value.replace(/[ \t]+/g, " ") : value;
 }
 

@@ -60,6 +60,19 @@ const signedParameters = new Set([
   "website",
 ]);
 
+/** MinIO and its clients have another list. It does not count for URLs, whose holder could add `object-lock`. */
+const signedByMinio = signedParameters.symmetricDifference(
+  new Set(["encryption", "legal-hold", "retention", "object-lock"]),
+);
+
+interface SignatureV2 {
+  readonly accessKey: string;
+  readonly signature: string;
+  readonly date: string;
+  /** The signer has used one of these lists of parameters. */
+  readonly lists: readonly ReadonlySet<string>[];
+}
+
 export function isSignedV2(authorization: string): boolean {
   return authorization.startsWith("AWS ");
 }
@@ -81,7 +94,8 @@ export function verifyHeaderV2(head: RequestHead, authorization: string, options
   if (atMs === undefined) throw missingDate();
   checkSkew(atMs, options.nowMs);
   // `x-amz-date` is already signed with the x-amz headers, and must not be included twice.
-  return verify(head, { accessKey, signature, date: amzDate === undefined ? date : "" }, options);
+  const signedDate = amzDate === undefined ? date : "";
+  return verify(head, { accessKey, signature, date: signedDate, lists: [signedParameters, signedByMinio] }, options);
 }
 
 /**
@@ -101,7 +115,8 @@ export function verifyPresignedV2(head: RequestHead, options: VerifyV2Options): 
   const untilMs = Number(expires) * 1000;
   if (options.nowMs >= untilMs) throw expired(isoTimeOf(untilMs), isoTimeOf(options.nowMs));
   // Base64 has no spaces, so these are unescaped plus signs.
-  return verify(head, { accessKey, signature: signature.replaceAll(" ", "+"), date: expires }, options);
+  const given = { accessKey, signature: signature.replaceAll(" ", "+"), date: expires, lists: [signedParameters] };
+  return verify(head, given, options);
 }
 
 /**
@@ -121,34 +136,42 @@ export function checkSelectorV2(parameter: string | undefined): void {
 
 function verify(
   head: RequestHead,
-  { accessKey, signature, date }: { readonly accessKey: string; readonly signature: string; readonly date: string },
+  { accessKey, signature, date, lists }: SignatureV2,
   { credentials, nowMs, hostBucket }: VerifyV2Options,
 ): AccessCredential {
   const credential = credentials.find(accessKey, nowMs);
   if (!credential) throw unknownAccessKey(accessKey);
-  const isValid = (text: string): boolean =>
-    isSameText(signature, createHmac("sha1", credential.secretKey).update(text, "latin1").digest("base64"));
-  const text = stringToSign(head, { date, hostBucket });
+  const start = startOfStringToSign(head, date) + (hostBucket === undefined ? "" : `/${hostBucket}`);
+  const isValid = (resource: string): boolean =>
+    isSameText(
+      signature,
+      createHmac("sha1", credential.secretKey)
+        .update(start + resource, "latin1")
+        .digest("base64"),
+    );
+  const isSigned = (path: string): boolean => lists.some((list) => isValid(path + signedQuery(head, list)));
+  // Scripts sign a name beyond ASCII as it is typed.
+  if (isSigned(head.path) || isSigned(withPlainUtf8(head.path))) return credential;
   // boto3 signs `/bucket/` where it sends `/bucket`.
-  const isBucket = hostBucket === undefined && /^\/[^/]+$/.test(head.path);
-  if (isValid(text)) return credential;
-  if (isBucket && isValid(stringToSign({ ...head, path: `${head.path}/` }, { date, hostBucket }))) return credential;
-  throw wrongSignature(accessKey, text);
+  if (hostBucket === undefined && /^\/[^/]+$/.test(head.path) && isSigned(`${head.path}/`)) return credential;
+  throw wrongSignature(accessKey, start + head.path + signedQuery(head, signedParameters));
 }
 
-function stringToSign(
-  head: RequestHead,
-  { date, hostBucket }: { readonly date: string; readonly hostBucket: string | undefined },
-): string {
+/** Unlike Version 4, this keeps the spaces within a value. */
+function startOfStringToSign(head: RequestHead, date: string): string {
   const names = Object.keys(head.headers).filter((name) => name.startsWith("x-amz-"));
   const amzHeaders = names.sort().map((name) => `${name}:${headerValue(head, name)}\n`);
-  const resource = (hostBucket === undefined ? "" : `/${hostBucket}`) + head.path + signedQuery(head);
-  return `${head.method}\n${headerValue(head, "content-md5")}\n${headerValue(head, "content-type")}\n${date}\n${amzHeaders.join("")}${resource}`;
+  return `${head.method}\n${headerValue(head, "content-md5")}\n${headerValue(head, "content-type")}\n${date}\n${amzHeaders.join("")}`;
 }
 
-function signedQuery({ query }: RequestHead): string {
+/** One character for each byte. */
+function withPlainUtf8(path: string): string {
+  return path.replaceAll(/%[89a-f][\da-f]/gi, (code) => String.fromCharCode(Number.parseInt(code.slice(1), 16)));
+}
+
+function signedQuery({ query }: RequestHead, signed: ReadonlySet<string>): string {
   const pairs = query
-    .filter(([name]) => signedParameters.has(name))
+    .filter(([name]) => signed.has(name))
     .sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0))
     .map(([name, value]) => (value === "" ? name : `${name}=${latin1OfUtf8(value)}`));
   return pairs.length === 0 ? "" : `?${pairs.join("&")}`;

@@ -28,6 +28,11 @@ function outcome(request: string, headers: Readonly<Record<string, string>>, atM
   }
 }
 
+it("a browser's form may come with a proxy's password", () => {
+  const headers = { authorization: "Basic YTpi", "content-type": "multipart/form-data; boundary=a" };
+  expect([outcome("POST /b", headers), outcome("PUT /b/k", headers)]).toEqual(["anonymous", "InvalidArgument 400"]);
+});
+
 describe("SigV4 in the header", () => {
   const minute = 60_000;
 
@@ -259,6 +264,23 @@ describe("SigV2", () => {
     ],
   ])("in the header, identifies the caller or gives S3's error code: %s", (_, headers, expected) => {
     expect(outcome("GET /b/k?prefix=x&acl", headers as unknown as Record<string, string>)).toBe(expected);
+  });
+
+  it.each([
+    ["spaces within a value", "/b/k", { "x-amz-meta-a": "b  c" }, "x-amz-meta-a:b  c\n/b/k"],
+    ["a name beyond ASCII as it is typed", "/b/%c3%bc%20", {}, "/b/ü%20"],
+    ["a parameter that only MinIO's clients sign", "/b/k?retention", {}, "/b/k?retention"],
+    ["a parameter that only MinIO's clients leave out", "/b?object-lock", {}, "/b"],
+  ])("in the header, accepts %s", (_, url, headers, end) => {
+    const signature = authorization(`GET\n\n\n${date}\n${end}`);
+    expect(outcome(`GET ${url}`, { ...headers, date, authorization: signature })).toBe("example");
+  });
+
+  it("the holder of a presigned URL cannot add object-lock", () => {
+    const expires = String(nowMs / 1000 + 60);
+    const signature = encodeURIComponent(sign(`PUT\n\n\n${expires}\n/b`));
+    const url = `PUT /b?AWSAccessKeyId=${exampleKey.accessKey}&Signature=${signature}&Expires=${expires}`;
+    expect([outcome(url, {}), outcome(`${url}&object-lock`, {})]).toEqual(["example", "SignatureDoesNotMatch 403"]);
   });
 
   function checkOperation(request: string, level: Level, headers: Readonly<Record<string, string>> = {}): void {
