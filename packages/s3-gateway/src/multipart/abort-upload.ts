@@ -1,6 +1,8 @@
 import type { S3UploadTarget } from "@quorumfs/core";
+import { followsMinio, settingsOf } from "../buckets/settings-operations.js";
 import { type Answer, noContent } from "../http/answer.js";
 import type { Call } from "../operations/call.js";
+import { S3Error } from "../s3-error.js";
 import { uploadIdOf } from "./upload-records.js";
 
 /** How long an abort waits for unresponsive DataNodes to free the chunks. */
@@ -8,11 +10,14 @@ const abortTimeoutMs = 5_000;
 
 export async function abortMultipartUpload(call: Call): Promise<Answer> {
   const { id: bucketId } = await call.bucketInfo();
-  const uploadId = uploadIdOf(call);
   const target = { bucketId, key: call.key };
-  // Called only to throw `NoSuchUpload` if the upload is not open.
-  await call.context.uploads.find(target, uploadId);
-  await discardUpload(call, target, uploadId);
+  try {
+    const { uploadId } = await call.context.uploads.find(target, uploadIdOf(call));
+    await discardUpload(call, target, uploadId);
+  } catch (thrown) {
+    // MinIO lets a client clean up twice, or after the upload has expired.
+    if (S3Error.from(thrown).code !== "NoSuchUpload" || !followsMinio(await settingsOf(call))) throw thrown;
+  }
   return noContent;
 }
 

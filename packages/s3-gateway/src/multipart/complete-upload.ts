@@ -15,7 +15,7 @@ import {
 import { checksumHeaderOf } from "../body/claimed-digests.js";
 import { combineChecksums } from "../body/combine-checksums.js";
 import { encryptedAttributesOf, type ObjectKey } from "../encryption/object-key.js";
-import type { Answer } from "../http/answer.js";
+import type { Answer, AnswerHeaders } from "../http/answer.js";
 import { slowAnswer } from "../http/slow-answer.js";
 import { text, xmlDocument } from "../http/xml.js";
 import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
@@ -50,7 +50,7 @@ export async function completeMultipartUpload(call: Call): Promise<Answer> {
     const earlier =
       refusal instanceof S3Error && (await findEarlierCompletion(call, { uploadId, listedParts, refusal }));
     if (!earlier) throw refusal;
-    return { headers: newVersionHeaders(earlier.file), body: resultXml(call, earlier.facts) };
+    return resultOf(call, earlier.facts, newVersionHeaders(earlier.file));
   };
   let completion: Completion;
   try {
@@ -76,8 +76,7 @@ export async function completeMultipartUpload(call: Call): Promise<Answer> {
     });
     // Of two completions at once, the second finds the version of the first, which may have listed other parts.
     if (hasOtherParts(file, { uploadId, etag: completion.facts.etag })) throw noSuchUpload(uploadId);
-    const headers = { ...newVersionHeaders(file), ...optionHeaders(call, completion.upload) };
-    return { headers, body: resultXml(call, completion.facts) };
+    return resultOf(call, completion.facts, { ...newVersionHeaders(file), ...optionHeaders(call, completion.upload) });
   });
 }
 
@@ -284,10 +283,10 @@ async function commitObject(call: Call, { upload, key, parts, facts }: Completio
   return file;
 }
 
-function resultXml(call: Call, { etag, checksum }: ContentFacts): string {
+function resultOf(call: Call, { etag, checksum }: ContentFacts, headers: AnswerHeaders) {
   const { bucket, key } = call;
   const location = call.origin + call.head.path;
-  return xmlDocument(
+  const body = xmlDocument(
     "CompleteMultipartUploadResult",
     text("Location", location),
     text("Bucket", bucket),
@@ -295,4 +294,6 @@ function resultXml(call: Call, { etag, checksum }: ContentFacts): string {
     text("ETag", `"${etag}"`),
     checksumXml(checksum),
   );
+  // Unlike S3, MinIO has the ETag in a header too.
+  return { headers: { ...headers, ETag: `"${etag}"` }, body };
 }

@@ -7,7 +7,7 @@ import { storageClassOf } from "../objects/storage-class.js";
 import { initiatorXml, ownerXml } from "../objects/owner.js";
 import type { Call } from "../operations/call.js";
 import { keyOfUpload, withOpenChecksum } from "./upload-key.js";
-import { uploadIdOf } from "./upload-records.js";
+import { type ListedUpload, uploadIdOf } from "./upload-records.js";
 
 const entriesMax = 1000;
 
@@ -21,37 +21,39 @@ export async function listMultipartUploads(call: Call): Promise<Answer> {
   const encodingType = call.parameter("encoding-type");
   const encodeKey = encodingType === "url" ? urlEncoded : (key: string) => key;
 
-  const entriesXml: string[] = [];
+  const uploads: ListedUpload[] = [];
   const prefixes = new Set<string>();
   let last = { key: "", uploadId: "" };
   let isTruncated = false;
   // Without an upload id, the marker skips all uploads of its key.
   const after = keyMarker === "" ? undefined : { key: keyMarker, uploadId: idMarker === "" ? "\u{10ffff}" : idMarker };
-  for await (const { key, uploadId, initiatedAt, storageClass } of call.context.uploads.list(bucketId, {
-    prefix,
-    ...(after && { after }),
-  })) {
+  for await (const upload of call.context.uploads.list(bucketId, { prefix, ...(after && { after }) })) {
+    const { key, uploadId } = upload;
     const commonPrefix = commonPrefixOf(key, { prefix, delimiter });
     if (commonPrefix !== undefined && (prefixes.has(commonPrefix) || commonPrefix === keyMarker)) continue;
-    if (entriesXml.length + prefixes.size >= uploadsMax) {
+    if (uploads.length + prefixes.size >= uploadsMax) {
       isTruncated = uploadsMax > 0;
       break;
     }
-    if (commonPrefix === undefined) {
-      entriesXml.push(
-        element(
-          "Upload",
-          text("Key", encodeKey(key)),
-          text("UploadId", uploadId),
-          initiatorXml,
-          ownerXml,
-          text("StorageClass", storageClass),
-          text("Initiated", initiatedAt.toISOString()),
-        ),
-      );
-    } else prefixes.add(commonPrefix);
+    if (commonPrefix === undefined) uploads.push(upload);
+    else prefixes.add(commonPrefix);
     last = { key: commonPrefix ?? key, uploadId: commonPrefix === undefined ? uploadId : "" };
   }
+  // Clients take the last upload of a key for the newest. Pages go by ids, so a key that may go on stays in that order.
+  const ordered = [...Map.groupBy(uploads, ({ key }) => key)].flatMap(([key, ofKey]) =>
+    isTruncated && key === last.key ? ofKey : ofKey.sort((a, b) => a.initiatedAt.getTime() - b.initiatedAt.getTime()),
+  );
+  const entriesXml = ordered.map(({ key, uploadId, storageClass, initiatedAt }) =>
+    element(
+      "Upload",
+      text("Key", encodeKey(key)),
+      text("UploadId", uploadId),
+      initiatorXml,
+      ownerXml,
+      text("StorageClass", storageClass),
+      text("Initiated", initiatedAt.toISOString()),
+    ),
+  );
   const body = xmlDocument(
     "ListMultipartUploadsResult",
     text("Bucket", call.bucket),

@@ -45,6 +45,7 @@ export function checkReadConditions(
     headers: {
       ETag: `"${etag}"`,
       "Last-Modified": file.modifiedAt.toUTCString(),
+      "x-amz-version-id": file.versionId,
       "cache-control": cacheControl,
       expires,
     },

@@ -100,12 +100,36 @@ function testRules(name: "--minio-rules" | "MinIO"): void {
     expect(headers["content-disposition"]).toBe("attachment");
   });
 
-  test("a completion's root element may have any name", async () => {
-    const [, id] = /<UploadId>(.*?)</.exec((await ask("POST /app/parts?uploads")).text);
+  const createUpload = async (key) => /<UploadId>(.*?)</.exec((await ask(`POST /app/${key}?uploads`)).text)[1];
+
+  test("a completion's root element may have any name, and its answer has the ETag as a header", async () => {
+    const id = await createUpload("parts");
     const { headers } = await ask(`PUT /app/parts?partNumber=1&uploadId=${id}`, { body: "part" });
     const body = `<MultipartUpload><Part><PartNumber>1</PartNumber><ETag>${headers.etag}</ETag></Part></MultipartUpload>`;
-    await ask(`POST /app/parts?uploadId=${id}`, { body });
-    expect(await ask("GET /app/parts")).toMatchObject({ text: "part" });
+    const { etag } = (await ask(`POST /app/parts?uploadId=${id}`, { body })).headers;
+    expect(await ask("GET /app/parts")).toMatchObject({ text: "part", headers: { etag } });
+  });
+
+  test("an upload can be aborted twice", async () => {
+    const abort = `DELETE /app/aborted?uploadId=${await createUpload("aborted")}`;
+    expect([(await ask(abort)).status, (await ask(abort)).status]).toEqual([204, 204]);
+  });
+
+  test("the uploads of a key are listed oldest first", async () => {
+    const ids = [];
+    while (ids.length < 6) ids.push(await createUpload("again"));
+    const { text } = await ask("GET /app?uploads&prefix=again");
+    expect(text.match(/(?<=<UploadId>)[^<]+/g)).toEqual(ids);
+  });
+
+  test("a 304 names the version", async () => {
+    await ask("PUT /kept");
+    await ask("PUT /kept?versioning", {
+      body: "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>",
+    });
+    const { etag, "x-amz-version-id": id } = (await ask("PUT /kept/a", { body: "hello" })).headers;
+    const answer = await ask("GET /kept/a", { unsigned: { "if-none-match": etag } });
+    expect(answer).toMatchObject({ status: 304, headers: { "x-amz-version-id": id } });
   });
 
   test("the last bytes of an empty object can be read", async () => {
