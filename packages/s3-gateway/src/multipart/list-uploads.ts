@@ -30,7 +30,7 @@ export async function listMultipartUploads(call: Call): Promise<Answer> {
   for await (const upload of call.context.uploads.list(bucketId, { prefix, ...(after && { after }) })) {
     const { key, uploadId } = upload;
     const commonPrefix = commonPrefixOf(key, { prefix, delimiter });
-    if (commonPrefix !== undefined && (prefixes.has(commonPrefix) || commonPrefix === keyMarker)) continue;
+    if (commonPrefix !== undefined && (prefixes.has(commonPrefix) || keyMarker.startsWith(commonPrefix))) continue;
     if (uploads.length + prefixes.size >= uploadsMax) {
       isTruncated = uploadsMax > 0;
       break;

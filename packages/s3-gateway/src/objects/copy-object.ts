@@ -65,7 +65,9 @@ export async function copyObject(call: Call): Promise<Answer> {
   const lock = await lockOfRequest(call);
   // A copy onto the same object is still streamed if it sets a lock, or restores a version by naming it as the source.
   const isInPlace = source.name === call.name && source.versionId === undefined && !lock.lock;
-  if (isInPlace && !replacesMetadata && !replacesTags && !algorithm && !hasOption && !call.header(redirectHeader)) {
+  const hasChange = replacesMetadata || replacesTags || algorithm || hasOption || call.header(redirectHeader);
+  // Tools that restore a version also name `null` in a bucket without versions.
+  if (isInPlace && !hasChange && !call.header("x-amz-copy-source")?.endsWith("?versionId=null")) {
     throw new S3Error(
       "InvalidRequest",
       "This copy request is illegal because it is trying to copy an object to itself without changing the object's " +

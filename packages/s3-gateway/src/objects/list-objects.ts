@@ -150,7 +150,7 @@ export function wholeNumber(call: Call, name: string, byDefault: number): number
 async function pageOf(call: Call, { prefix, delimiter, maxKeys }: ListRequest, after: string): Promise<ListPage> {
   await call.bucketInfo();
   const options = { prefix, delimiter, after, pageSize: maxKeys + 1, signal: call.signal };
-  return firstPage(call.fs.list(call.bucket, options), maxKeys);
+  return firstPage(call.fs.list(call.bucket, options), { maxKeys, after });
 }
 
 async function versionPageOf(
@@ -177,19 +177,21 @@ async function versionPageOf(
     pageSize: maxKeys + 1,
     signal,
   };
-  return firstPage(fs.versions(bucket, options), maxKeys);
+  return firstPage(fs.versions(bucket, options), { maxKeys, after });
 }
 
 /** Reads one extra entry, which shows whether the listing is truncated. */
 async function firstPage<File extends FileInfo & { readonly kind: "file" | "version" }>(
   entries: AsyncIterable<File | Prefix>,
-  maxKeys: number,
+  { maxKeys, after }: { readonly maxKeys: number; readonly after: string },
 ): Promise<ListPage<File>> {
   const files: File[] = [];
   const prefixes: string[] = [];
   if (maxKeys === 0) return { files, prefixes, next: undefined };
   let last: File | Prefix | undefined;
   for await (const entry of entries) {
+    // A common prefix that contains the marker sorts before it, even if some of its keys come after.
+    if (entry.kind === "prefix" && after.startsWith(entry.path)) continue;
     if (files.length + prefixes.length === maxKeys) return { files, prefixes, next: last };
     if (entry.kind === "prefix") prefixes.push(entry.path);
     else files.push(entry);

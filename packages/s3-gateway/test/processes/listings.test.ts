@@ -40,8 +40,8 @@ function listed(all: readonly string[], { prefix = "", delimiter = "", after = "
       const at = delimiter === "" ? -1 : key.indexOf(delimiter, prefix.length);
       return at < 0 ? key : `${key.slice(0, at + delimiter.length)}…`;
     });
-  // A marker that is a common prefix covers every key under it.
-  return [...new Set(rolled)].filter((name) => name !== `${after}…`).sort(byName);
+  // A common prefix must come after the marker too.
+  return [...new Set(rolled)].filter((name) => byName(name, after) > 0).sort(byName);
 }
 
 const byName = (a: string, b: string) => compare(a.replace(/…$/, ""), b.replace(/…$/, ""));

@@ -68,6 +68,11 @@ function testRules(name: "--minio-rules" | "MinIO"): void {
     expect(await ask("PUT /app/copy", { headers })).toMatchObject({ status: 200 });
   });
 
+  test("the version null can be copied onto itself", async () => {
+    const copy = async (source) => (await ask("PUT /app/a", { headers: { "x-amz-copy-source": source } })).status;
+    expect([await copy("/app/a?versionId=null"), await copy("/app/a")]).toEqual([200, 400]);
+  });
+
   test("a CDN may add its header to a signed link", async () => {
     expect(await ask("GET /app/a", { as: "link", unsigned: { "X-Amz-Cf-Id": "1" } })).toMatchObject({ text: "hello" });
   });
