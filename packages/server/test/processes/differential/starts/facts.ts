@@ -7,7 +7,7 @@ import { type Machine, makeMachine, ownAddresses } from "./machine.js";
 import { other, type Spelled, spelled } from "./spelling.js";
 
 /** Each is a set of things that work. A store that has ended has only `serves`. */
-export type Facts = Readonly<Record<string, readonly string[]>>;
+type Facts = Readonly<Record<string, readonly string[]>>;
 
 export interface Outcome {
   readonly facts: Facts;
@@ -42,7 +42,8 @@ export async function outcomeOf(
       "the console listens",
       async () => (await machine.run("ss", "-Hltn", `sport = :${command.consolePort}`)) !== "",
     );
-  const s3At = store.hasEnded() ? [] : await healthy();
+  // Unlike the check above, this one cannot fail because the machine is busy.
+  const s3At = store.hasEnded() ? [] : await answering(machine, ports, "/minio/health/live");
   const facts = s3At.length > 0 ? await factsOf(machine, command, s3At) : {};
   return { facts: store.hasEnded() || s3At.length === 0 ? { serves: [] } : facts, output: store.output() };
 }
