@@ -90,7 +90,7 @@ export const startDifferences: readonly StartDifference[] = [
     explains: ({ fact, item, onlyIn }) => fact === "buckets" && onlyIn === "minio" && /[A-Z_]/.test(item),
   },
   {
-    what: "`--anonymous` stops the start, like the other [protections that QuorumFS lacks](#settings).",
+    what: "The flag `--anonymous` stops the start, like the other [protections that QuorumFS lacks](#settings).",
     why: "Its user would believe that the logs have no names.",
     explains: (mismatch) => isRefused(mismatch, /to start without it:\n +--anonymous [^\n]*\n$/),
   },
