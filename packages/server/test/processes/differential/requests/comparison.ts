@@ -6,7 +6,10 @@ import type { Mismatch } from "./mismatch.js";
 import type { Step } from "./operations.js";
 import { Session } from "./session.js";
 
-/** On a busy machine, a store may answer 503, or start a slow answer before it has the headers. The case then starts anew. */
+/**
+ * On a busy machine, a store may answer 503, start a slow answer before it has the headers, or close a connection before
+ * its refusal has been read. The case then starts anew.
+ */
 const attemptsMax = 3;
 /** The gateway starts an answer after five seconds. */
 const slowMs = 4000;
@@ -24,10 +27,11 @@ export class Comparison implements AsyncDisposable {
 
   /** @returns the mismatches that no known difference explains */
   async run(generated: Case): Promise<readonly Mismatch[]> {
-    for (let attempt = 1; ; attempt += 1) {
-      const mismatches = await this.#play(generated);
-      if (attempt === attemptsMax || !mismatches.some(comesFromOverload)) return mismatches;
+    for (let attempt = 1; attempt < attemptsMax; attempt += 1) {
+      const mismatches = await this.#play(generated).catch(() => undefined);
+      if (mismatches && !mismatches.some(comesFromOverload)) return mismatches;
     }
+    return this.#play(generated);
   }
 
   async #play({ keys, steps }: Case): Promise<readonly Mismatch[]> {
