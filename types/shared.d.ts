@@ -4219,6 +4219,8 @@ export interface StopVerdict {
   readonly absent: readonly {
     readonly node: number;
     readonly state: "down" | "silent" | "behind";
+    /** It counts as down, but runs and waits for others to confirm its store. */
+    readonly isWaiting?: boolean;
   }[];
   /** By address. */
   readonly downSuperNodes: readonly string[];

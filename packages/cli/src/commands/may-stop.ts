@@ -86,8 +86,8 @@ function refusalText({ absent, downSuperNodes }: StopVerdict, risks: readonly St
       : "see quorumfs doctor";
     return `${cost}; waiting would not help: ${advice}`;
   }
-  const nodes = [...Map.groupBy(absent, ({ state }) => state)].map(
-    ([state, group]) => `${absences[state]}: DataNodes ${nodesText(group.map(({ node }) => node))}`,
+  const nodes = [...Map.groupBy(absent, ({ state, isWaiting }) => (isWaiting ? "waiting" : absences[state]))].map(
+    ([absence, group]) => `${absence}: DataNodes ${nodesText(group.map(({ node }) => node))}`,
   );
   return [cost, ...nodes, ...downSuperNodes.map((address) => `down: SuperNode ${address}`)].join("; ");
 }

@@ -93,7 +93,7 @@ export function judgeStop(seen: Sighting, { machines = [], zone }: Pick<MayStopO
     named.length > 0 ? [named] : hostsOf(nodes).map((host) => nodes.filter((node) => hostOf(node) === host));
   const absent = nodes.flatMap((node) => {
     const state = absenceOf(node, seen);
-    return state ? { node: node.id, state } : [];
+    return state ? { node: node.id, state, ...(node.wait && { isWaiting: true }) } : [];
   });
   let risks: readonly StopRisk[] = [];
   for (const stopping of choices) {

@@ -69,7 +69,12 @@ export interface StopVerdict {
   /** Empty if they may stop. */
   readonly risks: readonly StopRisk[];
   /** The DataNodes that count as stopped already. `silent`: up, but it did not answer this client. */
-  readonly absent: readonly { readonly node: number; readonly state: "down" | "silent" | "behind" }[];
+  readonly absent: readonly {
+    readonly node: number;
+    readonly state: "down" | "silent" | "behind";
+    /** It counts as down, but runs and waits for others to confirm its store. */
+    readonly isWaiting?: boolean;
+  }[];
   /** By address. */
   readonly downSuperNodes: readonly string[];
 }

@@ -62,6 +62,13 @@ test.each([
   expect(risksOf({ zone: "b" }, seen)).toEqual([]);
 });
 
+test("a node that waits for witnesses counts as stopped, and is marked as waiting", () => {
+  const cluster = clusterWith({ 5: { ...down, wait: { awaited: "DataNode 6" } } });
+  const { absent, risks } = judgeStop({ cluster, superNodes: [], answering: ids }, { machines: ["m1"] });
+  expect(absent).toEqual([{ node: 5, state: "down", isWaiting: true }]);
+  expect(risks).toMatchObject([{ to: "reads" }]);
+});
+
 test("shards that are missing count, also if the node that reports them is behind", () => {
   const load = { ...behind.load, coding: { degraded: [{ spare: 0, chunks: 1 }] } };
   expect(risksOf({ machines: ["m2"] }, { cluster: clusterWith({ 5: { load } }, coded) })).toEqual(["reads"]);
