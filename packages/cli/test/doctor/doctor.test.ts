@@ -281,6 +281,15 @@ describe("doctor: checks", () => {
     expect(findings).not.toContain("--lost");
   });
 
+  it("advises trusting a node only if its wait does not end by itself", () => {
+    const reportWith = (endsInMs?: number) => {
+      const waiting = nodeOf(2, { state: "down", wait: { awaited: "DataNode 1", endsInMs } });
+      return JSON.stringify(examine(factsOf({ nodes: [nodeOf(1, { state: "down" }), waiting, nodeOf(3)] })));
+    };
+    expect(reportWith(undefined)).toContain("node trust 2");
+    expect(reportWith(30_000)).not.toMatch(/node trust|--lost|recover start/);
+  });
+
   it("reports a dead machine once if it has lost power, so that its DataNodes seem to hang", () => {
     const silent = { state: "down", fault: "it has stopped answering" } as const;
     const nodes = [nodeOf(1, silent), ...others, nodeOf(4, { address: "n1:7002", ...silent })];

@@ -3,6 +3,7 @@ import type { NodeInfo } from "@quorumfs/client";
 import {
   assignmentsOf,
   countText,
+  diagnose,
   durationText,
   formatBytes,
   isDisplaced,
@@ -126,7 +127,8 @@ function downAdvice(node: NodeInfo, machine: readonly NodeInfo[] | undefined, fa
       ? `start it again, or let the layout change go on without it: quorumfs node drain ${ids}`
       : "start it again, or wait for the layout change, which goes on without it";
   }
-  const isOverdue = mayBeLost(node, facts.nowMs);
+  // While a wait ends by itself, the last resort would override its check for nothing.
+  const isOverdue = mayBeLost(node, facts.nowMs) && diagnose(facts.placement, nodes).nextStep?.kind !== "wait";
   // The others that are down count too, since giving all of them up may lose files where one would not.
   const down = nodes.filter(({ state }) => state === "down");
   const resort = lastResortFor(facts.placement, nodes, down);
