@@ -88,7 +88,8 @@ export function lastResortFor<Node extends SeenNode>(
     hasEnough(holdersFor("hand over", partition, quorums), isLeft),
   );
   if (!canHandOver) return { kind: "recover" };
-  const active = left.filter(({ role }) => role === "active");
+  // A node that was replaced while it was down is still an active member, but can take no copies.
+  const active = left.filter(({ role, state }) => role === "active" && state !== "down");
   // On a single machine, each disk can hold a copy.
   const hasOwnDisks = byMachine(nodes).length === 1 && active.every(({ disk }) => disk !== undefined);
   return {
