@@ -26,7 +26,7 @@ export function waitText({ awaited }: NodeWait): string {
 /** What an operator can do about one DataNode that waits. */
 export function waitAdvice(node: number, { endsInMs }: Pick<NodeWait, "endsInMs">): string {
   return endsInMs === undefined
-    ? `start them; if they cannot start, and this node was not restored, run: quorumfs node trust ${node}`
+    ? `start what it waits for; if that is impossible, and this node was not restored, run: quorumfs node trust ${node}`
     : `it serves without them within ${secondsText(endsInMs)}, so there is nothing to do`;
 }
 

@@ -23,8 +23,11 @@ type BeatStream = Duplex<HeartbeatResponse, HeartbeatRequest>;
 /** A timer that fires this late means that this process was paused, and that heartbeats are waiting to be read. */
 const pauseThresholdMs = 300;
 
-/** A process that ends closes its stream. One that waits for a disk on its main thread cannot say so. */
-const silenceFault = "it has stopped answering: its disk or its process hangs, or it is cut off";
+/**
+ * A process that ends closes its stream. One that waits for a disk on its main thread cannot say so. A node that has lost
+ * power looks the same, and so does one that has stopped while no SuperNode led.
+ */
+const silenceFault = "it has stopped answering: it is off or cut off, or its disk or its process hangs";
 const faultCharsMax = 500;
 
 export interface HeartbeatsOptions {
