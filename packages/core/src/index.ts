@@ -489,7 +489,14 @@ export {
   vitalZones,
 } from "./health/survival.js";
 export { lastResortText, nextStepText, nodesText, waitAdvice, waitText } from "./health/advice.js";
-export { conditionOfNode, diagnose, type Diagnosis, lastResortFor, type NodeWait } from "./health/diagnosis.js";
+export {
+  conditionOfNode,
+  diagnose,
+  type Diagnosis,
+  lastResortFor,
+  type NodeWait,
+  type SeenNode,
+} from "./health/diagnosis.js";
 export { countAble, groupsFor, hasEnough, holdersFor, type NodeGroup } from "./health/availability.js";
 export { gapError, gapOfFile, gapsOverlap, gapText, gapWithin, type ListingGap, ListingGaps } from "./listing/gaps.js";
 export { commonPrefixOf, ListAssembly, type ListedFile, type ListQuery } from "./listing/list-assembly.js";

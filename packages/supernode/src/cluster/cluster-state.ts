@@ -20,6 +20,7 @@ import {
   Notifier,
   parseSnapshotBucket,
   QuorumError,
+  type SeenNode,
   type QuorumSettings,
   quorumsFor,
   type TableWrite,
@@ -324,8 +325,11 @@ export class ClusterState {
 
   /** What cannot be read or written, and what to do about it. */
   get diagnosis(): Diagnosis<Member> {
-    const seen = (member: Member) => ({ ...member, state: this.healthOf(member.id), wait: this.waitOf(member.id) });
-    return diagnose(this.cluster, this.members.map(seen));
+    return diagnose(this.cluster, this.seenMembers);
+  }
+
+  get seenMembers(): readonly (Member & SeenNode)[] {
+    return this.members.map((member) => ({ ...member, state: this.healthOf(member.id), wait: this.waitOf(member.id) }));
   }
 
   /** The revision that the node has confirmed; 0 if none yet. */

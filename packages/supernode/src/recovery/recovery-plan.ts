@@ -42,6 +42,8 @@ export interface RecoveryView extends PlanView {
   readonly quorums: readonly QuorumSettings[];
   readonly hasLearned: (id: NodeId, layout: number) => boolean;
   readonly waitOf: (id: NodeId) => NodeWait | undefined;
+  /** The advice of `status` for the case that these nodes never come back. */
+  readonly lastResortWithout: (gone: readonly NodeId[]) => string;
 }
 
 export interface RecoveryPlan {
@@ -90,7 +92,8 @@ export function planRecovery(view: RecoveryView, newlyLost: readonly NodeId[]): 
     return { nodes: nodes.length > 0 ? nodes : replacement, joining: [], layout: number, survivors: true };
   });
   if (losses.size === 0) {
-    throw refused("every partition still has a quorum; use quorumfs node remove --lost");
+    const advice = newlyLost.length > 0 ? `; instead: ${view.lastResortWithout(newlyLost)}` : "";
+    throw refused(`every partition still has a quorum, so no recovery is needed${advice}`);
   }
 
   const before = layout.recovery;

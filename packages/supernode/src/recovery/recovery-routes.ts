@@ -4,6 +4,8 @@ import {
   describePrincipal,
   firstQuorumsOf,
   invalidArgument,
+  lastResortFor,
+  lastResortText,
   isInternalBucket,
   isRecovering,
   nodeId,
@@ -111,10 +113,16 @@ async function finish({ state, layoutChanges, changes }: RecoveryRoutesOptions):
 
 function planFor(lostNodes: readonly number[], { state, layoutChanges }: RecoveryRoutesOptions): RecoveryPlan {
   if (lostNodes.includes(0)) throw invalidArgument("0 is not the id of a DataNode");
+  const lastResortWithout = (ids: readonly number[]): string => {
+    const nodes = state.seenMembers;
+    const gone = nodes.filter(({ id }) => ids.includes(id));
+    return lastResortText(lastResortFor(state.cluster, nodes, gone), gone);
+  };
   return planRecovery(
     {
       ...layoutChanges.view(),
       quorums: state.firstQuorums,
+      lastResortWithout,
       waitOf: (id) => state.waitOf(id),
       hasLearned: (id, layout) => state.hasLearned(id, layout),
     },

@@ -203,7 +203,7 @@ export const stories = {
       await disaster.fs.buckets.create("box");
       await assert.rejects(recovery.plan([1, 2]), /DataNode 1 is up/);
       await disaster.kill(1);
-      await assert.rejects(recovery.plan([1]), /still has a quorum/);
+      await assert.rejects(recovery.plan([1]), /still has a quorum.* node replace 1 NEW --lost$/);
       await disaster.kill(2);
       await assert.rejects(recovery.plan([1]), /DataNode 2 on node2 does not answer/);
       await assert.rejects(recovery.plan([1, 2, 9]), { code: "not_found" });
