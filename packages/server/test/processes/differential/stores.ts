@@ -9,7 +9,7 @@ export const host = "127.0.0.1";
 export const root = { accessKey: "root-user", secretKey: "root-password" };
 export const startMsMax = 180_000;
 /** Our server's other ports lie up to 181 above `QUORUMFS_PORT`. S3 gets the last one. */
-const portCount = 184;
+const portCounts = { minio: 1, ours: 184 };
 
 const programs = { minio: ["minio"], ours: ["sh", binary("server")] } as const;
 export type StoreName = keyof typeof programs;
@@ -39,8 +39,8 @@ export async function startStore(
 ): Promise<Store> {
   await using cleanUp = new AsyncDisposableStack();
   const directory = cleanUp.adopt(await temporaryDirectory(`quorumfs-${name}-`), (made) => made.remove()).path;
-  const firstPort = await freePorts({ host, count: portCount, random: systemRandom() });
-  const port = firstPort + portCount - 1;
+  const firstPort = await freePorts({ host, count: portCounts[name], random: systemRandom() });
+  const port = firstPort + portCounts[name] - 1;
   const { args, variables } = await startOf({ port, directory });
   const start = { args, variables: { QUORUMFS_PORT: String(firstPort), ...variables } };
   const { hasEnded, output } = cleanUp.use(spawnStore(name, start, { directory }));
