@@ -23,8 +23,10 @@ export interface Difference {
   readonly why: string;
   /** Set if a program that works with MinIO cannot mind. docs/FROM-MINIO.md shows all other entries. */
   readonly isHarmless?: true;
-  /** For a difference in the answer to a request. */
-  readonly explains?: (mismatch: Mismatch) => boolean;
+}
+
+interface RequestDifference extends Difference {
+  readonly explains: (mismatch: Mismatch) => boolean;
   /** Whether the case can go on. By default it ends after a change that only one store has accepted. */
   readonly state?: "stays equal" | "differs";
 }
@@ -32,7 +34,7 @@ export interface Difference {
 const asAmazon = "Amazon S3 does as we do.";
 const unsafe = "MinIO's way is unsafe.";
 
-export const differences: readonly Difference[] = [
+export const requestDifferences: readonly RequestDifference[] = [
   {
     what: "`If-Match` stops a write if there is no object, and a delete if the ETag differs. MinIO goes ahead.",
     why: unsafe,
@@ -251,5 +253,6 @@ export const differences: readonly Difference[] = [
       otherSpellings.some(([pair, cause = /^/]) => values(it, pair) && sends(it, cause)) ||
       (values(it, /^x-amz-delete-marker: none, true/) && it.ours.outcome.startsWith("4")),
   },
-  ...startDifferences,
 ];
+
+export const differences: readonly Difference[] = [...requestDifferences, ...startDifferences];

@@ -1,5 +1,5 @@
 /** Plays a case against both stores, and finds where their answers differ. */
-import { differences } from "../differences.js";
+import { requestDifferences } from "../differences.js";
 import type { Store, StoreName } from "../stores.js";
 import { type Case, inspection } from "./cases.js";
 import type { Mismatch } from "./mismatch.js";
@@ -46,7 +46,7 @@ export class Comparison implements AsyncDisposable {
       const mismatches = facts
         .filter((fact) => minio[fact] !== ours[fact])
         .map((fact) => ({ keys, step, earlier, fact, minio, ours, elapsedMs: performance.now() - startMs }));
-      const reasons = mismatches.map((mismatch) => differences.find(({ explains }) => explains?.(mismatch)));
+      const reasons = mismatches.map((mismatch) => requestDifferences.find(({ explains }) => explains(mismatch)));
       unexplained.push(...mismatches.filter((_, index) => !reasons[index]));
       const successes = [minio, ours].filter(({ outcome }) => outcome.startsWith("2")).length;
       if (successes === 2) earlier = [...earlier, step];
