@@ -1,12 +1,15 @@
 import type { Stats } from "node:fs";
 import { open } from "node:fs/promises";
-import { type ByteSink, type ByteSource, invalidArgument, QuorumError } from "@quorumfs/core";
-import { digestOf, fileSource, localError, type OpenFile, quickFs } from "@quorumfs/platform";
+import { type ByteSink, type ByteSource, invalidArgument, type QuorumError } from "@quorumfs/core";
+import { digestOf, fileSource, fileStateOf, localError, type OpenFile, quickFs } from "@quorumfs/platform";
 import type { LocalDigests } from "./local-digests.js";
 import { localFileOf } from "./local-tree.js";
 
-// How much of a file's start is compared to tell a rewrite from an append.
-const headBytes = 4096;
+interface Opened {
+  readonly stats: Stats;
+  readonly size: number | undefined;
+  readonly content: ByteSource;
+}
 
 /**
  * Reads one consistent state of a local file, or fails. For a growing file, such as a log, that is its content when it
@@ -18,13 +21,15 @@ export class LocalFileReader implements ByteSource {
   readonly size: number | undefined;
   readonly #handle: OpenFile;
   readonly #statsAtOpen: Stats;
+  readonly #content: ByteSource;
   #failure: QuorumError | undefined;
 
-  private constructor(path: string, handle: OpenFile, stats: Stats, size: number | undefined) {
+  private constructor(path: string, handle: OpenFile, { stats, size, content }: Opened) {
     this.path = path;
     this.#handle = handle;
     this.#statsAtOpen = stats;
     this.size = size;
+    this.#content = content;
   }
 
   /** @throws QuorumError */
@@ -37,7 +42,10 @@ export class LocalFileReader implements ByteSource {
         const stats = await handle.stat();
         if (stats.isDirectory()) throw invalidArgument(`${path} is a directory`);
         const hasKnownSize = stats.isFile() && !(stats.size === 0 && (await hasHiddenSize(handle)));
-        return new LocalFileReader(path, handle, stats, hasKnownSize ? stats.size : undefined);
+        if (!hasKnownSize)
+          return new LocalFileReader(path, handle, { stats, size: undefined, content: fileSource(handle) });
+        const state = await fileStateOf(handle, { path, stats });
+        return new LocalFileReader(path, handle, { stats: state.stats, size: state.stats.size, content: state });
       } catch (error) {
         await handle.close();
         throw error;
@@ -73,7 +81,7 @@ export class LocalFileReader implements ByteSource {
   async writeTo(sink: ByteSink): Promise<void> {
     let isInSink = false;
     try {
-      await this.#read(async (bytes) => {
+      await this.#content.writeTo(async (bytes) => {
         isInSink = true;
         await sink(bytes);
         isInSink = false;
@@ -81,34 +89,6 @@ export class LocalFileReader implements ByteSource {
     } catch (error) {
       throw isInSink ? error : (this.#failure = localError(`cannot read ${this.path}`, error));
     }
-  }
-
-  async #read(sink: ByteSink): Promise<void> {
-    const { size } = this;
-    let position = 0;
-    let head: Buffer | undefined;
-    await fileSource(this.#handle, { length: size }).writeTo((bytes) => {
-      head ??= Buffer.from(bytes.subarray(0, headBytes));
-      position += bytes.length;
-      return sink(bytes);
-    });
-    if (size === undefined) return;
-    if (position < size) throw this.#changedError("it shrank");
-    const currentStats = await this.#handle.stat();
-    const isSame = currentStats.size === size && currentStats.mtimeMs === this.#statsAtOpen.mtimeMs;
-    if (!isSame && !(currentStats.size > size && (await this.#beginsWith(head))))
-      throw this.#changedError("it was written to");
-  }
-
-  async #beginsWith(head: Uint8Array = Buffer.alloc(0)): Promise<boolean> {
-    const currentHead = Buffer.alloc(head.length);
-    await this.#handle.read(currentHead, 0, currentHead.length, 0);
-    return currentHead.equals(head);
-  }
-
-  #changedError(how: string): QuorumError {
-    const message = `${this.path} changed while it was being read (${how}); try again when nothing is writing to it`;
-    return new QuorumError({ code: "precondition_failed", message });
   }
 
   async close(): Promise<void> {

@@ -1,9 +1,11 @@
-import { readdir, symlink, truncate, utimes, writeFile } from "node:fs/promises";
+import { statSync } from "node:fs";
+import { open, readdir, symlink, truncate, utimes, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
 import { CliBench } from "@quorumfs/test-support/cli";
 import { testOnLinux } from "@quorumfs/test-support/needs";
+import { LocalFileReader } from "../../src/adapters/read-local.js";
 import { MemoryCluster } from "../fakes/memory-cluster.js";
 
 const large = Buffer.alloc(17 * 1024 * 1024, "large ");
@@ -171,6 +173,28 @@ describe("put", () => {
     }
     expect(cluster.contents["files/log"]).toBe("first line\n");
     expect(cluster.files.get("files/a.bin")?.content.equals(large)).toBe(true);
+  });
+
+  it("uploads a log that its program keeps open, but not a database that grows and changes", async () => {
+    await bench.write({ "a.bin": large });
+    await using writer = await open(bench.path("a.bin"), "r+");
+    const append = async () => void (await writer.write("more", (await writer.stat()).size));
+    changeAfterFirstPiece(append);
+    expect(await bench.run(["put", bench.path("a.bin"), "files/log"])).toMatchObject({ code: 0, err: "" });
+    changeAfterFirstPiece(() => writer.write("other", 100_000).then(append));
+    expect(await bench.run(["put", bench.path("a.bin"), "files/database"])).toMatchObject({ code: 4 });
+    expect([...cluster.files.keys()]).toEqual(["files/log"]);
+  });
+
+  testOnLinux("waits for a long write that is under way", async () => {
+    await bench.write({ image: "old" });
+    const [path, content] = [bench.path("image"), Buffer.alloc(64 * 1024 * 1024, "new")];
+    await using writer = await open(path, "r+");
+    const writing = writer.write(content);
+    while (statSync(path).size === "old".length);
+    const reader = await LocalFileReader.open(path);
+    await Promise.all([reader.close(), writing]);
+    expect(reader.size).toBe(content.length);
   });
 
   // Only Linux has /proc, whose files report a size of 0.

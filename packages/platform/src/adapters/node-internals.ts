@@ -54,7 +54,7 @@ export async function compactHeap(): Promise<void> {
  * child gets only the descriptors that are named for it.
  */
 export function keepDescriptorsFromChildren(): void {
-  const fcntl = linuxFcntl();
+  const fcntl = linuxLibc()?.fcntl;
   if (!fcntl || !existsSync("/proc/self/fd")) return;
   const [setFlags, closeOnExec] = [2, 1];
   for (const fd of readdirSync("/proc/self/fd").map(Number)) if (fd > 2) fcntl(fd, setFlags, closeOnExec);
@@ -67,7 +67,7 @@ export function keepDescriptorsFromChildren(): void {
  * @param fd opened only for reading
  */
 export function isProvenWithoutWriters(fd: number): boolean {
-  const fcntl = linuxFcntl();
+  const fcntl = linuxLibc()?.fcntl;
   const [setSignal, setLease, forReading, release, sigurg] = [10, 1024, 0, 2, 23];
   // A writer that arrives before the release would otherwise end this process with SIGIO.
   if (fcntl?.(fd, setSignal, sigurg) !== 0 || fcntl(fd, setLease, forReading) !== 0) return false;
@@ -75,15 +75,30 @@ export function isProvenWithoutWriters(fd: number): boolean {
   return true;
 }
 
-type Fcntl = (fd: number, command: number, argument: number) => number;
+/**
+ * Blocks until a `write` to this file that is under way has ended. Linux holds the inode's lock during a write, and takes
+ * it to remove an extended attribute, before it checks the rights or the name. No attribute can have this name, so the
+ * call fails and changes nothing. It does not wait on a read-only mount, nor for asynchronous I/O.
+ */
+export function waitForWrite(fd: number): void {
+  linuxLibc()?.fremovexattr(fd, "no-such-namespace.quorumfs");
+}
+
+interface Libc {
+  readonly fcntl: (fd: number, command: number, argument: number) => number;
+  readonly fremovexattr: (fd: number, name: string) => number;
+}
 
 /** The library stays loaded for the life of the process. */
-let libc: { readonly functions: { readonly fcntl: Fcntl } } | undefined;
+let libc: { readonly functions: Libc } | undefined;
 
-function linuxFcntl(): Fcntl | undefined {
+function linuxLibc(): Libc | undefined {
   if (process.platform !== "linux") return undefined;
-  libc ??= loadFfi()?.dlopen(null, { fcntl: { arguments: ["i32", "i32", "i32"], return: "i32" } });
-  return libc?.functions.fcntl;
+  libc ??= loadFfi()?.dlopen(null, {
+    fcntl: { arguments: ["i32", "i32", "i32"], return: "i32" },
+    fremovexattr: { arguments: ["i32", "string"], return: "i32" },
+  });
+  return libc?.functions;
 }
 
 /** Without the warning that it is experimental, which would be a plain line in a JSON log. */

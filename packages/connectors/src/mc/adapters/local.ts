@@ -4,6 +4,7 @@ import { basename, dirname, join } from "node:path";
 import { type ByteSource, invalidArgument, noop } from "@quorumfs/core";
 import {
   fileSource,
+  fileStateOf,
   isMissing,
   iteratedSource,
   localError,
@@ -76,12 +77,16 @@ export async function* listLocal(path: string, isRecursive: boolean): AsyncGener
   }
 }
 
+/** The read fails if the file changes meanwhile, other than by growing. */
 export function readLocal(path: string): ByteSource {
   if (isStdin(path)) return iteratedSource(process.stdin);
   return {
     async writeTo(sink) {
       await using file = await open(path);
-      await fileSource(file).writeTo(sink);
+      const stats = await file.stat();
+      // The files in /proc report a size of 0.
+      const hasSize = stats.isFile() && stats.size > 0;
+      await (hasSize ? await fileStateOf(file, { path, stats }) : fileSource(file)).writeTo(sink);
     },
   };
 }
