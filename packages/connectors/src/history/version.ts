@@ -2,7 +2,14 @@
  * A version as each side lists it, and how the two histories of a key line up. An import needs no checkpoint: a version
  * is written in one step with its time and id, so the cluster's listing says what is done.
  */
-import { canKeepVersionId, parseS3Tags, retentionMsMax, type VersionLock, counterOfVersionId } from "@quorumfs/core";
+import {
+  canKeepVersionId,
+  parseS3Tags,
+  retentionMsMax,
+  type VersionLock,
+  counterOfVersionId,
+  numberOfVersionId,
+} from "@quorumfs/core";
 import { storedTagsOf } from "@quorumfs/platform";
 import { systemClock } from "@quorumfs/platform";
 import type { History } from "./history.js";
@@ -38,7 +45,7 @@ export interface SourceVersion extends Version {
 
 /** A version in the cluster. */
 export interface Copy extends Version {
-  /** Whether an import of this source has written it, and not an application. */
+  /** Whether an import of this source has written it, and not an application. Absent outside an import. */
   readonly isImported?: boolean;
   readonly isRestored?: boolean;
   readonly hasHiddenAttributes?: true;
@@ -90,8 +97,13 @@ export function isCopyOf(copy: Copy, version: SourceVersion): boolean {
     copy.isMarker === version.isMarker &&
     copy.size === version.size &&
     copy.etag === version.etag &&
-    (copy.id === version.id || !keepsId(version))
+    (copy.id === version.id || !keepsId(version) || isRenumbered(copy, version))
   );
+}
+
+/** An import gives a new id to a version whose number the key has not reserved. A second site has its own way. */
+function isRenumbered(copy: Copy, { id }: SourceVersion): boolean {
+  return copy.isImported !== undefined && hasNewId(copy) && numberOfVersionId(id) !== undefined;
 }
 
 export async function findById(source: Histories["source"], { id }: Copy): Promise<SourceVersion | undefined> {

@@ -132,7 +132,7 @@ async function update(pass: CopyPass, version: SourceVersion, copy: Copy): Promi
 /** Also reports what the copy has lost. @returns undefined if the copy is up to date */
 async function changesOf(pass: CopyPass, version: SourceVersion, copy: Copy) {
   const { extras, storageClass, isMarker } = version;
-  if (!keepsId(version)) await pass.lose(version, [newIdLoss]);
+  if (copy.id !== version.id) await pass.lose(version, [newIdLoss]);
   const isShown = extras && !(pass.isThorough && mayHaveLosses(pass, version, copy));
   const looksSame = isShown
     ? extras.tags === sortedTags(copy.attributes[s3TagsAttribute]) && isSameLock(extras.lock, copy.lock)
@@ -197,7 +197,7 @@ async function reportingRefusal(pass: CopyPass, copy: Copy, what: string, change
 
 async function addNew(pass: CopyPass, histories: Histories): Promise<void> {
   let expected: Outcome = expectedOf(histories.copies);
-  const reservedIds = histories.copies.newest ? undefined : await reservedIdsOf(histories.source);
+  const reservedIds = await reservedIdsOf(pass, histories.source);
   const hasMarkers = histories.source.inMemory?.some(({ isMarker }) => isMarker) ?? true;
   for await (const match of matchesOf(histories)) {
     if (match.kind === "both" || match.kind === "extra") continue;
@@ -206,16 +206,21 @@ async function addNew(pass: CopyPass, histories: Histories): Promise<void> {
     if (version.extras?.encryption === "by the client's key") await pass.fail(version, clientKeyMessage);
     else if (match.kind === "passed") await pass.fail(version, passedMessage);
     else if (expected === "left out") await pass.fail(version, "it waits for an older version that is left out");
-    else
-      expected = await add(pass, { version, expected, reservedIds, needsTurn: hasMarkers && "ifAbsent" in expected });
+    else {
+      const needsTurn: boolean = hasMarkers && "ifAbsent" in expected;
+      expected = await add(pass, { version, expected, keepsId: keepsId(version), reservedIds, needsTurn });
+    }
   }
 }
 
-async function reservedIdsOf(source: Histories["source"]): Promise<number | undefined> {
+/** Only a key's first version reserves numbers. With later ones, this keeps new ids apart from those of the source. */
+async function reservedIdsOf(pass: CopyPass, source: Histories["source"]): Promise<number | undefined> {
   let id = source.newest && numberOfVersionId(source.newest.id);
-  // While versioning is suspended, the newest version has no number.
-  if (source.newest?.id === "null")
+  // While versioning is suspended, the newest version has no number, but older and later ones may have.
+  if (source.newest?.id === "null" && pass.source.facts.isVersioned && !pass.source.isMinio) {
+    id = 0;
     for await (const version of source.oldestFirst()) id = numberOfVersionId(version.id) ?? id;
+  }
   return id === undefined ? undefined : Math.min(reservedIdsMax, id + idsAhead);
 }
 
@@ -226,16 +231,22 @@ async function add(pass: CopyPass, addition: Addition): Promise<Outcome> {
     if (version.isMarker && addition.needsTurn) await pass.checkTurn();
     const expected = await (version.isMarker ? pass.target.addMarker(addition) : transfer(pass, addition));
     if (expected === "left out") return expected;
-    if (!keepsId(version)) await pass.lose(version, [newIdLoss]);
+    if (!addition.keepsId) await pass.lose(version, [newIdLoss]);
     pass.counts.copied += 1;
     return expected;
   } catch (thrown) {
-    const { code, message } = QuorumError.from(thrown);
+    const { code, message, details } = QuorumError.from(thrown);
+    // The key was first imported without versioning, or the source has counted beyond the reserved numbers.
+    const isNumberRefused = code === "precondition_failed" && details.currentVersion === undefined;
+    if (isNumberRefused && addition.keepsId && numberOfVersionId(version.id) !== undefined)
+      return add(pass, { ...addition, keepsId: false });
+    const isUnreadable = code === "corrupt" || isSourceFailure(thrown);
     if (needsClientKey(thrown)) await pass.fail(version, clientKeyMessage);
-    else if (pass.skipsUnreadable && (code === "corrupt" || isSourceFailure(thrown))) await pass.fail(version, message);
+    else if (pass.skipsUnreadable && isUnreadable) await pass.fail(version, message);
     else {
       const id = version.id === "null" ? "" : `version ${version.id}: `;
-      const rest = version.isLatest ? "" : "; the newer versions wait for it, unless you add --skip-unreadable";
+      const advice = isUnreadable ? ", unless you add --skip-unreadable" : "";
+      const rest = version.isLatest ? "" : `; the newer versions wait for it${advice}`;
       throw new QuorumError({ code, message: `${id}${message}${rest}`, cause: thrown });
     }
     return addition.expected;

@@ -34,7 +34,7 @@ export async function surveyBucket(pass: BucketPass, losses: SourceLosses): Prom
       const encryption = version.extras?.encryption === "by the store" ? "s3" : undefined;
       const lacks = [
         ...encryptionLosses(pass, encryption, copy).map((loss) => ({ ...loss, isWritten: copy !== undefined })),
-        ...(keepsId(version) ? [] : [newIdLoss]),
+        ...((copy ? copy.id === version.id : keepsId(version)) ? [] : [newIdLoss]),
         ...(version.extras && isRetainedTooLong(version.extras.lock) ? [longRetentionLoss] : []),
       ];
       await pass.lose(version, lacks);

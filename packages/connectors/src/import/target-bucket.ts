@@ -30,7 +30,7 @@ import {
 import { dateOf } from "../backup/adapters/host.js";
 import { keyNameOfSource, type WantedEncryption } from "./encryption.js";
 import { ClusterVersions, type Expected, type VersionsOptions } from "../history/cluster-versions.js";
-import { type Copy, hasNewId, keepsId, type SourceVersion } from "../history/version.js";
+import { type Copy, hasNewId, type SourceVersion } from "../history/version.js";
 
 const markAttribute = "s3:import";
 
@@ -43,6 +43,7 @@ interface TargetOptions extends VersionsOptions {
 export interface Addition {
   readonly version: SourceVersion;
   readonly expected: Expected;
+  readonly keepsId: boolean;
   /** See `VersionOrigin`. */
   readonly reservedIds: number | undefined;
   /** Whether `expected` would hold again after another import has added this version and a marker; see `Turns`. */
@@ -143,10 +144,10 @@ export class TargetBucket extends ClusterVersions<TargetOptions> {
     await cluster.setAttributes(this.nameOf(copy), { ...attributes, ...Object.fromEntries(kept) }, options);
   }
 
-  #originOf({ version, reservedIds }: Addition) {
+  #originOf({ version, keepsId, reservedIds }: Addition) {
     if (!this.isVersioned && (version.id !== "null" || version.isMarker))
       throw invalidArgument("the source has turned versioning on during this pass; the next one copies this key");
-    const versionId = this.isVersioned && keepsId(version) ? version.id : undefined;
+    const versionId = this.isVersioned && keepsId ? version.id : undefined;
     return { modifiedAt: dateOf(version.modifiedMs), versionId, reservedIds };
   }
 

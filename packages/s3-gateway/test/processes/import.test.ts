@@ -576,8 +576,29 @@ describeWith("minio")("quorumfs import", () => {
     for (const text of ["first", "second"]) await put("a", text, s3);
     await s3.putBucketVersioning({ Bucket, VersioningConfiguration: { Status: "Suspended" } });
     await put("a", "without a number", s3);
+    await put("b", "without a number", s3);
+    expect(await runOther()).toMatchObject({ ...succeeds, last: { copied: 4 } });
+    await expectEqual(s3);
+    const addNumberedVersions = async () => {
+      await s3.putBucketVersioning({ Bucket, VersioningConfiguration: { Status: "Enabled" } });
+      await put("b", "first", s3);
+      await s3.deleteObject({ Bucket, Key: "b" });
+      return put("b", "second", s3);
+    };
+    await addNumberedVersions();
     expect(await runOther()).toMatchObject({ ...succeeds, last: { copied: 3 } });
     await expectEqual(s3);
+
+    // A file without versions can reserve no numbers.
+    await newBucket("plain", s3);
+    await put("b", "before versioning", s3);
+    expect(await runOther()).toMatchObject(succeeds);
+    const { VersionId } = await addNumberedVersions();
+    const newId = expect.stringContaining("it has a new id");
+    expect(await runOther()).toMatchObject({ code: 9, problems: [newId, newId, newId], last: { copied: 3 } });
+    expect(await runOther("--allow-loss", "version-ids")).toMatchObject({ ...succeeds, last: { copied: 0 } });
+    expect(await runOther("--verify", "--allow-loss", "version-ids")).toMatchObject(succeeds);
+    await expect(target.headObject({ Bucket, Key: "b", VersionId })).rejects.toMatchObject({ name: "NotFound" });
     s3.destroy();
   });
 });
