@@ -14,6 +14,7 @@ const basics = ["s3:GetObject", "s3:PutObject", "s3:ListBucket"];
 const actionsOf = {
   full: ["s3:*"],
   blind: basics,
+  uploader: ["s3:PutObject", "s3:ListBucket"],
   renamer: [...basics, "s3:DeleteObject", "s3:GetObjectVersion"],
   looker: [...basics, "s3:DeleteObject", "s3:GetObjectTagging", "s3:GetObjectAcl"],
 };
@@ -173,6 +174,15 @@ test("mc mirror replaces a newer file of the same size, and one with other metad
   expect(await bench.read("newer")).toEqual({ open: "x", secret: "x" });
   expect(await run("full", `diff ${from}/open ${to}/open --allow-loss metadata`)).toMatchObject({ code: 0 });
   expect((await cluster.admin.stat(`${to}/secret`)).file.attributes).not.toHaveProperty("owner");
+});
+
+test("mc mirror compares a file that it has uploaded in parts without a download", async () => {
+  const mirror = () => mc("uploader", `mirror ${bench.path("large")} t/${to}`);
+  const content = Buffer.alloc(9 * 1024 * 1024, "large");
+  await bench.write({ "large/a": content });
+  expect([await mirror(), await mirror()]).toEqual([0, 0].map((code) => ({ code, err: "" })));
+  await bench.write({ "large/a": content.fill("x", content.length - 1) });
+  expect(await mirror()).toMatchObject(listed("--overwrite"));
 });
 
 test("mc copies a name that ends with a slash to a bucket, and lists one with content that no directory takes", async () => {

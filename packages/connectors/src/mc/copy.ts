@@ -1,5 +1,4 @@
 /** `mc cp` and `mc mirror`, between local files and buckets, or between buckets. */
-import { createHash } from "node:crypto";
 import { basename, join, resolve } from "node:path";
 import { type ByteSource, ignore, invalidArgument, QuorumError } from "@quorumfs/core";
 import { contentTypeOfName, metaPrefix, NameGuard, standardHeaderSet } from "@quorumfs/platform";
@@ -8,6 +7,7 @@ import type { S3Headers } from "../s3/s3-client.js";
 import { unlessDenied } from "../unless-missing.js";
 import { type Entry, readLocal, removeLocal, statLocal, walkLocal, writeLocal } from "./adapters/local.js";
 import type { Invocation, McCommand } from "./command.js";
+import { etagsOf } from "./etags.js";
 import { copyObject, lacksParts, type ObjectCopy, type RemoteObject } from "./object-copy.js";
 import { forEach, type Remote } from "./remote.js";
 
@@ -152,16 +152,17 @@ async function isCurrent(existing: Entry, job: Copy, mc: Invocation): Promise<bo
 
 /** Equal ETags prove it. Those of parts and of encrypted objects can differ for the same content, so that is read. */
 async function hasSameContent(existing: Entry, { source, target, entry, to }: Copy): Promise<boolean> {
-  const md5Of = async (place: Place, path: string): Promise<string> => {
-    const hash = createHash("md5");
-    await (await place.read(path)).writeTo(async (piece) => void hash.update(piece));
-    return hash.digest("hex");
-  };
-  const ofSource = entry.etag ?? (await md5Of(source, entry.path));
-  const ofTarget = existing.etag ?? (await md5Of(target, to));
-  if (ofSource !== "" && ofSource === ofTarget) return true;
-  const read = target.isLocal ? ofTarget : await unlessDenied(md5Of(target, to));
-  return read !== undefined && read === (source.isLocal ? ofSource : await md5Of(source, entry.path));
+  if (entry.etag && entry.etag === existing.etag) return true;
+  const { size } = entry;
+  // A local file comes first, since its ETag can spare the download.
+  const [first, second] = target.isLocal
+    ? [() => target.read(to), () => source.read(entry.path)]
+    : [() => source.read(entry.path), () => target.read(to)];
+  const listed = (target.isLocal ? entry.etag : existing.etag) ?? "";
+  const etags = await etagsOf(await first(), { size, like: listed });
+  if (etags.includes(listed)) return true;
+  const content = await unlessDenied(second());
+  return content !== undefined && (await etagsOf(content, { size, like: "" }))[0] === etags[0];
 }
 
 async function copy(job: Copy, mc: Invocation): Promise<void> {
