@@ -40,6 +40,10 @@ export const sync = command({
     ...filterOptions,
     ...preserveOption,
     ...copyLossOptions,
+    "allow-loss": {
+      ...copyLossOptions["allow-loss"],
+      describe: "Succeed although a copy lacks these, with commas: metadata, acl; with --allow-exposure also tags",
+    },
   },
   canBeSilent: true,
   examples: [

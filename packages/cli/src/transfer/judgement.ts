@@ -16,7 +16,10 @@ export const allowLossOption = {
 
 /** For `cp`, `mv` and `sync`. */
 export const copyLossOptions = {
-  ...allowLossOption,
+  "allow-loss": {
+    ...allowLossOption["allow-loss"],
+    describe: "With acl: succeed although this key cannot read or set the ACL. For tags, see --allow-exposure",
+  },
   "allow-exposure": {
     type: "boolean",
     default: false,
