@@ -203,6 +203,13 @@ test.each([
   expect(minio.notices).toEqual([]);
 });
 
+test("--config-dir does not hide the certificates in the home directory", () => {
+  for (const name of ["public.crt", "private.key"]) write(`home/.minio/certs/${name}`, "");
+  const context = { environment: {}, files: systemFiles, homeDirectory: `${root}/home`, anyHost: "::" };
+  const command = parseMinioCommand(["server", `${root}/data`, "--config-dir", `${root}/config`]);
+  expect(translateMinio(command, context).minio.scheme).toBe("https");
+});
+
 test("a wrong region or expiry is named, and does not stop the start", async () => {
   const { minio } = await configOf("server ~/data", `${user} REGION="eu-west-1" API_STALE_UPLOADS_EXPIRY=soon`);
   expect(minio.notices).toEqual(Array(2).fill(expect.stringContaining("is ignored: write it like")));

@@ -245,7 +245,10 @@ function consoleUrlOf(variables: Variables): URL | undefined {
 }
 
 function certificatesOf({ flags }: MinioCommand, { files, homeDirectory }: MinioContext) {
-  const directory = flags["certs-dir"] || join(flags["config-dir"] || join(homeDirectory, ".minio"), "certs");
+  // Newer releases of MinIO ignore --config-dir, so it must not hide the certificates in the home directory.
+  const inConfig = flags["config-dir"] && join(flags["config-dir"], "certs");
+  const isInConfig = inConfig && files.list(inConfig)?.some((name) => name === "public.crt" || name === "private.key");
+  const directory = flags["certs-dir"] || (isInConfig ? inConfig : join(homeDirectory, ".minio", "certs"));
   const names = files.list(directory) ?? [];
   const pair = ["public.crt", "private.key"].map((name) => join(directory, name));
   // Reading fails if a directory that was asked for is closed to this user, which must not end in plain HTTP.

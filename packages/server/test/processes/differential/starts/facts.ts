@@ -63,7 +63,9 @@ async function factsOf(
     return choices.filter((_, index) => isGood(answers[index]));
   };
   const rootUser = await accepted(pairs, (pair) => [...signedBy(pair), `${url}/`]);
-  const [redirect, metrics] = await ask([
+  const verified = ["--no-insecure", "--cacert", "keys/certs/public.crt", "--connect-to", `::${url.split("//")[1]}`];
+  const [certified, redirect, metrics] = await ask([
+    [...verified, "https://localhost/minio/health/live"],
     ["-A", "Mozilla/5.0", "-H", "Accept: text/html", `${url}/`],
     [`${url}/minio/v2/metrics/cluster`],
   ]);
@@ -80,6 +82,7 @@ async function factsOf(
     redirectsTo: redirect.location
       ? [consolePort ? URL.parse(redirect.location)?.href : redirect.location.toLowerCase().replace(/:\d+\/?$|\/$/, "")]
       : [],
+    givenCertificate: isOk(certified) ? ["yes"] : [],
     publicMetrics: isOk(metrics) ? ["yes"] : [],
     rootUser,
     rootUserAtOuterAddress: outer ? await accepted(rootUser, (pair) => [...signedBy(pair), `${outer}/`]) : [],

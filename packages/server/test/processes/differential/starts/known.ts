@@ -90,6 +90,14 @@ export const startDifferences: readonly StartDifference[] = [
     explains: ({ fact, item, onlyIn }) => fact === "buckets" && onlyIn === "minio" && /[A-Z_]/.test(item),
   },
   {
+    what: "Certificates in the folder `certs` of `--config-dir` turn HTTPS on. MinIO 2025-01-20 ignores them.",
+    why: "Whoever has put them there expects HTTPS.",
+    explains: ({ fact, start, minio }) =>
+      ["givenCertificate", "rootUserAtOuterAddress", "redirectsTo", "consoleAt"].includes(fact) &&
+      start.certificates === "--config-dir" &&
+      minio.facts.givenCertificate?.length === 0,
+  },
+  {
     what: "The flag `--anonymous` stops the start, like the other [protections that QuorumFS lacks](#settings).",
     why: "Its user would believe that the logs have no names.",
     explains: (mismatch) => isRefused(mismatch, /to start without it:\n +--anonymous [^\n]*\n$/),
