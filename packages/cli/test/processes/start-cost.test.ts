@@ -70,6 +70,12 @@ test("a cache that V8 rejects does no harm, and is written anew", () => {
   expectNoCompiling();
 });
 
+test("another version of Node.js has bytecode of its own", () => {
+  start(["--version"]);
+  const preload = `Object.defineProperty(process, "version", { value: "v26.99.0" })`;
+  expect(start(["--version"], { preload }).scripts.filter(({ cachedBytes }) => cachedBytes > 0)).toEqual([]);
+});
+
 test("a start loads none of the large parts of Node.js that few commands need", () => {
   const { loaded } = start(["cat", "--help"]);
   expect(loaded).toContain("NativeModule net");

@@ -49,7 +49,8 @@ function compile(filename: string) {
   const source = `(function (module, require, __filename) {${bytes.toString()}\n})`;
   // V8 itself compares only the length of the source.
   const digest = process.getBuiltinModule("node:crypto").hash("sha1", bytes);
-  const path = `${folder}/${digest}-${v8.cachedDataVersionTag()}`;
+  // Node.js 26.10 and 26.15 have the same tag, and would keep removing each other's bytecode.
+  const path = `${folder}/${digest}-${process.version}-${v8.cachedDataVersionTag()}`;
   const draft = `${path}.${process.pid}`;
   try {
     if (fs.existsSync(path) || !isOwner) {
