@@ -1,5 +1,5 @@
-import type { Conflict, FileLoss, RecoveryPlan, RecoveryRisk } from "@quorumfs/client";
-import { formatBytes } from "@quorumfs/core";
+import type { Conflict, FileLoss, OperationOptions, QuorumFs, RecoveryPlan, RecoveryRisk } from "@quorumfs/client";
+import { formatBytes, refused, waitAdvice, waitText } from "@quorumfs/core";
 import { command, group } from "../command.js";
 import { confirm } from "../confirm.js";
 import { operationOptions } from "../context.js";
@@ -28,6 +28,7 @@ const start = command({
     const options = operationOptions(context);
     const lostIds = roleChanges(operands, "lost", await cluster.nodes(options)).map(({ node }) => node);
     const plan = await cluster.recovery.plan(lostIds, options);
+    await refuseWaiting(cluster, lostIds, options);
     const codedBuckets = (await cluster.buckets.list(options)).filter(({ store }) => store).map(({ name }) => name);
     if (values.plan || printer.format === "table") await printer.one({ plan }, planText(plan, codedBuckets));
     if (values.plan) return;
@@ -39,6 +40,15 @@ const start = command({
     );
   },
 });
+
+/** The leader has asked these nodes too, but it may be cut off from them, or be of 0.8.0. */
+async function refuseWaiting(cluster: QuorumFs, nodes: readonly number[], options: OperationOptions): Promise<void> {
+  for (const { node, process } of await cluster.checkup.processes({ ...options, timeoutMs: 2000 })) {
+    const awaited = process?.awaited;
+    if (awaited === undefined || !nodes.includes(node)) continue;
+    throw refused(`DataNode ${node} runs, but ${waitText({ awaited })}; ${waitAdvice(node, {})}`);
+  }
+}
 
 const report = command({
   names: ["report"],

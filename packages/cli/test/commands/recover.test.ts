@@ -12,9 +12,18 @@ const conflicts = {
   },
   drop: jest.fn(),
 };
-const bench = new CliBench(Object.defineProperty(new MemoryCluster(), "recovery", { value: { conflicts } }));
+const recovery = { conflicts, plan: async () => ({}), start: jest.fn() };
+const checkup = { processes: async () => [{ node: 2, process: { awaited: "DataNode 3 at c:1" } }] };
+const bench = new CliBench(
+  Object.defineProperties(new MemoryCluster(), { recovery: { value: recovery }, checkup: { value: checkup } }),
+);
 
 afterAll(() => bench.close());
+
+it("does not give up a node that waits, even if the leader would", async () => {
+  expect((await bench.run(["recover", "start", "2", "3", "--yes"])).err).toMatch(/DataNode 2 runs, .* node trust 2/);
+  expect(recovery.start).not.toHaveBeenCalled();
+});
 
 it("lists and prints a conflict, and drops it only after a confirmation", async () => {
   const { name, id } = conflict;
