@@ -90,10 +90,12 @@ function factsOf({ name: ownName, buckets, keys, roles, groups, policies }: Decl
     group: groups?.items,
     policy: policies?.items,
   });
+  // These paths say nothing about the text: a shell gives each `<(command)` the same one.
+  const isPiped = /^(-|\/dev\/stdin|\/(dev|proc\/self)\/fd\/\d+)$/.test(path);
   return {
-    name: ownName ?? (path === "-" ? standardInputName : basename(path)),
+    name: ownName ?? (isPiped ? standardInputName : basename(path)),
     isNamed: ownName !== undefined,
-    place: path === "-" ? "" : placeOfFile(path),
+    place: isPiped ? "" : placeOfFile(path),
     buckets: buckets?.items.map(({ name }) => name) ?? [],
     grants: lists.flatMap(([kind, items = []]) => items.map(({ name }) => ({ kind, name }))),
     kinds: lists.flatMap(([kind, items]) => (items ? kind : [])),

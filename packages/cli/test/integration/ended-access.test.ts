@@ -128,10 +128,11 @@ test("what exists already becomes the file's when it is applied, as after an upg
 });
 
 test("a run that fails records what it has done, and still owes what it has not ended", async () => {
-  await apply("half.yaml", { keys: [key("first")] });
-  const failed = await apply("half.yaml", { keys: [key("second"), key("late", { expires: "2001-01-01T00:00:00Z" })] });
+  await apply("half.yaml", { name: "half", keys: [key("first")] });
+  const keys = [key("second"), key("late", { expires: "2001-01-01T00:00:00Z" })];
+  const failed = await apply("half.yaml", { name: "half", keys });
   expect(failed).toEqual(expect.arrayContaining(["created key second", "exit 2"]));
-  expect(await apply("half.yaml", {})).toEqual(["deleted key first", "deleted key second"]);
+  expect(await apply("half.yaml", { name: "half" })).toEqual(["deleted key first", "deleted key second"]);
 });
 
 test("a file is known in another checkout, after a rename and by its name, but is not mistaken for a namesake", async () => {
@@ -148,6 +149,8 @@ const file = (place, buckets, keys, name = place ? "a.yaml" : "standard input") 
   grants: keys.map((one) => ({ kind: "key", name: one })),
 });
 
+const withPolicy = (one) => ({ ...one, grants: [...one.grants, { kind: "policy", name: "p" }] });
+
 test.each([
   ["a namesake that shares only a bucket", file("x", ["b"], ["k"]), file("y", ["b"], ["l"]), "refused"],
   [
@@ -162,6 +165,22 @@ test.each([
     { ...file("y", ["b"], [], "z"), isNamed: true },
     "other",
   ],
+  [
+    "a namesake that shares only `anonymous`",
+    file("x", [], ["anonymous", "k"]),
+    file("y", [], ["anonymous"]),
+    "refused",
+  ],
+  [
+    "a namesake that shares only a policy",
+    withPolicy(file("x", [], ["k"])),
+    withPolicy(file("y", [], ["l"])),
+    "refused",
+  ],
+  ["unrelated text at the same path", file("x", ["a"], ["k"]), file("x", ["b"], ["l"]), "refused"],
+  ["that text, once it claims the name", file("x", [], ["k"]), { ...file("x", [], ["l"]), isNamed: true }, "same"],
+  ["that text with another name", file("x", [], ["k"]), { ...file("x", [], ["l"], "z"), isNamed: true }, "other"],
+  ["another key for the same bucket at the same path", file("x", ["b"], ["k"]), file("x", ["b"], ["l"]), "same"],
   ["a namesake by which nothing would end", file("x", ["b"], []), file("y", ["b"], ["k"]), "same"],
   ["piped text that lacks a key", file("", [], ["k", "l"]), file("", [], ["k"]), "refused"],
   ["piped text about the bucket alone", file("", ["b"], ["k"]), file("", ["b"], []), "other"],
