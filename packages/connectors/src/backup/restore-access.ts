@@ -32,7 +32,24 @@ export async function restoreAccess(
   saved: SavedAccess,
 ): Promise<Record<"policies" | "groups" | "keys", string[]>> {
   const { different, ...created } = await restoreDocuments(run, cluster, saved);
-  return { ...created, keys: await restoreKeys(run, cluster, saved, different) };
+  const keys = await withoutStalePublicRules(run, cluster, saved);
+  return { ...created, keys: await restoreKeys(run, cluster, { ...saved, keys }, different) };
+}
+
+/** A rule of `anonymous` for a bucket that the backup lacks would open whichever bucket has that name, or gets it. */
+async function withoutStalePublicRules(
+  { call, reporter }: BackupRun,
+  cluster: QuorumFs,
+  { snapshot, keys }: SavedAccess,
+): Promise<readonly ExportedAccessKey[]> {
+  const anonymous = keys.find(({ name }) => name === anonymousName);
+  if (!anonymous) return keys;
+  const isSaved = (rule: string) => snapshot.buckets.some(({ name }) => name === parseAccessRule(rule).bucket);
+  const present = (await cluster.keys.list(call)).find(({ name }) => name === anonymousName)?.allow ?? [];
+  const allow = anonymous.allow.filter((rule) => isSaved(rule) || present.includes(rule));
+  for (const rule of anonymous.allow.filter((one) => !allow.includes(one)))
+    reporter.note(`the rule ${rule} of the key ${anonymousName} is not restored, because the backup lacks that bucket`);
+  return keys.flatMap((key) => (key !== anonymous ? key : allow.length > 0 ? { ...key, allow } : []));
 }
 
 /** `different` has those that mean something else in the cluster, as `policy NAME` and `group NAME`. */

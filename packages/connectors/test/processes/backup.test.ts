@@ -429,7 +429,7 @@ describe("access keys", () => {
     const { secretKey } = await fs.keys.create("ci", { allow: ["read:files/a"] });
     await fs.keys.rotate("ci");
     await fs.keys.disable("ci");
-    await fs.keys.create("anonymous", { allow: ["read:files"] });
+    await fs.keys.create("anonymous", { allow: [`read:${bucket}`] });
     const [key, wrongKey] = [bench.path("key"), bench.path("wrong")];
     for (const path of [key, wrongKey]) writeFileSync(path, randomBytes(32).toString("hex"), { mode: 0o600 });
 
@@ -458,6 +458,16 @@ describe("access keys", () => {
       keys: ["ci"],
     });
     expect(await fs.keys.list()).toMatchObject([{}, { allow: ["read:files/a"], enabled: false, pairs: [] }]);
+  });
+
+  test("do not open a bucket to everybody that the backup lacks", async () => {
+    for (const { keys } of [fs, restored]) await keys.delete("anonymous").catch(() => {});
+    await fs.keys.create("anonymous", { allow: [`read:${bucket}`, "read:deleted"] });
+    await backup("create", [bucket, "--plain-secrets"]);
+    expect(await backup("restore", [], { on: target })).toMatchObject({ code: 0, keys: ["anonymous"] });
+    expect(await backup("restore", [], { on: target })).toMatchObject({ code: 0, keys: [] });
+    expect((await restored.keys.list()).find(({ name }) => name === "anonymous").allow).toEqual([`read:${bucket}`]);
+    for (const { keys } of [fs, restored]) await keys.delete("anonymous");
   });
 
   test("get a name that neither the cluster nor the backup has if theirs is taken, and only once", async () => {
