@@ -9,7 +9,7 @@ import {
   variableNames,
   variableOf,
 } from "./condition-keys.js";
-import { existingTagPrefix, hasExistingTags } from "./existing-tags.js";
+import { existingTagPrefix, hasExistingTags, unknownTags } from "./existing-tags.js";
 import { isInRange, parseIpRange } from "./ip-range.js";
 import { Pattern } from "./pattern.js";
 import { Place } from "./place.js";
@@ -166,7 +166,8 @@ function conditionOf(operatorName: string, key: ConditionKey, { place, isOfMinio
       values.some(({ text }) => text.startsWith("snapshot")),
     holds: (question, effect) => {
       const { action, existing } = question.request;
-      if (isAboutExistingTags && typeof existing !== "object" && hasExistingTags(action))
+      const lacksTags = typeof existing !== "object" || existing.tags === unknownTags;
+      if (isAboutExistingTags && lacksTags && hasExistingTags(action))
         return existing === "later" ? undefined : effect === "Deny";
       const actual = key.valueOf(question);
       const readings = key.otherValuesOf?.(question);

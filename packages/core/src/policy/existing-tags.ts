@@ -10,12 +10,15 @@ import type { ActionRequest } from "./question.js";
 
 export const existingTagPrefix = "s3:ExistingObjectTag/";
 
+/** Stands in for tags that nobody knows any more. Every condition on them counts against the caller. */
+export const unknownTags = "\0";
+
 /** As in AWS, only reads and the calls for tags and ACLs have the key. For writes and deletes, it is missing. */
 export function hasExistingTags(action: Action): boolean {
   return /^s3:GetObject(Version)?$|Object(Version)?(Tagging|Acl)$/.test(action);
 }
 
-type Attributes = ReadonlyMap<string, string> | Readonly<Record<string, string>>;
+export type Attributes = ReadonlyMap<string, string> | Readonly<Record<string, string>>;
 
 /**
  * Also passes the version's named key, for a Deny of `kms:Decrypt`.
@@ -23,10 +26,17 @@ type Attributes = ReadonlyMap<string, string> | Readonly<Record<string, string>>
  * @param attributes left out for a version that is missing, or is being created
  */
 export function withExistingTags(request: ActionRequest, attributes: Attributes = {}): ActionRequest {
-  const valueOf = (name: string) => (isMap(attributes) ? attributes.get(name) : attributes[name]);
-  const envelope = valueOf(s3EnvelopeAttribute);
+  const envelope = valueOf(attributes, s3EnvelopeAttribute);
   const namedKey = envelope && envelopeOf({ attributes: { [s3EnvelopeAttribute]: envelope } })?.key;
-  return { ...request, existing: { tags: valueOf(s3TagsAttribute) ?? "", namedKey } };
+  return { ...request, existing: { tags: tagsOf(attributes), namedKey } };
+}
+
+export function tagsOf(attributes: Attributes): string {
+  return valueOf(attributes, s3TagsAttribute) ?? "";
+}
+
+function valueOf(attributes: Attributes, name: string): string | undefined {
+  return isMap(attributes) ? attributes.get(name) : attributes[name];
 }
 
 function isMap(attributes: Attributes): attributes is ReadonlyMap<string, string> {

@@ -1,10 +1,13 @@
 /**
  * The real bucket decides access to `BUCKET--NAME`: as on the DataNodes, a file there counts as an older version. A
  * snapshot keeps the tags of its moment, so where tags decide, the file's present tags must allow the request too.
+ * Content that the bucket no longer has may have been tagged before it went, so conditions on its tags count against the
+ * caller.
  */
 import { s3TagsAttribute } from "../content/s3-facts.js";
 import { actionOnVersion, scopeOf } from "../policy/actions.js";
 import { decide, type Decision } from "../policy/decide.js";
+import { type Attributes, tagsOf, unknownTags } from "../policy/existing-tags.js";
 import type { ActionRequest, Policy, Question } from "../policy/question.js";
 import { parseSnapshotBucket } from "./snapshot-name.js";
 
@@ -48,20 +51,33 @@ function requestOnOriginal(request: ActionRequest, { name: bucket }: Original): 
   return { ...request, action, bucket, facts: { ...request.facts, versionId, snapshot } };
 }
 
+interface StoredFile {
+  readonly etag: string | Uint8Array;
+  readonly versionId?: string | undefined;
+  readonly attributes: Attributes;
+}
+
 /**
- * The tags that the bucket has today for a file of a snapshot: those of the same version while that exists, and else
- * those of the current one.
+ * The tags that the bucket has today for the content of a snapshot's file: those of the same version while that exists,
+ * and else those of the current one if it has that content.
  *
- * @param versionId that of the file in the snapshot; undefined if the bucket has no versioning
- * @param attributesOf reads a version, or the current one, from the real bucket; undefined if it is missing
- * @returns undefined if the file has been deleted
+ * @param find reads a version, or the current one, from the real bucket; undefined if it is missing
+ * @returns `unknownTags` if the content has been deleted or overwritten
  */
 export async function presentTagsOf(
-  versionId: string | undefined,
-  attributesOf: (versionId?: string) => Promise<Iterable<readonly [string, string]> | undefined>,
-): Promise<string | undefined> {
-  const attributes = (versionId ? await attributesOf(versionId) : undefined) ?? (await attributesOf());
-  return attributes && (new Map(attributes).get(s3TagsAttribute) ?? "");
+  shown: Omit<StoredFile, "attributes">,
+  { versioning }: Pick<Original, "versioning">,
+  find: (versionId?: string) => Promise<StoredFile | undefined>,
+): Promise<string> {
+  for (const versionId of versioning && shown.versionId ? [shown.versionId, undefined] : [undefined]) {
+    const present = await find(versionId);
+    if (present && hexOf(present.etag) === hexOf(shown.etag)) return tagsOf(present.attributes);
+  }
+  return unknownTags;
+}
+
+function hexOf(etag: StoredFile["etag"]): string {
+  return typeof etag === "string" ? etag : etag.toHex();
 }
 
 /** A snapshot's file with the tags that it has today. */

@@ -348,11 +348,8 @@ export class RequestAccess {
     const cached = await settings.of(original);
     if (!dependsOnTags(untagged, (one) => this.#decideWith(one, cached))) return;
     const find = async () => {
-      const shown = original.versioning && (await storedFile(fs, name, undefined));
-      return presentTagsOf(shown?.versionId, async (versionId) => {
-        const file = await storedFile(fs, `${original.name}/${request.path}`, versionId);
-        return file && Object.entries(file.attributes);
-      });
+      const shown = await storedFile(fs, name, undefined);
+      return shown && presentTagsOf(shown, original, (id) => storedFile(fs, `${original.name}/${request.path}`, id));
     };
     const tags = await this.audited(find);
     (this.#presentTags ??= new Map()).set(name, tags);

@@ -277,6 +277,8 @@ describe("a Deny by stored tags", () => {
       (await access.check({ who, action, resource: `${readAs}/${path}` })).allowed;
     expect([await may("open"), await may("secret"), await may("hidden")]).toEqual([true, false, false]);
     expect(await may("since")).toBe(false);
+    await cluster.admin.delete(`${own}/since`);
+    expect(await may("since")).toBe(false);
     expect(await may("open", "PutObject")).toBe(false);
   });
 
@@ -662,6 +664,20 @@ describe.each([undefined, "enabled"])("a snapshot, with versioning %s,", (versio
     await expect(fs.snapshots.restore(file, "untagged")).rejects.toMatchObject(denied);
     await admin.setAttributes(file, {}, inPlace);
     expect(await reads()).toEqual([true, true]);
+
+    // Nobody knows the last tags of content that has gone.
+    const opened = await fs.open(`${readAs}/later.bin`);
+    if (versioning) await admin.delete(file, inPlace);
+    await admin.put(file, "other content");
+    expect(await reads()).toEqual([false, false]);
+    await expect(opened.read({ offset: 0, length: 10 })).rejects.toMatchObject(denied);
+    opened.close();
+    await admin.delete(file);
+    expect(await reads()).toEqual([false, false]);
+    await expect(fs.snapshots.restore(file, "untagged")).rejects.toMatchObject(denied);
+    const untaggedKey = await grant([everything], []);
+    await using other = await open(untaggedKey);
+    expect([await s3Door(s3At(url, untaggedKey)).get(later), await sdkDoor(other).get(later)]).toEqual([true, true]);
   });
 
   test("does not open the chunks of a current file whose tags have since hidden it", async () => {

@@ -48,7 +48,10 @@ import {
 import { requireFileAccess, type TagCheck } from "@quorumfs/security";
 import type { ClusterState } from "../cluster/cluster-state.js";
 
-type StoredFile = Parameters<typeof openSealedAttribute>[0] & { readonly versionId?: string | undefined };
+type StoredFile = Parameters<typeof openSealedAttribute>[0] & {
+  readonly etag: string;
+  readonly versionId?: string | undefined;
+};
 
 /** The named keys of this process. Using them takes the SDK, so the entry point injects this. It checks no rights. */
 export interface KeyHolder {
@@ -141,12 +144,12 @@ async function getDataKey(
   const { file, content } = found;
   const original = checkTags && options.state.snapshotReadAs(bucket)?.bucket;
   if (original) {
-    const tags = await presentTagsOf(original.versioning ? file.versionId : undefined, async (id) => {
+    const tags = await presentTagsOf(file, original, async (id) => {
       const present = await holder.readStart(`${original.name}/${path}`, { versionId: id, length: 0 });
-      return present && Object.entries(present.file.attributes);
+      return present?.file;
     });
     const attributes = Object.entries(file.attributes);
-    const forbidden = tags !== undefined && checkTags(withPresentTags({ attributes }, tags));
+    const forbidden = checkTags(withPresentTags({ attributes }, tags));
     if (forbidden) throw forbidden;
   }
   const dataKey = await holder.unwrap(file);

@@ -122,8 +122,7 @@ async function check(request: CheckAccessRequest, options: ExplainOptions): Prom
     if (!shown) return { attributes: (await dataNodes.find(request, facts.versionId))?.attributes };
     const real = { bucket: shown.bucket.name, path: request.path };
     const file = await dataNodes.find({ ...shown, ...real });
-    const attributesOf = async (versionId?: string) => (await dataNodes.find(real, versionId))?.attributes;
-    const today = await presentTagsOf(shown.bucket.versioning ? file?.versionId : undefined, attributesOf);
+    const today = file && (await presentTagsOf(file, shown.bucket, (id) => dataNodes.find(real, id)));
     return { attributes: file?.attributes, today };
   };
   const asked = {

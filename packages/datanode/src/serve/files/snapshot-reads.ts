@@ -146,11 +146,11 @@ export function presentTagsOfShown(
     history,
     signal,
   }: { readonly file: FileRequest; readonly history: VersionHistory; readonly signal: CancelSignal },
-): Promise<string | undefined> {
+): Promise<string> {
   const options = { withContent: false, signal };
-  return presentTagsOf(file.bucket.versioning && snapshotFileInfo(file.path, shown).versionId, async (id) => {
+  return presentTagsOf(snapshotFileInfo(file.path, shown), file.bucket, async (id) => {
     const found = await (id ? history.version(file, parseVersionId(id), options) : history.read(file, options));
-    return found?.value.kind === "live" && !isDeleteMarker(found.value) ? found.value.attributes : undefined;
+    return found?.value.kind === "live" && !isDeleteMarker(found.value) ? found.value : undefined;
   });
 }
 

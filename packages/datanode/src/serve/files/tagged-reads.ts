@@ -110,16 +110,19 @@ export class TaggedReads {
       const allowsToday = async (version: Value) => {
         if (!blockOf(version).original) return true;
         const tags = await presentTagsOfShown(version, { file, history, signal });
-        return tags === undefined || allowsInSnapshot(withPresentTags(version, tags));
+        return allowsInSnapshot(withPresentTags(version, tags));
       };
       const readsHead = allows("s3:GetObject", head) || allowsVersion(head);
       if (readsHead && (await hasChunk(head))) return true;
       const older =
         asVersion || inSnapshot ? history.largeEntries(file, head, { deadlineMs: () => file.deadlineMs, signal }) : [];
+      let isForbiddenToday = false;
       for await (const version of older) {
-        if (allowsVersion(version) && (await hasChunk(version)) && (await allowsToday(version))) return true;
+        if (!allowsVersion(version) || !(await hasChunk(version))) continue;
+        if (await allowsToday(version)) return true;
+        isForbiddenToday = true;
       }
-      if (!readsHead) return false;
+      if (!readsHead || isForbiddenToday) return false;
       throw new QuorumError({ code: "not_found", message: "no version that the caller may read has the chunk" });
     });
   }

@@ -164,7 +164,7 @@ export class VersionCalls {
   async #checkPresentTags(path: string, shown: Value, scope: CallScope): Promise<void> {
     const { history } = this.#options;
     const tags = await presentTagsOfShown(shown, { file: fileOf(path, scope), history, signal: scope.signal });
-    const forbidden = tags !== undefined && scope.call.checkTags?.(withPresentTags(shown, tags));
+    const forbidden = scope.call.checkTags?.(withPresentTags(shown, tags));
     if (forbidden) throw forbidden;
   }
 
