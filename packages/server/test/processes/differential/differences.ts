@@ -227,11 +227,12 @@ export const requestDifferences: readonly RequestDifference[] = [
     explains: (it) => outcomes(it, /^Complete\w+: 4(04 NoSuchUpload|12.*), 200/) && hasSent(it, /"name":"Complete/),
   },
   {
-    what: "MinIO accepts half a preflight, settings for a missing bucket, and a key or version that cannot exist.",
+    what: "MinIO accepts half a preflight, some calls on a missing bucket, and a key or version that cannot exist.",
     why: asAmazon,
     isHarmless: true,
     state: "stays equal",
     explains: (it) =>
+      (sends(it, /"max-keys":"0"|"prefix":"(\/|\{)/) && outcomes(it, /^ListObject\w*: 200, 404 NoSuchBucket/)) ||
       (sends(it, /"origin"/) && outcomes(it, /^HAProxy's check: 200, 400/)) ||
       outcomes(it, /^(PutBucket\w+|Delete \w+): 20\d, 404 NoSuchBucket/) ||
       (sends(it, /"key":"(long\/){205}/) && outcomes(it, /^(DeleteObject\w*|List\w+): 20\d, 400/)) ||

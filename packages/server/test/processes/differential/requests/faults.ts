@@ -12,7 +12,8 @@ const badValues = [
   /x-amz-object-lock|Retention|LegalHold/,
   /"partNumber":"(0|10001)"/,
   /"max-keys":"-1"/,
-  /"x-amz-copy-source-range":"bytes=(2-|5-9+)"/,
+  // Any range may lie beyond the source.
+  /"x-amz-copy-source-range"/,
   /<CompleteMultipartUpload><\//,
   /<PartNumber>/,
   /<PartNumber>2<.*<PartNumber>1</,
