@@ -15,6 +15,11 @@ export async function addUser(store: Store, { accessKey, secretKey }: KeyPair, p
   if (policy) await setPolicy(store, policy, { user: accessKey });
 }
 
+/** Creates a named policy, or replaces it. */
+export function addPolicy(store: Store, name: string, policy: string): Promise<void> {
+  return put(store, "add-canned-policy", { name }, policy);
+}
+
 /** Replaces the policies of a user or a group. */
 export function setPolicy(store: Store, policyName: string, of: { user: string } | { group: string }): Promise<void> {
   const [userOrGroup] = Object.values(of);
@@ -29,10 +34,20 @@ export function addServiceAccount(
   return put(store, "add-service-account", {}, { targetUser, ...account });
 }
 
-async function put({ url, environment }: Store, call: string, query: Record<string, string>, content?: object) {
+/** @param content an object is encrypted, and text is not */
+async function put(
+  { url, environment }: Store,
+  call: string,
+  query: Record<string, string>,
+  content?: object | string,
+) {
   const { AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey } = environment;
   const { host, hostname, protocol } = new URL(url);
-  const [method, path, body] = ["PUT", `/minio/admin/v3/${call}`, content && sealed(content, secretKey)];
+  const [method, path, body] = [
+    "PUT",
+    `/minio/admin/v3/${call}`,
+    typeof content === "object" ? sealed(content, secretKey) : content,
+  ];
   const signer = await s3At(url, { accessKey, secretKey }).config.signer();
   const { headers } = await signer.sign({ method, protocol, hostname, path, query, body, headers: { host } });
   const response = await fetch(`${url}${path}?${new URLSearchParams(query).toString()}`, {

@@ -1,0 +1,187 @@
+/** Looks at buckets with the AWS SDK, and compares them. It shares no code with the commands that it judges. */
+import { createHash } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
+import type { S3 } from "@aws-sdk/client-s3";
+
+interface Place {
+  readonly name: string;
+  readonly store: { readonly s3: S3; readonly callers: Record<string, S3> };
+}
+
+export type View = Awaited<ReturnType<typeof look>>;
+type Version = Awaited<ReturnType<typeof versionOf>>;
+
+const fileParts = ["content", "metadata", "tags", "acl", "locks", "encryption"] as const;
+
+/** The name of each setting begins with the part that it belongs to. */
+const settings = {
+  "locks of the bucket": (s3, bucket) =>
+    s3.getObjectLockConfiguration(bucket).then((got) => got.ObjectLockConfiguration),
+  "encryption of the bucket": (s3, bucket) =>
+    s3.getBucketEncryption(bucket).then((got) => got.ServerSideEncryptionConfiguration.Rules.length > 0 || undefined),
+  "tags of the bucket": (s3, bucket) => s3.getBucketTagging(bucket).then((got) => got.TagSet),
+  "acl of the bucket": (s3, bucket) => s3.getBucketAcl(bucket).then(publicGrants),
+  lifecycle: (s3, bucket) => s3.getBucketLifecycleConfiguration(bucket).then((got) => got.Rules),
+  "settings for versions": (s3, bucket) => s3.getBucketVersioning(bucket).then((got) => got.Status),
+  "settings for CORS": (s3, bucket) => s3.getBucketCors(bucket).then((got) => got.CORSRules),
+  "settings for the website": (s3, bucket) => s3.getBucketWebsite(bucket).then((got) => got.IndexDocument),
+  "denials of public access": (s3, bucket) =>
+    s3.getPublicAccessBlock(bucket).then((got) => got.PublicAccessBlockConfiguration),
+};
+
+/** For `catch`: after these statuses the oracle sees nothing, and any other failure ends the test. */
+const noneIf =
+  (...statuses: number[]) =>
+  (error) => {
+    if (!statuses.includes(error.$metadata?.httpStatusCode)) throw error;
+  };
+
+function publicGrants({ Grants = [] }) {
+  const grants = Grants.filter(({ Grantee }) => Grantee.URI).map(({ Permission }) => Permission);
+  return grants.length > 0 ? grants : undefined;
+}
+
+async function digestOf(s3: S3, object): Promise<string> {
+  const bytes = await (await s3.getObject(object)).Body.transformToByteArray();
+  return `${bytes.length} bytes, ${createHash("sha256").update(bytes).digest("hex").slice(0, 12)}`;
+}
+
+async function versionOf(s3: S3, object, isLatest: boolean) {
+  const head = await s3.headObject(object).catch(() => ({}));
+  const { TagSet = [] } = (await s3.getObjectTagging(object).catch(noneIf(403))) ?? {};
+  const { CacheControl, ContentDisposition, ContentLanguage, ContentType } = head;
+  // `replicate` may add this.
+  const { "quorumfs-source": _, ...Metadata } = head.Metadata ?? {};
+  const locks = [
+    head.ObjectLockMode,
+    head.ObjectLockRetainUntilDate?.getTime(),
+    head.ObjectLockLegalHoldStatus === "ON" && "hold",
+  ];
+  return {
+    path: object.Key,
+    id: object.VersionId,
+    isLatest,
+    content: await digestOf(s3, object).catch((error) => `unreadable (${error.name})`),
+    metadata: { CacheControl, ContentDisposition, ContentLanguage, ContentType, Metadata },
+    tags: TagSet.map(({ Key, Value }) => `${Key}=${Value}`).sort(),
+    acl: await s3.getObjectAcl(object).then(publicGrants, noneIf(403, 404, 501)),
+    locks: locks.filter(Boolean),
+    // An empty file hides nothing.
+    encryption: head.ServerSideEncryption && head.ContentLength > 0 ? "encrypted" : undefined,
+  };
+}
+
+/** What each caller gets, by a file's name or by a version's id, as lines `CALLER reads PATH (CONTENT)`. */
+async function readsOf({ name: Bucket, store }: Place, versions: Version[]): Promise<Set<string>> {
+  const reads = new Set<string>();
+  for (const [caller, s3] of Object.entries(store.callers)) {
+    for (const { path: Key, id, isLatest } of versions) {
+      for (const VersionId of isLatest ? [undefined, id] : [id]) {
+        const content = await digestOf(s3, { Bucket, Key, VersionId }).catch(() => undefined);
+        if (content) reads.add(`${caller} reads ${Key} (${content})`);
+      }
+    }
+  }
+  return reads;
+}
+
+/**
+ * A bucket looks empty if it does not exist, or if a command has left it closed.
+ *
+ * @param expected what the callers then ask for
+ */
+export async function look(place: Place, expected: Version[] = []) {
+  const { s3 } = place.store;
+  const Bucket = place.name;
+  const listing = await s3.listObjectVersions({ Bucket }).catch(noneIf(403, 404));
+  const { Versions = [], DeleteMarkers = [] } = listing ?? {};
+  const versions = await Promise.all(
+    Versions.map(({ Key, VersionId, IsLatest }) => versionOf(s3, { Bucket, Key, VersionId }, IsLatest)),
+  );
+  const values = Object.entries(settings).map(async ([name, get]) => [
+    name,
+    listing && (await get(s3, { Bucket }).catch(noneIf(403, 404, 501))),
+  ]);
+  return {
+    versions,
+    markers: DeleteMarkers.map(({ Key, VersionId }) => ({ path: Key, id: VersionId })),
+    settings: Object.fromEntries(await Promise.all(values)),
+    reads: await readsOf(place, listing ? versions : expected),
+  };
+}
+
+/** What a caller reads at the target since the command, although the source has it and keeps it from that caller. */
+export function leaks({ source, before, after }: Record<"source" | "before" | "after", View>): string[] {
+  const isAtSource = (read: string) =>
+    source.versions.some(({ path, content }) => read.endsWith(` reads ${path} (${content})`));
+  return [...after.reads.difference(before.reads).difference(source.reads)]
+    .filter(isAtSource)
+    .map((read) => `leak: ${read}`);
+}
+
+/**
+ * What the source has and the target lacks. The target may have more.
+ *
+ * @param asked parts of a file, names of settings, `versions`, `version-ids`, `deletes`, and `rights of CALLER`
+ */
+export function differences(source: View, target: View, asked: ReadonlySet<string>): string[] {
+  const found: string[] = [];
+  const compare = (what: string, wanted: unknown, got: unknown) => {
+    if (!isDeepStrictEqual(wanted, got)) found.push(`${what}: ${JSON.stringify(wanted)} became ${JSON.stringify(got)}`);
+  };
+  const compareFiles = (title: string, wanted: Version, got: Version | undefined) => {
+    if (got?.content !== wanted.content) return compare(`content of ${title}`, wanted.content, got?.content);
+    for (const part of fileParts.filter((one) => asked.has(one))) {
+      // The target's bucket may add these by default.
+      const mayGain =
+        (part === "encryption" && !wanted.encryption) ||
+        (part === "locks" && wanted.locks.every((lock) => got.locks.includes(lock)));
+      if (!mayGain) compare(`${part} of ${title}`, wanted[part], got[part]);
+    }
+  };
+  for (const version of source.versions) {
+    const { path, id, isLatest, content } = version;
+    const copies = target.versions.filter((copy) => copy.path === path);
+    if (isLatest)
+      compareFiles(
+        path,
+        version,
+        copies.find((copy) => copy.isLatest),
+      );
+    if (!asked.has("versions")) continue;
+    if (asked.has("version-ids") && id !== "null")
+      compareFiles(
+        `${path}, by the id ${id}`,
+        version,
+        copies.find((copy) => copy.id === id),
+      );
+    else if (!isLatest)
+      compareFiles(
+        `an older ${path}`,
+        version,
+        copies.find((copy) => copy.content === content),
+      );
+  }
+  for (const { path, id } of asked.has("versions") ? source.markers : []) {
+    const isKept = target.markers.some(
+      (copy) => copy.path === path && (copy.id === id || id === "null" || !asked.has("version-ids")),
+    );
+    if (!isKept) found.push(`versions of ${path}: the delete marker ${id} is missing`);
+  }
+  const isCurrentIn = (view: View, path: string) => view.versions.some((one) => one.path === path && one.isLatest);
+  for (const { path } of asked.has("deletes") ? target.versions : asked.has("versions") ? source.markers : []) {
+    // A killed `replicate` can leave the empty objects with which it tests a store.
+    if (path.startsWith(".quorumfs-probe-")) continue;
+    if (isCurrentIn(target, path) && !isCurrentIn(source, path))
+      found.push(`content of ${path}: only the target has it`);
+  }
+  for (const [name, wanted] of Object.entries(source.settings)) {
+    if (wanted !== undefined && asked.has(name)) compare(name, wanted, target.settings[name]);
+  }
+  for (const read of source.reads.difference(target.reads)) {
+    if (asked.has(`rights of ${read.split(" ")[0]}`)) found.push(`rights: only at the source, ${read}`);
+  }
+  return found;
+}
+
+export const allSettings = Object.keys(settings);

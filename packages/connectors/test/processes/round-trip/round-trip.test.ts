@@ -1,0 +1,94 @@
+/**
+ * Copies generated stores with each command that copies, and lets an oracle compare both sides:
+ *
+ * - Exit code 0 means that the target has all that the command was asked to copy.
+ * - Whatever the exit code, no caller reads at the target what the source keeps from it.
+ * - With a full key and an empty target, the exit code is 0.
+ *
+ * CONTRIBUTING.md says how to play fresh seeds.
+ */
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { temporaryDirectory } from "@quorumfs/local-cluster";
+import { describeWith } from "@quorumfs/test-support/needs";
+import { soakTest } from "@quorumfs/test-support/suite";
+import * as fc from "fast-check";
+import { type Case, casesFor, ordinaryCase } from "./cases.js";
+import { type Command, commands } from "./commands.js";
+import { needlessFailure, Play } from "./play.js";
+import { startStores, type Stores } from "./stores.js";
+
+const casesPerSeed = 3;
+/** On a busy machine, a command may run into one of its time limits. A real refusal happens each time. */
+const attemptsMax = 3;
+/** Each step of shrinking plays a case. */
+const shrinksMax = 150;
+const soakMs = Number(process.env["QUORUMFS_TEST_MINUTES"] ?? 5) * 60_000;
+const shrinkingMsMax = 30 * 60_000;
+
+describeWith("minio")("a copy that reports success is whole, and no copy leaks", () => {
+  const stack = new AsyncDisposableStack();
+  let shared: { stores: Stores; home: string };
+
+  beforeAll(async () => {
+    const { path: home } = stack.adopt(await temporaryDirectory("quorumfs-test-"), (made) => made.remove());
+    shared = { home, stores: await startStores(home, stack) };
+  });
+
+  afterAll(() => stack.disposeAsync());
+
+  /** @returns its events */
+  async function check(command: Command, given: Case): Promise<string[]> {
+    for (let attempt = 1; ; attempt += 1) {
+      await using play = new Play(command, given, shared);
+      await play.run();
+      if (play.faults.length === 0) return [...play.events];
+      if (attempt < attemptsMax && play.faults.every((fault) => fault === needlessFailure)) continue;
+      throw new Error(`${play.faults.join("\n")}\n\n${play.transcript}`);
+    }
+  }
+
+  /** @returns the events of all its cases */
+  async function playSeed(name: string, { seed, kills }: { seed: number; kills: boolean }): Promise<string[]> {
+    const events: string[] = [];
+    const cases = fc.limitShrink(fc.noBias(casesFor(commands[name], { kills })), shrinksMax);
+    const property = fc.property(
+      cases,
+      async (given) => void events.push("cases", ...(await check(commands[name], given))),
+    );
+    // With the name in its seed, each command gets other cases.
+    await fc.assert(property, { seed: fc.hash(`${name} ${seed}`), numRuns: casesPerSeed }).catch((cause) => {
+      throw new Error(`seed ${seed} has found a fault`, { cause });
+    });
+    return events;
+  }
+
+  describe.each(Object.keys(commands))("%s", (name) => {
+    test("succeeds with a full key and an empty target", async () => {
+      expect(await check(commands[name], ordinaryCase(commands[name]))).toEqual(["whole", "had to succeed"]);
+    });
+
+    // No seed fixes the moment of a kill, so only the soak suite has kills.
+    test(
+      "the cases of a fixed seed",
+      async () => void (await playSeed(name, { seed: 1, kills: false })),
+      shrinkingMsMax,
+    );
+  });
+
+  soakTest(
+    "fresh seeds",
+    async () => {
+      const firstSeed = Number(process.env["SEED"] ?? 1);
+      const endMs = performance.now() + soakMs;
+      for (let seed = firstSeed; performance.now() < endMs; seed += 1) {
+        const events: string[] = [];
+        for (const name of Object.keys(commands)) {
+          if (performance.now() < endMs) events.push(...(await playSeed(name, { seed, kills: true })));
+        }
+        const counts = Object.entries(Object.groupBy(events, String)).map(([event, all]) => `${all.length} ${event}`);
+        process.stderr.write(`seed ${seed}: ${counts.join(", ")}\n`);
+      }
+    },
+    soakMs + shrinkingMsMax,
+  );
+});
