@@ -201,6 +201,15 @@ test("a restore and a replication to a site without the key say so, until it is 
   const name = `version ${second.version} of the key main`;
   const restored = await quorumfs(`backup restore ${at("backup")} kept --to restored`, site);
   expect(restored).toMatchObject({ code: 9, err: expect.stringContaining(`files need ${name}: it is missing`) });
+  await site.admin.buckets.create("replicated");
+  const replicate = (state: string, more = "") =>
+    quorumfs(
+      `replicate kept quorumfs://${site.endpoints[0]}/replicated --once --overwrite --state-file ${at(state)}${more}`,
+    );
+  // The second run finds the copies in place.
+  for (const state of ["first.json", "second.json"])
+    expect(await replicate(state)).toMatchObject({ code: 9, err: expect.stringContaining(`its copy needs ${name}`) });
+  expect(await replicate("second.json", " --allow-loss settings")).toMatchObject({ code: 0 });
 
   for (const [here, there] of [
     [cluster, site],

@@ -1,12 +1,16 @@
 import { isDeepStrictEqual } from "node:util";
+import { gatewaysLacking, reportedKeys } from "@quorumfs/client/keys";
 import {
   chunkBytesMax,
+  envelopeOf,
   hasEnvelope,
   isContentHash,
   keepingEnvelope,
+  keyVersionText,
   QuorumError,
   type Random,
   s3FactsAttribute,
+  versionIn,
 } from "@quorumfs/core";
 import { digestOf, downloading } from "@quorumfs/platform";
 import type { ClusterBucket } from "./cluster-bucket.js";
@@ -17,6 +21,7 @@ const sourceAttribute = "quorumfs-source";
 /** Every write is conditional, so a request that was delayed in the network cannot undo a later one. */
 export async function clusterTarget(bucket: ClusterBucket, random: Random): Promise<Target> {
   const { client, call } = bucket;
+  const keysAtHand = new Set<string>();
   return {
     bucket,
     identity: await bucket.identify(),
@@ -58,6 +63,14 @@ export async function clusterTarget(bucket: ClusterBucket, random: Random): Prom
           throw new QuorumError({ code: "corrupt", message: "the content does not match its SHA-256" });
         },
       });
+    },
+    async missingKeyOf(source) {
+      const envelope = envelopeOf(source);
+      const version = envelope && versionIn(envelope);
+      if (!version || keysAtHand.has(keyVersionText(version))) return undefined;
+      if (gatewaysLacking((await reportedKeys(client, call)) ?? [], version).length > 0) return keyVersionText(version);
+      keysAtHand.add(keyVersionText(version));
+      return undefined;
     },
     async delete(path, { version }) {
       await client.delete(bucket.nameOf(path), { ...call, ifVersion: version });

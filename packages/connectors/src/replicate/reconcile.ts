@@ -67,7 +67,8 @@ export function fileCopier(sides: Sides): Copier {
         if (!file && gaps.mayHide(source.place.prefix + path)) continue;
         // A process that was killed can leave scratch objects behind.
         const proof = path.startsWith(probePrefix) ? "deleted" : undefined;
-        const isEqual = Boolean(file && copy && !file.hasHiddenAttributes && target.isCopyOf(copy, file));
+        const isCopy = file && copy && !file.hasHiddenAttributes && target.isCopyOf(copy, file);
+        const isEqual = Boolean(isCopy) && (await missingKeyOf(sides, file)) === undefined;
         if (file ?? deletes) yield { path, proof, isEqual, isListed: Boolean(copy) };
       }
     },
@@ -158,9 +159,20 @@ async function requireWhole(sides: Sides, path: string, file: FileInfo): Promise
   const { target } = sides;
   const losses = lossesOf(sides, file);
   for (const loss of (await target.mend?.(path, file)) ?? []) losses.accept(loss);
+  const key = await missingKeyOf(sides, file);
+  if (key !== undefined)
+    losses.accept({
+      part: "settings",
+      message: `its copy needs ${key}, which the target's gateways lack; give it to them`,
+    });
   // An S3 store gets no ACLs.
   if (target.bucket && file.hasHiddenAttributes && s3TagsAttribute in file.attributes)
     losses.accept({ part: "acl", message: "its copy lacks the ACL; the source's key needs s3:GetObject*Acl" });
+}
+
+/** A user may keep encrypted copies in a cluster that is not meant to read them. */
+async function missingKeyOf({ target, judgement }: Sides, file: TargetFile | undefined): Promise<string | undefined> {
+  return file && judgement.verdictOn("settings") !== "allowed" ? target.missingKeyOf?.(file) : undefined;
 }
 
 /** @returns what is wrong with the copy, or undefined if the copy is good */

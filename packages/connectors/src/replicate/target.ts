@@ -82,6 +82,8 @@ export interface Target {
    * @returns what it still lacks
    */
   mend?(path: string, source: TargetFile): Promise<readonly FileLoss[]>;
+  /** The named key that this file needs, if the target is known to lack it. Absent if no ciphertext is copied. */
+  missingKeyOf?(source: TargetFile): Promise<string | undefined>;
   delete(path: string, file: TargetFile): Promise<void>;
   /** Frees what an open upload has stored. */
   abandon(path: string, upload: OpenUpload): Promise<void>;
