@@ -40,8 +40,11 @@ const sourcesPerBuild = 64;
 // The URL of this file's ES module twin. Paths to binaries, workers and the console's page are relative to it.
 const importMetaUrl = `const importMetaUrl = require("node:url").pathToFileURL(__filename).href.replace(/(.*)\\/cjs\\//, "$1/");`;
 
-// Its library is only an ES module, so its CommonJS twin includes the function that it uses.
-const withLibrary = join("packages", "platform", "src", "adapters", "decode-text.ts");
+// Their libraries are only ES modules, so their CommonJS twins include what they use of them.
+const withLibraries = [
+  join("packages", "platform", "src", "adapters", "decode-text.ts"),
+  join("packages", "connectors", "src", "s3", "xml.ts"),
+];
 
 export async function buildPackages() {
   const packages = workspacePackages();
@@ -59,7 +62,7 @@ export async function buildPackages() {
       // Binaries use top-level await, which CommonJS lacks, and nothing requires them.
       sources: neededBy("@quorumfs/local-cluster", packages)
         .flatMap(sourcesOf)
-        .filter((path) => !path.endsWith(join("src", "bin.ts")) && path !== withLibrary),
+        .filter((path) => !path.endsWith(join("src", "bin.ts")) && !withLibraries.includes(path)),
       home: "cjs",
       options: {
         format: "cjs",
@@ -70,7 +73,7 @@ export async function buildPackages() {
     }),
     compile({
       packages,
-      sources: [withLibrary],
+      sources: withLibraries,
       home: "cjs",
       options: { format: "cjs", bundle: true, external: ["@quorumfs/*"] },
     }),

@@ -1,6 +1,6 @@
 /** The cluster has only canned ACLs, for buckets and for objects. */
 import type { PublicAcl } from "@quorumfs/core";
-import type { XmlElement } from "@rgrove/parse-xml";
+import type { XmlElement } from "../s3/xml.js";
 import { childrenOf, textOf } from "../s3/adapters/s3-connection.js";
 import type { Say } from "./finding.js";
 

@@ -1,6 +1,6 @@
 /** Asks an import's source for documents: the settings of its buckets, and MinIO's admin API. It sends only GETs. */
 import { QuorumError } from "@quorumfs/core";
-import type { XmlElement } from "@rgrove/parse-xml";
+import type { XmlElement } from "../s3/xml.js";
 import { documentIn, S3Connection, type S3ConnectionOptions, type S3Request } from "../s3/adapters/s3-connection.js";
 import { S3Refusal } from "../s3/s3-refusal.js";
 

@@ -1,7 +1,7 @@
 /** Reads the listings of an S3 store. */
 import { attributesMax, checkPath, comparePaths, invalidArgument, QuorumError, type VersionLock } from "@quorumfs/core";
 import { metaPrefix, parseObjectHeaders } from "@quorumfs/platform";
-import { XmlElement } from "@rgrove/parse-xml";
+import { XmlElement } from "../s3/xml.js";
 import { dateOf } from "../backup/adapters/host.js";
 import { childrenOf, type S3Connection, textOf } from "../s3/adapters/s3-connection.js";
 import { sortedTags, type SourceVersion } from "../history/version.js";

@@ -20,7 +20,7 @@ import {
   publicAccessBlockOfXml,
   websiteOfXml,
 } from "@quorumfs/s3-gateway/documents";
-import { XmlElement } from "@rgrove/parse-xml";
+import { XmlElement } from "../s3/xml.js";
 import { childrenOf, textOf } from "../s3/adapters/s3-connection.js";
 import { cannedAclOf } from "./acl.js";
 import { diskKeysMessage, plaintextMessage } from "./messages.js";

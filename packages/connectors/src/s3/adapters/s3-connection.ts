@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
 import { assert, invalidArgument, QuorumError } from "@quorumfs/core";
 import { HttpClient } from "@quorumfs/platform";
-import { parseXml, XmlElement } from "@rgrove/parse-xml";
+import { parseXml, XmlElement } from "../xml.js";
 import aws4 from "aws4";
 import { percentEncoded } from "../percent-encoded.js";
 import { S3Refusal } from "../s3-refusal.js";
