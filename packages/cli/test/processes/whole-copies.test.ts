@@ -118,7 +118,7 @@ test("mv keeps a source whose copy is not whole, and sync then deletes nothing",
   await cluster.admin.put(`${to}/extra`, "x");
   expect(await run("blind", `mv ${from}/secret ${to}/`)).toMatchObject(listed("is left out"));
   expect(await tagsIn(to)).toEqual({ extra: "" });
-  // Whoever could have chosen the tags and the ACL needs the right to set them at the target.
+  // A key that could have chosen the tags and the ACL needs the right to set them at the target.
   const Statement = [{ Effect: "Deny", Principal: "*", Action: "s3:PutObjectAcl", Resource: `arn:aws:s3:::${to}/*` }];
   await cluster.admin.buckets.setSettings("files", { policy: JSON.stringify({ Version: "2012-10-17", Statement }) });
   expect(await run("full", `sync ${from} ${to} --delete`)).toMatchObject(listed("--allow-loss acl"));

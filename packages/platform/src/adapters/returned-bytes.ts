@@ -2,7 +2,7 @@
 const isOverwriting = process.env["OVERWRITE_RETURNED_QUORUMFS_BUFFERS"] === "1";
 
 /**
- * To be called for memory that will be used again. In tests, this overwrites it. Whoever still reads it then fails
+ * To be called for memory that will be used again. In tests, this overwrites it. Code that still reads it then fails
  * each time, and not only when its next user happens to be quick.
  */
 export function markReturned(memory: ArrayBufferLike, start = 0, length = memory.byteLength): void {

@@ -15,6 +15,7 @@ import {
   sends,
   values,
 } from "./requests/mismatch.js";
+import { sourceKeyOf } from "./requests/operations.js";
 import { startDifferences } from "./starts/known.js";
 
 export interface Difference {
@@ -64,6 +65,16 @@ export const requestDifferences: readonly RequestDifference[] = [
         );
       return it.earlier.at(-1)?.name === "DeleteObjects" && hasMoreMarkers(it);
     },
+  },
+  {
+    what: "With versioning suspended, a copy onto itself makes the version `null`. MinIO changes the current version.",
+    why: asAmazon,
+    state: "differs",
+    explains: (it) =>
+      it.step.name === "CopyObject" &&
+      it.keys[sourceKeyOf(it.step)] === it.keys[it.step.key] &&
+      hasSent(it, /Suspended/) &&
+      values(it, /^x-amz-version-id: #\d+, none$/),
   },
   {
     what: "A key that ends in a slash has versions like any other. MinIO overwrites it.",

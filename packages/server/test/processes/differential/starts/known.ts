@@ -91,7 +91,7 @@ export const startDifferences: readonly StartDifference[] = [
   },
   {
     what: "Certificates in the folder `certs` of `--config-dir` turn HTTPS on. MinIO 2025-01-20 ignores them.",
-    why: "Whoever has put them there expects HTTPS.",
+    why: "An operator who has put them there expects HTTPS.",
     explains: ({ fact, start, minio }) =>
       ["givenCertificate", "rootUserAtOuterAddress", "redirectsTo", "consoleAt"].includes(fact) &&
       start.certificates === "--config-dir" &&
