@@ -77,6 +77,15 @@ export const requestDifferences: readonly RequestDifference[] = [
       values(it, /^x-amz-version-id: #\d+, none$/),
   },
   {
+    what: "A bucket that was deleted and created again may reuse the old one's version ids. MinIO's are random.",
+    why: "An id is the number that the replicas have voted on.",
+    state: "differs",
+    explains: (it) =>
+      /^(PUT|POST|DELETE)$/.test(it.step.method) &&
+      hasSent(it, /"DeleteBucket"/) &&
+      values(it, /^x-amz-version-id: #\d+, #\d+$/),
+  },
+  {
     what: "A key that ends in a slash has versions like any other. MinIO overwrites it.",
     why: asAmazon,
     state: "differs",
