@@ -118,7 +118,9 @@ export class Play implements AsyncDisposable {
     const isEncrypted =
       from.store.encryptsDisks ||
       source.settings["encryption of the bucket"] ||
-      source.versions.some((one) => one.encryption);
+      source.versions.some((one) => one.encryption) ||
+      // The oracle ignores the encryption of empty objects, but a command may refuse to drop it.
+      plan.writes.some((one) => one.encryption);
     if (isEncrypted && (lacksSecretsKey || from.store.encryptions.some((one) => !to.store.encryptions.includes(one))))
       return false;
     return !this.#command.refuses?.(this.#case, source);
