@@ -104,6 +104,7 @@ const inVolume = (name = "") => join(volume(), "_quorumfs", name);
 beforeAll(async () => {
   buildOnce();
   home = mkdtempSync(join(tmpdir(), "quorumfs-sectors-"));
+  process.env["XDG_STATE_HOME"] = join(home, "state");
   writeFileSync(join(home, "key"), bytesOf("key", 32).toString("hex"), { mode: 0o600 });
   port = await freePorts({ host: "127.0.0.1", count: 182, random: systemRandom() });
 }, buildTimeoutMs);
@@ -389,7 +390,12 @@ function smallCopyOf(original: string) {
     const bytes = volumeSpace(volume()).freeBytes - (volumeBytes * (100 - percent)) / 100;
     writeFileSync(inVolume("filler"), Buffer.alloc(bytes));
   };
-  return { fillTo, [Symbol.dispose]: () => mounted.remove() };
+  const remove = () => {
+    mounted.remove();
+    // Otherwise later starts would wait for this drive.
+    rmSync(join(home, "state"), { recursive: true, force: true });
+  };
+  return { fillTo, [Symbol.dispose]: remove };
 }
 
 // The tests in `storage/test/disk` cover the other accidents, encrypted stores, and the journal after a crash.

@@ -11,7 +11,7 @@ import { connect as connectTls } from "node:tls";
 import { fileURLToPath } from "node:url";
 import { S3Client } from "@aws-sdk/client-s3";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "@jest/globals";
-import { startCluster, waitUntil } from "@quorumfs/test-support";
+import { binary, Program, startCluster, waitUntil } from "@quorumfs/test-support";
 import { TestAuthority } from "@quorumfs/test-support/certificates";
 import { awsCredentials, send } from "@quorumfs/test-support/s3";
 
