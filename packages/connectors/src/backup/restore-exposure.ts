@@ -79,8 +79,10 @@ function exposureOf(
   const { snapshot, isSameCluster, hasKeys, kept, named } = facts;
   const route = { from: { bucket: name, prefix: "" }, to: { bucket, prefix: "" } };
   // In the same cluster, a policy that is not as it was has been changed on purpose.
-  const missing = (isSameCluster || hasKeys ? [] : (snapshot.policies ?? [])).filter((one) => {
+  const missing = (isSameCluster ? [] : (snapshot.policies ?? [])).filter((one) => {
     const present = named?.policies.find((other) => other.name === one.name);
+    // A policy comes back with the keys, unless the cluster has another of that name.
+    if (hasKeys && !present) return false;
     return leavesUncovered({ from: one.policy, to: present?.policy }, route);
   });
   const lacksDenial = (present: BucketSettings) =>

@@ -75,6 +75,19 @@ describeWith("minio")("a copy that reports success is whole, and no copy leaks",
     );
   });
 
+  test("a restore opens nothing to a reader whose policy at the target lacks the saved Deny", async () => {
+    const writes = [
+      { kind: "put", path: "a" },
+      { kind: "tag", nth: 0, tags: { level: "secret" } },
+    ];
+    await check(commands["backup and restore of everything"], {
+      stores: ["plain", "named keys"],
+      source: { bucket: { settings: [] }, denial: { of: "tag", in: "the reader's policy" }, writes },
+      target: { writes: [], lacksTheDenial: true },
+      flags: [],
+    });
+  });
+
   soakTest(
     "fresh seeds",
     async () => {
