@@ -66,7 +66,7 @@ const compileCache = { "compile-cache": "../../platform/dist/adapters/compile-ca
 const commands = [
   { name: "quorumfs", home: "packages/cli", isCommonJs: true, forks: { mc: "mc.js", ...compileCache } },
   { name: "quorumfs-catalog", home: "packages/catalog", isServer: true },
-  { name: "quorumfs-local", home: "packages/local-cluster" },
+  { name: "quorumfs-local", home: "packages/local-cluster", forks: compileCache },
   {
     name: "quorumfs-server",
     home: "packages/server",

@@ -1,4 +1,4 @@
 #!/usr/bin/env node
 import "../../platform/bin/check-node.cjs";
 
-void import("../dist/bundle/quorumfs-local.js");
+void import("../dist/bundle/compile-cache.js").then(() => import("../dist/bundle/quorumfs-local.js"));
