@@ -1,4 +1,4 @@
-/** Who has made a call, and from where, in the words of the audit log. */
+/** The caller and its address, in the words of the audit log. */
 import { auditNameOf, type CallContext, parseAuditName, type Principal } from "@quorumfs/core";
 import { vouchedAddressOf } from "@quorumfs/security";
 
