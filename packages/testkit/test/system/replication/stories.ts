@@ -1,7 +1,7 @@
 /** The real replicator and feed on a simulated source that goes back. A story fails by throwing. */
 import assert from "node:assert/strict";
 import { setMaxListeners } from "node:events";
-import { noop } from "@quorumfs/core";
+import { CopyJudgement, noop } from "@quorumfs/core";
 import { formatCursor, parseCursor } from "@quorumfs/test-support/client-internals";
 import {
   ClusterBucket,
@@ -73,6 +73,7 @@ class Mirror {
       source: new ClusterBucket(client, { bucket: "box", prefix: "" }, { signal }),
       target: this.#target(),
       reporter: { note: noop, detail: noop, problem: noop },
+      judgement: new CopyJudgement(new Set(), { note: noop, problem: noop }),
     };
     let [replicator, ended] = [undefined, ""];
     try {
