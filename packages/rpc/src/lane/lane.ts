@@ -100,6 +100,8 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
   #cancelLinger: CancelTimer | undefined;
   /** Cancels the pause before the next stream, or the timeout of the stream that is being opened. */
   #cancelRetry: CancelTimer | undefined;
+  /** The peer may have answered, with a refusal. */
+  #downReason = "";
   #retryAtMs = 0;
   /** The error with which the peer refused the last stream. */
   #denial: QuorumError | undefined;
@@ -201,7 +203,7 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
       case "down": {
         if (this.#denial) return this.#denial;
         const retryAfterMs = Math.max(1, Math.ceil(this.#retryAtMs - clock.nowMs()));
-        return notSentError("unavailable", `${peer} cannot be reached`, retryAfterMs);
+        return notSentError("unavailable", `${peer} is not available: ${this.#downReason}`, retryAfterMs);
       }
       case "idle":
       case "connecting":
@@ -367,9 +369,9 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
     if (wasUp) onChange?.(false);
     if (cause instanceof QuorumError && cause.code === "permission_denied") this.#options.onDenied?.(cause);
     this.#denial = this.#options.reportsDenials === true ? denialIn(cause) : undefined;
-    const reason = cause === undefined ? "it closed the stream" : cause.message;
-    const summary = wasUp ? `lost the connection to ${peer}` : `${peer} cannot be reached`;
-    this.#failAll("unavailable", `${summary}: ${reason}`, cause);
+    this.#downReason = cause === undefined ? "it closed the stream" : cause.message;
+    const summary = wasUp ? `lost the connection to ${peer}` : `${peer} is not available`;
+    this.#failAll("unavailable", `${summary}: ${this.#downReason}`, cause);
   }
 
   #failAll(code: "unavailable" | "cancelled", message: string, cause?: Error): void {

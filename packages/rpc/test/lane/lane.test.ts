@@ -310,6 +310,16 @@ describe("connecting", () => {
     expect(harness.ups).toEqual([true, false, true]);
   });
 
+  test("calls that fail at once tell why the peer has refused the last stream", () => {
+    const harness = new Harness();
+    harness.send("first");
+    harness.stream.finish(new Error("it waits for DataNode 3"));
+    let message;
+    harness.lane.call({ id: 0 }, { timeoutMs: 1000 }, (error) => (message = error?.message));
+    harness.clock.advanceSync(1);
+    expect(message).toMatch(/ is not available: it waits for DataNode 3$/);
+  });
+
   test("abandons and reopens a stream that the peer accepts but never answers", () => {
     const harness = new Harness();
     harness.call("a", 10_000);
