@@ -741,6 +741,7 @@ export {
   siteVersionId,
   type VersionOrigin,
 } from "./versions/origin.js";
+export { missingLock } from "./versions/missing-lock.js";
 export { sharedBytesOf, withSharing } from "./versions/sharing.js";
 export { bucketOfTwin, hasTwin, isTwinBucketId, twinBucketId } from "./versions/twin.js";
 export {

@@ -6,6 +6,12 @@
  * calls `lose` and does what the answer says. What has failed altogether is a loss too, of its `content`. Only what has
  * no meaning here and protects nothing, such as a storage class, is a mere `remark`. At the end, `isWhole` decides
  * between the exit codes 0 and 9. The command line's side is `cli/src/transfer/judgement.ts`.
+ *
+ * Which locks are asked for depends on what the copy is:
+ *
+ * - A restore and an import replace the original, so they carry its `locks`.
+ * - `mv` and `replicate` make a copy that stands in for an original that stays locked, so they add `copy-locks`.
+ * - `cp`, `sync` and `mc` make a new file, which gets the default retention of its bucket, as with S3's CopyObject.
  */
 import type { SettingKind } from "./access/bucket-settings.js";
 import { QuorumError } from "./errors.js";
@@ -27,6 +33,8 @@ const parts = {
   "version-ids": { protects: false, flag: "allow-loss" },
   /** Headers, user metadata, checksums, the sizes of parts, and the details of a lock or an encryption that is kept. */
   metadata: { protects: false, flag: "allow-loss" },
+  /** The retention and the legal hold of a copy, while those of the original still keep the content. */
+  "copy-locks": { protects: false, flag: "allow-loss" },
 
   // Of a file or a bucket.
   /** Only those that no Deny can depend on. */

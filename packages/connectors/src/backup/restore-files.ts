@@ -14,7 +14,7 @@ import { countRestored, leaveOut, type Restoration, writtenMeanwhile } from "./r
 import { asBeforeEncryption } from "./restore-encrypted.js";
 import { type ExaminedFile, HistoryPlanner } from "./restore-history.js";
 import type { RestoredKeys } from "./restore-keys.js";
-import { missingLock } from "./restore-locks.js";
+import { lostLock } from "./restore-locks.js";
 import { restoredOrigins } from "./restore-origins.js";
 import type { Target } from "./restore-settings.js";
 import { type FileWrites, writeFiles } from "./restore-writes.js";
@@ -138,10 +138,8 @@ async function restoreLocks(restoration: Restoration, { saved, existing }: Histo
   for (const entry of saved.filter(({ retention, legalHold }) => retention ?? legalHold)) {
     const copies = existing.filter((file) => isSame(entry, file));
     const file =
-      copies.find((one) => hasSameId(entry, one)) ??
-      copies.find((one) => !missingLock(entry, one, run)) ??
-      copies.at(-1);
-    const lock = file && missingLock(entry, file, run);
+      copies.find((one) => hasSameId(entry, one)) ?? copies.find((one) => !lostLock(entry, one, run)) ?? copies.at(-1);
+    const lock = file && lostLock(entry, file, run);
     if (!lock) continue;
     counted.push(entry);
     const conflict = (reason: string) =>

@@ -1,6 +1,6 @@
 /** The locks that restored versions get. */
 import type { FileLock } from "@quorumfs/client";
-import { dayMs, retentionMsMax } from "@quorumfs/core";
+import { dayMs, missingLock, retentionMsMax } from "@quorumfs/core";
 import { clockLeewayMs } from "../history/version.js";
 import { dateOf } from "./adapters/host.js";
 import type { Entry } from "./format.js";
@@ -30,14 +30,6 @@ export function defaultLockOf({ objectLock }: Target, { clock }: BackupRun): Par
 }
 
 /** The part of the saved lock that the version in the cluster lacks; undefined if none. */
-export function missingLock(entry: Entry, { lock }: ListedFile, run: BackupRun): Partial<FileLock> | undefined {
-  const { retention, legalHold } = lockOf(entry, run) ?? {};
-  const present = lock?.retention;
-  const isWeaker = (wanted: NonNullable<typeof retention>) =>
-    !present || present.until < wanted.until || (wanted.mode === "compliance" && present.mode !== "compliance");
-  const missing = {
-    ...(retention && isWeaker(retention) && { retention }),
-    ...(legalHold && !lock?.legalHold && { legalHold }),
-  };
-  return Object.keys(missing).length > 0 ? missing : undefined;
+export function lostLock(entry: Entry, { lock }: ListedFile, run: BackupRun): Partial<FileLock> | undefined {
+  return missingLock({ original: lockOf(entry, run), copy: lock }, run.clock.wallMs());
 }
