@@ -59,6 +59,10 @@ export class ClusterBucket {
     return this.#known()?.policy?.denies === true;
   }
 
+  get hasObjectLock(): boolean {
+    return this.#known()?.objectLock !== undefined;
+  }
+
   #known() {
     return this.client.buckets.known().find(({ name }) => name === this.place.bucket);
   }

@@ -7,6 +7,7 @@ import {
   isContentHash,
   keepingEnvelope,
   keyVersionText,
+  noop,
   QuorumError,
   type Random,
   s3FactsAttribute,
@@ -64,11 +65,19 @@ export async function clusterTarget(bucket: ClusterBucket, random: Random): Prom
         },
       });
     },
-    async missingKeyOf(source) {
+    async addLock(path, { versionId }, lock) {
+      await client.lock(bucket.nameOf(path), { ...call, ...lock, versionId });
+    },
+    async keyProblemOf(path, source) {
       const envelope = envelopeOf(source);
       const version = envelope && versionIn(envelope);
       if (!version || keysAtHand.has(keyVersionText(version))) return undefined;
-      if (gatewaysLacking((await reportedKeys(client, call)) ?? [], version).length > 0) return keyVersionText(version);
+      const gateways = await reportedKeys(client, call);
+      const need = `its copy needs ${keyVersionText(version)}`;
+      if (gateways && gatewaysLacking(gateways, version).length > 0)
+        return `${need}, which the target's gateways lack; give it to them`;
+      if (!gateways && !(await canDecrypt(bucket, path)))
+        return `${need}, which the target is not known to have; with the right observe, its key could ask the gateways`;
       keysAtHand.add(keyVersionText(version));
       return undefined;
     },
@@ -79,6 +88,16 @@ export async function clusterTarget(bucket: ClusterBucket, random: Random): Prom
     abandon: async () => undefined,
     close: () => client.close(),
   };
+}
+
+async function canDecrypt(bucket: ClusterBucket, path: string): Promise<boolean> {
+  try {
+    const read = await bucket.client.read(bucket.nameOf(path), { ...bucket.call, length: 1 });
+    await downloading(read, (content) => content.writeTo(noop), { checksHash: false });
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 function isCopyOf(copy: TargetFile, source: TargetFile): boolean {

@@ -1,9 +1,11 @@
 import type { FileInfo } from "@quorumfs/client";
 import {
   type ByteSource,
+  type Clock,
   type CopyJudgement,
   isContentHash,
   type ListingGaps,
+  missingLock,
   QuorumError,
   s3TagsAttribute,
 } from "@quorumfs/core";
@@ -13,8 +15,7 @@ import { sideBySide } from "../side-by-side.js";
 import { unlessMissing } from "../unless-missing.js";
 import type { ClusterBucket } from "./cluster-bucket.js";
 import type { Downtimes } from "./downtimes.js";
-import { FileLosses } from "./losses.js";
-import { probePrefix } from "./s3-probe.js";
+import { type FileLoss, FileLosses } from "./losses.js";
 import type { SourceHistory } from "./source-history.js";
 import { hasFiles, type Target, type TargetFile, type Task } from "./target.js";
 
@@ -26,6 +27,7 @@ export interface Sides {
   /** Read each copy back instead of trusting the target's metadata. */
   readonly readsBack: boolean;
   readonly judgement: CopyJudgement;
+  readonly clock: Clock;
 }
 
 /** What the replicator knows beside a task's proof. */
@@ -37,10 +39,17 @@ export interface Evidence {
 
 type CheckedSides = Sides & Evidence;
 
+interface Pair {
+  readonly file: FileInfo;
+  readonly copy: TargetFile;
+}
+
 /** Finds and mends the differences, for a replicator. */
 export interface Copier {
   /** Whether it copies all versions of a path, and can set aside what only the copy has. */
   readonly copiesHistory?: true;
+  /** Whether a change of only a lock concerns it. That begins when the source gets Object Lock. */
+  copiesLocks?(): boolean;
   /** Adds what the source has lost to `gaps`, and leaves out the copies of that. */
   compare(after: string, gaps: ListingGaps): AsyncIterable<ComparedPath>;
   reconcile(task: Task, evidence: Evidence): Promise<Outcome>;
@@ -60,16 +69,17 @@ export interface Outcome {
 /** Copies the current version of each file. */
 export function fileCopier(sides: Sides): Copier {
   const { source, target, deletes } = sides;
+  const copiesLocks = () => source.hasObjectLock && wantsLocks(sides);
   return {
+    copiesLocks,
     async *compare(after, gaps) {
       const rows = sideBySide([source.list(after, gaps.add), target.list(after)], (one) => one.path);
       for await (const [path, [file, copy]] of rows) {
         if (!file && gaps.mayHide(source.place.prefix + path)) continue;
-        // A process that was killed can leave scratch objects behind.
-        const proof = path.startsWith(probePrefix) ? "deleted" : undefined;
         const isCopy = file && copy && !file.hasHiddenAttributes && target.isCopyOf(copy, file);
-        const isEqual = Boolean(isCopy) && (await missingKeyOf(sides, file)) === undefined;
-        if (file ?? deletes) yield { path, proof, isEqual, isListed: Boolean(copy) };
+        // Listings show no locks.
+        const isEqual = Boolean(isCopy) && !copiesLocks() && (await keyProblemOf(sides, path, file)) === undefined;
+        if (file ?? deletes) yield { path, isEqual, isListed: Boolean(copy) };
       }
     },
     reconcile: (task, evidence) => reconcile({ ...sides, ...evidence }, task),
@@ -94,7 +104,7 @@ async function reconcile(sides: CheckedSides, task: Task): Promise<Outcome> {
   }
   if (file && !task.isListed) await requireListed(target, path);
   await abandonUpload(target, task);
-  if (file) await requireWhole(sides, path, file);
+  if (file && copy) await requireWhole(sides, path, { copy, file });
   if (file || !copy || !sides.deletes) return { action: "unchanged", bytes: 0 };
   if (mayBeNewer) return { action: "kept", bytes: 0 };
   // A file that was written and is gone has a delete further on in the feed.
@@ -137,10 +147,10 @@ async function transfer(sides: CheckedSides, task: Task, replacing: TargetFile |
   const copy = await target.stat(task.path);
   if (copy) sides.downtimes.noteOwn(copy);
   const defect = await defectOf(sides, task.path, { copy, file });
-  if (defect !== undefined)
+  if (!copy || defect !== undefined)
     throw new QuorumError({ code: "corrupt", message: `the target accepted the file, but ${defect}` });
   if (sides.readsBack && !task.isListed) await requireListed(target, task.path);
-  await requireWhole(sides, task.path, file);
+  await requireWhole(sides, task.path, { copy, file });
   return { action: "copied", bytes: file.size };
 }
 
@@ -155,24 +165,44 @@ function checkHiddenTags(sides: Sides, file: FileInfo): void {
 }
 
 /** For a copy that is there. What it lacks is found again by each attempt, so no later run takes it for whole. */
-async function requireWhole(sides: Sides, path: string, file: FileInfo): Promise<void> {
+async function requireWhole(sides: Sides, path: string, pair: Pair): Promise<void> {
   const { target } = sides;
+  const { file } = pair;
   const losses = lossesOf(sides, file);
-  for (const loss of (await target.mend?.(path, file)) ?? []) losses.accept(loss);
-  const key = await missingKeyOf(sides, file);
-  if (key !== undefined)
-    losses.accept({
-      part: "settings",
-      message: `its copy needs ${key}, which the target's gateways lack; give it to them`,
-    });
+  const found = [...((await target.mend?.(path, file)) ?? []), ...(await mendLock(sides, path, pair))];
+  for (const loss of found) losses.accept(loss);
+  const keyProblem = await keyProblemOf(sides, path, file);
+  if (keyProblem !== undefined) losses.accept({ part: "settings", message: keyProblem });
   // An S3 store gets no ACLs.
   if (target.bucket && file.hasHiddenAttributes && s3TagsAttribute in file.attributes)
     losses.accept({ part: "acl", message: "its copy lacks the ACL; the source's key needs s3:GetObject*Acl" });
 }
 
 /** A user may keep encrypted copies in a cluster that is not meant to read them. */
-async function missingKeyOf({ target, judgement }: Sides, file: TargetFile | undefined): Promise<string | undefined> {
-  return file && judgement.verdictOn("settings") !== "allowed" ? target.missingKeyOf?.(file) : undefined;
+async function keyProblemOf({ target, judgement }: Sides, path: string, file: TargetFile | undefined) {
+  return file && judgement.verdictOn("settings") !== "allowed" ? target.keyProblemOf?.(path, file) : undefined;
+}
+
+/** A lock cannot always be taken back, so whoever accepts their loss gets none. */
+function wantsLocks({ judgement }: Sides): boolean {
+  return judgement.verdictOn("copy-locks") !== "allowed";
+}
+
+/**
+ * The lock follows the write, so that it cannot replace a longer default retention of the target. None is ever lifted.
+ *
+ * @returns what the copy still lacks
+ */
+async function mendLock(sides: Sides, path: string, { copy, file }: Pair): Promise<FileLoss[]> {
+  const lock = missingLock({ original: file.lock, copy: copy.lock }, sides.clock.wallMs());
+  try {
+    if (lock && wantsLocks(sides)) await sides.target.addLock(path, copy, lock);
+    return [];
+  } catch (thrown) {
+    const { retryable, message } = QuorumError.from(thrown);
+    if (retryable) throw thrown;
+    return [{ part: "copy-locks", message: `its copy lacks the lock: ${message}` }];
+  }
 }
 
 /** @returns what is wrong with the copy, or undefined if the copy is good */

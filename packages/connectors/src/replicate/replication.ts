@@ -131,6 +131,7 @@ export class Replication {
       }
       // Save before copying the first file, or the next start would mistake that copy for somebody else's file.
       await stateFile.write(start);
+      await target.removeLeftovers?.();
       const copier = fileCopier(sides);
       this.#replicator = new Replicator(
         { ...sides, copier, retries, stop: this.#stop, save: () => this.#save() },

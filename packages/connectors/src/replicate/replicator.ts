@@ -181,18 +181,21 @@ export class Replicator {
   }
 
   async #readFeed(): Promise<void> {
-    const { source, once, clock } = this.#options;
+    const { source, copier, once, clock } = this.#options;
     const { bucket, prefix } = source.place;
+    const copiesLocks = copier.copiesLocks?.();
     const watch = source.client.watch(bucket, {
       ...source.call,
       prefix,
       since: this.#position.cursor,
       follow: !once,
       onGap: (gap) => this.#onGap(gap),
-      withHistory: this.#options.copier.copiesHistory,
+      withHistory: copier.copiesHistory ?? copiesLocks,
     });
     let requestedAt = { wallMs: clock.wallMs(), nowMs: clock.nowMs() };
     for await (const { changes, cursor, caughtUp } of watch.batches()) {
+      // This batch may lack the first locks, so it is read again.
+      if (copier.copiesLocks?.() !== copiesLocks) return this.#readFeed();
       const sinceMs = this.#readUntilMs();
       const answeredAtMs = clock.wallMs();
       this.#feedIdleUntilMs = -Infinity;

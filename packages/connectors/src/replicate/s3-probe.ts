@@ -6,27 +6,40 @@
  * Each probe runs only when a file needs it, and at most once. Most replications therefore never write a probe.
  */
 import { QuorumError, type Random } from "@quorumfs/core";
-import type { S3Client, S3Headers } from "../s3/s3-client.js";
+import type { S3Client, S3Headers, S3Object } from "../s3/s3-client.js";
 import { alteredHeaders, metaPrefix } from "./s3-headers.js";
 
 /** How the names of all scratch objects begin. */
-export const probePrefix = ".quorumfs-probe-";
+const probePrefix = ".quorumfs-probe-";
+/** What follows: the process's id, and the number of the probe. */
+const probeDirectory = /^[0-9a-f]{8}-\d+\//;
 
 const probeHeaders = { [`${metaPrefix}probe`]: "1" };
 
 export class S3Probe {
-  /**
-   * The key prefix of all probe objects. If a crash leaves one behind, the next full pass deletes it like any extra
-   * file.
-   */
-  readonly root: string;
+  /** How the keys of all processes' probes begin. */
+  readonly #prefix: string;
+  readonly #root: string;
   readonly #s3: S3Client;
   readonly #results = new Map<string, Promise<boolean>>();
   #directoryCount = 0;
 
   constructor(s3: S3Client, prefix: string, random: Random) {
     this.#s3 = s3;
-    this.root = `${prefix}${probePrefix}${random.bytes(4).toHex()}-`;
+    this.#prefix = prefix + probePrefix;
+    this.#root = `${this.#prefix}${random.bytes(4).toHex()}-`;
+  }
+
+  /** Whether this process or an earlier one has written the object for a probe. */
+  isScratch({ key, size }: S3Object): boolean {
+    return size === 0 && key.startsWith(this.#prefix) && probeDirectory.test(key.slice(this.#prefix.length));
+  }
+
+  /** Call it before the first probe. It ignores failures: the access key may lack the right to delete. */
+  async removeLeftovers(): Promise<void> {
+    const objects = await Array.fromAsync(this.#s3.list({ prefix: this.#prefix })).catch(() => []);
+    for (const { key } of objects.filter((one) => this.isScratch(one)).toReversed())
+      await this.#s3.delete(key).catch(() => undefined);
   }
 
   /** Whether objects of these names can exist together, each listed as it was named. @param names in byte order */
@@ -50,7 +63,7 @@ export class S3Probe {
   }
 
   async #runProbe(names: readonly string[], headers: S3Headers): Promise<boolean> {
-    const directory = `${this.root}${(this.#directoryCount += 1)}/`;
+    const directory = `${this.#root}${(this.#directoryCount += 1)}/`;
     const keys = names.map((name) => directory + name);
     try {
       for (const key of keys) await this.#s3.put(key, Buffer.alloc(0), headers);

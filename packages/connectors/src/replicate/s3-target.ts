@@ -1,4 +1,12 @@
-import { hasEnvelope, invalidArgument, QuorumError, type Random, s3TagsAttribute, Semaphore } from "@quorumfs/core";
+import {
+  hasEnvelope,
+  invalidArgument,
+  QuorumError,
+  type Random,
+  s3EncryptionAttribute,
+  s3TagsAttribute,
+  Semaphore,
+} from "@quorumfs/core";
 import { digestOf } from "@quorumfs/platform";
 import { dateOf } from "../backup/adapters/host.js";
 import { partBytesOf, sourceOfBody } from "../s3/content.js";
@@ -7,6 +15,7 @@ import { keepsTags } from "../s3/s3-tags.js";
 import type { BucketPrefix } from "./cluster-bucket.js";
 import type { FileLoss } from "./losses.js";
 import { alteredHeaders, fingerprintOf, headersOf, type KeepsHeader, originOf, sourceEntry } from "./s3-headers.js";
+import { addLock, lockIn } from "./s3-lock.js";
 import { S3Names } from "./s3-names.js";
 import { S3Probe } from "./s3-probe.js";
 import { uploadObject } from "./s3-upload.js";
@@ -27,15 +36,16 @@ export function s3Target(
   { signal, random }: { readonly signal: AbortSignal; readonly random: Random },
 ): Target {
   const memory = new Semaphore({ unitsMax: bufferedBytesMax });
-  // Writes scratch objects under `probe.root` to learn which names and headers the store preserves.
+  // Writes scratch objects to learn which names and headers the store preserves.
   const probe = new S3Probe(s3, prefix, random);
   const names = new S3Names(s3, prefix, probe);
   const keepsHeader: KeepsHeader = (name, value) => probe.keepsHeader(name, value);
+  let hasObjectLock = false;
   return {
     identity: s3.url + prefix,
     async *list(after) {
-      for await (const { key, size } of s3.list({ prefix, after: prefix + after }))
-        if (!key.startsWith(probe.root)) yield { ...emptyMetadata, path: key.slice(prefix.length), size };
+      for await (const one of s3.list({ prefix, after: prefix + after }))
+        if (!probe.isScratch(one)) yield { ...emptyMetadata, path: one.key.slice(prefix.length), size: one.size };
     },
     async stat(path) {
       await names.check(path);
@@ -54,6 +64,7 @@ export function s3Target(
         size: head.size,
         etag: fingerprint,
         modifiedAt: dateOf(head.header("last-modified")),
+        lock: lockIn(head),
       };
     },
     isListed: async (path) => (await s3.find(prefix + path)) !== undefined,
@@ -81,8 +92,9 @@ export function s3Target(
       ) {
         throw invalidArgument("the file is itself a copy; the target seems to be inside the source");
       }
-      // Some stores ignore the header.
-      const encrypts = source.needsEncryption && (await keepsHeader(encryptionHeader, "AES256"));
+      // Some stores ignore the header. An empty file hides nothing, so it has AES256 only where that is offered.
+      const isMarked = source.needsEncryption || (file.size === 0 && s3EncryptionAttribute in file.attributes);
+      const encrypts = isMarked && (await keepsHeader(encryptionHeader, "AES256"));
       if (source.needsEncryption && !encrypts)
         source.losses.accept({ part: "encryption", message: "it has AES256, which the store does not offer" });
       await names.check(task.path);
@@ -110,6 +122,13 @@ export function s3Target(
         losses.push({ part: "tags", message: "its copy lacks the tags, which the store does not take" });
       return losses;
     },
+    async addLock(path, _copy, lock) {
+      // A store that knows no locks might take the request for an upload.
+      hasObjectLock ||= await s3.hasObjectLock();
+      if (!hasObjectLock) throw invalidArgument("the store's bucket has no Object Lock");
+      await addLock(s3, prefix + path, lock);
+    },
+    removeLeftovers: () => probe.removeLeftovers(),
     delete: (path) => s3.delete(prefix + path),
     abandon: (path, { id }) => s3.abortUpload({ key: prefix + path, uploadId: id }),
     close: async () => s3.close(),

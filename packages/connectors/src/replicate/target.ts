@@ -1,4 +1,4 @@
-import type { FileInfo } from "@quorumfs/client";
+import type { FileInfo, FileLock } from "@quorumfs/client";
 import type { ByteSource } from "@quorumfs/core";
 import type { ClusterBucket } from "./cluster-bucket.js";
 import type { FileLoss, FileLosses } from "./losses.js";
@@ -48,7 +48,7 @@ export interface SourceFile {
 }
 
 export type TargetFile = Pick<FileInfo, "size" | "etag" | "version" | "attributes"> &
-  Partial<Pick<FileInfo, "modifiedAt">>;
+  Partial<Pick<FileInfo, "modifiedAt" | "versionId" | "lock">>;
 
 /** Where a bucket is replicated to. All paths are relative to its prefix, and all errors are QuorumErrors. */
 export interface Target {
@@ -82,8 +82,12 @@ export interface Target {
    * @returns what it still lacks
    */
   mend?(path: string, source: TargetFile): Promise<readonly FileLoss[]>;
-  /** The named key that this file needs, if the target is known to lack it. Absent if no ciphertext is copied. */
-  missingKeyOf?(source: TargetFile): Promise<string | undefined>;
+  /** Sets a retention or a legal hold, or both. */
+  addLock(path: string, copy: TargetFile, lock: Partial<FileLock>): Promise<void>;
+  /** Why the target may be unable to decrypt this file's copy. Absent if no ciphertext is copied. */
+  keyProblemOf?(path: string, source: TargetFile): Promise<string | undefined>;
+  /** Removes the scratch objects of a process that was killed. It never fails. */
+  removeLeftovers?(): Promise<void>;
   delete(path: string, file: TargetFile): Promise<void>;
   /** Frees what an open upload has stored. */
   abandon(path: string, upload: OpenUpload): Promise<void>;

@@ -84,9 +84,18 @@ export class S3Client {
     const set = parseS3Tags(tags).map(
       ([name, value]) => `<Tag><Key>${escaped(name)}</Key><Value>${escaped(value)}</Value></Tag>`,
     );
-    const body = Buffer.from(`<Tagging><TagSet>${set.join("")}</TagSet></Tagging>`);
+    await this.putDocument(key, "tagging", `<Tagging><TagSet>${set.join("")}</TagSet></Tagging>`);
+  }
+
+  async putDocument(key: string, subresource: "tagging" | "retention" | "legal-hold", xml: string): Promise<void> {
     const headers = { "content-type": "application/xml" };
-    await this.#connection.call({ method: "PUT", key, query: { tagging: "" }, headers, body });
+    await this.#connection.call({ method: "PUT", key, query: { [subresource]: "" }, headers, body: Buffer.from(xml) });
+  }
+
+  /** @throws QuorumError if the store refuses the question, as most do for a bucket without it */
+  async hasObjectLock(): Promise<boolean> {
+    const { document } = await this.#connection.call({ method: "GET", query: { "object-lock": "" } });
+    return textOf(document, "ObjectLockEnabled") === "Enabled";
   }
 
   /** Looks for exactly this key in the listing. Some stores answer HEAD and GET for keys that they do not list. */
