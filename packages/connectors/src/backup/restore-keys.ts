@@ -90,6 +90,12 @@ export class RestoredKeys {
     return this.#missingAt(await freshlyReportedKeys(options));
   }
 
+  /** Whether the caller may ask the gateways what they hold. */
+  async mayAsk(): Promise<boolean> {
+    const { cluster, call } = this.#record.options;
+    return (await reportedKeys(cluster, call)) !== undefined;
+  }
+
   #missingAt(gateways: readonly GatewayKeys[] = []) {
     return [...this.#needed.values()]
       .map((version) => ({ ...version, lackedBy: gatewaysLacking(gateways, version) }))

@@ -88,17 +88,23 @@ export async function restoreSnapshot(
   }
   if (result.damaged > 0 && (await repository.isPruned(id)))
     throw notFoundError(`snapshot ${id} was pruned during the restore, so the backup is not damaged; restore another`);
-  const missingKeys = await judgeNamedKeys(namedKeys, judgement);
+  const missingKeys = await judgeNamedKeys(namedKeys, { judgement, isSameCluster });
   return missingKeys.length > 0 ? { ...result, missingKeys } : result;
 }
 
-/** Nobody can read a file whose key the gateways lack. Where they have not said so, that is only a remark. */
-async function judgeNamedKeys(namedKeys: RestoredKeys, judgement: CopyJudgement): Promise<readonly KeyVersion[]> {
+/** Nobody can read a file whose key the gateways lack. If no gateway runs yet, that is only a remark. */
+async function judgeNamedKeys(
+  namedKeys: RestoredKeys,
+  { judgement, isSameCluster }: { readonly judgement: CopyJudgement; readonly isSameCluster: boolean },
+): Promise<readonly KeyVersion[]> {
   const missing = await namedKeys.missing();
+  const isUnknown = missing.length > 0 && !isSameCluster && !(await namedKeys.mayAsk());
+  const unknown = "this cluster may lack it, and only a key with the right observe can tell";
   for (const { lackedBy, ...version } of missing) {
     const subject = `files need ${keyVersionText(version)}`;
     const message = `it is missing at the gateway at ${lackedBy.join(" and at ")}, and no backup contains it`;
     if (lackedBy.length > 0) judgement.lose({ part: "content", subject, message });
+    else if (isUnknown) judgement.lose({ part: "settings", subject, message: unknown });
     else judgement.remark({ subject, message: "the gateways must have it, and no backup contains it" });
   }
   return missing;
