@@ -10,10 +10,14 @@ export const mv = command({
   shape: "BUCKET/PATH... BUCKET/PATH",
   describe: "Move or rename files within the cluster",
   details:
-    "Each file is copied as by cp, then deleted unless it has changed or its copy lacks something. An interruption\n" +
-    "can leave a file under both names, but never under neither. Run the same command again to continue.",
+    "Each file is copied as by cp and given its lock, then deleted unless it has changed or its copy lacks something.\n" +
+    "An interruption can leave a file under both names, but never under neither. Run the command again to continue.",
   options: {
     ...copyOptions,
+    "allow-loss": {
+      ...copyOptions["allow-loss"],
+      describe: "Move a file without these, with commas: acl, copy-locks. For tags, see --allow-exposure",
+    },
     yes: { alias: "y", type: "boolean", default: false, describe: "Do not ask before moving by a pattern" },
   },
   canBeSilent: true,

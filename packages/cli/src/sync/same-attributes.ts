@@ -22,7 +22,7 @@ export function differingParts(source: TreeFile, target: TreeFile): AttributePar
   if (differs(plainMetadataOf)) parts.push("metadata");
   if (isSeen(s3TagsAttribute) && differs(tagsOf)) parts.push("tags");
   if (isSeen(s3AclAttribute) && differs((file) => file.attributes[s3AclAttribute])) parts.push("acl");
-  if (source.size > 0 && strengthOf(target) < strengthOf(source)) parts.push("encryption");
+  if (strengthOf(target) < strengthOf(source)) parts.push("encryption");
   return parts;
 }
 

@@ -1,5 +1,5 @@
 /** The implementation of `cp` and `mv`. */
-import type { FileInfo, PutResult, VoteInfo } from "@quorumfs/client";
+import type { FileInfo, VoteInfo } from "@quorumfs/client";
 import { formatBytes, parseFileName, plaintextSizeOf, QuorumError, withPlaintextSize } from "@quorumfs/core";
 import type { Settings } from "@quorumfs/service/settings";
 import type { Input } from "../command.js";
@@ -9,10 +9,11 @@ import { explainOption } from "../options/shared-options.js";
 import { filterOf, filterOptions } from "../options/filter-options.js";
 import { fileBlock, printable } from "../output/wording.js";
 import { planCopies } from "./copy-plan.js";
-import { copyRemote, type RemoteCopy } from "./copy-remote.js";
+import { copyRemote } from "./copy-remote.js";
 import { checkTarget, dryRunOption, requireBucket } from "./dry-run.js";
 import { forEachFile } from "./for-each-file.js";
 import { copyLossOptions, judgementOf } from "./judgement.js";
+import { moveRemote } from "./move-remote.js";
 import { splitRemote } from "./remote-files.js";
 
 export const copyOptions = {
@@ -65,7 +66,7 @@ export async function copyFiles(
           const existing = await checkTarget(context, to, options);
           return rows.add({ from, name: to, size, replaces: existing?.version, dryRun: true });
         }
-        const { file, ...vote } = await (verb === "move" ? move : copyRemote)(context, {
+        const { file, ...vote } = await (verb === "move" ? moveRemote : copyRemote)(context, {
           from,
           to,
           meter,
@@ -79,24 +80,6 @@ export async function copyFiles(
   } finally {
     await rows.end();
   }
-}
-
-/** Deletes the source once the copy is whole and durable, and only if nobody has written to it since before the copy began. */
-async function move(context: Context, copy: RemoteCopy): Promise<PutResult> {
-  const { from, to } = copy;
-  const cluster = await context.cluster();
-  const { file } = await cluster.stat(from, operationOptions(context));
-  const result = await copyRemote(context, copy);
-  try {
-    await cluster.delete(from, { ...operationOptions(context), ifVersion: file.version });
-  } catch (cause) {
-    const { code, message, details } = QuorumError.from(cause);
-    // The source is already gone (version 0 means no file), so the move is complete.
-    if (code === "not_found" || details.currentVersion === 0) return result;
-    const outcome = code === "unknown_outcome" ? "may not have been deleted" : "was not deleted";
-    throw new QuorumError({ code, message: `${from} was copied to ${to}, but ${outcome}: ${message}`, details, cause });
-  }
-  return result;
 }
 
 function lineOf(row: Row, verb: Verb, isMany: boolean): string {

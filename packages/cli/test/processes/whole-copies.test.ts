@@ -1,4 +1,4 @@
-/** What `cp`, `mv`, `sync`, `diff`, `replicate` and our `mc` do with tags, ACLs and encryption, under keys that lack rights. */
+/** What `cp`, `mv`, `sync`, `diff`, `replicate` and our `mc` do with tags, ACLs, locks and encryption, under keys that lack rights. */
 import { writeFile } from "node:fs/promises";
 import { afterAll, beforeAll, beforeEach, expect, jest, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
@@ -234,4 +234,74 @@ test("replicate leaves out a file whose tags a store refuses, until both flags a
   expect(await replicate(" --allow-exposure --allow-loss tags")).toMatchObject({ code: 0 });
   expect(await tagsIn("replica/x")).toEqual({ open: "", secret: "" });
   expect((await cluster.admin.stat("replica/x/open")).file.attributes).toMatchObject(redirect);
+});
+
+const retention = { mode: "governance", until: new Date("2090-01-01") };
+const lockOf = async (name: string) => (await cluster.admin.stat(name)).file.lock;
+const pathsIn = async (bucket: string) => (await Array.fromAsync(cluster.admin.list(bucket))).map(({ path }) => path);
+const withLocks = { versioning: "enabled", objectLock: {} };
+
+test("mv gives a copy the lock of its source, or keeps the source; cp makes a new file without it", async () => {
+  const { admin } = cluster;
+  const lock = { retention, legalHold: true };
+  await admin.buckets.create("vault", withLocks);
+  await admin.put("vault/a", "x", { lock });
+  expect(await run("full", "cp vault/a vault/new")).toMatchObject({ code: 0, err: "" });
+  expect(await lockOf("vault/new")).toBeUndefined();
+  expect(await run("full", `mv vault/a ${to}/`)).toMatchObject(listed("has no Object Lock"));
+  expect(await tagsIn(to)).toEqual({});
+  expect(await run("looker", "mv vault/a vault/b")).toMatchObject(listed("--allow-loss copy-locks"));
+  expect(await run("full", "mv vault/a vault/b")).toMatchObject({ code: 0, err: "" });
+  expect([await pathsIn("vault"), await lockOf("vault/b")]).toEqual([["b", "new"], lock]);
+  expect(await run("full", `mv vault/b ${to}/ --allow-loss copy-locks`)).toMatchObject({ code: 0 });
+  expect([await pathsIn("vault"), await tagsIn(to)]).toEqual([["new"], { b: "" }]);
+});
+
+test("mv does not shorten the default retention of the target", async () => {
+  const defaultRetention = { mode: "governance", years: 99 };
+  await cluster.admin.buckets.create("archive", { ...withLocks, objectLock: { defaultRetention } });
+  await cluster.admin.put("archive/a", "x", { lock: { retention } });
+  expect(await run("renamer", "mv archive/a archive/b")).toMatchObject({ code: 0, err: "" });
+  expect((await lockOf("archive/b")).retention.until.getTime()).toBeGreaterThan(retention.until.getTime());
+});
+
+function replicateOnce(source: string, target: string, flags = "") {
+  const { accessKey: AWS_ACCESS_KEY_ID, secretKey: AWS_SECRET_ACCESS_KEY } = pairs["full"];
+  const store = target.startsWith("s3:") ? ` --s3-endpoint ${gateway.url}` : "";
+  const line = `replicate ${source} ${target} --once --state-file ${bench.path(`${count}.json`)}${store}${flags}`;
+  return run("full", line, { AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY });
+}
+
+test.each(["", "s3://"])("replicate to %sBUCKET adds locks, also later ones, and lifts none", async (scheme) => {
+  const { admin } = cluster;
+  const [source, standby] = [`locked-${count}`, `standby-${count}`];
+  const replicate = (flags = "") => replicateOnce(source, scheme + standby, flags);
+  await admin.buckets.create(source, withLocks);
+  await admin.buckets.create(standby);
+  await admin.put(`${source}/a`, "x", { lock: { retention } });
+  expect(await replicate()).toMatchObject(listed("--allow-loss copy-locks"));
+  expect(await pathsIn(standby)).toEqual(["a"]);
+  await admin.buckets.setSettings(standby, withLocks);
+  expect(await replicate()).toMatchObject({ code: 0 });
+  expect(await lockOf(`${standby}/a`)).toEqual({ retention, legalHold: false });
+  for (const legalHold of [true, false]) {
+    await admin.lock(`${source}/a`, { legalHold });
+    expect(await replicate()).toMatchObject({ code: 0 });
+    expect(await lockOf(`${standby}/a`)).toEqual({ retention, legalHold: true });
+  }
+  await admin.put(`${source}/b`, "x", { lock: { retention } });
+  expect(await replicate(" --allow-loss copy-locks")).toMatchObject({ code: 0 });
+  expect(await lockOf(`${standby}/b`)).toBeUndefined();
+  // The feed has passed that file, so only a comparison finds it.
+  expect(await replicate(" --resync")).toMatchObject({ code: 0 });
+  expect(await lockOf(`${standby}/b`)).toEqual({ retention, legalHold: false });
+});
+
+test("replicate removes the probes of a process that was killed, and nothing else", async () => {
+  const replicate = () => replicateOnce(from, "s3://probed", " --no-delete");
+  await cluster.admin.buckets.create("probed");
+  expect(await replicate()).toMatchObject({ code: 0 });
+  for (const name of ["0123abcd-1/a", "mine"]) await cluster.admin.put(`probed/.quorumfs-probe-${name}`, "");
+  expect(await replicate()).toMatchObject({ code: 0 });
+  expect(await pathsIn("probed")).toEqual([".quorumfs-probe-mine", "open", "secret"]);
 });

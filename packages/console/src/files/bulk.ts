@@ -1,6 +1,6 @@
 /** Changes many files. A failure does not stop the others. */
 import type { QuorumFs } from "@quorumfs/client";
-import { ignore, QuorumError, Semaphore } from "@quorumfs/core";
+import { ignore, missingLock, QuorumError, Semaphore } from "@quorumfs/core";
 import type { BulkReport, DeleteRequest, MoveRequest, RestoreRequest } from "../api/index.js";
 
 /** Enough for the SDK to batch small changes well, but not enough to crowd out other clients. */
@@ -48,7 +48,9 @@ export function moveFiles(client: QuorumFs, request: MoveRequest, signal: AbortS
   return changeEach(request.files, copiesAtOnce, async ({ path, to }) => {
     const name = `${request.bucket}/${path}`;
     const { file } = await client.stat(name, { signal });
-    await client.copy(name, `${request.bucket}/${to}`, { ifAbsent: true, signal });
+    const { file: copy } = await client.copy(name, `${request.bucket}/${to}`, { ifAbsent: true, signal });
+    const lock = missingLock({ original: file.lock, copy: copy.lock }, copy.modifiedAt.getTime());
+    if (lock) await client.lock(copy.name, { ...lock, versionId: copy.versionId, signal });
     await client.delete(name, { ifVersion: file.version, signal });
   });
 }

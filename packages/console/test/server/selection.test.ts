@@ -105,3 +105,12 @@ test("refuses to download, preview or pack an encrypted object, and says why", a
   ])
     expect([status, JSON.stringify(json)]).toEqual([403, expect.stringContaining("SSE-C")]);
 });
+
+test("a renamed file has the lock that it had", async () => {
+  const lock = { retention: { mode: "governance", until: new Date("2090-01-01") }, legalHold: true };
+  await client.buckets.create("vault", { versioning: "enabled", objectLock: {} });
+  await client.put("vault/a", "x", { lock });
+  const { json } = await askJson(url, "/api/files/move", "POST", { bucket: "vault", files: [{ path: "a", to: "b" }] });
+  expect(json).toEqual({ failures: [] });
+  expect((await client.stat("vault/b")).file.lock).toEqual(lock);
+});
