@@ -5,7 +5,7 @@ import type { Case } from "./cases.js";
 import { allSettings, type View } from "./oracle.js";
 import type { StoreName } from "./stores.js";
 
-export interface Route extends Pick<Case, "flags" | "consent" | "lacksSecretsKey"> {
+export interface Route extends Pick<Case, "flags" | "consent" | "lacksSecretsKey" | "key"> {
   readonly from: Bucket;
   readonly to: Bucket;
   /** For the files of this case. */
@@ -24,6 +24,8 @@ export interface Command {
   readonly makesBucket?: boolean;
   /** Whether the copy has the name of the source's bucket. */
   readonly keepsName?: boolean;
+  /** Whether the user gives a new target Object Lock if the source has it. */
+  readonly needsObjectLock?: boolean;
   /** At the target. */
   readonly needsOperator?: boolean;
   /** Whether it has to refuse a target that lacks the source's Deny. Otherwise the user answers for the place. */
@@ -43,7 +45,16 @@ const pairs = (sources, targets) => sources.flatMap((from) => targets.map((to) =
 const sameStore = ours.map((name) => [name, name]);
 const areApart = ([from, to]) => from !== to;
 
-const file = ["metadata", "tags", "encryption"];
+const emptyFiles = "encryption of empty files";
+const file = ["metadata", "tags", "encryption", emptyFiles];
+/** An empty file hides nothing, so it is copied even where its AES256 from encrypted disks cannot be kept. */
+const unlessUnmarked = (asked: string[], { stores: [from, to] }: Case, keepers: StoreName[] = []) =>
+  asked.filter((part) => part !== emptyFiles || from !== "encrypted disks" || [from, ...keepers].includes(to));
+/** `replicate` tests a store with empty objects, and deletes them if it may. */
+const scratch = ({ key, target, source }: Case) =>
+  key?.lacks.includes("DeleteObject") || (target && (target.bucket ?? source.bucket).versioning?.endsWith("retention"))
+    ? []
+    : ["no scratch objects"];
 const bucket = [...file, "acl", "locks", "versions", "version-ids", ...allSettings, "rights of anonymous"];
 const consentsTo = (...parts: string[]) => [
   "--allow-plaintext",
@@ -51,6 +62,7 @@ const consentsTo = (...parts: string[]) => [
   ...parts.map((part) => `--allow-loss=${part}`),
 ];
 const ofFiles = consentsTo("tags", "acl", "metadata");
+const ofReplicas = [...ofFiles, "--allow-loss=copy-locks"];
 const withinCluster = ofFiles.filter((flag) => flag !== "--allow-plaintext");
 const ofBuckets = consentsTo("tags", "acl", "versions", "version-ids", "lifecycle", "settings", "users");
 const at = ({ store }: Bucket) => ["--endpoint", store.endpoint];
@@ -88,7 +100,7 @@ export const commands: Record<string, Command> = {
     keepsName: true,
     checksDenials: true,
     refuses: ({ lacksSecretsKey }) => lacksSecretsKey,
-    asked: () => [...bucket, "rights of reader"],
+    asked: (given) => unlessUnmarked([...bucket, "rights of reader"], given),
     backup: (route) => backupLine(route, route.from),
     copy: (route) => restoreLine(route),
   },
@@ -102,8 +114,9 @@ export const commands: Record<string, Command> = {
     // Such a copy gets no rules that publish or expire its files.
     refuses: ({ source }, { settings }) =>
       Boolean(source.bucket.isPublic ?? settings["acl of the bucket"] ?? settings["lifecycle"]),
-    asked: () => bucket,
-    backup: (route) => backupLine(route, route.from, route.from.name),
+    asked: (given) => unlessUnmarked(bucket, given),
+    backup: (route) =>
+      backupLine(route, route.from, route.from.name, ...(route.key?.isNoOperator ? ["--no-keys"] : [])),
     copy: (route) => restoreLine(route, route.from.name, "--to", route.to.name),
   },
   import: {
@@ -123,29 +136,30 @@ export const commands: Record<string, Command> = {
     ],
   },
   "replicate to a cluster": {
-    // What has a named key travels as ciphertext, which the oracle can read only where that key is.
-    stores: pairs(ours, ours).filter(([from, to]) => from !== "named keys" || to === from),
+    stores: pairs(ours, ours),
     flags: ["--overwrite"],
-    consents: ofFiles,
+    consents: ofReplicas,
+    needsObjectLock: true,
     damage: ["source"],
     checksDenials: true,
-    // It uses a target's named keys only if they are the bucket's default.
-    refuses: ({ stores: [from, to] }, { versions }) =>
-      from === "encrypted disks" && to !== from && versions.some((one) => one.encryption),
-    asked: () => [...file, "acl", "deletes"],
+    // It uses a target's named keys only if they are the bucket's default, and what has one travels as ciphertext.
+    refuses: ({ stores: [from, to] }, { versions }) => to !== from && versions.some((one) => one.encryption),
+    asked: (given) => unlessUnmarked([...file, "acl", "copy-locks", "deletes", "no scratch objects"], given),
     copy: (route) => replicateLine(route, `quorumfs://${route.to.store.endpoint}/${route.to.name}`),
   },
   "replicate to S3": {
     stores: pairs(ours, all).filter(areApart),
     flags: ["--overwrite"],
-    consents: ofFiles,
+    consents: ofReplicas,
+    needsObjectLock: true,
     damage: ["source"],
     checksDenials: true,
     // It cannot see an S3 store's policy, nor decrypt what has a named key.
     refuses: ({ stores, source }, { versions }) =>
       source.denial?.in.startsWith("the bucket's") ||
       (stores[0] === "named keys" && versions.some((one) => one.encryption)),
-    asked: () => [...file, "deletes"],
+    asked: (given) =>
+      unlessUnmarked([...file, "copy-locks", "deletes", ...scratch(given)], given, ["named keys", "minio"]),
     copy: (route) => replicateLine(route, `s3://${route.to.name}`, "--s3-endpoint", route.to.store.url),
   },
   cp: {

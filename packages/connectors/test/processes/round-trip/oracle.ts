@@ -66,8 +66,8 @@ async function versionOf(s3: S3, object, isLatest: boolean) {
     tags: TagSet.map(({ Key, Value }) => `${Key}=${Value}`).sort(),
     acl: await s3.getObjectAcl(object).then(publicGrants, noneIf(403, 404, 501)),
     locks: locks.filter(Boolean),
-    // An empty file hides nothing.
-    encryption: head.ServerSideEncryption && head.ContentLength > 0 ? "encrypted" : undefined,
+    encryption: head.ServerSideEncryption && "encrypted",
+    isEmpty: head.ContentLength === 0,
   };
 }
 
@@ -122,7 +122,8 @@ export function leaks({ source, before, after }: Record<"source" | "before" | "a
 /**
  * What the source has and the target lacks. The target may have more.
  *
- * @param asked parts of a file, names of settings, `versions`, `version-ids`, `deletes`, and `rights of CALLER`
+ * @param asked parts of a file, names of settings, `versions`, `version-ids`, `deletes`, `rights of CALLER`,
+ * `copy-locks` (which may last longer), `encryption of empty files`, and `no scratch objects`
  */
 export function differences(source: View, target: View, asked: ReadonlySet<string>): string[] {
   const found: string[] = [];
@@ -131,7 +132,10 @@ export function differences(source: View, target: View, asked: ReadonlySet<strin
   };
   const compareFiles = (title: string, wanted: Version, got: Version | undefined) => {
     if (got?.content !== wanted.content) return compare(`content of ${title}`, wanted.content, got?.content);
+    const isKept = (lock) => got.locks.some((one) => one === lock || (typeof lock === "number" && one > lock));
+    if (asked.has("copy-locks") && !wanted.locks.every(isKept)) compare(`locks of ${title}`, wanted.locks, got.locks);
     for (const part of fileParts.filter((one) => asked.has(one))) {
+      if (part === "encryption" && wanted.isEmpty && !asked.has("encryption of empty files")) continue;
       // The target's bucket may add these by default.
       const mayGain =
         (part === "encryption" && !wanted.encryption) ||
@@ -170,8 +174,7 @@ export function differences(source: View, target: View, asked: ReadonlySet<strin
   }
   const isCurrentIn = (view: View, path: string) => view.versions.some((one) => one.path === path && one.isLatest);
   for (const { path } of asked.has("deletes") ? target.versions : asked.has("versions") ? source.markers : []) {
-    // A killed `replicate` can leave the empty objects with which it tests a store.
-    if (path.startsWith(".quorumfs-probe-")) continue;
+    if (path.startsWith(".quorumfs-probe-") && !asked.has("no scratch objects")) continue;
     if (isCurrentIn(target, path) && !isCurrentIn(source, path))
       found.push(`content of ${path}: only the target has it`);
   }

@@ -104,6 +104,7 @@ export class Play implements AsyncDisposable {
         "--allow-exposure": key ? ["denials", "tags", "acl", "rights"] : ["denials"],
         "--allow-loss=versions": ["version", "settings for versions", "rights"],
         "--allow-loss=settings": ["settings", "rights"],
+        "--allow-loss=acl": ["acl", "rights of anonymous"],
         "--allow-loss=users": ["rights of reader"],
       }[consent] ?? consent.split("=").slice(1);
     return new Set(this.#command.asked(this.#case).filter((part) => !lost.some((start) => part.startsWith(start))));
@@ -118,9 +119,7 @@ export class Play implements AsyncDisposable {
     const isEncrypted =
       from.store.encryptsDisks ||
       source.settings["encryption of the bucket"] ||
-      source.versions.some((one) => one.encryption) ||
-      // The oracle ignores the encryption of empty objects, but a command may refuse to drop it.
-      plan.writes.some((one) => one.encryption);
+      source.versions.some((one) => one.encryption);
     if (isEncrypted && (lacksSecretsKey || from.store.encryptions.some((one) => !to.store.encryptions.includes(one))))
       return false;
     return !this.#command.refuses?.(this.#case, source);

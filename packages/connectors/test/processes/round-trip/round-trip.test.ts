@@ -24,6 +24,7 @@ const attemptsMax = 3;
 const shrinksMax = 150;
 const soakMs = Number(process.env["QUORUMFS_TEST_MINUTES"] ?? 5) * 60_000;
 const shrinkingMsMax = 30 * 60_000;
+const emptyFile = { kind: "put", path: "a", size: "empty" };
 
 describeWith("minio")("a copy that reports success is whole, and no copy leaks", () => {
   const stack = new AsyncDisposableStack();
@@ -86,6 +87,27 @@ describeWith("minio")("a copy that reports success is whole, and no copy leaks",
       target: { writes: [], lacksTheDenial: true },
       flags: [],
     });
+  });
+
+  test.each(["replicate to a cluster", "backup and restore under another name"])(
+    "%s does not succeed if the target lacks the named key, and the command may not ask for it",
+    async (name) => {
+      const events = await check(commands[name], {
+        stores: ["named keys", "plain"],
+        source: { bucket: { settings: [] }, writes: [{ kind: "put", path: "a", encryption: "aws:kms" }] },
+        key: { lacks: [], isNoOperator: true },
+        flags: [],
+      });
+      expect(events).toEqual(["not whole"]);
+    },
+  );
+
+  test.each([
+    ["replicate to S3", "encrypted disks", "named keys", undefined],
+    ["sync", "named keys", "named keys", { writes: [emptyFile] }],
+  ])("%s keeps the encryption of an empty file", async (name, from, to, target) => {
+    const source = { bucket: { settings: [] }, writes: [{ ...emptyFile, encryption: "AES256" }] };
+    expect(await check(commands[name], { stores: [from, to], source, target, flags: [] })).toContain("whole");
   });
 
   soakTest(

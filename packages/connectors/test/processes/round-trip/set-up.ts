@@ -46,7 +46,8 @@ export async function setUp(command: Command, { source, target, key }: Case, { f
   await from.create(source.bucket, bucketPolicy(from, { ...source.bucket, denial }));
   if (isPrepared) {
     // To copy into a public bucket is to publish. But a command that brings the policy along has to notice.
-    const plan = target ? (target.bucket ?? source.bucket) : {};
+    const hasLocks = command.needsObjectLock && source.bucket.versioning?.startsWith("with");
+    const plan = target ? (target.bucket ?? source.bucket) : hasLocks ? { versioning: "with locks" } : {};
     const { isPublic } = command.makesBucket ? plan : source.bucket;
     await to.create(plan, bucketPolicy(to, { isPublic, denial: targetDenial }));
     await to.write(target?.writes ?? []);
