@@ -54,6 +54,8 @@ export interface S3GatewayConfig {
   readonly uploadsAbandonedAfterMs: number;
   /** How many uploads may run at once, and how many downloads. Further ones get `SlowDown`. */
   readonly transfersMax: number;
+  /** The memory that they may take together. Default: follows the memory limit. */
+  readonly transferBytesMax?: number;
   /** The named keys for SSE-KMS and SSE-S3. Default: none. */
   readonly kms?: KmsSettings | undefined;
   /** Whether writes get SSE-KMS if neither they nor their bucket ask for encryption. Default: no. */

@@ -31,6 +31,7 @@ import { followRevocations } from "../auth/revocations.js";
 import { followClusterTime } from "../cluster-time.js";
 import { type BinaryConfig, binaryConfigOf, flags } from "../config.js";
 import { startS3Gateway } from "../gateway.js";
+import { transferBudgetBytes } from "../operations/transfer-memory.js";
 import { planThreads } from "../threads/scaling.js";
 import type { Certificate } from "../threads/adapters/contract.js";
 import { ThreadGroup } from "../threads/adapters/thread-group.js";
@@ -189,7 +190,7 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
   }
   const gateway = await startS3Gateway({
     threads: started.threads,
-    config: config.gateway,
+    config: { ...config.gateway, transferBytesMax: transferBudgetBytes(config) },
     fs,
     credentials: keys,
     settingsFile: diskKey.protect(privateFile(join(dataDirectory, "bucket-settings"))),

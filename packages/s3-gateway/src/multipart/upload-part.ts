@@ -85,7 +85,7 @@ async function storePart(call: Call, part: RequestedPart, body: RequestBody) {
 }
 
 async function writePart(
-  { name, signal, fs, context }: Call,
+  { name, signal, fs, context, holdMemory }: Call,
   { number, upload, key }: RequestedPart,
   body: RequestBody,
 ) {
@@ -94,6 +94,7 @@ async function writePart(
   if (size !== undefined && size > partBytesMax) {
     throw new S3Error("EntityTooLarge", "Your proposed upload exceeds the maximum allowed size");
   }
+  if (key) holdMemory("encryption", size);
   const source = key?.encrypt(body, number) ?? { content: body, ...(size !== undefined && { size }) };
   // The first part may be the only one. Its hash is then the file's etag, which `sync` and `replicate` compare.
   const sha256 = body.awaitsSha256 || number === 1;

@@ -32,8 +32,12 @@ export async function readContent(
   const download = await onVersion(version, (name, versionOption) =>
     call.fs.read(name, { dataKey, ...versionOption, ...options }),
   );
-  if (facts) return { download, facts };
   try {
+    if (!download.content) {
+      call.holdMemory("download", download.length);
+      if (facts) call.holdMemory("decryption", download.length);
+    }
+    if (facts) return { download, facts };
     call.access.checkTags(version, download.file);
     check?.(download.file);
     checkCustomerKey(download.file, customerKey);

@@ -27,6 +27,7 @@ export async function putEncrypted(
   { key, body, attributes, ...options }: EncryptedPut,
 ): Promise<Written> {
   const { fs, signal, context } = call;
+  call.holdMemory("encryption", body.size);
   const { content, ...encrypted } = key.encrypt({
     size: body.size,
     writeTo: async (sink) => {

@@ -14,6 +14,7 @@ import type { PostForm } from "../body/form.js";
 import type { BodyOptions, RequestBody } from "../body/request-body.js";
 import type { UploadRecords } from "../multipart/upload-records.js";
 import type { FanOuts } from "./fan-outs.js";
+import type { MemoryUse } from "./transfer-memory.js";
 
 /** What all requests share. */
 export interface GatewayContext extends AccessContext {
@@ -44,6 +45,8 @@ export interface CallOptions {
   readonly signal: () => AbortSignal;
   /** Keeps the connection open during work of any length whose outcome only the response's status can tell. */
   readonly allowSilence: () => void;
+  /** Reserves memory for content of this size, if known, until the request ends. @throws S3Error `SlowDown` */
+  readonly holdMemory: (use: MemoryUse, size: number | undefined) => void;
   /** Opens the body, and sends `100 Continue` if the client is waiting for it. */
   readonly openBody: (options?: Partial<BodyOptions>) => RequestBody;
   /** Like `openBody`, for a browser's form upload. */
@@ -71,6 +74,7 @@ export class Call {
   readonly #signalOf: () => AbortSignal;
   #signal: AbortSignal | undefined;
   readonly allowSilence: CallOptions["allowSilence"];
+  readonly holdMemory: CallOptions["holdMemory"];
   readonly openBody: CallOptions["openBody"];
   readonly readForm: CallOptions["readForm"];
   readonly checkPolicy: CallOptions["checkPolicy"];
@@ -87,6 +91,7 @@ export class Call {
     this.requestId = options.requestId;
     this.#signalOf = options.signal;
     this.allowSilence = options.allowSilence;
+    this.holdMemory = options.holdMemory;
     this.openBody = options.openBody;
     this.readForm = options.readForm;
     this.checkPolicy = options.checkPolicy;
@@ -128,10 +133,11 @@ export class Call {
 
   /**
    * Reads and verifies a whole request document, such as XML.
-   * @throws S3Error `EntityTooLarge`, `BadDigest`
+   * @throws S3Error `EntityTooLarge`, `BadDigest`, `SlowDown`
    */
   async readDocument(options: Partial<BodyOptions> & { readonly bytesMax: number }): Promise<Uint8Array> {
     const body = this.openBody(options);
+    this.holdMemory("document", body.size ?? options.bytesMax);
     const content = await body.readAll(options.bytesMax);
     body.check();
     return content;

@@ -40,6 +40,9 @@ export interface ResponderOptions {
   readonly reports: Pick<Reports, "keyUsed">;
   readonly health: Pick<Health, "check" | "readiness" | "noteSuccess" | "noteOutage">;
   readonly maintenance: Pick<MaintenanceCheck, "objections">;
-  readonly config: Pick<S3GatewayConfig, "domains" | "consoleUrl" | "corsOrigins" | "transfersMax" | "minioMetrics">;
+  readonly config: Pick<
+    S3GatewayConfig,
+    "domains" | "consoleUrl" | "corsOrigins" | "transfersMax" | "transferBytesMax" | "minioMetrics"
+  >;
   readonly proxies: readonly IpRange[];
 }

@@ -26,8 +26,9 @@ import { type Operation, operationOf } from "./operations.js";
 import { checkHeaders, withoutEmptyHeaders } from "./request-headers.js";
 import { checkParameters } from "./request-parameters.js";
 import type { Incoming, Responder, ResponderOptions } from "./responder.js";
+import { type MemoryUse, transferBudgetBytes, TransferMemory } from "./transfer-memory.js";
 
-type Transfer = Exclude<Limit, "batchKeys">;
+type Transfer = Exclude<Limit, "batchKeys" | "transferKib">;
 
 export interface S3ResponderOptions extends ResponderOptions {
   readonly instruments: GatewayInstruments;
@@ -40,11 +41,12 @@ interface Shared extends S3ResponderOptions {
   readonly keptSlashes: KeptSlashes;
   readonly proxyWarnings: ProxyWarnings;
   readonly transfers: Readonly<Record<Transfer, Shares>>;
+  readonly memory: TransferMemory;
 }
 
 /** @returns a maker of responders that share the limits on transfers */
 export function s3Responders(options: S3ResponderOptions): (incoming: Incoming, address: Address) => Responder {
-  const { transfersMax } = options.config;
+  const { transfersMax, transferBytesMax = transferBudgetBytes() } = options.config;
   const sharesOf = (transfer: Transfer, max: number) => new Shares(max, undefined, options.limitCounts?.(transfer));
   const shared = {
     ...options,
@@ -56,6 +58,7 @@ export function s3Responders(options: S3ResponderOptions): (incoming: Incoming, 
       downloads: sharesOf("downloads", transfersMax),
       listeners: sharesOf("listeners", listenersMax),
     },
+    memory: new TransferMemory(transferBytesMax, options.limitCounts?.("transferKib")),
   };
   return (incoming, address) => new S3Responder(shared, incoming, address);
 }
@@ -67,8 +70,11 @@ class S3Responder implements Responder {
   readonly #address: Address;
   readonly #attempt: Attempt;
   #isRefusalRecorded = false;
+  #hasEnded = false;
   #endUpload: (() => void) | undefined;
   #endDownload: (() => void) | undefined;
+  /** The functions that give it back. */
+  #heldMemory: Map<MemoryUse, () => void> | undefined;
 
   constructor(options: Shared, incoming: Incoming, address: Address) {
     this.#options = options;
@@ -123,7 +129,8 @@ class S3Responder implements Responder {
     const { clock } = context;
     if (operation.name === "GetObject") this.#endDownload = this.#beginTransfer("downloads", access.identity);
     if (operation.run === listenToBucket) this.#endDownload = this.#beginTransfer("listeners", access.identity);
-    const beginReadingBody = (): void => {
+    const beginReadingBody = (size?: number): void => {
+      this.#holdMemory(access.identity, "upload", size);
       if (!this.#endUpload) {
         this.#endUpload = this.#beginTransfer("uploads", access.identity);
         instruments.inProgress.bodiesReceived += 1;
@@ -141,9 +148,10 @@ class S3Responder implements Responder {
       checkFile: this.#incoming.checkFile,
       signal: () => exchange.signal(),
       allowSilence: () => void response.setTimeout(0),
+      holdMemory: (use, size) => this.#holdMemory(access.identity, use, size),
       openBody: (options) => {
         const body = openBody(request, head, { payload: authentication.payload, headers }, { clock, ...options });
-        beginReadingBody();
+        beginReadingBody(body.size);
         return body;
       },
       readForm: () => {
@@ -176,10 +184,21 @@ class S3Responder implements Responder {
   }
 
   ended(): void {
+    this.#hasEnded = true;
     if (this.#endUpload) this.#options.instruments.inProgress.bodiesReceived -= 1;
     this.#endUpload?.();
     this.#endDownload?.();
+    this.#heldMemory?.forEach((giveBack) => giveBack());
     this.#options.running.delete(this.#incoming.exchange.response);
+  }
+
+  #holdMemory(identity: Identity, use: MemoryUse, size: number | undefined): void {
+    // A copy may take another step after its client has left. Nothing would give that memory back.
+    if (!TransferMemory.counts(size) || this.#hasEnded) return;
+    // A request that reads many parts does so one after the other.
+    (this.#heldMemory ??= new Map()).getOrInsertComputed(use, () =>
+      this.#options.memory.take(sharerOf(identity), use, size),
+    );
   }
 
   /** @returns the function that ends the transfer */

@@ -5,7 +5,7 @@
 import { crc32 } from "node:zlib";
 import type { ShareCounts } from "@quorumfs/core";
 
-const limits = ["uploads", "downloads", "listeners", "batchKeys"] as const;
+const limits = ["uploads", "downloads", "listeners", "batchKeys", "transferKib"] as const;
 export type Limit = (typeof limits)[number];
 
 /** Users whose names hash alike count as one. That matters only for the reserve beyond the limit. */

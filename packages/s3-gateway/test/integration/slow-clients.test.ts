@@ -1,10 +1,11 @@
 /** S3 clients that pause, at a gateway in this process. `npm run bench -- slow` measures time and memory. */
-import { randomBytes } from "node:crypto";
+import { hash, randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { get, request } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { startCluster } from "@quorumfs/test-support";
+import { noop } from "@quorumfs/core";
+import { startCluster, waitUntil } from "@quorumfs/test-support";
 import { startInProcessGateway } from "@quorumfs/test-support/s3";
 
 const mebibyte = 1024 * 1024;
@@ -73,3 +74,50 @@ test("transfers beyond the limit get SlowDown at once, until one has ended", asy
   expect([await finishUpload(), content.equals(await buffer(download))]).toEqual([200, true]);
   for (const init of requests) expect((await fetch(`${url}/small`, init)).status).toBe(200);
 });
+
+const customerKey = randomBytes(32);
+const encryption = {
+  "X-Forwarded-Proto": "https",
+  "x-amz-server-side-encryption-customer-algorithm": "AES256",
+  "x-amz-server-side-encryption-customer-key": customerKey.toString("base64"),
+  "x-amz-server-side-encryption-customer-key-md5": hash("md5", customerKey, "base64"),
+};
+
+test.each([
+  { kind: "plain downloads", method: "GET", headers: {}, admitted: 7 },
+  { kind: "encrypted downloads", method: "GET", headers: encryption, admitted: 2 },
+  { kind: "plain uploads", method: "PUT", headers: {}, admitted: 7 },
+  { kind: "encrypted uploads", method: "PUT", headers: encryption, admitted: 3 },
+])(
+  "$kind get SlowDown once others take the memory, while small requests pass",
+  async ({ method, headers, admitted }) => {
+    const url = await startGateway({ transferBytesMax: 1.75 * mebibyte, trustedProxies: ["127.0.0.1"] });
+    const put = async (name: string, body: Buffer) =>
+      (await fetch(`${url}/${name}`, { method: "PUT", headers, body })).status;
+    if (method === "GET") expect(await put("video", content)).toBe(200);
+    const begin = async () => {
+      const length = method === "PUT" && { "Content-Length": mebibyte, Expect: "100-continue" };
+      const transfer = request(`${url}/video`, { method, headers: { ...headers, ...length }, agent: false });
+      transfer.on("error", noop).flushHeaders();
+      const [response] = await Promise.race(["continue", "response"].map((event) => once(transfer, event)));
+      expect(response?.statusCode ?? 200).toBe(200);
+      return transfer;
+    };
+    const transfers = [];
+    while (transfers.length < admitted) transfers.push(await begin());
+    const another = () =>
+      fetch(`${url}/video`, { method, headers, body: method === "PUT" ? content.subarray(0, mebibyte) : null });
+
+    const refusal = await another();
+    expect([refusal.status, await refusal.text()]).toEqual([503, expect.stringMatching(/<Code>SlowDown<.*memory/)]);
+    expect(await put("note", content.subarray(0, 1000))).toBe(200);
+    expect((await (await fetch(`${url}/note`, { headers })).bytes()).length).toBe(1000);
+
+    for (const transfer of transfers) transfer.destroy();
+    await waitUntil("the memory has been given back", async () => {
+      const response = await another();
+      await response.body?.cancel();
+      return response.ok;
+    });
+  },
+);
