@@ -104,17 +104,18 @@ export class GroupCommit {
   }
 
   #fail(cause: unknown): void {
-    const reason = cause instanceof Error ? cause.message : String(cause);
-    const error = new QuorumError({
-      code: "unavailable",
-      message: `the disk refused a write (${reason}); the process acknowledges nothing more until it is restarted`,
-      cause,
-    });
+    const error = writeFailureOf(cause);
     this.#failure = error;
     this.#isApplying = false;
     for (const group of this.#groups.splice(0)) group.reject(error);
     this.#applyNext();
   }
+}
+
+export function writeFailureOf(cause: unknown): QuorumError {
+  const reason = cause instanceof Error ? cause.message : String(cause);
+  const message = `the disk refused a write (${reason}); the process acknowledges nothing more until it is restarted`;
+  return new QuorumError({ code: "unavailable", message, cause });
 }
 
 function newGroup(): Group {

@@ -27,7 +27,7 @@ const lockTableBytes = 12 * 1024;
 /** For the pages on the way to a transaction's rows. */
 export const transactionBytesMin = 256 * 1024;
 
-export const volumeIsFull = "its volume is full; make room on it";
+const volumeIsFull = "its volume is full; make room on it";
 
 /** Each row may lie in a leaf of its own. */
 const rowBytes = 4096;
@@ -60,11 +60,16 @@ export function checkRoomToOverwrite(
   throw new QuorumError({ code: "resource_exhausted", message: volumeIsFull });
 }
 
-/** Whether a write has failed for lack of room. LMDB's codes are numbers, and it reports a partial write as EIO. */
-export function isForLackOfRoom(error: unknown, directory: string): boolean {
+/** Why a write has failed, in words. LMDB's codes are numbers, and it reports a partial write as EIO. */
+export function writeFailureText(error: unknown, directory: string): string {
   const code = error instanceof Error && "code" in error ? error.code : undefined;
-  if (code === constants.errno.EIO) return volumeSpace(directory).freeBytes < transactionBytesMin;
-  return code === "ENOSPC" || code === constants.errno.ENOSPC;
+  if (code === "ENOSPC" || code === constants.errno.ENOSPC) return volumeIsFull;
+  if (code !== constants.errno.EIO) return QuorumError.from(error).message;
+  // The program that has filled the volume may have deleted its file again.
+  const isFull = volumeSpace(directory).freeBytes < transactionBytesMin;
+  return isFull
+    ? volumeIsFull
+    : "its volume was full for a moment, or the disk is failing; the kernel's log tells which";
 }
 
 /**

@@ -22,7 +22,7 @@ import { isUnreadable } from "../content/system-error.js";
 import type { DataKeys } from "../encryption/data-keys.js";
 import type { FrameCipher } from "../encryption/frame-cipher.js";
 import type { Rewritable, RewriteStep } from "../encryption/rewrite-step.js";
-import { GroupCommit } from "../group-commit.js";
+import { GroupCommit, writeFailureOf } from "../group-commit.js";
 import { encodeFrame, encryptFrame, frameBytes } from "../journal/frame.js";
 import { Layer } from "../journal/layer.js";
 import { LayeredTable } from "../journal/layered-table.js";
@@ -31,7 +31,7 @@ import { SealedTable } from "../sealed-table.js";
 import { HoleBallast } from "./hole-ballast.js";
 import { JournalFile, type JournalOptions, segmentBytes } from "./journal-file.js";
 import { appliedWrite, drainedWrite, replay, type ReplayResult, writesOf } from "./journal-replay.js";
-import { bytesOfRows, isForLackOfRoom, transactionBytesMin, volumeIsFull } from "./lmdb-copy-on-write.js";
+import { bytesOfRows, transactionBytesMin, writeFailureText } from "./lmdb-copy-on-write.js";
 import { type DamageOptions, isDamage, type LmdbWrite, type Tables } from "./lmdb-tables.js";
 import { openTables } from "./open-tables.js";
 import { resumeRebuild, resumeRebuildInPlace } from "./rebuild-store.js";
@@ -119,10 +119,9 @@ export function openLmdbDisk(options: LmdbDiskOptions): Disk & Rewritable {
     void tables?.close();
     unlock();
     if (error instanceof QuorumError) throw error;
-    const reason = isForLackOfRoom(error, directory) ? volumeIsFull : QuorumError.from(error).message;
     throw new QuorumError({
       code: isDamage(error) || isUnreadable(error) ? "corrupt" : "unavailable",
-      message: `cannot open the store in ${directory}: ${reason}`,
+      message: `cannot open the store in ${directory}: ${writeFailureText(error, directory)}`,
       cause: error,
     });
   }
@@ -338,7 +337,9 @@ class JournaledDisk implements Disk, Rewritable {
         return;
       } catch (thrown) {
         // Only a refusal has this code. After a write that has failed, nobody knows what the disk holds.
-        if (!(thrown instanceof QuorumError) || thrown.code !== "resource_exhausted" || this.#closing) throw thrown;
+        if (!(thrown instanceof QuorumError))
+          throw new Error(writeFailureText(thrown, this.#directory), { cause: thrown });
+        if (thrown.code !== "resource_exhausted" || this.#closing) throw thrown;
       }
       if (this.#backlogBytes === undefined) {
         this.#log?.warn("store.waiting-for-room", { directory: this.#directory });
@@ -355,10 +356,4 @@ class JournaledDisk implements Disk, Rewritable {
     const layers = this.#checkpointLayer ? [this.#activeLayer, this.#checkpointLayer] : [this.#activeLayer];
     this.#layers = layers.filter((layer) => !layer.isEmpty);
   }
-}
-
-function writeFailureOf(error: unknown): QuorumError {
-  const reason = error instanceof Error ? error.message : String(error);
-  const message = `the disk refused a write (${reason}); the process acknowledges nothing more until it is restarted`;
-  return new QuorumError({ code: "unavailable", message, cause: error });
 }

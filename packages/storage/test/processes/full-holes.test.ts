@@ -1,5 +1,5 @@
-/** A store with holes, on a volume that another program has filled. */
-import { appendFileSync, rmSync, statSync } from "node:fs";
+/** A store, mostly with holes, on a volume that another program has filled. */
+import { appendFileSync, rmSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
@@ -61,4 +61,40 @@ testOnVolume.each([
     }
   },
   300_000,
+);
+
+testOnVolume(
+  "a store whose tables cannot grow blames the full volume, although LMDB reports an I/O error",
+  async () => {
+    const volume = smallVolume({ bytes: 16 * mib });
+    const [directory, other] = [join(volume.path, "store"), join(volume.path, "other")];
+    let disk = openLmdbDisk({ directory });
+    const write = (index: number, bytes: number) =>
+      disk.commit([{ table: disk.table("rows"), key: keyOf(index), value: Buffer.alloc(bytes, 1) }]);
+    try {
+      // The journal gets its blocks now, so that only the tables lack room.
+      await write(0, mib);
+      await disk.close();
+      disk = openLmdbDisk({ directory, settleMs: 10 });
+      expect(() => appendFileSync(other, Buffer.alloc(16 * mib))).toThrow("ENOSPC");
+      truncateSync(other, statSync(other).size - 128 * 1024);
+      await write(1, mib / 2);
+      let failure: Error;
+      await waitUntil("the checkpoint has failed", () =>
+        disk.commit([]).then(
+          () => false,
+          (error) => (failure = error),
+        ),
+      );
+      expect(failure.message).toContain("the disk refused a write (its volume is full; make room on it)");
+
+      await disk.close();
+      rmSync(other);
+      disk = openLmdbDisk({ directory });
+      expect(disk.table("rows").get(keyOf(1))).toHaveLength(mib / 2);
+    } finally {
+      await disk.close();
+      volume.remove();
+    }
+  },
 );
