@@ -14,8 +14,8 @@ rule_files:
 
 scrape_configs:
   - job_name: quorumfs
-    # Every process of the cluster, with labels process, node and zone. While the SuperNode is down, the last known
-    # targets stay.
+    # Any one SuperNode names all SuperNodes and DataNodes, with labels process, node and zone. While it is down, the
+    # last known targets stay.
     http_sd_configs:
       - url: https://localhost:7080/metrics/targets
         refresh_interval: 15s

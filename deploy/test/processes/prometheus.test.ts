@@ -1,12 +1,14 @@
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { statfsSync } from "node:fs";
+import { statfsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { connect } from "@quorumfs/client";
+import { connect, logIn } from "@quorumfs/client";
 import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { binary, clone, type Cluster, Program, startCluster, waitUntil } from "@quorumfs/test-support";
-import { describeIf } from "@quorumfs/test-support/needs";
+import { ClusterSecret } from "@quorumfs/security";
+import { binary, clone, type Cluster, localPorts, Program, startCluster, waitUntil } from "@quorumfs/test-support";
+import { describeIf, testOnLinux } from "@quorumfs/test-support/needs";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { alertName } from "../../src/alert-rules.js";
 import { alerts } from "../../src/alerts.js";
@@ -152,6 +154,61 @@ describeWithPrometheus(`Prometheus ${major} scraping a real cluster`, () => {
       const samples = await prometheus.query(down);
       return samples.length === 1 && samples[0]?.labels["node"] === "2";
     });
+  });
+});
+
+describeWithPrometheus(`Prometheus ${major} with prometheus-tls.yml`, () => {
+  testOnLinux("finds all of three machines through one, and the leader after that one has stopped", async () => {
+    await using cleanup = new AsyncDisposableStack();
+    const directory = await temporaryDirectory("quorumfs-observe-");
+    cleanup.defer(() => directory.remove());
+    const file = (name: string, text: string): string => {
+      writeFileSync(join(directory.path, name), text, { mode: 0o600 });
+      return join(directory.path, name);
+    };
+    const secretFile = file("secret", ClusterSecret.generate(systemRandom()));
+    const port = await localPorts(182);
+    const hosts = ["127.0.0.1", "127.0.0.2", "127.0.0.3"];
+    const shared = [
+      `--port=${port}`,
+      `--s3-port=${port + 181}`,
+      `--peers=${hosts.join()}`,
+      `--secret-file=${secretFile}`,
+    ];
+    const servers = hosts.map((one) =>
+      cleanup.use(
+        new Program(binary("server"), [...shared, `--host=${one}`, `--data-dir=${join(directory.path, one)}`]),
+      ),
+    );
+    await Promise.all(servers.map((server) => server.said(/^ready /m)));
+
+    const login = await logIn(`${host}:${port}`, ClusterSecret.read(secretFile).key);
+    await using admin = await connect({ endpoints: [`${host}:${port}`], login });
+    const secretKey = randomBytes(20).toString("hex");
+    await admin.keys.create("prometheus", { allow: ["observe:*"], accessKey: "prometheus", secretKey });
+    await waitUntil("three SuperNodes vote", async () => {
+      const all = await admin.superNodes.list();
+      return all.filter(({ role, state }) => role === "voter" && state === "up").length === 3;
+    });
+    const configuration = readText("deploy/prometheus/prometheus-tls.yml")
+      .replace("localhost:7080", `localhost:${port + 80}`)
+      .replaceAll("ca_file: quorumfs-authority.pem", `ca_file: ${file("authority.pem", login.authority)}`)
+      .replace("password_file: quorumfs-secret", `password_file: ${file("password", secretKey)}`)
+      .replace("targets: []", `targets: ${JSON.stringify(hosts.map((one) => `${one}:${port + 180}`))}`)
+      .replace("- alerts.yml", `- ${clone}deploy/prometheus/alerts.yml`)
+      .replaceAll(/(interval: )\d+s/g, "$11s");
+    await using prometheus = await Prometheus.start(programs.prometheus, configuration);
+    const expectWatched = (machines: number) =>
+      waitUntil(`${machines} machines are scraped, with the leader`, async () => {
+        const up = await prometheus.query("count by (process) (up == 1)");
+        expect(up.map(({ value }) => value)).toEqual([machines, machines, machines]);
+        expect(await prometheus.query(alerts.find(({ name }) => name === "NoLeader").expr)).toEqual([]);
+        expect(await prometheus.query("quorumfs_supernode_partitions_unreadable")).toMatchObject([{ value: 0 }]);
+        return true;
+      });
+    await expectWatched(3);
+    await servers[0].stop();
+    await expectWatched(2);
   });
 });
 

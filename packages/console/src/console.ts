@@ -41,6 +41,8 @@ export interface ConsoleOptions {
   readonly config: ConsoleConfig;
   /** `host:port` of the cluster's SuperNodes. */
   readonly endpoints: readonly string[];
+  /** Its own SuperNode's port, if the console listens wherever that does. Prometheus then learns of the others too. */
+  readonly superNodePort?: number | undefined;
   /** The SuperNode's own network. With `security` it has every right, so it never reads a file for anybody. */
   readonly network: Network;
   /** Set for a cluster with TLS. */
@@ -121,6 +123,7 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
   }
   const { metrics, targets } = metricsHandlers({
     registries: options.metrics,
+    superNodePort: options.superNodePort,
     connection,
   });
   // Routes outside `/api/`, which need no login. `openRoutes` names those within `/api/` that need none.

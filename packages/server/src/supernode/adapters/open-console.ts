@@ -4,7 +4,7 @@
  */
 import { hostname } from "node:os";
 import { checkConsoleConfig, type Console, type ConsoleOptions, startConsole } from "@quorumfs/console";
-import { addressOf, type Clock, isWildcard, type Log } from "@quorumfs/core";
+import { addressOf, type Clock, isWildcard, type Log, splitAddress } from "@quorumfs/core";
 import { type CertificateFromFiles, servedCertificates } from "@quorumfs/platform";
 import { type ClusterSecret, openKeyService, vouchForAddress } from "@quorumfs/security";
 import { isLoopback } from "@quorumfs/service/http";
@@ -50,10 +50,12 @@ export async function openConsole(settings: ConsoleSettings, ports: ConsolePorts
   const { address, clusterId, security, secret, certificate, metrics, print, ...rest } = ports;
   processMetrics(metrics, { process: "quorumfs-supernode", version: rest.version });
   const { kms, encryptsByDefault } = settings;
+  const { host, port } = splitAddress(address);
   const options = {
     ...rest,
     config: consoleConfig(settings),
     endpoints: [reachable(address)],
+    superNodePort: isWildcard(settings.host) || settings.host === host ? port : undefined,
     security: security && {
       clusterId,
       hasSecret: secret !== undefined,
