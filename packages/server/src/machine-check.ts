@@ -6,7 +6,14 @@ import type { askGateway } from "@quorumfs/service/http";
 import type { ClusterAccess } from "./cluster-access.js";
 import { endpointsOf, type ServerConfig } from "./config.js";
 import type { Role } from "./flags.js";
-import { dataNodeObstacle, peerObstacle, readinessObstacle, runsOnMachine, shortTimeout } from "./readiness.js";
+import {
+  type DataNodeTrouble,
+  dataNodeTrouble,
+  peerObstacle,
+  readinessObstacle,
+  runsOnMachine,
+  shortTimeout,
+} from "./readiness.js";
 import type { Roles } from "./roles.js";
 
 /** A phrase that completes "waiting for ..."; undefined if there is nothing to wait for. */
@@ -52,9 +59,9 @@ export class MachineCheck {
   }
 
   /** Needs no SuperNode. Never rejects. */
-  async dataNodes(): Promise<Obstacle> {
+  async dataNodes(): Promise<DataNodeTrouble | undefined> {
     const cluster = await this.#options.access.client().catch(noop);
-    return cluster && this.#runs("datanode") ? dataNodeObstacle(cluster, this.#dataNodeIds) : undefined;
+    return cluster && this.#runs("datanode") ? dataNodeTrouble(cluster, this.#dataNodeIds) : undefined;
   }
 
   /** Never rejects. */

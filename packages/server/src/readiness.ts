@@ -84,12 +84,22 @@ export function peerObstacle({ nodes }: ClusterStatus, self: Peer, wallMs: numbe
   return obstacles.length > 0 ? `its peers: ${obstacles.join("; ")}` : undefined;
 }
 
+export interface DataNodeTrouble {
+  /** A phrase that completes "waiting for ...". */
+  readonly what: string;
+  /** One of them has merely not answered, and may be only slow. */
+  readonly isSilence: boolean;
+}
+
 /**
  * Asks the machine's own DataNodes, and needs no SuperNode. While one of several works, the machine is still of use.
  *
- * @returns a phrase that completes "waiting for ..."; undefined if one of them works
+ * @returns undefined if one of them works
  */
-export async function dataNodeObstacle(cluster: QuorumFs, nodes: readonly number[]): Promise<string | undefined> {
+export async function dataNodeTrouble(
+  cluster: QuorumFs,
+  nodes: readonly number[],
+): Promise<DataNodeTrouble | undefined> {
   // One call each, since a call fails as a whole if one of its nodes has left the cluster.
   const askOnce = (node: number, call: OperationOptions) =>
     cluster.checkup.health({ ...call, nodes: [node] }).catch(() => []);
@@ -100,10 +110,11 @@ export async function dataNodeObstacle(cluster: QuorumFs, nodes: readonly number
   };
   const answers = (await Promise.all(nodes.map(ask))).flat();
   // If all have left, others may have taken their places, and those have to catch up.
-  if (answers.length === 0) return nodes.length > 0 ? "its DataNodes to join" : undefined;
+  if (answers.length === 0) return nodes.length > 0 ? { what: "its DataNodes to join", isSilence: false } : undefined;
   // A node that refuses the key of the secret, as while that is being changed, does answer.
   const reasons = answers.flatMap(({ fault, error }) => fault ?? (error?.code === "unavailable" ? error.message : []));
-  return reasons.length === answers.length ? `its DataNodes: ${reasons.join("; ")}` : undefined;
+  if (reasons.length < answers.length) return undefined;
+  return { what: `its DataNodes: ${reasons.join("; ")}`, isSilence: answers.some(({ error }) => error) };
 }
 
 /** It has all records. The chunks that it lacks may be only on machines that are down, and it serves all other files. */

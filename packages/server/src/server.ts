@@ -34,6 +34,8 @@ const confirmAfterMs = 1000;
 /** After this long, a SuperNode that is still starting is asked all the same, so that the log says what it lacks. */
 const ownSuperNodeWaitMs = 5000;
 const remindEveryMs = 30_000;
+/** DataNodes that stay silent for this long after a failed probe have missed writes, and are not merely busy. */
+const silenceMsMax = 15_000;
 
 export class Server {
   readonly #options: ServerOptions & DutyOptions;
@@ -47,6 +49,8 @@ export class Server {
   /** Undefined once the machine has caught up. */
   #waitingFor: Obstacle = "its start";
   #loggedAtMs = 0;
+  /** Since when all probes of its DataNodes have failed. */
+  #failingSinceMs: number | undefined;
   #hasBeenReady = false;
   #duties: Promise<void> | undefined;
 
@@ -106,7 +110,8 @@ export class Server {
 
   /**
    * What the machine is waiting for; undefined if it is ready. Once it has caught up, it is ready while its gateway is of
-   * use, whatever its peers and the SuperNodes do. It has to catch up again after a role or its disks have failed.
+   * use, whatever its peers and the SuperNodes do. It has to catch up again after a role or its disks have failed,
+   * but not after a short silence.
    */
   async waitingFor(): Promise<Obstacle> {
     if (this.#closing.signal.aborted) return "its processes to stop";
@@ -194,11 +199,19 @@ export class Server {
 
   async #checkHealth(): Promise<Obstacle> {
     const [ofGateway, ofDataNodes] = await Promise.all([this.#check.gateway(), this.#check.dataNodes()]);
-    if (ofDataNodes && this.#waitingFor === undefined) {
-      this.#reportWaitingFor(ofDataNodes);
+    if (!ofDataNodes) {
+      this.#failingSinceMs = undefined;
+      return ofGateway;
+    }
+    const nowMs = this.#options.clock.nowMs();
+    this.#failingSinceMs ??= nowMs;
+    const mustCatchUp = !ofDataNodes.isSilence || nowMs - this.#failingSinceMs >= silenceMsMax;
+    if (mustCatchUp && this.#waitingFor === undefined) {
+      this.#failingSinceMs = undefined;
+      this.#reportWaitingFor(ofDataNodes.what);
       this.#changes.announce();
     }
-    return ofDataNodes ?? ofGateway;
+    return ofDataNodes.what;
   }
 
   /** Repeats a step until it meets no obstacle, and does so at once when a role changes. @throws if the server closes */
@@ -219,9 +232,14 @@ export class Server {
 
   #reportWaitingFor(what: string): void {
     const { clock, log } = this.#options;
-    if (what === this.#waitingFor && clock.nowMs() - this.#loggedAtMs < remindEveryMs) return;
+    const isNews = withoutCountdown(what) !== withoutCountdown(this.#waitingFor);
     this.#waitingFor = what;
+    if (!isNews && clock.nowMs() - this.#loggedAtMs < remindEveryMs) return;
     this.#loggedAtMs = clock.nowMs();
     log.info("server.waiting", { for: what });
   }
+}
+
+function withoutCountdown(obstacle: Obstacle): Obstacle {
+  return obstacle?.replaceAll(/\b\d+ s\b/g, "");
 }

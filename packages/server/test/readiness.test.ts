@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { dataNodeObstacle, peerObstacle, readinessObstacle } from "../src/readiness.js";
+import { dataNodeTrouble, peerObstacle, readinessObstacle } from "../src/readiness.js";
 
 const inSync = { sync: { state: "in_sync", joiningPartitions: 0 }, coding: {} };
 const lacksChunks = { sync: { state: "catching_up", behindChunks: 2, behindRecords: 0, joiningPartitions: 0 } };
@@ -65,7 +65,7 @@ test("a machine stays ready when one of its DataNodes leaves the cluster, while 
       if (!members.has(node)) throw new Error(`there is no DataNode ${node}`);
       return { node, ...members.get(node) };
     });
-  const obstacleOf = (...nodes) => dataNodeObstacle({ checkup: { health } }, nodes);
+  const obstacleOf = async (...nodes) => (await dataNodeTrouble({ checkup: { health } }, nodes))?.what;
   expect(await obstacleOf(1, 2, 3)).toBeUndefined();
   expect(await obstacleOf(2, 3)).toContain("its disk hangs");
   expect(await obstacleOf(3)).toContain("to join");
@@ -86,7 +86,7 @@ test("a lost connection to its own DataNode makes a machine unready only if the 
     node: 1,
     error: { code: "unavailable", message: "no answer to a ping", details: { mayHaveRun: true } },
   };
-  const obstacleAfter = (...answers) => dataNodeObstacle({ checkup: { health: async () => [answers.shift()] } }, [1]);
+  const obstacleAfter = (...answers) => dataNodeTrouble({ checkup: { health: async () => [answers.shift()] } }, [1]);
   expect(await obstacleAfter(lost, { node: 1 })).toBeUndefined();
-  expect(await obstacleAfter(lost, lost)).toContain("no answer to a ping");
+  expect(await obstacleAfter(lost, lost)).toEqual({ what: "its DataNodes: no answer to a ping", isSilence: true });
 });

@@ -15,7 +15,8 @@ function machine(values = {}, { isNew = true } = {}) {
   const clock = new VirtualClock();
   const config = serverConfigOf(withDefaults(flags, { host: "n1", buckets: ["app"], ...values }), { name: "n1" });
   const steps: string[] = [];
-  const world = { hasLeader: true, peers: [], gatewayFault: undefined };
+  const world = { hasLeader: true, peers: [], gatewayFault: undefined, health: {} };
+  const logged: string[] = [];
   const roles = {};
   const start = (role, place, launch) => {
     steps.push(`${role} starts: ${place}`);
@@ -37,7 +38,7 @@ function machine(values = {}, { isNew = true } = {}) {
     buckets: { list: async () => [], create: async (name) => steps.push(`${name} is created`) },
     security: { createJoinToken: async () => ({ token: "token" }) },
     superNodes: { known: () => ["n1:7000"], list: async () => [{ address: "n1:7000", state: "up" }] },
-    checkup: { health: async () => [{}] },
+    checkup: { health: async () => [world.health] },
   };
   const directory = {
     isEmpty: isNew,
@@ -61,9 +62,9 @@ function machine(values = {}, { isNew = true } = {}) {
     onReady: () => steps.push("ready"),
     clock,
     random: systemRandom(),
-    log: silentLog,
+    log: { ...silentLog, info: (event) => logged.push(event) },
   });
-  return { server, clock, steps, world, roles, directory };
+  return { server, clock, steps, world, roles, directory, node, logged };
 }
 
 async function readyMachine() {
@@ -95,6 +96,33 @@ test("a role that fails returns in a child, and getting ready again creates noth
   await clock.advance(3000);
   expect(await server.waitingFor()).toBeUndefined();
   expect(steps).toEqual(["datanode starts: child", "datanode serves"]);
+});
+
+test.each([
+  { trouble: "a short silence", health: { error: unavailable }, forMs: 10_000, isReady: true },
+  { trouble: "a long silence", health: { error: unavailable }, forMs: 20_000, isReady: false },
+  { trouble: "a fault of its disk", health: { fault: "its disk hangs" }, forMs: 2000, isReady: false },
+])("after $trouble, its DataNode need not catch up: $isReady", async ({ health, forMs, isReady }) => {
+  const { server, clock, world, node } = await readyMachine();
+  node.load.sync.state = "comparing";
+  world.health = health;
+  for (let ms = 0; ms < forMs; ms += 2000) {
+    expect(await server.waitingFor()).toContain("its DataNodes");
+    await clock.advance(2000);
+  }
+  world.health = {};
+  expect((await server.waitingFor()) === undefined).toBe(isReady);
+});
+
+test("a wait that counts down is logged only twice a minute", async () => {
+  const { server, clock, node, logged } = machine({}, { isNew: false });
+  node.wait = { awaited: "DataNode 2", endsInMs: 60_000 };
+  void server.run();
+  await clock.advance(2000);
+  logged.length = 0;
+  while ((node.wait.endsInMs -= 1000) > 20_000) await clock.advance(1000);
+  expect(await server.waitingFor()).toContain("within 21 s");
+  expect(logged).toEqual(["server.waiting"]);
 });
 
 test("a role whose process cannot even be spawned is tried again, while the others go on", async () => {
