@@ -7,6 +7,7 @@ import {
   type Log,
   type Network,
   type NodeId,
+  type PortProbe,
   type Random,
   type Route,
   Semaphore,
@@ -132,6 +133,7 @@ export interface LeaderOptions {
   readonly gauges: Pick<Metrics, "gauge">;
   readonly instruments: SuperNodeInstruments;
   readonly processFacts?: () => ProcessFacts;
+  readonly probePort?: PortProbe;
   readonly measureVolumes?: () => Promise<VolumeMeasurement[]>;
   readonly network: Network;
   /** From `startRenewalGrace`, which outlasts a term. */
@@ -234,7 +236,14 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const requests = new RequestLog({ state, disk, log });
   const relayOf = (node: NodeId) => term.group?.members.find(({ id }) => id === heartbeats.relayOf(node))?.address;
   const dataNodes = new DataNodes({ network, state, clock, version, hasTls, relayOf });
-  const silentNodes = new SilentNodes({ state, dataNodes, clock, stopping: stopping.signal });
+  const silentNodes = new SilentNodes({
+    state,
+    dataNodes,
+    heartbeats,
+    probePort: options.probePort,
+    clock,
+    stopping: stopping.signal,
+  });
   const queries = new StateQueries({ state, dataNodes, initialNodes, instruments, clock });
   const settingsOf = (bucket: Bucket) => parsedSettingsOf(bucket, { state, log });
   // A change of the keys counts as one of the view, so that the DataNodes notice a store that lacks it.

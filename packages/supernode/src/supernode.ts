@@ -8,6 +8,7 @@ import {
   type Log,
   type Network,
   Notifier,
+  type PortProbe,
   QuorumError,
   type Random,
   type SiteLink,
@@ -61,6 +62,8 @@ export interface SuperNodeOptions {
   readonly metrics?: Metrics;
   /** Facts about its process and host. Omit if it does not have a process of its own. */
   readonly processFacts?: () => ProcessFacts;
+  /** Without it, the SuperNode may take a DataNode that has stopped for one that hangs. */
+  readonly probePort?: PortProbe;
   /** Without it, the SuperNode does not report what takes its space. */
   readonly measureVolumes?: () => Promise<VolumeMeasurement[]>;
   /** If undefined, the cluster has no TLS, and all callers have all rights. */

@@ -323,6 +323,10 @@ export class ClusterState {
     return this.#observations.get(id)?.wait;
   }
 
+  faultOf(id: NodeId): string | undefined {
+    return this.#observations.get(id)?.fault;
+  }
+
   /** What cannot be read or written, and what to do about it. */
   get diagnosis(): Diagnosis<Member> {
     return diagnose(this.cluster, this.seenMembers);
@@ -422,6 +426,13 @@ export class ClusterState {
     if (health === "up") this.#returnRevision = this.#nextRevision;
     else this.#unreached.delete(id);
     this.#observations.set(id, { ...before, health, sinceMs: wallMs, fault, load, wait });
+    this.#publish();
+  }
+
+  clearFault(id: NodeId): void {
+    const before = this.#observations.get(id);
+    if (before?.fault === undefined) return;
+    this.#observations.set(id, { ...before, fault: undefined });
     this.#publish();
   }
 

@@ -11,6 +11,7 @@ import {
   nodesText,
   type NodeWait,
   pause,
+  type PortProbe,
   refused,
   waitAdvice,
   waitText,
@@ -19,12 +20,15 @@ import { MaintenanceServiceService } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import type { Member } from "../cluster/member.js";
 import type { DataNodes } from "../state/data-nodes.js";
+import type { Heartbeats } from "./heartbeats.js";
 
 const askEveryMs = 1000;
 
 export interface SilentNodesOptions {
   readonly state: ClusterState;
   readonly dataNodes: Pick<DataNodes, "ask">;
+  readonly heartbeats: Pick<Heartbeats, "hasHeardFrom">;
+  readonly probePort: PortProbe | undefined;
   readonly clock: Clock;
   readonly stopping: CancelSignal;
 }
@@ -36,7 +40,7 @@ export class SilentNodes {
     this.#options = options;
   }
 
-  /** Keeps the nodes' waits in the cluster state up to date, until the leader stops. Never rejects. */
+  /** Keeps the nodes' waits and faults in the cluster state up to date, until the leader stops. Never rejects. */
   async watch(): Promise<void> {
     const { state, clock, stopping } = this.#options;
     while (!stopping.aborted) {
@@ -44,7 +48,7 @@ export class SilentNodes {
       if (this.#silent.length === 0) await state.changed.next(stopping);
       else {
         await pause(clock, askEveryMs, stopping);
-        await Promise.all(this.#silent.map(({ id }) => this.#askForWait(id)));
+        await Promise.all(this.#silent.flatMap((member) => [this.#askForWait(member.id), this.#checkFault(member)]));
       }
     }
   }
@@ -78,6 +82,17 @@ export class SilentNodes {
     const wait = awaited === undefined ? undefined : { awaited, endsInMs: waitEndsInMs };
     this.#options.state.setWait(node, wait);
     return wait;
+  }
+
+  /** A fault says that a node runs but does not work. One that has stopped while no SuperNode led could tell nobody. */
+  async #checkFault({ id, address }: Member): Promise<void> {
+    const { state, heartbeats, probePort } = this.#options;
+    if (!probePort || state.faultOf(id) === undefined) return;
+    const link = await probePort(address);
+    // Its machine may have been shut down since.
+    const isOff =
+      (link === "timed_out" || link === "no_route" || link === "unknown_name") && !heartbeats.hasHeardFrom(id);
+    if (link === "refused" || isOff) state.clearFault(id);
   }
 
   #ask<Response>(node: NodeId, method: Method<object, Response>): Promise<Response | undefined> {

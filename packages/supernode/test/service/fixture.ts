@@ -31,6 +31,7 @@ class CrashingDisk extends MemoryDisk {
 export class Fixture {
   /** For the next start. */
   keyHolder: Parameters<typeof startSuperNode>[0]["keyHolder"];
+  probePort: Parameters<typeof startSuperNode>[0]["probePort"];
   readonly clock = new VirtualClock();
   readonly network = new MemoryNetwork();
   readonly nodes: FakeDataNode[] = [];
@@ -54,7 +55,7 @@ export class Fixture {
     const { network, clock, disk, metrics } = this;
     const random = this.#random();
     const options = { config: this.#config, network, clock, disk, random, log, metrics, version: "1.2.3" };
-    this.#running = await startSuperNode({ ...options, keyHolder: this.keyHolder });
+    this.#running = await startSuperNode({ ...options, keyHolder: this.keyHolder, probePort: this.probePort });
     this.#channel = network.connect({ address: this.superNode.address, purpose: "control", identity: new Map() });
   }
 

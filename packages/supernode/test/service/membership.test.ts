@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from "@jest/globals";
+import { noop } from "@quorumfs/core";
 import {
   AdminServiceService,
   Cluster,
@@ -10,6 +11,7 @@ import {
   type WatchLayoutResponse,
 } from "@quorumfs/proto";
 import { settle } from "@quorumfs/test-support/fakes";
+import { SilentNodes } from "../../src/membership/silent-nodes.js";
 import { Fixture } from "./fixture.js";
 
 let fixture: Fixture;
@@ -104,6 +106,44 @@ describe("health", () => {
     fixture.node(2).reports = {};
     await fixture.clock.advance(600);
     expect(await nodeTwo()).toMatchObject({ state: 1, fault: undefined });
+  });
+
+  test.each([
+    { link: "refused", wasHeard: true, hangs: false },
+    { link: "timed_out", wasHeard: true, hangs: true },
+    { link: "refused", wasHeard: false, hangs: false },
+    { link: "timed_out", wasHeard: false, hangs: false },
+    { link: "silent", wasHeard: false, hangs: true },
+  ])("a silent DataNode has a fault only if it may still run: %j", async ({ link, wasHeard, hangs }) => {
+    let fault = "it has stopped answering";
+    const state = {
+      members: [{ id: 2, address: "n2:7001", role: "active" }],
+      ...{ healthOf: () => "down", setWait: noop, faultOf: () => fault, clearFault: () => (fault = undefined) },
+    };
+    const stopping = new AbortController();
+    const watching = new SilentNodes({
+      ...{ state, clock: fixture.clock, stopping: stopping.signal, probePort: async () => link },
+      dataNodes: { ask: async () => undefined },
+      heartbeats: { hasHeardFrom: () => wasHeard },
+    }).watch();
+    await fixture.clock.advance(1500);
+    stopping.abort();
+    await watching;
+    expect(fault !== undefined).toBe(hangs);
+  });
+
+  test("a DataNode that hangs has a fault until its process has ended", async () => {
+    let link = "silent";
+    fixture.probePort = async () => link;
+    await fixture.restart();
+    await fixture.reconnect();
+    await fixture.clock.advance(600);
+    fixture.node(2).freeze();
+    await fixture.clock.advance(10_000);
+    expect((await nodeTwo())?.fault).toContain("it has stopped answering");
+    link = "refused";
+    await fixture.clock.advance(10_000);
+    expect(await nodeTwo()).toMatchObject({ state: 3, fault: undefined });
   });
 
   test("a DataNode's claim to be in sync does not count before it knows that it was away, or while votes miss it", async () => {

@@ -22,7 +22,7 @@ import {
   releaseBallastIfFull,
   type Binary,
 } from "@quorumfs/service/process";
-import { grpcNetwork } from "@quorumfs/rpc";
+import { grpcNetwork, probePort } from "@quorumfs/rpc";
 import { ClusterSecret, openKeyService } from "@quorumfs/security";
 import { startSuperNode } from "@quorumfs/supernode";
 import { type BinaryConfig, binaryConfigOf, flags } from "@quorumfs/supernode/config";
@@ -153,6 +153,7 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
       disk,
       repair,
       processFacts,
+      probePort,
       measureVolumes: () => measureVolumes({ data: [dataDirectory], logs: config.logDirectory }),
       security: security && {
         tlsMode: security.tlsMode,
