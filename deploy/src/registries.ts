@@ -39,6 +39,7 @@ function superNodeRegistry(): Registry {
   declareReadings(metrics, {
     state: {
       members: [],
+      seenMembers: [],
       isOutdated: false,
       healthOf: () => "down",
       loadOf: () => undefined,

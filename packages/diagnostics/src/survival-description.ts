@@ -2,6 +2,7 @@ import type { ClusterStatus, Placement } from "@quorumfs/client";
 import {
   assignmentsOf,
   countText,
+  diagnose,
   formatBytes,
   membersOf,
   type Survival,
@@ -10,9 +11,10 @@ import {
 } from "@quorumfs/core";
 import { diskToleranceText } from "./disk-tolerance.js";
 
-/** What `status` and the console say that the cluster survives; undefined while that is unknown. */
+/** What `status` and the console say that the cluster survives; undefined while that is unknown, or files fail already. */
 export function survivalLine(status: ClusterStatus, placement: Placement): string | undefined {
   if (status.layout === undefined || status.outdated) return undefined;
+  if (diagnose(placement, status.nodes).outages.length > 0) return undefined;
   return diskToleranceText(status, placement) ?? survivalText(status, placement, survivalOf(placement, placement));
 }
 

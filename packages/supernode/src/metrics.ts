@@ -2,6 +2,7 @@
 import {
   assignmentsOf,
   type Clock,
+  conditionOfNode,
   type Disk,
   eventKinds,
   isMoving,
@@ -42,7 +43,7 @@ export interface SuperNodeReadings {
   readonly state: CodingReadings &
     Pick<
       ClusterState,
-      "members" | "healthOf" | "isOutdated" | "layout" | "targets" | "change" | "buckets" | "diagnosis"
+      "members" | "seenMembers" | "healthOf" | "isOutdated" | "layout" | "targets" | "change" | "buckets" | "diagnosis"
     >;
   readonly heartbeats: { readonly received: number };
   readonly events: {
@@ -181,11 +182,11 @@ export function declareAuthority(metrics: Gauges, expiresAtMs: number | undefine
 function declareNodes(metrics: Gauges, { state, heartbeats }: SuperNodeReadings): void {
   metrics.gauge({
     name: "quorumfs_supernode_nodes",
-    help: "DataNodes in the cluster, by state: up, suspect, or down.",
+    help: "DataNodes in the cluster, by state: up, suspect, waiting, or down.",
     labels: ["state"],
     read: () => {
-      const health = state.members.map(({ id }) => state.healthOf(id));
-      return (["up", "suspect", "down"] as const).map((name) => {
+      const health = state.seenMembers.map(conditionOfNode);
+      return (["up", "suspect", "waiting", "down"] as const).map((name) => {
         return { labels: { state: name }, value: health.filter((one) => one === name).length };
       });
     },

@@ -1,8 +1,8 @@
-import type { StopRisk, StopVerdict } from "@quorumfs/client";
-import { pause, QuorumError } from "@quorumfs/core";
+import type { NodeInfo, StopRisk, StopVerdict } from "@quorumfs/client";
+import { nodesText, pause, QuorumError } from "@quorumfs/core";
+import { nextStepOf } from "@quorumfs/diagnostics";
 import { command } from "../command.js";
 import type { Context } from "../context.js";
-import { nodesText } from "../output/wording.js";
 
 const pollEveryMs = 1000;
 /** Long enough for a busy SuperNode, and short enough to notice a new leader quickly. */
@@ -12,6 +12,13 @@ const pollTimeoutMs = 5000;
 const watchMs = 8000;
 
 const absences = { down: "down", silent: "not answering", behind: "not in sync" } as const;
+
+interface Answer extends StopVerdict {
+  /** All DataNodes, to tell their machines. */
+  readonly members: readonly NodeInfo[];
+  /** The same as in `status`. */
+  readonly nextStep: string | undefined;
+}
 
 export const mayStop = command({
   names: ["may-stop"],
@@ -46,7 +53,7 @@ Exit codes: 0 yes, 4 no, 5 not known, because no SuperNode answers.`,
       else {
         const risks = verdict.risks.filter(({ to }) => to !== "superNodes" || !values["files-only"]);
         const { nodes } = verdict;
-        const who = nodes.length > 0 ? `DataNodes ${nodesText(nodes)}` : "any one machine";
+        const who = nodes.length > 0 ? namesOf(nodes, verdict) : "any one machine";
         if (risks.length === 0) return printer.one({ mayStop: true, nodes }, `yes: ${who} may stop`);
         refusal = new QuorumError({ code: "precondition_failed", message: refusalText(verdict, risks) });
         if (risks.some(({ isLasting }) => isLasting)) throw refusal;
@@ -63,13 +70,15 @@ Exit codes: 0 yes, 4 no, 5 not known, because no SuperNode answers.`,
 async function ask(
   context: Context,
   who: { readonly machines: readonly string[]; readonly zone: string | undefined },
-): Promise<StopVerdict | QuorumError> {
+): Promise<Answer | QuorumError> {
   const call = { timeoutMs: pollTimeoutMs, signal: context.signal };
   try {
     const cluster = await context.cluster();
     // This needs the right `observe`, without which the answer would leave out the buckets of others.
     await cluster.layout.show(call);
-    return await cluster.checkup.mayStop({ ...call, ...who });
+    const verdict = await cluster.checkup.mayStop({ ...call, ...who });
+    const [status, placement] = await Promise.all([cluster.status(call), cluster.layout.placement(call)]);
+    return { ...verdict, members: status.nodes, nextStep: nextStepOf(status, placement, context.clock.wallMs()) };
   } catch (thrown) {
     const cause = QuorumError.from(thrown);
     if (!cause.retryable) throw cause;
@@ -77,7 +86,12 @@ async function ask(
   }
 }
 
-function refusalText({ absent, downSuperNodes }: StopVerdict, risks: readonly StopRisk[]): string {
+function namesOf(ids: readonly number[], { members }: Answer): string {
+  return nodesText(members.filter(({ id }) => ids.includes(id)));
+}
+
+function refusalText(answer: Answer, risks: readonly StopRisk[]): string {
+  const { absent, downSuperNodes, nextStep } = answer;
   const cost = `stopping would take ${risks.map(({ what }) => what).join(", and ")}`;
   const lasting = risks.filter(({ isLasting }) => isLasting);
   if (lasting.length > 0) {
@@ -87,7 +101,12 @@ function refusalText({ absent, downSuperNodes }: StopVerdict, risks: readonly St
     return `${cost}; waiting would not help: ${advice}`;
   }
   const nodes = [...Map.groupBy(absent, ({ state, isWaiting }) => (isWaiting ? "waiting" : absences[state]))].map(
-    ([absence, group]) => `${absence}: DataNodes ${nodesText(group.map(({ node }) => node))}`,
+    ([absence, group]) =>
+      `${absence}: ${namesOf(
+        group.map(({ node }) => node),
+        answer,
+      )}`,
   );
-  return [cost, ...nodes, ...downSuperNodes.map((address) => `down: SuperNode ${address}`)].join("; ");
+  const superNodes = downSuperNodes.map((address) => `down: SuperNode ${address}`);
+  return [cost, ...nodes, ...superNodes, ...(nextStep ? [`next step: ${nextStep}`] : [])].join("; ");
 }

@@ -22,6 +22,17 @@ async function mayStop(flags: string, ...answers: object[]) {
     return answer;
   };
   const cluster = Object.defineProperty(new MemoryCluster(), "checkup", { value: { mayStop: ask } });
+  const state = (id: number) => (id === 5 && answers[0]?.absent?.[0]?.state === "down" ? "down" : "up");
+  const nodes = [1, 4, 5].map((id) => ({
+    id,
+    address: `n${id}:7001`,
+    role: "active",
+    state: state(id),
+    stateSince: new Date(0),
+  }));
+  const layout = { partitions: [{ nodes: [1, 4, 5], joining: [] }] };
+  cluster.nodes = async () => nodes;
+  cluster.layout.placement = async () => ({ replicas: 3, nodes, layout, buckets: [] });
   const [bench, clock] = [new CliBench(cluster), new VirtualClock()];
   const running = bench.run(["node", "may-stop", ...flags.split(" ")], { clock, connectTo: async () => cluster });
   return clock.settle(running).finally(() => bench.close());
@@ -46,9 +57,14 @@ test.each([
 test("--wait reports each reason once, and ends with the yes", async () => {
   expect(await mayStop("n1 n4 --wait", unknown, notYet, notYet, yes)).toEqual({
     code: 0,
-    out: "yes: DataNodes 1, 4 may stop\n",
+    out: "yes: DataNodes 1, 4 on n1, n4 may stop\n",
     err:
       "quorumfs: waiting: cannot tell: no SuperNode answers\n" +
-      "quorumfs: waiting: stopping would take the quorum of 9 partitions; not in sync: DataNodes 5\n",
+      "quorumfs: waiting: stopping would take the quorum of 9 partitions; not in sync: DataNode 5 on n5\n",
   });
+});
+
+test("a no names the machine that is down, and the same next step as status", async () => {
+  const { err } = await mayStop("n1", { ...notYet, absent: [{ node: 5, state: "down" }] });
+  expect(err).toContain("; down: DataNode 5 on n5; next step: bring back DataNode 5 on n5");
 });

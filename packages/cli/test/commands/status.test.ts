@@ -55,6 +55,16 @@ describe("status", () => {
     expect((await bench.run(["status"])).out.split("\n")[1]).toBe(line);
   });
 
+  it("does not say what the cluster survives while files fail", async () => {
+    const nodes = (await cluster.nodes()).map((node) => ({ ...node, state: "down" }));
+    const layout = { partitions: [{ nodes: [1, 2, 3], joining: [] }] };
+    cluster.nodes = async () => nodes;
+    cluster.layout.placement = async () => ({ replicas: 3, nodes, layout, buckets: [], down: [1, 2, 3] });
+    const { out } = await bench.run(["status"]);
+    expect(out).toContain("next step: bring back");
+    expect(out).not.toContain("survives");
+  });
+
   it.each([
     [{ convertingBytes: 2048 }, "once 2 KiB are coded or moved"],
     [{ scanning: true }, "once the DataNodes have checked their shards"],

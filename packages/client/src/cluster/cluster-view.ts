@@ -13,6 +13,7 @@ import {
   filePartition,
   firstQuorumsOf,
   groupsFor,
+  groupsLackingShards,
   holdersFor,
   isBucketEncryption,
   isInternalBucket,
@@ -28,6 +29,7 @@ import {
   type ShardPlace,
   type ShardTable,
   tableOf,
+  tablesInUse,
 } from "@quorumfs/core";
 import { type Bucket, type Cluster, type Node, NodeRole, type Partition, type ViewPosition } from "@quorumfs/proto";
 import { type BucketInfo, byName, toBucketInfo } from "../model/bucket.js";
@@ -195,9 +197,20 @@ export class ClusterView {
     return id === undefined || !this.#table ? undefined : filePartition(this.#table, id, path);
   }
 
-  /** Whether these nodes are a quorum of every partition, in at least one bucket. */
+  /** Whether these nodes are a quorum of every partition, in at least one bucket. Reads need enough shards too. */
   hasQuorums(kind: "read" | "write", present: ReadonlySet<number>): boolean {
-    return this.layout > 0 && this.countQuorums(kind, present) === assignmentsOf(this.#table).length;
+    if (this.layout === 0 || this.countQuorums(kind, present) < assignmentsOf(this.#table).length) return false;
+    return kind === "write" || this.#hasShards(present);
+  }
+
+  #hasShards(present: ReadonlySet<number>): boolean {
+    const buckets = [...this.#buckets.values()].filter(({ name }) => !isInternalBucket(name));
+    const shardTables = { tables: this.#shardTables };
+    const lacking = tablesInUse({ buckets, shardTables }).filter(
+      (table) => groupsLackingShards(table, (node) => present.has(node)).length > 0,
+    );
+    if (lacking.length === 0) return true;
+    return buckets.some((bucket) => tablesInUse({ buckets: [bucket], shardTables: { tables: lacking } }).length === 0);
   }
 
   /** Of how many partitions these nodes are a quorum, in the bucket that needs the fewest. */

@@ -50,6 +50,7 @@ export interface NodeHealth {
 
 /** Whether this client reaches a quorum of every partition, in at least one bucket. */
 export interface QuorumHealth {
+  /** For erasure-coded files, it must also reach enough shards. */
   readonly canRead: boolean;
   /** A full DataNode counts, since it still deletes. */
   readonly canWrite: boolean;

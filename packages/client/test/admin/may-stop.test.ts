@@ -140,3 +140,14 @@ test("a client tells the quorums that only it misses from those that nobody has"
   expect(await writesOf({})).toEqual({ reaches: 3, have: 4 });
   expect(await writesOf({ 1: down, 2: down })).toEqual({ reaches: 3, have: 3 });
 });
+
+test("a health check finds that files cannot be read if every bucket lacks shards", () => {
+  const wide = { data: 5, parity: 1 };
+  const shardTables = { tables: [{ scheme: wide, nodes: ids }] };
+  const videos = { ...photos, id: 2, name: "videos", store: { scheme: wide } };
+  const canRead = (buckets: object[], present: number[]) =>
+    new ClusterView(clusterWith({}, { buckets, shardTables })).hasQuorums("read", new Set(present));
+  expect(canRead([videos], [2, 3, 4, 5, 6])).toBe(true);
+  expect(canRead([videos], [2, 3, 5, 6])).toBe(false);
+  expect(canRead([videos, photos], [2, 3, 5, 6])).toBe(true);
+});

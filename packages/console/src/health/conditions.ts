@@ -122,21 +122,21 @@ export function machineSummary(machine: Machine): Condition {
   }
 }
 
-function problemsOf({ view, subject, down, wait, slowness }: Machine): readonly Condition[] {
-  const { id, address, state, role, members, load, sync, forecast } = view;
+function problemsOf({ view, subject, subjectAt, down, wait, slowness }: Machine): readonly Condition[] {
+  const { id, state, role, members, load, sync, forecast } = view;
   const problems: Condition[] = [];
-  const addProblem = (level: ConditionLevel, text: string): void =>
-    void problems.push({ level, text: toSentence(`${subject} ${text}`), node: id });
+  const addProblem = (level: ConditionLevel, text: string, who = subject): void =>
+    void problems.push({ level, text: toSentence(`${who} ${text}`), node: id });
   if (wait) {
     addProblem("error", `runs, but ${waitText(wait)}`);
     return problems;
   }
   if (down === members.length) {
-    if (role !== "lost") addProblem("error", `at ${address} is down`);
+    if (role !== "lost") addProblem("error", "is down", subjectAt);
     return problems;
   }
   if (down > 0) addProblem("error", `has ${down} of its ${members.length} DataNodes down`);
-  if (state === "suspect") addProblem("warning", `at ${address} is missing heartbeats`);
+  if (state === "suspect") addProblem("warning", "is missing heartbeats", subjectAt);
   if (slowness !== undefined) addProblem("warning", `is slow: ${slowness}`);
   if (load?.full) addProblem("error", "is full and accepts no new content: free some space on it, or add DataNodes");
   if (load?.damaged) {

@@ -1,5 +1,6 @@
 /** Groups DataNodes by machine, because that is what people start, stop and drain. */
 import type { NodeInfo, PartitionInfo } from "@quorumfs/client";
+import { nodesText } from "@quorumfs/core";
 import type { MachineView, NodeLoad, NodeSync, NodeView } from "../api/index.js";
 import { nodeRoles } from "../api/values.js";
 import { nodeView } from "../views/node-view.js";
@@ -9,6 +10,8 @@ export interface Machine {
   readonly view: Omit<MachineView, "summary">;
   /** The machine's name in health messages. */
   readonly subject: string;
+  /** The same with its address. */
+  readonly subjectAt: string;
   /** How many of its DataNodes are down. */
   readonly down: number;
   /** That of a DataNode which waits for witnesses of its store. */
@@ -43,7 +46,8 @@ export function machinesOf(
     };
     const down = group.filter(({ state }) => state === "down").length;
     const wait = group.find((node) => node.wait)?.wait;
-    return { view, wait, subject: isSingle ? `DataNode ${key}` : view.name, down, slowness };
+    const subjectAt = `${isSingle ? `DataNode ${key}` : view.name} at ${view.address}`;
+    return { view, wait, subject: isSingle ? nodesText(group) : view.name, subjectAt, down, slowness };
   });
 }
 

@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { clusterConditions } from "../../src/health/conditions.js";
+import { clusterConditions, machineSummary } from "../../src/health/conditions.js";
 import { machinesOf } from "../../src/health/machines.js";
 import { NodeTrends } from "../../src/health/node-trends.js";
 import { availabilityOf } from "../../src/health/outages.js";
@@ -41,6 +41,15 @@ test("processes that fail on a machine that still runs, or on different machines
     "The S3 gateway at n2:9000 is down.",
     "The S3 gateway at n3:9000 is down.",
   ]);
+});
+
+test("a message about a DataNode names its machine", () => {
+  const summaryOf = (node: object) => {
+    const nodes = [{ id: 2, address: "n3:7001", role: "active", state: "down", stateSince: new Date(0), ...node }];
+    return machineSummary(machinesOf(nodes, { partitions: [], trends: new NodeTrends(), nowMs: 0 })[0]).text;
+  };
+  expect(summaryOf({})).toBe("DataNode 2 at n3:7001 is down.");
+  expect(summaryOf({ wait: { awaited: "DataNode 1" } })).toMatch(/^DataNode 2 on n3 runs, but waits/);
 });
 
 /** Five nodes that each have every record. The bucket `coded` has the scheme 4+1. */

@@ -1,5 +1,6 @@
 import {
   assignmentsOf,
+  conditionOfNode,
   countText,
   crowdedPartitions,
   destinations,
@@ -10,7 +11,6 @@ import {
   nodesText,
   schemeName,
 } from "@quorumfs/core";
-import { dataNodes } from "../layout/reason.js";
 import { remainingIn } from "../layout/next-step.js";
 import type { ClusterState } from "./cluster-state.js";
 import { formingMessage } from "./forming.js";
@@ -60,9 +60,8 @@ export function conditionOf(
 
 /** Names the holders that are down or waiting; empty if there are none. */
 function absenceText(state: ClusterState, holders: ReadonlySet<NodeId>): string {
-  const members = state.members.filter(({ id }) => holders.has(id));
-  const waiting = members.filter(({ id }) => state.waitOf(id));
-  const down = members.filter(({ id }) => state.healthOf(id) === "down" && !state.waitOf(id));
+  const members = state.seenMembers.filter(({ id }) => holders.has(id));
+  const { down = [], waiting = [] } = Object.groupBy(members, conditionOfNode);
   return Object.entries({ down, waiting })
     .filter(([, { length }]) => length > 0)
     .map(([condition, nodes]) => `${nodesText(nodes)} ${nodes.length === 1 ? "is" : "are"} ${condition}`)
@@ -117,9 +116,7 @@ function idleNote(state: ClusterState, holders: ReadonlySet<NodeId>): readonly s
   // Spreading the only copies would let the failure of any node lose files.
   const flag = state.replicas === 1 && active.length >= 3 ? " --replicas 3" : "";
   const [hold, get] = idle.length === 1 ? ["holds", "it its share"] : ["hold", "them their shares"];
-  return [
-    `${dataNodes(idle.map(({ id }) => id))} ${hold} no files yet: to give ${get}, run quorumfs layout apply${flag}`,
-  ];
+  return [`${nodesText(idle)} ${hold} no files yet: to give ${get}, run quorumfs layout apply${flag}`];
 }
 
 /** Nodes that have finished draining. */
@@ -129,18 +126,17 @@ function drainedNote(state: ClusterState, holders: ReadonlySet<NodeId>): readonl
     .filter(({ id }) => {
       const { sync, coding } = state.loadOf(id) ?? {};
       return sync?.leavingPartitions === 0 && state.hasLearnedShards(id) && !coding?.scanning && !coding?.leavingBytes;
-    })
-    .map(({ id }) => id);
+    });
   if (drained.length === 0) return [];
-  return [`${dataNodes(drained)} ${drained.length === 1 ? "is" : "are"} drained and can be stopped`];
+  return [`${nodesText(drained)} ${drained.length === 1 ? "is" : "are"} drained and can be stopped`];
 }
 
 /** Nodes that were replaced, or stopped before they got any files. */
 function goneNote({ members, healthOf }: MemberHealth, holders: ReadonlySet<NodeId>): readonly string[] {
-  const gone = members.filter(({ id }) => !holders.has(id) && healthOf(id) === "down").map(({ id }) => id);
+  const gone = members.filter(({ id }) => !holders.has(id) && healthOf(id) === "down");
   if (gone.length === 0) return [];
   const [be, hold] = gone.length === 1 ? ["is", "holds"] : ["are", "hold"];
-  return [`${dataNodes(gone)} ${be} down and ${hold} no files: if this lasts, run quorumfs doctor`];
+  return [`${nodesText(gone)} ${be} down and ${hold} no files: if this lasts, run quorumfs doctor`];
 }
 
 /** What the nodes that are down have taken from the worst affected bucket; undefined if nothing. */

@@ -19,7 +19,12 @@ async function metric(name: string): Promise<readonly string[]> {
 
 describe("metrics of a SuperNode", () => {
   test("all can be read while the cluster is forming", async () => {
-    expect(await metric("nodes")).toEqual(['{state="up"} 0', '{state="suspect"} 0', '{state="down"} 0']);
+    expect(await metric("nodes")).toEqual([
+      '{state="up"} 0',
+      '{state="suspect"} 0',
+      '{state="waiting"} 0',
+      '{state="down"} 0',
+    ]);
     expect(await metric("layout_number")).toEqual(["0"]);
     expect(await metric("partitions_under_replicated")).toEqual(["0"]);
     expect(await metric("partitions_unwritable")).toEqual(["0"]);
@@ -27,7 +32,12 @@ describe("metrics of a SuperNode", () => {
 
   test("count the nodes that are down, and the affected partitions", async () => {
     await fixture.startNodes(3);
-    expect(await metric("nodes")).toEqual(['{state="up"} 3', '{state="suspect"} 0', '{state="down"} 0']);
+    expect(await metric("nodes")).toEqual([
+      '{state="up"} 3',
+      '{state="suspect"} 0',
+      '{state="waiting"} 0',
+      '{state="down"} 0',
+    ]);
     expect(await metric("partitions")).toEqual(['{state="settled"} 24', '{state="moving"} 0']);
     expect(await metric("joins_total")).toEqual([
       '{outcome="new"} 3',
@@ -38,7 +48,12 @@ describe("metrics of a SuperNode", () => {
     expect(await metric("events_total")).toContain('{kind="node.down"} 0');
     await fixture.node(2).kill();
     await fixture.clock.advance(5000);
-    expect(await metric("nodes")).toEqual(['{state="up"} 2', '{state="suspect"} 0', '{state="down"} 1']);
+    expect(await metric("nodes")).toEqual([
+      '{state="up"} 2',
+      '{state="suspect"} 0',
+      '{state="waiting"} 0',
+      '{state="down"} 1',
+    ]);
     expect(await metric("partitions_under_replicated")).toEqual(["24"]);
     expect(await metric("partitions_unwritable")).toEqual(["0"]);
     await fixture.node(1).kill();
