@@ -100,10 +100,10 @@ export class Membership {
   constructor(options: MembershipOptions) {
     this.#options = options;
     this.#unsubscribe = options.store.onInstalled((view, before) => {
-      // The SuperNode waits until enough nodes report that they use a new layout. A second site waits for several
-      // changes in a row before it copies a file.
-      const hasSite = [...view.buckets.values()].some(({ site }) => site);
-      if (hasSite || view.layoutNumber !== before.layoutNumber) this.sendHeartbeatNow();
+      // The SuperNode waits until enough nodes report that they use a new layout, or refuse the votes of a bucket that
+      // is being deleted. A second site waits for several changes in a row before it copies a file.
+      const isAwaited = view.buckets.values().some(({ site, deleting }) => site || deleting);
+      if (isAwaited || view.layoutNumber !== before.layoutNumber) this.sendHeartbeatNow();
     });
     this.#backOff = new BackOff(superNodeRetry, options.random);
     const onAnswered = (): void => {

@@ -94,9 +94,11 @@ export class ReplicaScans {
    * @throws QuorumError `unavailable`: the disk failed
    */
   async window(request: WindowRequest): Promise<Window> {
-    // Include writes that a memory bucket has acknowledged but not stored yet.
-    if (this.#state.isMemoryBucket(request.bucket)) await this.#state.batches.settled();
     const { context } = this.#options;
+    // Include writes that a memory bucket has acknowledged but not stored yet. If the bucket is being deleted, include
+    // the last votes that were admitted: they will be acknowledged, and this scan decides whether the bucket is empty.
+    const bucket = context.bucket(request.bucket);
+    if (bucket?.durability === "memory" || bucket?.deleting) await this.#state.batches.settled();
     // `parts` says for each partition what to report; 0 means nothing.
     const parts = request.parts.map((part, partition) => (context.holds(partition) ? part : 0));
     const tallies = parts.some(Boolean) ? this.#options.talliesOf?.({ ...request, parts }) : Buffer.alloc(0);

@@ -5,6 +5,9 @@ const rules = "supernode/src/buckets/absent-nodes.ts";
 const replica = "datanode/src/vote/replica";
 
 export const mutants = byStory({
+  "a bucket is kept if its first file is still on the way to the disk": [
+    ["1: a scan waits for earlier votes", `${replica}/replica-scans.ts`, " || bucket?.deleting", ""],
+  ],
   "a bucket is kept if an absent node may have the only copy of a file": [
     ["2: a read quorum is present", rules, 'holdersFor("write"', 'holdersFor("store"'],
   ],

@@ -207,6 +207,36 @@ export const stories = {
       );
     }),
 
+  "deleting a bucket waits for no periodic heartbeat": () =>
+    withBox({ nodes: 3 }, async (disaster) => {
+      const { fs, world } = disaster;
+      for (const restMs of [0, 170, 340, 120_000]) {
+        await world.sleep(restMs);
+        const { error, ms } = await timed(disaster, () => fs.buckets.delete("box"));
+        assert(!error && ms < 100, `after ${ms} ms: ${error?.message ?? "deleted"}`);
+        await fs.buckets.create("box");
+      }
+    }),
+
+  "a bucket is kept if its first file is still on the way to the disk": () =>
+    withBox({ nodes: 1 }, async (disaster) => {
+      const { fs, world } = disaster;
+      // Each start decides anew whether the disk shows commits before they are durable.
+      for (let start = 0; start < 12; start += 1) {
+        await disaster.kill(1);
+        await disaster.restart(1);
+        await world.sleep(5000);
+        disaster.node(1).volume.nextSyncMs = () => 60;
+        const deletion = timed(disaster, () => fs.buckets.delete("box"));
+        // The node is storing the view that ends its votes, so this one is admitted, and waits behind that commit.
+        await world.sleep(30);
+        await fs.put("box/a", "a");
+        assert.match((await deletion).error?.message ?? "it was deleted", /is not empty/);
+        await world.sleep(5000);
+        await fs.delete("box/a");
+      }
+    }),
+
   "a bucket is kept if an absent node may have the only copy of a file": () =>
     withBox({ nodes: 3, writeQuorum: 1 }, async (disaster) => {
       await disaster.kill(3);

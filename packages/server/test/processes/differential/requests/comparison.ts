@@ -60,7 +60,7 @@ export class Comparison implements AsyncDisposable {
     }
     for (const { name } of earlier) this.succeeded.add(name);
     this.counts.requests += sessions[1].requestCount;
-    // Our server takes up to a heartbeat to delete a bucket, so the next case does not wait for that.
+    // The next case does not wait until these buckets are deleted.
     this.#closing = Promise.allSettled([this.#closing, ...sessions.map((session) => session.close())]);
     return unexplained;
   }
