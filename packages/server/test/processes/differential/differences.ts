@@ -142,6 +142,14 @@ export const requestDifferences: readonly RequestDifference[] = [
       (hasSent(it, /"CopyObject"/) && values(it, /(storage-class|StorageClass): [^,]*REDUCED_REDUNDANCY/)),
   },
   {
+    what: "A link for a copy may have the new tags in its query. MinIO drops them.",
+    why: "The client has asked for them.",
+    isHarmless: true,
+    explains: (it) =>
+      hasSent(it, /"x-amz-tagging":.*"x-amz-tagging-directive":"REPLACE".*"link with headers"/) &&
+      values(it, /^(tags|x-amz-tagging-count): none, /),
+  },
+  {
     what: "A copy of a multipart object keeps its ETag and parts. MinIO gives it an MD5.",
     why: "Tools that compare ETags see that both are equal.",
     state: "differs",
@@ -152,6 +160,23 @@ export const requestDifferences: readonly RequestDifference[] = [
     why: unsafe,
     state: "differs",
     explains: (it) => sends(it, /<PartNumber>1<.*<PartNumber>1</) && it.ours.outcome === "200",
+  },
+  {
+    what: "An object's parts are numbered from 1 without gaps. MinIO keeps the upload's numbers.",
+    why: "Clients read the parts from 1 to their count.",
+    explains: (it) =>
+      sends(it, /"partNumber":"2"/) &&
+      hasSent(it, /<CompleteMultipartUpload><Part><PartNumber>2<|<PartNumber>3</) &&
+      outcomes(it, /^(Get|Head)Object: (206, 400( InvalidPart)?|416( InvalidPartNumber)?, 206)$/),
+  },
+  {
+    what: "An empty last part can be read by its number. MinIO answers 416.",
+    why: "Clients read the parts from 1 to their count.",
+    isHarmless: true,
+    explains: (it) =>
+      sends(it, /"partNumber":"2"/) &&
+      hasSent(it, /"partNumber":"2".*"body":0/) &&
+      outcomes(it, /^(Get|Head)Object: 416( InvalidRange)?, 206$/),
   },
   {
     what: "ListMultipartUploads finds all keys with the prefix. MinIO takes it for the whole key.",
@@ -170,11 +195,15 @@ export const requestDifferences: readonly RequestDifference[] = [
   {
     what: "A public bucket's policy opens older versions, tags and locks only by [their own actions](#policies).",
     why: asAmazon,
-    explains: (it) =>
-      sends(it, /"signature":"none"/) &&
-      outcomes(it, /, 403( AccessDenied)?$/) &&
-      (sends(it, /ListObjectVersions|versionId|x-amz-tagging|x-amz-object-lock/) ||
-        (sends(it, /CopyObject/) && hasSent(it, /tagging/))),
+    explains: (it) => {
+      if (!sends(it, /"signature":"none"/)) return false;
+      if (sends(it, /<VersionId>/)) return it.ours["Error.Code"] === "AccessDenied";
+      return (
+        outcomes(it, /, 403( AccessDenied)?$/) &&
+        (sends(it, /ListObjectVersions|versionId|x-amz-tagging|x-amz-object-lock/) ||
+          (sends(it, /CopyObject/) && hasSent(it, /tagging/)))
+      );
+    },
   },
   {
     what: "A public link cannot set `response-content-type`.",
@@ -272,7 +301,8 @@ export const requestDifferences: readonly RequestDifference[] = [
     explains: (it) =>
       outcomes(it, /^(Preflight: 204, 200|PutBucketTagging: 200, 204)$/) ||
       otherSpellings.some(([pair, cause = /^/]) => values(it, pair) && sends(it, cause)) ||
-      (values(it, /^x-amz-delete-marker: none, true/) && it.ours.outcome.startsWith("4")),
+      (values(it, /^x-amz-delete-marker: none, true/) &&
+        (it.ours.outcome.startsWith("4") || (sends(it, /"DeleteObject".*versionId/) && hasSent(it, /Suspended/)))),
   },
 ];
 

@@ -52,7 +52,9 @@ export class Comparison implements AsyncDisposable {
       if (successes === 2) earlier = [...earlier, step];
       // Once only one store has made a change, all further answers may differ.
       const states = reasons.map((reason) => reason?.state);
-      const isOneSided = /^(PUT|POST|DELETE)$/.test(step.method) && successes === 1 && !states.includes("stays equal");
+      // DeleteObjects refuses a key in the body of a 200.
+      const hasOneRefusal = successes === 1 || [minio, ours].filter((facts) => "Error.Code" in facts).length === 1;
+      const isOneSided = /^(PUT|POST|DELETE)$/.test(step.method) && hasOneRefusal && !states.includes("stays equal");
       if (isOneSided || states.includes("differs") || sessions[0].idCount !== sessions[1].idCount) {
         this.counts.endedEarly += 1;
         break;

@@ -21,7 +21,7 @@ export const otherCodes: readonly Detail[] = [
 
 /** For `outcomes`. */
 export const refusalsOfMinio: readonly Detail[] = [
-  [/: 400( XMinioInvalid(Object|Resource)Name)?, /, /a\/\/b|\.\/|[/"]\.\.?"|n{256}/],
+  [/: 400( XMinioInvalid(Object|Resource)Name)?, /, /a\/\/b|[/"] *\.\.? *[/"]|n{256}/],
   [/: 400 (InvalidTag|MalformedXML), /, /<Key>ü/],
   [/^List\w+: 400 XMinioInvalidResourceName, /, /"prefix".*"key":"\./],
   [/^(Get|Head)Object: 400( InvalidRequest)?, /, /"partNumber".*"range"/],
@@ -33,7 +33,10 @@ export const refusalsOfMinio: readonly Detail[] = [
   [/: 403( SignatureDoesNotMatch)?, /, /"v2.*"bucket in host".*"key":"(\/|[^"]*(\/\/|\.\/|\/\.))/],
   [/^(Put|Delete)ObjectTagging: 403 SignatureDoesNotMatch, /, /"v2/],
   [/^PostObject: 400 AuthorizationQueryParametersError, /, /"signature":"none"/],
-  [/^CopyObject: 400 InvalidRequest, /, /"x-amz-storage-class":"STANDARD".*"key":(".*"),"source":\1/],
+  [
+    /^CopyObject: 400 InvalidRequest, /,
+    /"x-amz-storage-class":"(?:STANDARD|REDUCED_REDUNDANCY)".*"key":(".*"),"source":\1/,
+  ],
   [/^(\w*Upload\w*|ListParts): 400 XMinioInvalidObjectName, /, /\/","source"|"source":"dir\/"/],
   [/^UploadPartCopy: 400 XMinioInvalidObjectName, /, /"source":"\//],
   [/^GetObjectLegalHold: 400 NoSuchObjectLockConfiguration, 200/],

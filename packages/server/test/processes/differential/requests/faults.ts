@@ -1,5 +1,5 @@
 /** Recognizes the faults that the generators put into requests. */
-import type { Mismatch } from "./mismatch.js";
+import { hasSent, type Mismatch } from "./mismatch.js";
 import { sourceKeyOf } from "./operations.js";
 
 /** Each matches a step as JSON. */
@@ -24,7 +24,8 @@ const badValues = [
 ];
 
 /** Whether both stores refuse the request, and it has a fault of its own for each of the two errors. */
-export function hasTwoFaults({ fact, keys, step, minio, ours }: Mismatch): boolean {
+export function hasTwoFaults(mismatch: Mismatch): boolean {
+  const { fact, keys, step, minio, ours } = mismatch;
   const text = JSON.stringify({
     query: step.query,
     headers: step.headers,
@@ -34,10 +35,12 @@ export function hasTwoFaults({ fact, keys, step, minio, ours }: Mismatch): boole
   });
   const isSelfCopy = step.name === "CopyObject" && sourceKeyOf(step) === step.key;
   const isTooLong = [step.key, sourceKeyOf(step)].some((key) => keys[key].length > 1024);
+  const mayBeLocked =
+    /versionId.*"DeleteObject"/.test(text) && hasSent(mismatch, /x-amz-object-lock|Retention|LegalHold/);
   const conditions = text.match(/if-(match|none-match|(un)?modified-since)/g)?.length ?? 0;
   const faultsByStatus = {
     304: conditions,
-    400: [...badValues.map((value) => value.test(text)), isSelfCopy, isTooLong].filter(Boolean).length,
+    400: [...badValues.map((value) => value.test(text)), isSelfCopy, isTooLong, mayBeLocked].filter(Boolean).length,
     403:
       Number(/"signer":"(wrong|unknown|an hour)/.test(text)) +
       Number(step.manner?.signature === "none") +
