@@ -185,7 +185,7 @@ describeWithPrometheus(`Prometheus ${major} with prometheus-tls.yml`, () => {
     const login = await logIn(`${host}:${port}`, ClusterSecret.read(secretFile).key);
     await using admin = await connect({ endpoints: [`${host}:${port}`], login });
     const secretKey = randomBytes(20).toString("hex");
-    await admin.keys.create("prometheus", { allow: ["observe:*"], accessKey: "prometheus", secretKey });
+    await admin.keys.create("prometheus", { allow: ["observe:*"], pair: { accessKey: "prometheus", secretKey } });
     await waitUntil("three SuperNodes vote", async () => {
       const all = await admin.superNodes.list();
       return all.filter(({ role, state }) => role === "voter" && state === "up").length === 3;
@@ -195,13 +195,14 @@ describeWithPrometheus(`Prometheus ${major} with prometheus-tls.yml`, () => {
       .replaceAll("ca_file: quorumfs-authority.pem", `ca_file: ${file("authority.pem", login.authority)}`)
       .replace("password_file: quorumfs-secret", `password_file: ${file("password", secretKey)}`)
       .replace("targets: []", `targets: ${JSON.stringify(hosts.map((one) => `${one}:${port + 180}`))}`)
-      .replace("- alerts.yml", `- ${clone}deploy/prometheus/alerts.yml`)
-      .replaceAll(/(interval: )\d+s/g, "$11s");
+      .replace("- alerts.yml", `- ${clone}deploy/prometheus/alerts.yml`);
     await using prometheus = await Prometheus.start(programs.prometheus, configuration);
     const expectWatched = (machines: number) =>
       waitUntil(`${machines} machines are scraped, with the leader`, async () => {
         const up = await prometheus.query("count by (process) (up == 1)");
-        expect(up.map(({ value }) => value)).toEqual([machines, machines, machines]);
+        const counts = up.map(({ value }) => value).join();
+        if (counts !== [machines, machines, machines].join())
+          throw new Error(`${counts}\n${await prometheus.problems()}`);
         expect(await prometheus.query(alerts.find(({ name }) => name === "NoLeader").expr)).toEqual([]);
         expect(await prometheus.query("quorumfs_supernode_partitions_unreadable")).toMatchObject([{ value: 0 }]);
         return true;

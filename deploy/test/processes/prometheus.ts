@@ -67,6 +67,15 @@ export class Prometheus implements AsyncDisposable {
     return samplesOf(expression, await response.json());
   }
 
+  /** Why scrapes fail, and the end of its log. */
+  async problems(): Promise<string> {
+    const { data } = (await (await fetch(`http://${this.#address}/api/v1/targets`)).json()) as {
+      readonly data: { readonly activeTargets: readonly { readonly scrapeUrl: string; readonly lastError: string }[] };
+    };
+    const errors = data.activeTargets.map(({ scrapeUrl, lastError }) => `${scrapeUrl} ${lastError}`);
+    return [...errors, this.#said.slice(-1000)].join("\n");
+  }
+
   readonly until = waitUpTo(20_000);
 
   async [Symbol.asyncDispose](): Promise<void> {
