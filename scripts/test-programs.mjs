@@ -20,6 +20,7 @@ const debian = {
   haproxy: "haproxy",
   initdb: "postgresql",
   ip: "iproute2",
+  jar: "default-jdk-headless",
   jq: "jq",
   lsof: "lsof",
   mergerfs: "mergerfs",

@@ -8,6 +8,7 @@ import { Connection } from "./connection.js";
 import { NamedKeys } from "./files/named-keys.js";
 import { accessRoutes } from "./routes/access.js";
 import { accountRoutes } from "./routes/account.js";
+import { archiveRoutes } from "./routes/archive.js";
 import { auditRoutes } from "./routes/audit.js";
 import { bucketPageRoutes } from "./routes/bucket.js";
 import { bucketRoutes } from "./routes/buckets.js";
@@ -160,7 +161,8 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
       ...fileRoutes,
       ...contentRoutes(),
       ...shareRoutes({ linkKey, random, log }),
-      ...selectionRoutes(random),
+      ...selectionRoutes,
+      ...archiveRoutes(random),
       ...jobRoutes,
       ...spaceRoutes,
       ...maintenanceRoutes({ ...options, hasSecret, joinCommand: options.config.joinCommand }),

@@ -21,6 +21,7 @@
  * | `GET /shared?link`, `PUT /shared?link` | | a share link that the console serves; needs no login |
  * | `POST /api/files/archive` | {@link ArchiveRequest} | 201 {@link ArchiveTicket} |
  * | `GET /api/files/archive?id` | | a ZIP file, as an attachment |
+ * | `GET /api/files/archive/status?id` | | {@link ArchiveStatus} |
  */
 import type { Durability } from "./buckets.js";
 import type { ApiErrorCode } from "./errors.js";
@@ -141,7 +142,21 @@ export interface ArchiveRequest {
 export interface ArchiveTicket {
   /** Valid for one download with the same login. */
   readonly id: string;
+  /** How many files and folders get another name in the archive, and the first of them. */
+  readonly changedCount: number;
+  readonly changedNames: readonly ChangedName[];
 }
+
+/** Both are relative to the selection's folder. Those of a folder end with a slash. */
+export interface ChangedName {
+  readonly path: string;
+  readonly name: string;
+}
+
+/** `ended`: the archive was sent whole, or the browser has cancelled it. */
+export type ArchiveStatus =
+  | { readonly state: "waiting" | "sending" | "ended" }
+  | { readonly state: "failed"; readonly message: string };
 
 /** One version of a file, or a delete marker. */
 export interface VersionView extends FileView, LockView {

@@ -1,8 +1,9 @@
 /** Files and folders as one ZIP file, streamed. Nothing is compressed, since that would cost the SuperNode CPU time. */
 import type { FileInfo, QuorumFs } from "@quorumfs/client";
-import { type ByteSink, envelopeOf, hasEnvelope, keyVersionOf, QuorumError } from "@quorumfs/core";
-import { downloading } from "@quorumfs/platform";
-import type { ArchiveRequest } from "../api/index.js";
+import { type ByteSink, envelopeOf, hasEnvelope, keyVersionOf, plaintextSizeOf, QuorumError } from "@quorumfs/core";
+import { downloading, readerGone } from "@quorumfs/platform";
+import type { ArchiveRequest, ArchiveTicket, ChangedName } from "../api/index.js";
+import { ArchiveNames } from "./archive-names.js";
 import type { NamedKeys } from "./named-keys.js";
 import { ZipWriter } from "./zip.js";
 
@@ -15,9 +16,10 @@ interface Reading {
 export const archiveFilesMax = 65_000;
 /** Files are opened in batches, which hides their round trips. A batch ends at either limit. */
 const batchMax = { files: 16, bytes: 8 * 2 ** 20 };
+const changedNamesShown = 8;
 
 /**
- * Checks in advance for errors that would make the download fail, because by then a browser could not show the reason.
+ * Finds the names that will change, and the errors that show without reading each file.
  *
  * @throws QuorumError `not_found`, `permission_denied`, `resource_exhausted`, `unavailable`
  */
@@ -25,17 +27,25 @@ export async function checkArchive(
   client: QuorumFs,
   request: ArchiveRequest,
   { namedKeys, signal }: Reading,
-): Promise<void> {
+): Promise<Omit<ArchiveTicket, "id">> {
+  const changedNames: ChangedName[] = [];
+  let changedCount = 0;
+  const names = new ArchiveNames((change) => {
+    changedCount += 1;
+    if (changedCount <= changedNamesShown) changedNames.push(change);
+  });
   const fileByKey = new Map<string, FileInfo>();
   let lastFile: FileInfo | undefined;
   for await (const file of selectedFiles(client, request, signal)) {
     if (hasEnvelope(file)) fileByKey.set(keyOf(file), file);
+    names.nameOf(file.path.slice(request.prefix.length), plaintextSizeOf(file));
     lastFile = file;
   }
   if (!lastFile) throw new QuorumError({ code: "not_found", message: "the selected files no longer exist" });
   // Listing does not need the right to read, so try that right on one file.
-  await client.stat(lastFile.name, { signal });
-  for (const file of fileByKey.values()) await namedKeys.dataKeyOf(file);
+  await client.stat(lastFile.name, { signal }).catch(rethrowFor(lastFile));
+  for (const file of fileByKey.values()) await namedKeys.dataKeyOf(file).catch(rethrowFor(file));
+  return { changedCount, changedNames };
 }
 
 /** The same for all files under one version of a named key. */
@@ -51,17 +61,19 @@ export async function writeArchive(
   { namedKeys, signal, sink }: Reading & { readonly sink: ByteSink },
 ): Promise<void> {
   const zip = new ZipWriter(sink);
-  const takenNames = new Set<string>();
+  const names = new ArchiveNames();
   const addAll = async (files: readonly FileInfo[]): Promise<void> => {
     const reads = await Promise.all(
-      files.map(({ name }) => client.read(name, { dataKey: namedKeys.dataKeyOf, signal })),
+      files.map((file) => client.read(file.name, { dataKey: namedKeys.dataKeyOf, signal }).catch(rethrowFor(file))),
     );
     for (const read of reads) {
       const { file, length: size } = read;
-      const relative = file.path.slice(request.prefix.length);
-      const isFolderMarker = relative.endsWith("/") && size === 0;
-      const name = isFolderMarker ? `${safeName(relative.slice(0, -1))}/` : unusedName(safeName(relative), takenNames);
-      await downloading(read, (content) => zip.add({ name, size, modifiedAt: file.modifiedAt }, content));
+      const entry = {
+        name: names.nameOf(file.path.slice(request.prefix.length), size),
+        size,
+        modifiedAt: file.modifiedAt,
+      };
+      await downloading(read, (content) => zip.add(entry, content)).catch(rethrowFor(file));
     }
   };
   const batch: FileInfo[] = [];
@@ -96,22 +108,11 @@ async function* selectedFiles(
   }
 }
 
-// Some programs drop control characters, which would turn `.\n.` into `..`. For others, a backslash is a slash.
-const unsafePattern = /^\.\.?$|[\u0000-\u001f\\]/g;
-
-/** Percent-encodes anything that could escape the folder in which the archive is unpacked. */
-function safeName(path: string): string {
-  const encode = (text: string): string => Buffer.from(text).toString("hex").toUpperCase().replace(/../g, "%$&");
-  return path
-    .split("/")
-    .map((segment) => (segment === "" ? "%2F" : segment.replace(unsafePattern, encode)))
-    .join("/")
-    .replace(/(?<=^[A-Za-z]):/, encode);
-}
-
-/** An encoded name can equal another file's own. The later of the two has its percent signs encoded. */
-function unusedName(name: string, taken: Set<string>): string {
-  if (taken.has(name)) return unusedName(name.replaceAll("%", "%25"), taken);
-  if (name.includes("%")) taken.add(name);
-  return name;
+/** Few errors name their file, and the user has selected many. */
+function rethrowFor({ path }: FileInfo): (cause: unknown) => never {
+  return (cause) => {
+    if (cause === readerGone) throw readerGone;
+    const { code, message, details } = QuorumError.from(cause);
+    throw new QuorumError({ code, message: `cannot read ${path}: ${message}`, details, cause });
+  };
 }

@@ -1,7 +1,8 @@
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { type Cluster, startCluster } from "@quorumfs/test-support";
-import { askJson } from "@quorumfs/test-support/console-requests";
+import { type Cluster, startCluster, waitUntil } from "@quorumfs/test-support";
+import { ask, askJson } from "@quorumfs/test-support/console-requests";
+import { chunkFiles, flipByte } from "@quorumfs/test-support/disks";
 import { unzipSync } from "fflate";
 import type { ArchiveTicket } from "../../src/api/index.js";
 
@@ -27,13 +28,16 @@ async function archiveUrl(...names: readonly string[]): Promise<string> {
 
 const unpack = async (address: string) => unzipSync(new Uint8Array(await (await fetch(address)).arrayBuffer()));
 
+const statusOf = async (address: string) =>
+  (await ask(url, `/api/files/archive/status${new URL(address).search}`)).json;
+
 test("keeps archive entry names distinct and inside the archive's folder", async () => {
   const names = {
     "../up": "%2E%2E/up",
     "/top": "%2F/top",
     "C:": "C%3A",
     "a/%2F/b": "a/%2F/b",
-    "a//b": "a/%252F/b",
+    "a//b": "a/%2F (2)/b",
     "a/A: notes.txt": "a/A: notes.txt",
     "a/100%10.txt": "a/100%10.txt",
     "a/x\\y\n": "a/x%5Cy%0A",
@@ -44,6 +48,39 @@ test("keeps archive entry names distinct and inside the archive's folder", async
   const address = await archiveUrl("../", "/", "C:", "a/");
   expect(Object.keys(await unpack(address)).sort()).toEqual(Object.values(names).sort());
   expect((await fetch(address)).status).toBe(404);
+});
+
+test("says beforehand which names will change", async () => {
+  const paths = ["f/x", "f/x/a", "f/x/b", ...Array.from({ length: 9 }, (_, at) => `f/y\\${at}`)];
+  await Promise.all(paths.map((path) => client.put(`files/${path}`, path)));
+  const { json } = await askJson(url, "/api/files/archive", "POST", { bucket: "files", names: ["f/"] });
+  const { changedCount, changedNames } = json as ArchiveTicket;
+  expect([changedCount, changedNames.length]).toEqual([10, 8]);
+  expect(changedNames.slice(0, 2)).toEqual([
+    { path: "f/x/", name: "f/x (2)/" },
+    { path: "f/y\\0", name: "f/y%5C0" },
+  ]);
+});
+
+test("an archive that is sent whole or cancelled has not failed", async () => {
+  const [whole, cancelled] = [await archiveUrl("f/"), await archiveUrl("large")];
+  expect(await statusOf(whole)).toEqual({ state: "waiting" });
+  await unpack(whole);
+  await (await fetch(cancelled)).body?.cancel();
+  await waitUntil("the console has noticed", async () => (await statusOf(cancelled)).state !== "sending");
+  expect([await statusOf(whole), await statusOf(cancelled)]).toEqual([{ state: "ended" }, { state: "ended" }]);
+});
+
+test("an archive breaks off at a damaged file, and its ticket names the file and the reason", async () => {
+  const chunks = () => chunkFiles(cluster.nodes[0].dataDir);
+  const before = await chunks();
+  await client.put("files/broken/b", Buffer.alloc(300_000, "b"));
+  for (const path of await chunks()) if (!before.includes(path)) await flipByte(path, 200_000);
+  for (const name of ["a", "c"]) await client.put(`files/broken/${name}`, Buffer.alloc(300_000, name));
+  const address = await archiveUrl("broken/");
+  await expect(unpack(address)).rejects.toThrow("terminated");
+  const message = expect.stringMatching(/^cannot read broken\/b: .*damaged/);
+  expect(await statusOf(address)).toEqual({ state: "failed", message });
 });
 
 test("delivers a large file whole, even after more cancelled downloads than the concurrency limit", async () => {

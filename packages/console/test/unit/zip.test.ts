@@ -38,16 +38,20 @@ test.each([1000, 65_536, 100_000])("a slow reader gets each file whole from lent
 
 test("sizes and offsets from 4 GiB on are in ZIP64 records", async () => {
   const zeros = Buffer.alloc(2 ** 20);
-  const pieces: Buffer[] = [];
-  const zip = new ZipWriter((piece) => void (piece === zeros || pieces.push(Buffer.from(piece))));
+  let [first, last]: Buffer[] = [];
+  const zip = new ZipWriter((piece) => {
+    first ??= Buffer.from(piece.subarray(0, 56));
+    last = Buffer.from(piece.subarray(-301));
+  });
   const writeTo = async (sink) => {
     for (let count = 0; count < 4096; count += 1) await sink(zeros);
   };
   await zip.add({ name: "a", modifiedAt, size: 2 ** 32 }, { writeTo });
   await zip.add({ name: "b", modifiedAt, size: 1 }, lending(Buffer.from("!"), 1));
   await zip.end();
-  // With the zeros after its first header, Python's zipfile and Info-ZIP's unzip accept this.
-  expect(Buffer.concat(pieces).toString("base64")).toBe(
-    "UEsDBC0ACAgAAKMgQ1wAAAAA//////////8BABQAYQEAEAAAAAAAAAAAAAAAAAAAAAAAUEsHCI3vAtIAAAAAAQAAAAAAAAABAAAAUEsDBC0ACAgAAKMgQ1wAAAAAAAAAAAAAAAABAAAAYiFQSwcI0/9rngEAAAABAAAAUEsBAi0DLQAICAAAoyBDXI3vAtL//////////wEAFAAAAAAAAAAAALSBAAAAAGEBABAAAAAAAAEAAAAAAAAAAQAAAFBLAQItAy0ACAgAAKMgQ1zT/2ueAQAAAAEAAAABAAwAAAAAAAAAAAC0gf////9iAQAIAEsAAAABAAAAUEsGBiwAAAAAAAAALQMtAAAAAAAAAAAAAgAAAAAAAAACAAAAAAAAAH4AAAAAAAAAewAAAAEAAABQSwYHAAAAAPkAAAABAAAAAQAAAFBLBQYAAAAAAgACAH4AAAD/////AAA=",
-  );
+  // With the blocks of zeros between these two, Python's zipfile and Info-ZIP's unzip accept this.
+  expect([first.toString("base64"), last.toString("base64")]).toEqual([
+    "UEsDBC0ACAgIAKMgQ1wAAAAA//////////8BABQAYQEAEAAAAAAAAAAAAAAAAAAAAAAAAP//AAA=",
+    "UEsHCI3vAtIKAAUAAQAAAAAAAAABAAAAUEsDBC0ACAgIAKMgQ1wAAAAAAAAAAAAAAAABAAAAYgEBAP7/IVBLBwjT/2ueBgAAAAEAAABQSwECLQMtAAgICACjIENcje8C0v//////////AQAUAAAAAAAAAAAAtIEAAAAAYQEAEAAAAAAAAQAAAAoABQABAAAAUEsBAi0DLQAICAgAoyBDXNP/a54GAAAAAQAAAAEADAAAAAAAAAAAALSB/////2IBAAgAVQAFAAEAAABQSwYGLAAAAAAAAAAtAy0AAAAAAAAAAAACAAAAAAAAAAIAAAAAAAAAfgAAAAAAAACKAAUAAQAAAFBLBgcAAAAACAEFAAEAAAABAAAAUEsFBgAAAAACAAIAfgAAAP////8AAA==",
+  ]);
 });

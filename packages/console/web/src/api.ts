@@ -9,6 +9,7 @@ import type {
   AccountView,
   ApiError,
   ArchiveRequest,
+  ArchiveStatus,
   ArchiveTicket,
   AuditPage,
   BucketDetails,
@@ -223,8 +224,9 @@ export const api = {
   purgeVersions: (request: RestoreRequest, { bypassGovernance }: { bypassGovernance: boolean }) =>
     send<BulkReport>("POST", "files/purge", { bypassGovernance: String(bypassGovernance) }, request),
   moveFiles: (request: MoveRequest) => send<BulkReport>("POST", "files/move", {}, request),
-  archiveUrl: async (request: ArchiveRequest) =>
-    apiUrl("files/archive", { ...(await send<ArchiveTicket>("POST", "files/archive", {}, request)) }),
+  archive: (request: ArchiveRequest) => send<ArchiveTicket>("POST", "files/archive", {}, request),
+  archiveUrl: (id: string) => apiUrl("files/archive", { id }),
+  archiveStatus: (id: string) => get<ArchiveStatus>("files/archive/status", { id }),
   plan: (request: LayoutRequest) => send<PlanView>("POST", "layout/plan", {}, request),
   changeLayout: (request: LayoutRequest) => send<undefined>("POST", "layout/change", {}, request),
   stopLayoutChange: () => send<undefined>("DELETE", "layout/change"),
