@@ -6,6 +6,7 @@ import type { QuorumFs } from "@quorumfs/client";
 import { Semaphore } from "@quorumfs/core";
 import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { buildOnce, type Cluster, startCluster, waitUntil } from "@quorumfs/test-support";
+import { chunkFiles, flipByte } from "@quorumfs/test-support/disks";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { unzipSync } from "fflate";
 import type { Browser, CDPSession, Locator, Page } from "playwright-core";
@@ -201,6 +202,22 @@ describe(`on a screen of ${screen.width} px`, () => {
     expect(unpacked.filter(([name, bytes]) => Buffer.from(bytes).toString() !== `nested/${name}`)).toEqual([]);
   });
 
+  test("says which names a ZIP file changes, and why it has broken off", async () => {
+    await putAll(["odd/f/x", "odd/f/x/a"]);
+    const before = await chunkFiles(cluster.nodes[0].dataDir);
+    await client.put("files/odd/f/y", Buffer.alloc(300_000, "y"));
+    for (const path of await chunkFiles(cluster.nodes[0].dataDir))
+      if (!before.includes(path)) await flipByte(path, 200_000);
+    await open("odd/");
+    await keys("Space");
+    await press("Download", page.locator(".selection"));
+    await see("f/x/ becomes f/x (2)/");
+    await press("Download", page.getByRole("dialog"));
+    await see("The ZIP file is incomplete: cannot read odd/f/y");
+    await press("Dismiss", page.locator(".toast", { hasText: "incomplete" }));
+    await client.delete("files/odd/f/y");
+  });
+
   test("deletes selected files and folders after counting them, but not a file that has changed since", async () => {
     await putAll(["a", "b", ...nested, "nested2"].map((path) => `${home}/old/${path}`));
     await open(`${home}/old/`);
@@ -216,31 +233,29 @@ describe(`on a screen of ${screen.width} px`, () => {
     await press("Dismiss", page.locator(".toast", { hasText: "Kept" }));
   });
 
-  test("uploads dropped files and folders", async () => {
+  test("uploads dropped files and folders, also empty ones, although a toast vanishes under the pointer", async () => {
     await open(`${home}/dropped/`);
     const paths = ["single.txt", ...flat.slice(0, 25), ...nested.slice(0, 9)];
     const files = await writeLocal(Object.fromEntries(paths.map((path) => [path, path])));
-    await page.evaluate(`addEventListener("drop", () => (globalThis.hasDropped = true), { capture: true })`);
-    const hasDropped = () =>
-      page
-        .waitForFunction(() => Reflect.get(globalThis, "hasDropped"), undefined, { timeout: 10_000 })
-        .then(Boolean, () => false);
-    // On a busy machine, the browser may not deliver a simulated drop. A page that refuses it does so every time.
-    for (let attempt = 1; ; attempt += 1) {
-      for (const type of ["dragEnter", "dragOver", "drop"] as const) {
-        await session.send("Input.dispatchDragEvent", {
-          type,
-          x: 300,
-          // The drop hits another element than the last move did, as when the page shifts under the pointer.
-          y: type === "drop" ? 20 : 600,
-          data: { items: [], files, dragOperationsMask: 1 },
-        });
-        if (type === "dragOver") await see("Drop to upload into");
-      }
-      if (await hasDropped()) break;
-      expect(attempt).toBeLessThan(3);
-    }
-    await tray().getByText("35 of 35 files uploaded").waitFor({ timeout: 120_000 });
+    for (const name of ["empty", "known"]) await mkdir(join(local.path, "nested", name));
+    await client.put(`files/${home}/dropped/nested/known/`, "");
+    // The drop is at the top, where a phone has its toasts. This one ends at the worst moment.
+    await page.evaluate(`{
+      const toast = Object.assign(document.createElement("div"), { className: "toast", textContent: "Done" });
+      toast.ondragenter = () => toast.remove();
+      document.querySelector(".toasts").replaceChildren(toast);
+    }`);
+    const data = { items: [], files, dragOperationsMask: 1 };
+    const drag = (type, y: number) => session.send("Input.dispatchDragEvent", { type, x: 300, y, data });
+    const overlay = page.getByText("Drop to upload into");
+    await drag("dragEnter", 600);
+    await drag("dragOver", 600);
+    await overlay.waitFor();
+    await drag("drop", 20);
+    await overlay.waitFor({ state: "hidden" });
+    await page.evaluate(`document.querySelector(".toasts").replaceChildren()`);
+    await tray().getByText("37 of 37 items uploaded").waitFor({ timeout: 120_000 });
+    expect(await pathsIn(`${home}/dropped/nested/empty`)).toEqual([`${home}/dropped/nested/empty/`]);
     await see(/^3 items/);
     expect((await client.stat(`files/${home}/dropped/single.txt`)).file.attributes).toEqual({
       "content-type": "text/plain",
@@ -253,6 +268,7 @@ describe(`on a screen of ${screen.width} px`, () => {
     await putAll([a, b, large]);
     await open(`${home}/`);
     await choose("Upload folder", { "docs/a": "new", "docs/b": "new", "docs/c": "new", "docs/large": "x".repeat(2e6) });
+    await see("The browser leaves out empty folders.");
     await see("3 files already exist. Replace them?");
     await expectAccessible("replace");
     expect(await Promise.all([a, b, large].map(contentOf))).toEqual([a, b, large]);

@@ -62,6 +62,10 @@ export function isUnfinished({ state }: Upload): boolean {
   return state === "waiting" || state === "sending" || state === "exists";
 }
 
+export function isFolder({ file }: Upload): boolean {
+  return file.path.endsWith("/");
+}
+
 export function canRetry({ state }: Upload): boolean {
   return state === "failed" || state === "cancelled";
 }
@@ -139,7 +143,8 @@ async function run(upload: Upload): Promise<void> {
 async function store(upload: Upload, abort: AbortSignal): Promise<UploadState> {
   for (let attempt = 1; ; attempt += 1) {
     try {
-      if (await send(upload, abort)) return "stored";
+      // An empty folder that exists already is no conflict.
+      if ((await send(upload, abort)) || isFolder(upload)) return "stored";
       if (upload.decision !== "replace") return upload.decision === "skip" ? "skipped" : "exists";
     } catch (error) {
       if (!hasStatus(error, 429) || attempt >= busyRetry.attemptsMax) throw error;
@@ -151,7 +156,7 @@ async function store(upload: Upload, abort: AbortSignal): Promise<UploadState> {
 /** @returns false if the name is taken */
 async function send(upload: Upload, abort: AbortSignal): Promise<boolean> {
   const { file, content } = upload;
-  const ifAbsent = upload.decision !== "replace";
+  const ifAbsent = upload.decision !== "replace" || isFolder(upload);
   upload.sentBytes = 0;
   if (ifAbsent && content.size > precheckBytes && (await api.stat(file, abort).catch(() => undefined))) return false;
   const onProgress = (sentBytes: number): void => {

@@ -16,7 +16,7 @@ import { addUploads } from "./queue.js";
 const filesMax = 100_000;
 
 interface LocalFile {
-  /** Relative to the folder that it is uploaded into. */
+  /** Relative to the folder that it is uploaded into. That of an empty folder ends with a slash. */
   readonly path: string;
   readonly content: File;
 }
@@ -30,6 +30,8 @@ export function uploadButtons(folder: Folder): Child {
         Array.from(input.files ?? [], (content) => ({ path: content.webkitRelativePath || content.name, content })),
       );
       input.value = "";
+      if (webkitdirectory)
+        toast("info", "The browser leaves out empty folders. To upload them too, drop the folder here.");
     });
     return input;
   };
@@ -42,23 +44,30 @@ export function uploadButtons(folder: Folder): Child {
   ];
 }
 
-/** The whole window accepts drops, because a near miss would make the browser navigate to the file. */
+/**
+ * The whole window accepts drops, because a near miss would make the browser navigate to the file. During a drag, an
+ * overlay takes the pointer. A drop on anything else is lost if that element is removed just then, as a toast may be.
+ */
 export function dropTarget(folder: Folder): HTMLElement {
-  // A count, because dragenter and dragleave fire for each element that the pointer crosses.
-  const dragDepth = signal(0);
+  const hovered = signal<EventTarget | null>(null);
   const hasFiles = ({ dataTransfer }: DragEvent): boolean => dataTransfer?.types.includes("Files") === true;
   listen("dragenter", (event) => {
     if (!hasFiles(event)) return;
-    dragDepth(untracked(dragDepth) + 1);
+    hovered(event.target);
     // Until the next dragover, this decides whether the element accepts a drop.
     event.preventDefault();
   });
-  listen("dragleave", () => dragDepth(Math.max(0, untracked(dragDepth) - 1)));
+  // Within the page, the pointer enters the next element before it leaves the last.
+  listen("dragleave", ({ target }) => {
+    if (target === untracked(hovered)) hovered(null);
+  });
+  // The pointer has no events during a drag. So the overlay cannot stay in the way if the end of one was missed.
+  listen("pointermove", () => hovered(null));
   listen("dragover", (event) => {
     if (hasFiles(event)) event.preventDefault();
   });
   listen("drop", (event) => {
-    dragDepth(0);
+    hovered(null);
     if (!hasFiles(event)) return;
     event.preventDefault();
     // The items are only valid until this handler returns.
@@ -69,7 +78,7 @@ export function dropTarget(folder: Folder): HTMLElement {
   });
   return h(
     "div",
-    { class: "drop-target", hidden: () => dragDepth() === 0 },
+    { class: "drop-target", hidden: () => hovered() === null },
     h("p", { class: "break" }, icon("upload"), `Drop to upload into ${folder.bucket}/${displayName(folder.prefix)}`),
   );
 }
@@ -102,7 +111,10 @@ async function* walk(entries: readonly (FileSystemEntry | File)[], prefix: strin
       // A reader returns about a hundred entries at a time.
       const reader = entry.createReader();
       const next = () => new Promise<FileSystemEntry[]>((resolve, reject) => reader.readEntries(resolve, reject));
-      for (let batch = await next(); batch.length > 0; batch = await next()) yield* walk(batch, `${path}/`);
+      let batch = await next();
+      // A folder without files exists only as an empty file with the folder's name, as in S3.
+      if (batch.length === 0) yield { path: `${path}/`, content: new File([], entry.name) };
+      for (; batch.length > 0; batch = await next()) yield* walk(batch, `${path}/`);
     }
   }
 }

@@ -3,7 +3,7 @@
  * moves to the end of the page, where it covers nothing.
  */
 import { computed, effect, signal } from "alien-signals";
-import { linkToFile } from "../../router.js";
+import { linkToFile, linkToFolder } from "../../router.js";
 import { button, iconButton } from "../../ui/button.js";
 import { each, slot } from "../../ui/dynamic.js";
 import { formatBytes, formatCount, plural } from "../../ui/format.js";
@@ -19,6 +19,7 @@ import {
   canRetry,
   clearEndedUploads,
   resolveConflicts,
+  isFolder,
   isUnfinished,
   retryUploads,
   type Upload,
@@ -121,9 +122,8 @@ function summary(): string {
     const { length } = inState(state);
     return length === 0 ? [] : [`${formatCount(length)} ${state}`];
   });
-  return [`${formatCount(inState("stored").length)} of ${plural(uploads().length, "file")} uploaded`, ...others].join(
-    ", ",
-  );
+  const total = plural(uploads().length, uploads().some(isFolder) ? "item" : "file");
+  return [`${formatCount(inState("stored").length)} of ${total} uploaded`, ...others].join(", ");
 }
 
 function replaceQuestion(): DocumentFragment {
@@ -156,6 +156,7 @@ function replaceQuestion(): DocumentFragment {
 function uploadRow(upload: Upload): HTMLElement {
   const { file, content, state, message } = upload;
   const name = displayName(file.path);
+  const href = isFolder(upload) ? linkToFolder({ ...file, prefix: file.path }) : linkToFile(file);
   // An upload is a plain object, so this reads `uploads` in order to run again when there is progress.
   const sentBytes = (): number => {
     uploads();
@@ -167,7 +168,7 @@ function uploadRow(upload: Upload): HTMLElement {
     h(
       "div",
       {},
-      h("a", { href: linkToFile(file), title: `${file.bucket}/${name}` }, name.slice(name.lastIndexOf("/") + 1)),
+      h("a", { href, title: `${file.bucket}/${name}` }, name.replace(/^.*\/(?=.)/s, "")),
       h(
         "p",
         { class: "row small muted" },
