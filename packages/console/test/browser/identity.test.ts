@@ -52,7 +52,7 @@ beforeAll(async () => {
   // The browser does not trust the cluster's CA.
   ({ page, problems } = await openPage(browser, { ignoreHTTPSErrors: true }));
   page.setDefaultTimeout(120_000);
-  visitor = await openPage(browser);
+  visitor = await openPage(browser, { ignoreHTTPSErrors: true });
 }, buildTimeoutMs + chromiumTimeoutMs);
 
 afterAll(async () => {
@@ -201,7 +201,7 @@ describe("on a small screen", () => {
   beforeAll(() => useScreen(page, screens[1]));
   afterAll(() => useScreen(page, screens[0]));
 
-  test("a person logs in, uploads to their folder, is in the audit log, and is logged out from there", async () => {
+  test("a person logs in over HTTPS, uploads to their folder, is in the audit log, and is logged out from there", async () => {
     cluster.provider.people.set("u1", { email: "u1@example.com", groups: ["/employees"] });
     const { page: guest } = visitor;
     // The provider's pages ask for a font from the internet.

@@ -21,13 +21,19 @@ const elsewhere = "127.0.0.2";
 const policyOf = (...Statement: object[]) => JSON.stringify({ Statement });
 
 /** Sends requests, and keeps the cookies of their answers. */
-function browser() {
+function browser(url = cluster.consoleUrl) {
   const cookies = new Map<string, string>();
   const cookieHeader = () => ({ Cookie: [...cookies.values()].join("; ") });
   const send = async (line: string, body?: unknown, localAddress = "127.0.0.1") => {
     const [method = "", path = ""] = line.split(" ");
     const headers = { ...cookieHeader(), "Content-Type": "application/json" };
-    const answer = await ask(cluster.consoleUrl, path, { method, headers, body: JSON.stringify(body), localAddress });
+    const answer = await ask(url, path, {
+      method,
+      headers,
+      body: JSON.stringify(body),
+      localAddress,
+      ca: cluster.authority,
+    });
     for (const cookie of answer.headers["set-cookie"] ?? []) cookies.set(cookie.split("=")[0], cookie.split(";")[0]);
     return answer as typeof answer & { json };
   };
@@ -210,6 +216,19 @@ test("a person logs in at the provider, returns to the same view, and is led to 
   for (const path of ["files?bucket=home&prefix=u2/", "access", "access/reach?bucket=home"]) {
     expect([path, (await send(`GET /api/${path}`)).status]).toEqual([path, 403]);
   }
+});
+
+test("over HTTPS, a person returns to that address, with cookies that count only there", async () => {
+  const send = browser(cluster.secureUrl);
+  const begun = await send("POST /api/login/begin", { role: "company" });
+  expect(begun.headers["set-cookie"][0]).toMatch(/^__Host-quorumfs-sign-on=.*; SameSite=Lax; Path=\/; Secure/);
+  expect(new URL(begun.json.url).searchParams.get("redirect_uri")).toBe(`${cluster.secureUrl}/login/callback`);
+  const { headers } = await send(await visitProvider(send, "careful"));
+  expect(headers["set-cookie"][0]).toMatch(/^__Host-quorumfs-console=.*; SameSite=Strict; Path=\/; Secure/);
+  expect((await send("PUT /api/files/content?bucket=home&path=careful/a", "x")).status).toBe(200);
+  expect((await ask(cluster.consoleUrl, "/api/buckets", { headers: send.cookieHeader() })).status).toBe(401);
+  await send("POST /api/logout");
+  expect((await send("GET /api/buckets")).status).toBe(401);
 });
 
 test("a refused folder shows what may be listed in it, although the key may write to more", async () => {

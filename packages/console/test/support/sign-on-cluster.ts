@@ -4,9 +4,12 @@ import { client, startProvider } from "@quorumfs/test-support/identity-provider"
 /** A cluster whose role `company` gives each member of `/employees` a folder in the bucket `home`. */
 export async function startSignOnCluster(superNodeArgs: readonly string[] = []) {
   const cluster = await startCluster({ kind: "secure", nodes: 1, console: true, superNodeArgs });
+  const secureUrl = cluster.consoleUrl.replace("http:", "https:");
   // For a browser, this is another site than the provider's 127.0.0.1.
-  const site = cluster.consoleUrl.replace("127.0.0.1", "localhost");
-  const provider = await startProvider([cluster.consoleUrl, site].map((origin) => `${origin}/login/callback`));
+  const site = secureUrl.replace("127.0.0.1", "localhost");
+  const provider = await startProvider(
+    [cluster.consoleUrl, secureUrl, site].map((origin) => `${origin}/login/callback`),
+  );
   const close = async (): Promise<void> => {
     await provider[Symbol.asyncDispose]();
     await cluster.close();
@@ -26,5 +29,5 @@ export async function startSignOnCluster(superNodeArgs: readonly string[] = []) 
     await close();
     throw error;
   }
-  return Object.assign(cluster, { site, provider, trust, [Symbol.asyncDispose]: close });
+  return Object.assign(cluster, { secureUrl, site, provider, trust, [Symbol.asyncDispose]: close });
 }
