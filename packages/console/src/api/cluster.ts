@@ -62,6 +62,8 @@ export interface MachineView extends NodeView {
   readonly members: readonly number[];
   /** Partitions that it holds or is taking over. */
   readonly partitions: number;
+  /** Its role is `draining`, and it has handed over everything. */
+  readonly isDrained: boolean;
   readonly isSlow: boolean;
   /** Its state in one sentence. */
   readonly summary: Condition;

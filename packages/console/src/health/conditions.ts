@@ -109,7 +109,7 @@ export function machineSummary(machine: Machine): Condition {
     case "leaving":
       return condition("info", `is leaving the cluster, with ${partitionsText} left to hand over`);
     case "draining":
-      return partitions === 0 && sync?.leavingPartitions === 0
+      return machine.view.isDrained
         ? condition("info", "is drained and can be stopped")
         : condition("info", `is being drained, with ${partitionsText} left to hand over`);
     case "active":

@@ -35,12 +35,14 @@ export function machinesOf(
       .flatMap((id) => trends.forecast(id, nowMs) ?? [])
       .sort((a, b) => (a.fullInMs ?? Number.MAX_VALUE) - (b.fullInMs ?? Number.MAX_VALUE));
     const isSingle = typeof key === "number";
+    const combined = group.map(nodeView).reduce(combineNodes);
+    const held = partitions.filter((partition) => partition.nodes.some(isMember) || partition.joining.some(isMember));
     const view = {
-      ...group.map(nodeView).reduce(combineNodes),
+      ...combined,
       name: isSingle ? `Node ${key}` : `Machine ${key}`,
       members,
-      partitions: partitions.filter((partition) => partition.nodes.some(isMember) || partition.joining.some(isMember))
-        .length,
+      partitions: held.length,
+      isDrained: combined.role === "draining" && held.length === 0 && combined.sync?.leavingPartitions === 0,
       isSlow: slowness !== undefined,
       forecast,
     };

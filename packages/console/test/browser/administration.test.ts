@@ -609,9 +609,12 @@ describe(`on a screen of ${screen.width} px`, () => {
     await see("0 added, 1 changed, 0 deleted");
     await look("snapshot-changes");
     await submit("Close");
+    await see("6 B on average");
     await press("Restore monday");
     await see("This brings back 1 file, and deletes 0 newer files.");
     await submit("Restore");
+    await see("11 B on average");
+    await see("11 B", panel("Largest folders"));
     expect(await contentOf(`${name}/plan.txt`)).toBe("first draft");
 
     await admin.delete(`${name}/plan.txt`);

@@ -141,6 +141,10 @@ test("drains a whole machine with the plan that the terminal shows, and removes 
     "draining",
     "draining",
   ]);
+  await see(/^\d+, of files, older versions and deletions$/);
+  await open("nodes");
+  await see(/^drained$/, row("Machine big"));
+  await open("nodes/4");
   await press("Remove");
   await press("Remove", dialog());
   await see("DataNode 4 is not a member of the cluster.");
@@ -150,6 +154,8 @@ test("removes a node that is down for good, but only after a confirmation", asyn
   const { id, nodeId } = await cluster.addNode();
   await cluster.kill(id);
   await open(`nodes/${nodeId}`);
+  await see(`is down`, page.locator(".node-summary"));
+  expect(await page.getByRole("region", { name: "Capacity" }).innerText()).toMatch(/Free\s+–\s+unknown\D*$/);
   await press("Remove as lost");
   await see("Nothing has to move", dialog());
   expect(await dialog().getByRole("button", { name: "Remove" }).isDisabled()).toBe(true);

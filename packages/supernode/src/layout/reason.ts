@@ -1,6 +1,12 @@
 import type { Plan, RoleChange } from "./plan.js";
 
-const verbs = { active: "gets its share", draining: "is drained", leaving: "leaves", lost: "is lost" } as const;
+/** A reason is shown both while its change runs and afterwards, so none may sound like a result. */
+const verbs = {
+  active: "gets its share",
+  draining: "hands over its files",
+  leaving: "leaves",
+  lost: "is lost",
+} as const;
 
 /** Why a layout is changed, in one sentence: `DataNodes 4, 5 get their shares, DataNode 2 leaves`. */
 export function reasonOf(plan: Plan, changes: readonly RoleChange[]): string {

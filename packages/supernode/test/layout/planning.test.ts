@@ -207,7 +207,7 @@ describe("the stated reason for a layout change", () => {
       { node: nodeId(2), role: "leaving" as const, replacedBy: nodeId(5) },
     ];
     expect(reasonOf(plan({ members: spare }, { changes }), changes)).toBe(
-      "DataNode 4 gets its share, DataNode 1 is drained, DataNode 5 replaces DataNode 2, which leaves",
+      "DataNode 4 gets its share, DataNode 1 hands over its files, DataNode 5 replaces DataNode 2, which leaves",
     );
     expect(reasonOf(plan({ members: spare.slice(0, 3) }), [])).toBe("the load is rebalanced");
   });

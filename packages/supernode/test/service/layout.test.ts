@@ -196,7 +196,7 @@ describe("a node is removed", () => {
     await fixture.clock.advance(15_000);
     expect(await fixture.change()).toMatchObject({
       state: done,
-      reason: "DataNode 4 gets its share, DataNode 1 is drained",
+      reason: "DataNode 4 gets its share, DataNode 1 hands over its files",
     });
     expect(await fixture.shares()).toBe("1:0 2:24 3:24 4:24");
     expect(await fixture.condition()).toBe("ready; DataNode 1 is drained and can be stopped");

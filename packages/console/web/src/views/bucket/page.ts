@@ -87,13 +87,17 @@ function panels(bucket: EditedBucket): HTMLElement {
   const { hidden, bucket: view } = bucket.details();
   const [hasSettings, hasReports] = [!hidden.includes("settings"), !hidden.includes("reports")];
   const hiddenText = formatList([...(hasSettings ? [] : ["settings"]), ...(hasReports ? [] : ["size", "snapshots"])]);
+  const mayObserve = mayInCluster("observe");
+  const changeCount = signal(0);
+  const afterEachChange = (build: () => HTMLElement) => keyed(() => changeCount(), build);
+  const sizes = () =>
+    h("div", { class: "stack page" }, hasReports && usagePanels(bucket), mayObserve && bucketSpacePanel(bucket.name));
   return h(
     "div",
     { class: "stack page" },
     hidden.length > 0 && note("info", `Your access key may not see this bucket's ${hiddenText}.`),
-    hasReports && usagePanels(bucket),
-    mayInCluster("observe") && bucketSpacePanel(bucket.name),
-    hasReports && view.durability === "fsync" && snapshotPanel(bucket),
+    (hasReports || mayObserve) && afterEachChange(sizes),
+    hasReports && view.durability === "fsync" && snapshotPanel(bucket, () => changeCount(changeCount() + 1)),
     h(
       "div",
       { class: "columns" },
@@ -106,7 +110,7 @@ function panels(bucket: EditedBucket): HTMLElement {
       h(
         "div",
         { class: "stack page" },
-        may("list", { bucket: bucket.name }) && folderPanel(bucket.name),
+        may("list", { bucket: bucket.name }) && afterEachChange(() => folderPanel(bucket.name)),
         hasSettings && [accessPanel(bucket), notificationPanel(bucket)],
         hasReports && replicationPanel(bucket),
       ),

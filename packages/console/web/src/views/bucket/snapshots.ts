@@ -26,7 +26,8 @@ const shownAtFirst = 5;
 /** The schedule adds and deletes snapshots while the page is open. */
 const refreshEveryMs = 10_000;
 
-export function snapshotPanel(edited: EditedBucket): HTMLElement {
+/** @param onChange is called when the bucket's size may have changed */
+export function snapshotPanel(edited: EditedBucket, onChange: () => void): HTMLElement {
   const bucket = edited.name;
   const list = loadable((abort) => api.snapshots(bucket, abort));
   const space = loadable((abort) => api.snapshotSpace(bucket, abort));
@@ -57,9 +58,9 @@ export function snapshotPanel(edited: EditedBucket): HTMLElement {
     return [
       may("list", { bucket }) && action("Compare", () => compareSnapshot({ bucket, name }, snapshots())),
       may(["admin", "list", "read", "write", "delete"], { bucket }) &&
-        action("Restore", () => restoreSnapshot({ bucket, name })),
+        action("Restore", () => restoreSnapshot({ bucket, name }).then(onChange)),
       isAdmin && action("Lock", () => lockSnapshot(bucket, snapshot)),
-      isAdmin && lockedUntilMs === null && action("Delete", () => deleteSnapshot(bucket, snapshot)),
+      isAdmin && lockedUntilMs === null && action("Delete", () => deleteSnapshot(bucket, snapshot).then(onChange)),
     ];
   };
   const columns: readonly Column<SnapshotView>[] = [

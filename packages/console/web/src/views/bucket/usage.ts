@@ -8,20 +8,20 @@ import { button } from "../../ui/button.js";
 import { slot } from "../../ui/dynamic.js";
 import { errorNote } from "../../ui/failure.js";
 import { figure } from "../../ui/figure.js";
-import { formatBytes, formatCount, formatPercent, formatShort, noValue, plural } from "../../ui/format.js";
+import { formatBytes, formatCount, formatPercent, formatShort, formatTime, noValue, plural } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
 import { loadable } from "../../ui/loadable.js";
 import { panel } from "../../ui/panel.js";
+import { recounted } from "../../ui/recounted.js";
 import { displayName } from "../../ui/display-name.js";
-import { hourMs, relativeTime } from "../../ui/time.js";
+import { hourMs } from "../../ui/time.js";
 import type { EditedBucket } from "./edited-bucket.js";
 
 const emptyUsage = { files: 0, bytes: 0, olderVersions: 0, olderBytes: 0 };
 
 export function usagePanels({ name, details }: EditedBucket): Child {
-  const usage = loadable((abort) => api.bucketUsage(name, abort));
-  usage.load();
+  const usage = recounted((abort) => api.bucketUsage(name, abort));
   const { createdAtMs, versioning } = details().bucket;
   const chartData = (...fields: readonly (keyof typeof emptyUsage)[]): ChartData => {
     const history = usage.value() ?? [];
@@ -72,9 +72,10 @@ function figures(latest: () => UsageView | undefined, details: EditedBucket["det
   };
   const quota = () => details().bucket.quotaBytes;
   const share = (): number => ((latest()?.bytes ?? 0) + (latest()?.olderBytes ?? 0)) / (quota() ?? Infinity);
-  const countedAtNote = (): HTMLElement => {
+  // The SuperNode may answer with an earlier count, so "just now" could be from before the user's last change.
+  const countedAtNote = (): string => {
     const atMs = latest()?.atMs;
-    return h("span", {}, atMs ? ["counted ", relativeTime(atMs)] : "still counting; reload later");
+    return atMs ? `counted ${formatTime(atMs)}` : "still counting";
   };
   return h(
     "dl",
@@ -82,7 +83,7 @@ function figures(latest: () => UsageView | undefined, details: EditedBucket["det
     figure(
       "Size",
       fromLatest(({ bytes }) => formatBytes(bytes)),
-      slot(countedAtNote),
+      countedAtNote,
     ),
     figure(
       "Files",

@@ -7,6 +7,8 @@ import { formatBytes, formatPercent, formatRoughly, noValue, plural } from "../.
 import { h } from "../../ui/h.js";
 import { type Stored, storedFigure } from "../overview/stored.js";
 
+const unknownText = "unknown while no DataNode reports it";
+
 /** @param options.machine limits the panel to one machine; by default it covers all machines that accept files */
 export function capacityPanel(options: { machine?: () => MachineView; stored?: Stored }): HTMLElement {
   const { machine, stored } = options;
@@ -16,6 +18,9 @@ export function capacityPanel(options: { machine?: () => MachineView; stored?: S
   const used = () => sum("diskUsedBytes");
   const free = () => sum("diskFreeBytes");
   const usedFraction = () => used() / Math.max(1, used() + free());
+  // A node that is down reports no space, which is not the same as having none.
+  const ifKnown = (text: () => string, otherwise: string) => (): string =>
+    machines().some(({ load }) => load) ? text() : otherwise;
   const forecast = computed(() => outlook(machines()));
   const usableSpaceText = (): string => {
     const { scheme, cost } = cluster()?.newFiles ?? { scheme: null, cost: 1 };
@@ -30,16 +35,28 @@ export function capacityPanel(options: { machine?: () => MachineView; stored?: S
       "dl",
       { class: "figures live" },
       stored && storedFigure(stored),
-      figure("Free", () => formatBytes(free()), machine ? undefined : usableSpaceText),
+      figure(
+        "Free",
+        ifKnown(() => formatBytes(free()), noValue),
+        ifKnown(machine ? () => "" : usableSpaceText, unknownText),
+      ),
       figure(
         "Runs out",
         () => forecast().when,
         () => forecast().why,
       ),
-      figure("Whole disks", () => `${formatPercent(usedFraction())} used`, [
-        () => `${formatBytes(used())} of ${formatBytes(used() + free())}, with the reserve and other programs' data`,
-        h("meter", { value: usedFraction, high: 0.9, optimum: 0, "aria-label": "Disk space used" }),
-      ]),
+      figure(
+        "Whole disks",
+        ifKnown(() => `${formatPercent(usedFraction())} used`, noValue),
+        [
+          ifKnown(
+            () =>
+              `${formatBytes(used())} of ${formatBytes(used() + free())}, with the reserve and other programs' data`,
+            unknownText,
+          ),
+          h("meter", { value: usedFraction, high: 0.9, optimum: 0, "aria-label": "Disk space used" }),
+        ],
+      ),
     ),
     !machine && h("p", { class: "survival" }, survivalText),
   );
@@ -53,6 +70,7 @@ function survivalText(): string {
 
 /** Space runs out when the first disk is full, however much the others have left. */
 function outlook(machines: readonly MachineView[]): { readonly when: string; readonly why: string } {
+  if (!machines.some(({ load }) => load)) return { when: noValue, why: unknownText };
   const full = machines.find(({ load }) => load?.full);
   if (full) return { when: "now", why: `${full.name} is full` };
   if (hiddenParts().includes("activity")) return { when: noValue, why: "takes a key with the observe:* right" };

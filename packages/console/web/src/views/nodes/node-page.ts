@@ -147,7 +147,8 @@ function facts(machine: Computed<MachineView>): HTMLElement {
     h("dd", { class: "processes" }, processes),
     fact("Zone", ({ zone }) => zone),
     fact("Version", ({ version }) => version),
-    fact("Files", ({ load }) => load && `${formatCount(load.records)}, with ${formatBytes(load.chunkBytes)} in chunks`),
+    fact("Records", ({ load }) => load && `${formatCount(load.records)}, of files, older versions and deletions`),
+    fact("Chunks", ({ load }) => load && formatBytes(load.chunkBytes)),
     fact("Memory", ({ load }) => load && formatBytes(load.residentBytes)),
     fact("Replication", replicationLine),
   );

@@ -33,7 +33,7 @@ const headings = [
   "CPU, loop delay",
   "Memory, in flight",
   "Disk",
-  "Files",
+  "Records",
   "Replication",
 ] as const;
 
@@ -115,7 +115,7 @@ function nodeRow(options: {
     return (last && read(last, node().members)) ?? undefined;
   };
   const load = () => node().load;
-  const role = computed(() => node().role);
+  const role = computed(() => (node().isDrained ? "drained" : node().role));
   return h(
     "tr",
     {},
@@ -169,7 +169,7 @@ function nodeRow(options: {
     ),
     cell("Disk", disk(node)),
     cell(
-      "Files",
+      "Records",
       h("div", {}, () => countOrDash(load()?.records)),
       h("div", { class: "muted small" }, () => chunkLine(node())),
     ),
@@ -197,7 +197,7 @@ function nodeLine({ zone, address, members, disk: diskPath }: MachineView): stri
   return zone === "" ? where : `${zone} · ${where}`;
 }
 
-function roleTag(role: NodeRole): HTMLElement | undefined {
+function roleTag(role: NodeRole | "drained"): HTMLElement | undefined {
   return role === "active" ? undefined : h("span", { class: "tag tone-warning" }, role);
 }
 

@@ -1,34 +1,14 @@
 /** How much the buckets hold. */
 import type { StoredView } from "../../../../src/api/index.js";
 import { api } from "../../api.js";
-import { every } from "../../ui/every.js";
 import { figure } from "../../ui/figure.js";
 import { formatBytes, formatCount, noValue, plural } from "../../ui/format.js";
-import { loadable } from "../../ui/loadable.js";
-
-const checkEveryMs = 5_000;
-/** A large bucket may have to be scanned, so an open page spends at most 2 % of its time counting. */
-const pauseFactor = 50;
+import { recounted } from "../../ui/recounted.js";
 
 export type Stored = () => StoredView | undefined;
 
-/** Counts now, and again while the page is visible. */
 export function watchStored(): Stored {
-  let dueAtMs = Infinity;
-  const stored = loadable(async (abort) => {
-    const beganAtMs = performance.now();
-    dueAtMs = Infinity;
-    try {
-      return await api.stored(abort);
-    } finally {
-      dueAtMs = performance.now() + pauseFactor * (performance.now() - beganAtMs);
-    }
-  });
-  stored.load();
-  every(checkEveryMs, () => {
-    if (performance.now() >= dueAtMs) stored.load();
-  });
-  return stored.value;
+  return recounted(api.stored).value;
 }
 
 export function storedFigure(stored: Stored): HTMLElement {
