@@ -39,6 +39,7 @@ const debian = {
   strace: "strace",
   "systemd-analyze": "systemd",
   "systemd-sysusers": "systemd",
+  unzip: "unzip",
   zsh: "zsh",
 };
 /** Installed apart from the others, because older systems lack some of them. */

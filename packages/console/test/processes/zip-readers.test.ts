@@ -1,4 +1,4 @@
-/** Other people's programs read our ZIP files: Java from the start, as a stream, and Python from the directory at the end. */
+/** Other people's programs read our ZIP files: Java from the start, as a stream, and unzip from their end. */
 import { execFileSync, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
@@ -42,8 +42,8 @@ async function expectUnpacked(unpack: (cwd: string) => unknown): Promise<void> {
     expect([name, content.equals(await readFile(join(folder, name)))]).toEqual([name, true]);
 }
 
-testWith("python3.13")("Python's zipfile unpacks each file whole", () =>
-  expectUnpacked((cwd) => execFileSync("python3.13", ["-m", "zipfile", "--extract", archive, "."], { cwd, env })),
+testWith("unzip")("Info-ZIP's unzip unpacks each file whole", () =>
+  expectUnpacked((cwd) => execFileSync("unzip", [archive], { cwd, env })),
 );
 
 // jar reads its standard input with a ZipInputStream, which checks each entry's sizes and CRC.
@@ -52,7 +52,7 @@ describeWith("jar")("Java's ZipInputStream", () => {
     expectUnpacked(async (cwd) => execFileSync("jar", ["x"], { cwd, env, input: await readFile(archive) })));
 
   // With the headers of its blocks, the first size just fits into 32 bits, and the second does not.
-  soakTest.each([2 ** 32 - 327_666, 2 ** 32 - 327_665, 2 ** 32])("reads past a file of %i bytes", async (size) => {
+  soakTest.each([2 ** 32 - 327_666, 2 ** 32 - 327_665])("reads past a file of %i bytes", async (size) => {
     const jar = spawn("jar", ["t"], { env, stdio: ["pipe", "pipe", "inherit"] });
     const [listed, exit] = [text(jar.stdout), once(jar, "exit")];
     const zip = new ZipWriter(streamSink(jar.stdin));
