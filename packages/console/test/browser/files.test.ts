@@ -300,8 +300,9 @@ describe(`on a screen of ${screen.width} px`, () => {
     await see("1 of 1 file uploaded");
     expect(await contentOf(`${home}/video.bin`)).toHaveLength(5e6);
     await open("flat/");
-    const [table, finished] = [await page.locator("table.files").boundingBox(), await tray().boundingBox()];
-    expect(finished.y).toBeGreaterThanOrEqual(table.y + table.height);
+    // In one step, because the headline above both may change its height at any time.
+    const box = (selector: string) => `document.querySelector("${selector}").getBoundingClientRect()`;
+    expect(await page.evaluate(`${box(".tray")}.top - ${box("table.files")}.bottom`)).toBeGreaterThanOrEqual(0);
     await open("nested/");
     await saveScreenshot(page, "tray-finished");
     await press("Clear finished");
