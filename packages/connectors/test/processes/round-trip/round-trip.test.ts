@@ -7,6 +7,7 @@
  *
  * CONTRIBUTING.md says how to play fresh seeds.
  */
+import { inspect } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { temporaryDirectory } from "@quorumfs/local-cluster";
 import { describeWith } from "@quorumfs/test-support/needs";
@@ -52,10 +53,16 @@ describeWith("minio")("a copy that reports success is whole, and no copy leaks",
   async function playSeed(name: string, { seed, kills }: { seed: number; kills: boolean }): Promise<string[]> {
     const events: string[] = [];
     const cases = fc.limitShrink(fc.noBias(casesFor(commands[name], { kills })), shrinksMax);
-    const property = fc.property(
-      cases,
-      async (given) => void events.push("cases", ...(await check(commands[name], given))),
-    );
+    let hasFailed = false;
+    const property = fc.property(cases, async (given) => {
+      const played = await check(commands[name], given).catch((error) => {
+        // Shrinking takes minutes, so the first failure is shown at once.
+        if (!hasFailed) process.stderr.write(`seed ${seed}, ${name}: ${JSON.stringify(given)}\n${inspect(error)}\n`);
+        hasFailed = true;
+        throw error;
+      });
+      events.push("cases", ...played);
+    });
     // With the name in its seed, each command gets other cases.
     await fc.assert(property, { seed: fc.hash(`${name} ${seed}`), numRuns: casesPerSeed }).catch((cause) => {
       throw new Error(`seed ${seed} has found a fault`, { cause });
