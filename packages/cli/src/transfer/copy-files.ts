@@ -13,7 +13,7 @@ import { copyRemote } from "./copy-remote.js";
 import { checkTarget, dryRunOption, requireBucket } from "./dry-run.js";
 import { forEachFile } from "./for-each-file.js";
 import { copyLossOptions, judgementOf } from "./judgement.js";
-import { moveRemote } from "./move-remote.js";
+import { moveRemote, requireObjectLock } from "./move-remote.js";
 import { splitRemote } from "./remote-files.js";
 
 export const copyOptions = {
@@ -61,8 +61,9 @@ export async function copyFiles(
         const { from, to } = copy;
         parseFileName(to);
         if (isDryRun) {
-          const size =
-            copy.size ?? plaintextSizeOf((await (await context.cluster()).stat(from, operationOptions(context))).file);
+          const stat = async () => (await (await context.cluster()).stat(from, operationOptions(context))).file;
+          const size = copy.size ?? plaintextSizeOf(await stat());
+          if (verb === "move") await requireObjectLock(context, await stat(), { to, judgement });
           const existing = await checkTarget(context, to, options);
           return rows.add({ from, name: to, size, replaces: existing?.version, dryRun: true });
         }

@@ -26,7 +26,11 @@ export async function moveRemote(context: Context, copy: RemoteCopy): Promise<Pu
 }
 
 /** Leaves a locked file where it is if the target's bucket can have no locks. */
-async function requireObjectLock(context: Context, { name, lock }: FileInfo, { to, judgement }: RemoteCopy) {
+export async function requireObjectLock(
+  context: Context,
+  { name, lock }: FileInfo,
+  { to, judgement }: Pick<RemoteCopy, "to" | "judgement">,
+): Promise<void> {
   if (!missingLock({ original: lock, copy: undefined }, context.clock.wallMs())) return;
   const { bucket } = parseFileName(to);
   if ((await (await context.cluster()).buckets.info(bucket, operationOptions(context))).objectLock) return;

@@ -248,7 +248,8 @@ test("mv gives a copy the lock of its source, or keeps the source; cp makes a ne
   await admin.put("vault/a", "x", { lock });
   expect(await run("full", "cp vault/a vault/new")).toMatchObject({ code: 0, err: "" });
   expect(await lockOf("vault/new")).toBeUndefined();
-  expect(await run("full", `mv vault/a ${to}/`)).toMatchObject(listed("has no Object Lock"));
+  for (const flag of [" --dry-run", ""])
+    expect(await run("full", `mv vault/a ${to}/${flag}`)).toMatchObject(listed("has no Object Lock"));
   expect(await tagsIn(to)).toEqual({});
   expect(await run("looker", "mv vault/a vault/b")).toMatchObject(listed("--allow-loss copy-locks"));
   expect(await run("full", "mv vault/a vault/b")).toMatchObject({ code: 0, err: "" });
