@@ -338,6 +338,20 @@ describe("S3's lifecycle configuration", () => {
     expect((await fs.lifecycle.status(Bucket)).rules).toEqual([]);
   });
 
+  test("shows the rule for a name as one rule, and a change of it also applies to the file of that name", async () => {
+    const Bucket = await newBucket(["logs", "logs/a", "logs-old"]);
+    await cli(`lifecycle add ${Bucket}/logs --expire 2020-01-01`);
+    const { Rules } = await s3("GetBucketLifecycleConfiguration", { Bucket });
+    expect(Rules).toMatchObject([{ Filter: { Prefix: "logs/" } }]);
+    const due = async () => (await fs.lifecycle.run(Bucket, { dryRun: true })).files;
+    await put(Bucket, [{ ...Rules[0], Expiration: { Days: 90 } }]);
+    expect(await due()).toBe(0);
+    await put(Bucket, [rule, ...Rules]);
+    expect(await due()).toBe(2);
+    await put(Bucket, [{ ...Rules[0], Filter: { Prefix: "other/" } }]);
+    expect(await due()).toBe(0);
+  });
+
   test.each([
     ["MalformedXML", { Status: "enabled" }],
     ["MalformedXML", { Expiration: { Days: 1, ExpiredObjectDeleteMarker: true } }],
@@ -406,6 +420,19 @@ describe("notifications", () => {
     ...{ Id: "photos", QueueArn: "arn:minio:sqs:us-east-1:hook:webhook", Events: ["s3:ObjectCreated:*"] },
     Filter: { Key: { FilterRules: [{ Name: "suffix", Value: "%2Ejpg" }] } },
   };
+
+  test("show the rule for a name to S3 clients as one rule, and keep its file when it is written back", async () => {
+    const Bucket = await newBucket();
+    await fs.notificationTargets.add("named");
+    await cli(`notify add ${Bucket}/in named --event put`);
+    const { QueueConfigurations } = await s3("GetBucketNotificationConfiguration", { Bucket });
+    expect(QueueConfigurations).toHaveLength(1);
+    await put(Bucket, ...QueueConfigurations);
+    const { notifications } = (await fs.buckets.settings(Bucket)).settings;
+    expect(ruleForChange(notifications, { type: "put", path: "in" })).toBeDefined();
+    await put(Bucket);
+    await fs.notificationTargets.remove("named");
+  });
 
   test("are sent for every change since the rule was added, even if `notify serve` was not running", async () => {
     const received = [];

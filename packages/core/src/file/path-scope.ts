@@ -54,22 +54,51 @@ export function storedBucketRules<Rule extends BucketRule>(rules: readonly Rule[
   return rules.flatMap((rule) => {
     if (rule.prefix === undefined) return [rule];
     const [prefix, ofFile] = storedPrefixes(rule.prefix);
-    return [{ ...rule, prefix }, ...(ofFile === undefined ? [] : [{ ...rule, id: `${rule.id}/file`, prefix: ofFile }])];
+    return [{ ...rule, prefix }, ...(ofFile === undefined ? [] : [{ ...rule, id: fileRuleId(rule), prefix: ofFile }])];
   });
 }
 
 /** The inverse of {@link storedBucketRules}. */
 export function writtenBucketRules<Rule extends BucketRule>(rules: readonly Rule[]): Rule[] {
-  const written: Rule[] = [];
+  return withNames(rules).map(({ rule, name }) =>
+    rule.prefix === undefined ? rule : { ...rule, prefix: name ?? writtenPrefix(rule.prefix) },
+  );
+}
+
+/** What S3 clients see. To them, the rule for `team` is one rule, with the prefix `team/`. */
+export function s3BucketRules<Rule extends BucketRule>(stored: readonly Rule[]): Rule[] {
+  return withNames(stored).map(({ rule }) => rule);
+}
+
+/** The inverse of {@link s3BucketRules}: a rule that has kept its id and its prefix still covers its file. */
+export function storedS3BucketRules<Rule extends BucketRule>(rules: readonly Rule[], before: readonly Rule[]): Rule[] {
+  const names = new Map(withNames(before).map(({ rule, name }) => [rule.id, name]));
+  const ids = new Set(rules.map(({ id }) => id));
+  return rules.flatMap((rule) => {
+    const name = names.get(rule.id);
+    const isKept = name !== undefined && rule.prefix === `${name}/` && !ids.has(fileRuleId(rule));
+    return isKept ? storedBucketRules([{ ...rule, prefix: name }]) : [rule];
+  });
+}
+
+function fileRuleId({ id }: BucketRule): string {
+  return `${id}/file`;
+}
+
+/** Joins the two stored rules of each name: `rule` is the folder's, and `name` is then set. */
+function withNames<Rule extends BucketRule>(rules: readonly Rule[]): { rule: Rule; name?: string }[] {
+  const joined: { rule: Rule; name?: string }[] = [];
   for (const [index, rule] of rules.entries()) {
-    const [before, file] = [rules[index - 1], fileOfPrefix(rule.prefix ?? "")];
-    const both = before && file !== undefined && { ...before, prefix: file };
-    // An S3 client can change or remove either half.
-    if (both && JSON.stringify(storedBucketRules([both])) === JSON.stringify([before, rule]))
-      written.splice(-1, 1, both);
-    else written.push(rule.prefix === undefined ? rule : { ...rule, prefix: writtenPrefix(rule.prefix) });
+    const [before, name] = [rules[index - 1], fileOfPrefix(rule.prefix ?? "")];
+    // The SDK can change or remove either half.
+    const isHalf =
+      before &&
+      name !== undefined &&
+      JSON.stringify(storedBucketRules([{ ...before, prefix: name }])) === JSON.stringify([before, rule]);
+    if (isHalf) joined.splice(-1, 1, { rule: before, name });
+    else joined.push({ rule });
   }
-  return written;
+  return joined;
 }
 
 /** A bucket's settings, or a change of them, with {@link storedBucketRules}. */

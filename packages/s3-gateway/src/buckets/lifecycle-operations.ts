@@ -1,13 +1,13 @@
 /** A bucket's lifecycle rules, translated between S3's document and the cluster's. The SuperNode applies them. */
 import { hash } from "node:crypto";
-import type { LifecycleRule } from "@quorumfs/core";
+import { type LifecycleRule, s3BucketRules, storedS3BucketRules } from "@quorumfs/core";
 import { isoTimeOf, secondsOfDate } from "../http/adapters/http-date.js";
 import type { Answer, AnswerHeaders } from "../http/answer.js";
 import { element, text } from "../http/xml.js";
 import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import { operationsFor, requireOnlyChildren, xmlAnswer } from "./settings-operations.js";
+import { operationsFor, requireOnlyChildren, settingsOf, xmlAnswer } from "./settings-operations.js";
 
 /** Only relevant to transitions, which are unsupported, but Terraform waits until it can read the value back. */
 export const transitionMinimumHeader = "x-amz-transition-default-minimum-object-size";
@@ -30,10 +30,15 @@ export function lifecycleRulesOfXml(body: Uint8Array): LifecycleRule[] {
 }
 
 const operations = operationsFor("lifecycle", {
-  parse: (body, call) =>
-    lifecycleRulesOfXml(body).map((rule) => (asksForVaryingMinimum(call) ? { ...rule, s3MinimumVaries: true } : rule)),
+  parse: async (body, call) =>
+    storedS3BucketRules(
+      lifecycleRulesOfXml(body).map((rule) =>
+        asksForVaryingMinimum(call) ? { ...rule, s3MinimumVaries: true } : rule,
+      ),
+      (await settingsOf(call)).lifecycle ?? [],
+    ),
   answer: (rules) => ({
-    ...xmlAnswer("LifecycleConfiguration", rules.map(ruleXml)),
+    ...xmlAnswer("LifecycleConfiguration", s3BucketRules(rules).map(ruleXml)),
     headers: minimumHeaders(rules.some((rule) => rule.s3MinimumVaries)),
   }),
   invalid: "InvalidArgument",

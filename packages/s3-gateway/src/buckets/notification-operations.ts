@@ -2,7 +2,7 @@
  * A bucket's notification rules, translated between S3's document and the cluster's. The notifications themselves
  * are sent by `quorumfs notify serve`.
  */
-import { type NotificationRule, parseTargetArn, targetArn } from "@quorumfs/core";
+import { type NotificationRule, parseTargetArn, s3BucketRules, storedS3BucketRules, targetArn } from "@quorumfs/core";
 import type { Answer } from "../http/answer.js";
 import { element, text } from "../http/xml.js";
 import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
@@ -15,13 +15,14 @@ export async function getBucketNotification(call: Call): Promise<Answer> {
   const { notifications = [] } = await settingsOf(call);
   // The rules reveal prefixes of paths, so it is not enough that the caller can see the bucket.
   if (notifications.length > 0) await call.access.require(call.access.request({}));
-  return xmlAnswer("NotificationConfiguration", notifications.map(ruleXml));
+  return xmlAnswer("NotificationConfiguration", s3BucketRules(notifications).map(ruleXml));
 }
 
 /** An empty configuration removes the rules. */
 export async function putBucketNotification(call: Call): Promise<Answer> {
   await call.bucketInfo();
-  const rules = notificationRulesOfXml(await call.readDocument({ bytesMax: documentBytesMax }));
+  const given = notificationRulesOfXml(await call.readDocument({ bytesMax: documentBytesMax }));
+  const rules = storedS3BucketRules(given, (await settingsOf(call)).notifications ?? []);
   await changeSettings(call, { notifications: rules.length > 0 ? rules : null });
   return { status: 200 };
 }
