@@ -192,7 +192,7 @@ describeWith("minio", "mc")("mc", () => {
       ...["AccessDenied", "XMinioAdminNoSuchUser", "SignatureDoesNotMatch"],
     ]);
     const [app, staff] = ["app", "staff"].map(gatewayAs);
-    await expect(addUser(app, withOtherSecret("app"))).rejects.toThrow(denied);
+    await expect(addUser(app, withOtherSecret("staff"))).rejects.toThrow(denied);
     await expect(addServiceAccount(app, undefined, {})).rejects.toThrow(denied);
     await addServiceAccount(staff, "app", {});
     await expect(addServiceAccount(staff, root.accessKey, {})).rejects.toThrow(denied);

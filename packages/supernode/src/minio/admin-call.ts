@@ -26,6 +26,12 @@ import type { Documents } from "../access/documents.js";
 import { mayOperate } from "../access/operators.js";
 import type { SettingsOptions } from "../buckets/settings.js";
 
+/** A user with rules, which MinIO does not have, may change its password, and see which accounts would outlast that. */
+const actionsOfUserWithRules: ReadonlySet<string> = new Set<AdminAction>([
+  "admin:CreateUser",
+  "admin:ListServiceAccounts",
+]);
+
 export interface AdminParts {
   readonly keys: AccessKeys;
   readonly documents: Documents;
@@ -50,7 +56,7 @@ export type Task = (call: AdminCall) => Outcome | Promise<Outcome>;
 export function requireAdmin(call: AdminCall, action: AdminAction | "quorumfs:Operate", owner?: AccessKey): void {
   const decision = decideFor(call.caller, { action });
   if (decision.outcome === "allowed") return;
-  if (decision.outcome === "not allowed" && owner && looksAfterItself(call, owner)) return;
+  if (decision.outcome === "not allowed" && owner && looksAfterItself(call, owner, action)) return;
   throw notAllowed(call.caller, `to do this (${action}: ${describeDecision(decision)})`);
 }
 
@@ -62,16 +68,17 @@ export function requireMaySwitch(call: AdminCall, kind: "User" | "Group"): void 
 }
 
 /**
- * Only a user as MinIO has them. Other keys get no right that their operator has not given them. A rotation adds a
- * random pair and so ends this at once: the old secret must not outlast its grace through a password or an account.
+ * Only a user, whose access key is its name. Other keys get no right that their operator has not given them. A rotation
+ * adds a random pair and so ends this at once: the old secret must not outlast its grace through a password or an account.
  */
-function looksAfterItself({ caller }: AdminCall, owner: AccessKey): boolean {
+function looksAfterItself({ caller }: AdminCall, owner: AccessKey, action: string): boolean {
   const isNamedByAccessKey =
     owner.pairs.length > 0 &&
     owner.pairs.every(
       ({ accessKey }) => owner.name.startsWith(accessKey) || isStandIn({ name: owner.name, accessKey }),
     );
-  return caller.name === owner.name && !caller.session && owner.rules.length === 0 && isNamedByAccessKey;
+  const isItsOwnBusiness = owner.rules.length === 0 || actionsOfUserWithRules.has(action);
+  return caller.name === owner.name && !caller.session && isItsOwnBusiness && isNamedByAccessKey;
 }
 
 export function isOperator({ rules }: AccessKey): boolean {
