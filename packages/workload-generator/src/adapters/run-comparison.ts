@@ -33,7 +33,7 @@ export async function runComparison(
     if (config.progress === "auto") process.stderr.write(`${title} in ${bucket}\n`);
     const mix = mode === "state-query" ? { readRatio: 1, verify: false } : { readRatio: readRatioOf(mode) };
     const [own, runId] = [{ ...config, ...mix, mode, bucket }, newRunId()];
-    const report = (await measure(own, runId, context))?.report;
+    const report = (await measure(own, runId, { ...context, hasVersions: false }))?.report;
     if (report?.verification?.verdict.ok === false) {
       process.stderr.write(reportAsTable(report));
       requireLinearizable(report);

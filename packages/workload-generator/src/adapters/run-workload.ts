@@ -58,7 +58,7 @@ export function startRun(config: WorkloadConfig, work: (stop: AbortSignal) => Pr
 export async function runWorkload(config: WorkloadConfig, context: RunContext): Promise<void> {
   const runId = newRunId();
   const hasVersions = await checkBucket(config, runId);
-  const result = await measure(config, runId, context);
+  const result = await measure(config, runId, { ...context, hasVersions });
   if (result) {
     await print(formatReport(result.report, config.output));
     if (config.report !== undefined) await writePage(config.report, result);
@@ -84,7 +84,7 @@ export function newRunId(): string {
 export async function measure(
   config: WorkloadConfig,
   runId: string,
-  { version, stop }: RunContext,
+  { version, stop, hasVersions }: RunContext & { readonly hasVersions: boolean },
 ): Promise<WorkloadResult | undefined> {
   if (stop.aborted) return undefined;
   const clock = machineClock();
@@ -104,6 +104,11 @@ export async function measure(
   try {
     await metricsServer;
     return await workload.run();
+  } catch (thrown) {
+    // Deleting them could take long, or fail for the same reason.
+    const { phase, done } = workload.progress;
+    if (phase === "running" || done > 0) await cleanUpUnlessStopped(config, runId, { stopped: true, hasVersions });
+    throw thrown;
   } finally {
     stop.removeEventListener("abort", onStop);
     hideProgress();

@@ -43,3 +43,14 @@ test("the advice for files that are kept deletes their versions too", async () =
   await (await cluster.client()).buckets.create("history", { versioning: "enabled" });
   expect((await run("--bucket history --keep")).stderr).toMatch(/rm -r history\/workload\/\w+ --all-versions\n/);
 });
+
+test("a run that fails says where its files are", async () => {
+  const client = await cluster.client();
+  await client.buckets.create("small");
+  const line = `-e ${cluster.endpoints[0]} --bucket small --files 1000000 --progress json`;
+  await using program = new Program(binary("workload"), line.split(" "));
+  await cluster.waitUntil("it has written files", async () => /"done":[1-9]/.test(program.stderr));
+  await client.buckets.setSettings("small", { quotaBytes: 1 });
+  await program.ended;
+  expect(program.stderr).toMatch(/rm -r small\/workload\/\w+\n.*could not create the files/);
+});
