@@ -5,8 +5,8 @@ import { changeEach } from "../files/bulk.js";
 const filesPerBatch = 64;
 
 /**
- * Deletes the files of a run that was stopped, with their versions. The generator leaves them, because it has to exit
- * soon after a signal.
+ * Deletes the files that a run has left, with their versions. The generator leaves them if it fails, and after a signal,
+ * because it then has to exit soon.
  *
  * @returns a message for the user if some could not be deleted
  */
@@ -34,7 +34,9 @@ export async function deleteLeftovers(
     await flush();
     return null;
   } catch (thrown) {
-    return `some files are left in ${bucket}/${prefix}: ${QuorumError.from(thrown).message}`;
+    const { code, message } = QuorumError.from(thrown);
+    // Without the bucket, there are no files.
+    return code === "not_found" ? null : `files may be left in ${bucket}/${prefix}: ${message}`;
   } finally {
     release();
   }

@@ -29,6 +29,20 @@ export function readRunId(line: string): string | undefined {
   return typeof runId === "string" && /^[0-9a-f]+$/.test(runId) ? runId : undefined;
 }
 
+/** What the page calls the generator's flags. */
+const formWords = [
+  [/^quorumfs-workload: /, ""],
+  [", or pass --keep", ""],
+  ["--size", "the file size"],
+  ["--ops", "the number of operations"],
+  ["--verify", "the check for linearizability"],
+] as const;
+
+/** The generator's last line, for somebody who has used a form and not a command. */
+export function readFailure(line: string): string {
+  return formWords.reduce((text, [flag, words]) => text.replace(flag, words), line);
+}
+
 /** What the generator uses if the request does not say. */
 const operationsDefault = 10_000;
 const filesDefault = 1_000;

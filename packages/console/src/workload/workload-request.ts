@@ -35,7 +35,7 @@ export function workloadRequest(body: unknown): WorkloadRequest {
   const size = fields.text("size");
   // The generator parses the size; here we only make sure that it cannot be taken for a flag.
   if (size !== undefined && !/^[\w.]{1,40}$/.test(size))
-    throw invalidArgument("size must be a size like 1KiB or a range like 4KiB..64KiB");
+    throw invalidArgument("the file size must be a size like 1KiB or a range like 4KiB..64KiB");
   const bucket = fields.text("bucket");
   if (bucket !== undefined && isInternalBucket(checkBucketName(bucket)))
     throw invalidArgument("a workload cannot run in an internal bucket");

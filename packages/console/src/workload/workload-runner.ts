@@ -3,7 +3,7 @@ import type { WorkloadProgress, WorkloadRequest, WorkloadRun, WorkloadState, Wor
 import { startWorkloadProcess, type WorkloadExit, type WorkloadProcess } from "../adapters/workload-process.js";
 import type { Connection } from "../connection.js";
 import { deleteLeftovers } from "./leftovers.js";
-import { progressView, readProgress, readResult, readRunId } from "./workload-output.js";
+import { progressView, readFailure, readProgress, readResult, readRunId } from "./workload-output.js";
 import { workloadArguments } from "./workload-request.js";
 import type { WorkloadArchive } from "./workload-archive.js";
 
@@ -128,20 +128,20 @@ export class WorkloadRunner {
     const { clock, log } = this.#options;
     const result = readResult(end.output) ?? null;
     const state = finalState(current.run.state, end, result !== null);
-    // After a violation, the files are evidence.
-    const cleanupError =
-      state === "stopped" && result?.linearizable !== false ? await this.#deleteFiles(current) : null;
+    // The generator says so if it could not delete its files. After a violation, they are evidence.
+    const mayHaveLeftFiles = state !== "done" || end.lastLine !== undefined;
+    const cleanupError = mayHaveLeftFiles && result?.linearizable !== false ? await this.#deleteFiles(current) : null;
     current.cancelKill?.();
-    const error =
-      state === "failed"
-        ? (end.lastLine ?? `the workload generator exited with code ${end.code ?? "none"}`)
-        : cleanupError;
+    const failure =
+      state === "failed" &&
+      readFailure(end.lastLine ?? `the workload generator exited with code ${end.code ?? "none"}`);
+    const error = [failure, cleanupError].filter(Boolean).join("; ") || null;
     const run: WorkloadRun = {
       ...current.run,
       state,
       endedAtMs: clock.wallMs(),
       result,
-      error: error && withoutProgramName(error),
+      error,
     };
     this.#current = undefined;
     this.#options.slot.isTaken = false;
@@ -181,9 +181,4 @@ export class WorkloadRunner {
 function finalState(previousState: WorkloadState, { code }: WorkloadExit, hasResult: boolean): WorkloadState {
   if (previousState === "stopping") return "stopped";
   return code === 0 && hasResult ? "done" : "failed";
-}
-
-/** The generator begins its last line with its own name. */
-function withoutProgramName(line: string): string {
-  return line.replace(/^quorumfs-workload: /, "");
 }

@@ -64,6 +64,23 @@ describe("workload", () => {
     expect(run?.error).toContain("nowhere");
   });
 
+  test("explains a refusal in the words of the form", async () => {
+    await start({ mode: "balanced", size: "1GiB" });
+    await waitUntil("it has ended", async () => (await view()).current === null);
+    expect((await view()).finished[0].error).toMatch(/^the file size must be at most \d+KiB$/);
+  });
+
+  test("deletes the files of a run that fails at a quota", async () => {
+    const client = await cluster.client();
+    await client.buckets.create("small");
+    await start({ mode: "balanced", files: 1_000_000, bucket: "small" });
+    await waitUntil("it has written files", async () => (await view()).current?.progress.done > 0);
+    await client.buckets.setSettings("small", { quotaBytes: 1 });
+    await waitUntil("it has ended", async () => (await view()).current === null);
+    expect((await view()).finished[0]).toMatchObject({ state: "failed", error: expect.stringContaining("quota") });
+    expect(await Array.fromAsync(client.list("small"))).toHaveLength(0);
+  });
+
   test("another console shows the results after a restart of the SuperNode", async () => {
     const { finished } = await view();
     const { workloadReports } = await cluster.client();

@@ -162,7 +162,8 @@ function finishedRun(run: WorkloadRun): HTMLElement {
             toneIcon(result.linearizable ? "good" : "error"),
             result.linearizable ? "linearizable" : "not linearizable",
           ),
-        errors.length > 0 && ` Failed: ${errors.map(([code, count]) => `${formatCount(count)} ${code}`).join(", ")}`,
+        errors.length > 0 &&
+          ` Failed: ${errors.map(([code, count]) => `${formatCount(count)} ${code.replaceAll("_", " ")}`).join(", ")}`,
       ),
   );
 }
