@@ -1,6 +1,7 @@
 /** MinIO's ready-made policies, such as `readwrite`. As with `mc`, the cluster stores each when it is first used. */
 import type { NamedPolicy, QuorumFs } from "@quorumfs/client";
-import { fromMinioPolicy, minioPolicies } from "@quorumfs/core";
+import { fromMinioPolicy, ignore, minioPolicies, noop } from "@quorumfs/core";
+import { revisionOf } from "@quorumfs/platform";
 
 /** Those that no stored policy has taken the place of. */
 export function readyMadePolicies(stored: readonly NamedPolicy[]): readonly NamedPolicy[] {
@@ -9,14 +10,27 @@ export function readyMadePolicies(stored: readonly NamedPolicy[]): readonly Name
     .map(([name, text]) => ({ name, policy: fromMinioPolicy(text) }));
 }
 
-/** Stores the ready-made policies among `names`, so that a key or a group can have them. */
-export async function storeReadyMade(
-  { access }: QuorumFs,
+/** Stores the ready-made policies among `names` for a change that needs them, and deletes them again if that fails. */
+export async function withReadyMade<Result>(
+  { client, signal }: { readonly client: () => Promise<QuorumFs>; readonly signal: AbortSignal },
   names: readonly string[] | undefined,
-  signal: AbortSignal,
-): Promise<void> {
-  if (!names?.some((name) => minioPolicies.has(name))) return;
-  for (const { name, policy } of readyMadePolicies(await access.policies({ signal }))) {
-    if (names.includes(name)) await access.setPolicy(name, policy, { signal });
+  change: () => Promise<Result>,
+): Promise<Result> {
+  if (!names?.some((name) => minioPolicies.has(name))) return change();
+  const { access } = await client();
+  const needed = readyMadePolicies(await access.policies({ signal })).filter(({ name }) => names.includes(name));
+  const stored: NamedPolicy[] = [];
+  try {
+    for (const one of needed) {
+      const storing = access.setPolicy(one.name, one.policy, { ifRevision: revisionOf.nothing, signal });
+      // Somebody else may just have stored it.
+      await storing.then(() => stored.push(one), ignore("precondition_failed"));
+    }
+    return await change();
+  } catch (thrown) {
+    // The cluster refuses this for a policy that has been changed or given to somebody meanwhile.
+    for (const { name, policy } of stored)
+      await access.deletePolicy(name, { ifRevision: revisionOf.policy(policy) }).catch(noop);
+    throw thrown;
   }
 }

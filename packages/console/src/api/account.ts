@@ -14,6 +14,8 @@ export interface AccountView {
   readonly serviceAccounts: readonly KeyView[];
   /** The login is a user with a password of its own, not an operator, a service account or a session. */
   readonly hasPassword: boolean;
+  /** False for a user who has only rules, and so may not create or delete service accounts. */
+  readonly managesAccounts: boolean;
 }
 
 export interface OwnAccountRequest {

@@ -15,6 +15,7 @@
  * | `POST /api/files/purge?bypassGovernance=true` | {@link RestoreRequest} | {@link BulkReport}; deletes those versions for good |
  * | `POST /api/files/legal-hold?bucket&path` | `{ versionId, legalHold }` | 204 |
  * | `POST /api/files/move` | {@link MoveRequest} | {@link BulkReport} |
+ * | `POST /api/files/null-versions` | {@link NullVersionRequest} | {@link NullVersionReport}; changes nothing |
  * | `GET /api/files/versions?bucket&path&after` | | {@link VersionPage} |
  * | `POST /api/files/metadata?bucket&path` | {@link MetadataRequest} | 204 |
  * | `POST /api/files/share?bucket&path` | {@link ShareRequest} | {@link ShareView} |
@@ -176,6 +177,19 @@ export interface RestoreRequest {
   readonly bucket: string;
   /** At most 1,000. Each is restored only if the file is still at `currentVersion`, where 0 means deleted. */
   readonly files: readonly { readonly path: string; readonly versionId: string; readonly currentVersion: number }[];
+}
+
+export interface NullVersionRequest {
+  readonly bucket: string;
+  /** At most 1,000. */
+  readonly paths: readonly string[];
+}
+
+/** The versions that writing or deleting the files would remove. `failures` are the files that could not be checked. */
+export interface NullVersionReport extends BulkReport {
+  /** Whether the bucket's versioning is suspended. If not, the lists are empty. */
+  readonly isSuspended: boolean;
+  readonly versions: readonly (FileView & { readonly isLatest: boolean })[];
 }
 
 export interface MoveRequest {

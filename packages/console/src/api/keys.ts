@@ -24,6 +24,8 @@ export interface KeyView {
   readonly name: string;
   /** Its access key if somebody has chosen that, and otherwise its name. */
   readonly userName: string;
+  /** It logs in with its name and a password. */
+  readonly isUser: boolean;
   /** What its user calls a service account. */
   readonly label: string | null;
   readonly rules: readonly AccessRule[];

@@ -1,8 +1,15 @@
-import type { GroupInfo } from "@quorumfs/client";
+import type { GroupInfo, NamedPolicy } from "@quorumfs/client";
 import { actions, parseAccessRule, QuorumError, writtenAccessRules } from "@quorumfs/core";
 import { revisionOf } from "@quorumfs/platform";
-import type { AccessDocuments, CheckAnswer, ReachView, RevokeReport, UnconfirmedView } from "../api/index.js";
-import { readyMadePolicies, storeReadyMade } from "../ready-made-policies.js";
+import type {
+  AccessDocuments,
+  CheckAnswer,
+  PolicyView,
+  ReachView,
+  RevokeReport,
+  UnconfirmedView,
+} from "../api/index.js";
+import { readyMadePolicies, withReadyMade } from "../ready-made-policies.js";
 import { ifUnchanged, readFields, required, textList, textMap } from "./fields.js";
 import { ruleTexts } from "./keys.js";
 import type { RequestContext, Routes } from "./route.js";
@@ -13,8 +20,8 @@ export const accessRoutes: Routes = {
     const [groups, policies] = await Promise.all([access.groups({ signal }), access.policies({ signal })]);
     return {
       groups: groups.map((group) => ({ ...withParsedRules(group), revision: revisionOf.group(group) })),
-      policies: policies.map((one) => ({ ...one, revision: revisionOf.policy(one.policy) })),
-      readyMade: readyMadePolicies(policies).map((one) => ({ ...one, revision: revisionOf.nothing })),
+      policies: policies.map(policyView),
+      readyMade: readyMadePolicies(policies).map(policyView),
       actions,
     };
   },
@@ -22,7 +29,17 @@ export const accessRoutes: Routes = {
     const fields = await readFields(context, ["name", "policy"]);
     const { access } = await context.client();
     const name = required(fields.text("name"), "name");
-    await access.setPolicy(name, required(fields.text("policy"), "policy"), ifUnchanged(context));
+    const options = ifUnchanged(context);
+    const readyMade = readyMadePolicies(await access.policies({ signal: context.signal })).find(
+      (one) => one.name === name,
+    );
+    if (readyMade && options.ifRevision === revisionOf.nothing) {
+      const message = `policy ${name} is ready-made; choose another name, or edit that one`;
+      throw new QuorumError({ code: "precondition_failed", message });
+    }
+    // To the cluster, the first edit of a ready-made policy creates it.
+    if (readyMade && options.ifRevision === policyView(readyMade).revision) options.ifRevision = revisionOf.nothing;
+    await access.setPolicy(name, required(fields.text("policy"), "policy"), options);
     context.response.statusCode = 204;
   },
   "DELETE /api/access/policy": async (context) => {
@@ -35,8 +52,8 @@ export const accessRoutes: Routes = {
     const [name, options] = [required(fields.text("name"), "name"), ifUnchanged(context)];
     const before = options.ifRevision === undefined ? undefined : await findGroup(name, context);
     const policies = textList(fields, "policies") ?? before?.policies ?? [];
-    await storeReadyMade(cluster, policies, context.signal);
-    await cluster.access.setGroup(name, { allow: ruleTexts(fields) ?? before?.allow ?? [], policies }, options);
+    const allow = ruleTexts(fields) ?? before?.allow ?? [];
+    await withReadyMade(context, policies, () => cluster.access.setGroup(name, { allow, policies }, options));
     context.response.statusCode = 204;
   },
   "POST /api/access/group/enabled": async (context) => {
@@ -76,6 +93,10 @@ export const accessRoutes: Routes = {
     return (await context.client()).access.revokeSessions(target, { signal: context.signal });
   },
 };
+
+function policyView(named: NamedPolicy): PolicyView {
+  return { ...named, revision: revisionOf.policy(named.policy) };
+}
 
 async function findGroup(name: string, { client, signal }: RequestContext): Promise<GroupInfo | undefined> {
   return (await (await client()).access.groups({ signal })).find((group) => group.name === name);

@@ -5,6 +5,7 @@ import { Fields } from "@quorumfs/service/http";
 import type { Explanation, FileEntry, FilePage, FileStat, Pair, VersionPage, VersionView } from "../api/index.js";
 import { folderEntries } from "../files/listing.js";
 import { metadataOf, withMetadata } from "../files/metadata.js";
+import { isVersioningSuspended } from "../files/null-versions.js";
 import { previewTypeOf } from "../files/preview.js";
 import { explanationView } from "../views/explanation-view.js";
 import { fileView, lockView, voteView } from "../views/file-view.js";
@@ -111,10 +112,12 @@ async function changeMetadata(context: RequestContext): Promise<void> {
       ? metadataOf(file.attributes)[name]
       : fields.list(name, attributesMax).map(pairOf);
   const attributes = withMetadata(file.attributes, { metadata: pairs("metadata"), tags: pairs("tags") });
-  // As in S3, new metadata makes a new object, and new tags do not.
-  const inPlace = Object.keys({ ...file.attributes, ...attributes }).every(
+  const changesOnlyTags = Object.keys({ ...file.attributes, ...attributes }).every(
     (name) => name === s3TagsAttribute || attributes[name] === file.attributes[name],
   );
+  // As in S3, new metadata makes a new version, and new tags do not. But while versioning is suspended, a new version
+  // would remove the file's null version.
+  const inPlace = changesOnlyTags || (await isVersioningSuspended(client, file.bucket, signal));
   await client.setAttributes(file.name, attributes, { ifVersion, inPlace, signal });
   response.statusCode = 204;
 }

@@ -1,4 +1,5 @@
 import type { JobInfo } from "@quorumfs/client";
+import { invalidArgument } from "@quorumfs/core";
 import { revisionOf } from "@quorumfs/platform";
 import type { JobsView, JobView } from "../api/index.js";
 import { ifUnchanged, readFields } from "./fields.js";
@@ -25,7 +26,9 @@ export const jobRoutes: Routes = {
   },
   "PUT /api/jobs/rate": async (context) => {
     const fields = await readFields(context, ["bytesPerSecond"]);
-    const bytesPerSecond = fields.whole("bytesPerSecond", Number.MAX_SAFE_INTEGER);
+    const bytesPerSecond = fields.number("bytesPerSecond");
+    if (bytesPerSecond !== undefined && !(Number.isSafeInteger(bytesPerSecond) && bytesPerSecond > 0))
+      throw invalidArgument("the rate must be above 0, and below 8 PiB per second");
     await (await context.client()).jobs.setRate(bytesPerSecond ?? "auto", ifUnchanged(context));
     context.response.statusCode = 204;
   },

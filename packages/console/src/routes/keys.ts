@@ -1,4 +1,4 @@
-import type { NewAccessKey, QuorumFs, RoleTrustOptions } from "@quorumfs/client";
+import type { AccessKeyInfo, NewAccessKey, QuorumFs, RoleTrustOptions } from "@quorumfs/client";
 import {
   anonymousName,
   clusterRights,
@@ -13,8 +13,8 @@ import { Fields } from "@quorumfs/service/http";
 import { wallDate } from "../adapters/wall-date.js";
 import type { KeyList, KeySecret, KeyView } from "../api/index.js";
 import type { ConsoleConfig } from "../config.js";
-import { storeReadyMade } from "../ready-made-policies.js";
-import { keyViews, withPublicBlocks } from "../views/key-view.js";
+import { withReadyMade } from "../ready-made-policies.js";
+import { isUser, keyViews, withPublicBlocks } from "../views/key-view.js";
 import { ifUnchanged, readFields, required, textList, textMap } from "./fields.js";
 import type { RequestContext, Routes } from "./route.js";
 
@@ -40,7 +40,6 @@ export const keyRoutes = ({ login, machinesAccessKey }: ServerKeys): Routes => (
   "POST /api/keys": async (context): Promise<KeySecret> => {
     const { name, allow, expiresAt, grants, password } = await readKeyRequest(context);
     const cluster = await context.client();
-    await storeReadyMade(cluster, grants.policies, context.signal);
     const pair = password !== undefined && { pair: { accessKey: name, secretKey: password } };
     // "never" is the default for a new key, so only a date is passed on.
     const options = {
@@ -50,7 +49,7 @@ export const keyRoutes = ({ login, machinesAccessKey }: ServerKeys): Routes => (
       ...(typeof expiresAt === "object" && { expiresAt }),
       signal: context.signal,
     };
-    const created = await cluster.keys.create(name, options);
+    const created = await withReadyMade(context, grants.policies, () => cluster.keys.create(name, options));
     context.response.statusCode = 201;
     return secretOf(created);
   },
@@ -58,7 +57,6 @@ export const keyRoutes = ({ login, machinesAccessKey }: ServerKeys): Routes => (
     const { name, allow, expiresAt, grants, password } = await readKeyRequest(context);
     if (password !== undefined) refuseIfInSettings(name, login);
     const cluster = await context.client();
-    await storeReadyMade(cluster, grants.policies, context.signal);
     const change = {
       allow,
       ...grants,
@@ -67,7 +65,7 @@ export const keyRoutes = ({ login, machinesAccessKey }: ServerKeys): Routes => (
       ...(expiresAt && { expiresAt }),
       ...(password !== undefined && { pair: { accessKey: await accessKeyOf(name, context), secretKey: password } }),
     };
-    await cluster.keys.set(name, { ...change, ...ifUnchanged(context) });
+    await withReadyMade(context, grants.policies, () => cluster.keys.set(name, { ...change, ...ifUnchanged(context) }));
     context.response.statusCode = 204;
   },
   "POST /api/keys/enabled": async (context) => {
@@ -81,7 +79,10 @@ export const keyRoutes = ({ login, machinesAccessKey }: ServerKeys): Routes => (
     const options = { graceMs: required(fields.number("graceMs"), "graceMs"), ...ifUnchanged(context) };
     const name = required(fields.text("name"), "name");
     refuseIfInSettings(name, login);
-    if (options.graceMs < ownGraceMsMin && (await isOwnKey(name, context))) {
+    const key = await findKey(name, context);
+    if (key && isUser(key))
+      throw invalidArgument("a rotation would replace the user's name and password; give it a new password instead");
+    if (key && options.graceMs < ownGraceMsMin && isOwnKey(key, context)) {
       throw invalidArgument(
         "that would log you out before you could save the new secret; let the old one work for a while",
       );
@@ -128,14 +129,17 @@ async function bucketsThatBlockAnonymous(
   return (await Promise.all(blocked)).flat();
 }
 
-async function isOwnKey(name: string, { client, viewer, signal }: RequestContext): Promise<boolean> {
-  const keys = await (await client()).keys.list({ signal });
-  const own = viewer().connection.login?.key?.accessKey;
-  return keys.some((key) => key.name === name && key.pairs.some(({ accessKey }) => accessKey === own));
+async function findKey(name: string, { client, signal }: RequestContext): Promise<AccessKeyInfo | undefined> {
+  return (await (await client()).keys.list({ signal })).find((key) => key.name === name);
 }
 
-async function accessKeyOf(name: string, { client, signal }: RequestContext): Promise<string> {
-  const key = (await (await client()).keys.list({ signal })).find((one) => one.name === name);
+function isOwnKey({ pairs }: AccessKeyInfo, { viewer }: RequestContext): boolean {
+  const own = viewer().connection.login?.key?.accessKey;
+  return pairs.some(({ accessKey }) => accessKey === own);
+}
+
+async function accessKeyOf(name: string, context: RequestContext): Promise<string> {
+  const key = await findKey(name, context);
   if (key?.trust) throw invalidArgument("a role has no password");
   return key?.pairs[0]?.accessKey ?? name;
 }

@@ -47,6 +47,8 @@ export function shareRoutes(options: {
     "POST /api/files/share": async (context): Promise<ShareView> => {
       const { query, request, clock, signal } = context;
       const fields = await readFields(context, ["validMs", "upload", "through"]);
+      if ((fields.number("validMs") ?? 0) > validMsMax)
+        throw invalidArgument("a link can be valid for at most 100 years, or 7 days if it leads to an S3 gateway");
       const validMs = required(fields.whole("validMs", validMsMax), "validMs");
       const call = { validMs, upload: fields.flag("upload") ?? false, signal };
       const cluster = await context.client();
@@ -113,7 +115,7 @@ export function linkRoutes(options: LinkRoutesOptions): Routes {
     async (context) => {
       const link = unsealLink(context.query.text("link") ?? "", options.linkKey);
       if (link?.method !== method) throw refusal("this link is not valid; check that it is complete");
-      if (context.clock.wallMs() >= link.expiresAtMs) throw refusal("this link has expired");
+      if (context.clock.wallMs() >= link.expiresAtMs) throw refusal("this link has expired; ask for a new one");
       const sharer = { user: `link/${link.key}`, isOperator: () => false };
       await transfers.run(sharer, async () => {
         await requireAllowed(link, context, options.own);

@@ -1,9 +1,10 @@
 /** Routes that change several files at once. */
 import { checkPath } from "@quorumfs/core";
 import { Fields } from "@quorumfs/service/http";
-import type { BulkReport, DeleteReport } from "../api/index.js";
+import type { BulkReport, DeleteReport, NullVersionReport } from "../api/index.js";
 import { deleteFiles, moveFiles, purgeVersions, restoreFiles } from "../files/bulk.js";
-import { readFields, required } from "./fields.js";
+import { nullVersionsAtRisk } from "../files/null-versions.js";
+import { readFields, required, textList } from "./fields.js";
 import type { RequestContext, Routes } from "./route.js";
 
 const changesMax = 1000;
@@ -13,6 +14,7 @@ export const selectionRoutes: Routes = {
   "POST /api/files/restore": restoreSelection,
   "POST /api/files/purge": purgeSelection,
   "POST /api/files/move": moveSelection,
+  "POST /api/files/null-versions": findNullVersions,
 };
 
 async function deleteSelection(context: RequestContext): Promise<DeleteReport> {
@@ -47,6 +49,13 @@ async function moveSelection(context: RequestContext): Promise<BulkReport> {
   // The connection is silent while a large file is copied. The SDK ends a copy that makes no progress.
   context.response.setTimeout(0);
   return moveFiles(await context.client(), request, context.signal);
+}
+
+/** A path that is not valid fails alone, so that it does not hold up the other files of an upload. */
+async function findNullVersions(context: RequestContext): Promise<NullVersionReport> {
+  const fields = await readFields(context, ["bucket", "paths"]);
+  const request = { bucket: required(fields.text("bucket"), "bucket"), paths: textList(fields, "paths") ?? [] };
+  return nullVersionsAtRisk(await context.client(), request, context.signal);
 }
 
 async function readSelection<Rest>(

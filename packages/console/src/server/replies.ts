@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
+import { abridged } from "@quorumfs/core";
 
 const compress = promisify(gzip);
 
@@ -53,6 +54,12 @@ export async function sendCompressed(
   response.setHeader("Content-Encoding", "gzip");
   response.setHeader("Content-Length", body.length);
   response.end(request.method === "HEAD" ? undefined : body);
+}
+
+/** Sends an error as plain text, for a person to read. */
+export function sendSentence(response: ServerResponse, { message }: Error, status: number): void {
+  response.writeHead(status, { "Content-Type": "text/plain; charset=utf-8" });
+  response.end(`${abridged(message).replace(/^./, (first) => first.toUpperCase())}.\n`);
 }
 
 /** Whether Accept-Encoding lists an encoding with a weight above zero. */

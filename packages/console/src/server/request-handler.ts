@@ -4,14 +4,14 @@
  */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import { type Clock, type Log, QuorumError, type Sharer, Shares, strangerAt } from "@quorumfs/core";
-import { type HttpHandler, Query, Refusal, sendError } from "@quorumfs/service/http";
+import { type HttpHandler, httpStatusOf, Query, Refusal, sendError } from "@quorumfs/service/http";
 import type { NamedKeys } from "../files/named-keys.js";
 import type { RequestContext, Route, Routes } from "../routes/route.js";
 import type { Viewer } from "../viewer.js";
 import type { Authentication, Session } from "./authentication.js";
 import { requireOwner } from "./owner.js";
 import type { Page } from "./page.js";
-import { sendCompressed, setSecurityHeaders } from "./replies.js";
+import { sendCompressed, sendSentence, setSecurityHeaders } from "./replies.js";
 
 /** Far more concurrent requests than people make. Transfers and event streams count for as long as they run. */
 const requestsMax = 400;
@@ -175,7 +175,10 @@ function sendFailure(
     if (error instanceof Refusal && error.status === 401 && options.authentication.needs === "token")
       response.setHeader("WWW-Authenticate", "Bearer");
   }
-  sendError(response, error, error instanceof Refusal ? error.status : undefined);
+  const status = error instanceof Refusal ? error.status : httpStatusOf(error.code);
+  // A browser that follows a link shows the answer itself.
+  if (request.headers.accept?.startsWith("text/html") && !response.headersSent) sendSentence(response, error, status);
+  else sendError(response, error, status);
 }
 
 /**

@@ -1,5 +1,12 @@
 import type { AccessKeyInfo, ClusterStatus, GroupInfo } from "@quorumfs/client";
-import { anonymousName, fileOfPrefix, parseAccessRule, userNameOf, writtenAccessRules } from "@quorumfs/core";
+import {
+  anonymousName,
+  fileOfPrefix,
+  isStandIn,
+  parseAccessRule,
+  userNameOf,
+  writtenAccessRules,
+} from "@quorumfs/core";
 import { revisionOf } from "@quorumfs/platform";
 import type { KeyView, OwnKey } from "../api/index.js";
 
@@ -35,6 +42,7 @@ function keyView(key: AccessKeyInfo, nowMs: number): KeyView {
   return {
     name: key.name,
     userName: userNameOf(key.name, key.pairs[0]?.accessKey),
+    isUser: isUser(key),
     label: key.label ?? null,
     rules: writtenAccessRules(key.allow.map(parseAccessRule)),
     groups: key.groups ?? [],
@@ -49,6 +57,12 @@ function keyView(key: AccessKeyInfo, nowMs: number): KeyView {
     lastUsedAtMs: key.lastUsedAt?.getTime() ?? null,
     pairs: key.pairs.map(({ accessKey, expiresAt }) => ({ accessKey, expiresAtMs: expiresAt?.getTime() ?? null })),
   };
+}
+
+export function isUser({ name, parent, trust, pairs: [pair] }: AccessKeyInfo): boolean {
+  if (!pair || parent || trust) return false;
+  // A second user of a name is stored as `NAME.2`.
+  return [name, name.replace(/\.\d+$/, "")].includes(pair.accessKey) || isStandIn({ name, accessKey: pair.accessKey });
 }
 
 function stateOf({ name, enabled, expiresAt, pairs }: AccessKeyInfo, nowMs: number): KeyView["state"] {

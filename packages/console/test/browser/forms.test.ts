@@ -267,6 +267,112 @@ describeWith("mc")("on things that mc and the command line have set", () => {
     expect([changes, (await keyNamed("clerk")).enabled]).toEqual([[], false]);
   });
 
+  test("a path with a leading slash or a trailing space is refused, and so is a rename to the same path", async () => {
+    const problemOf = async (label: string, text: string) => {
+      await page.getByLabel(label).fill(text);
+      return page.getByLabel(label).evaluate((input) => input.validationMessage);
+    };
+    await open("buckets/site");
+    await press("Public access");
+    await dialog().getByLabel("read", { exact: true }).press("Space");
+    expect(await problemOf("Folder or file", "/pub")).toContain("slash");
+    await submit("Cancel");
+    await open("files/site/a");
+    await press("Rename");
+    expect(await problemOf("New path", "/")).toContain("slash");
+    expect(await problemOf("New path", "b ")).toContain("space");
+    expect(await problemOf("New path", "a")).toContain("its path already");
+    expect(await problemOf("New path", "b")).toBe("");
+    await submit("Cancel");
+  });
+
+  test("a job takes its inputs once, and a form's fields are locked until its request is answered", async () => {
+    await admin.buckets.create("moving");
+    await Promise.all(Array.from({ length: 251 }, (_, index) => admin.put(`moving/old/${index}`, "")));
+    let answering = Promise.withResolvers();
+    await page.route(/api\/(files\/move|snapshots\?)/, async (route) => {
+      if (route.request().method() === "POST") await answering.promise;
+      await route.continue();
+    });
+    await open("files/moving/");
+    await press("Rename old/");
+    const path = page.getByLabel("New path");
+    await path.fill("new");
+    await see("This moves 251 files");
+    await path.press("Enter");
+    await button("Stop").waitFor();
+    await page.keyboard.type("er");
+    expect(await path.isDisabled()).toBe(true);
+    await saveScreenshot(page, "rename-running");
+    answering.resolve();
+    await see("Renamed 251 files");
+    expect(await Array.fromAsync(admin.list("moving", { delimiter: "/" }))).toMatchObject([{ path: "new/" }]);
+
+    answering = Promise.withResolvers();
+    await open("buckets/moving");
+    await press("Take a snapshot");
+    const name = dialog().getByLabel("Name");
+    await name.fill("Not Valid");
+    await name.press("Enter");
+    expect(await name.isDisabled()).toBe(true);
+    answering.resolve();
+    await dialog().getByRole("alert").waitFor();
+    await dialog().locator("input:focus").waitFor();
+    await saveScreenshot(page, "form-refused");
+    await submit("Cancel");
+    await page.unrouteAll();
+  });
+
+  test("while versioning is suspended, it names the version that a change would remove, and asks", async () => {
+    await admin.buckets.create("paused");
+    await admin.put("paused/a", "old");
+    await admin.buckets.setSettings("paused", { versioning: "enabled" });
+    for (const content of ["the second", "the third one"]) await admin.put("paused/a", content);
+    await admin.buckets.setSettings("paused", { versioning: "suspended" });
+    const question = page.getByRole("dialog", { name: "Remove versions for good?" });
+    const sizes = async () => (await Array.fromAsync(admin.versions("paused"))).map(({ size }) => size);
+    const decline = async () => {
+      await see("You would lose 1 version (3 B)", question);
+      await question.getByRole("button", { name: "Cancel" }).dispatchEvent("click");
+      await page.waitForFunction(() => !document.querySelector("dialog"));
+    };
+    await open("files/paused/");
+    const [chooser] = await Promise.all([page.waitForEvent("filechooser"), button("Upload files").click()]);
+    await chooser.setFiles({ name: "a", mimeType: "text/plain", buffer: Buffer.from("x") });
+    await decline();
+    await open("files/paused/a");
+    await see("version without an id");
+    await page.getByRole("button", { name: /^Restore version \d/ }).dispatchEvent("click");
+    await press("Restore");
+    await decline();
+    await press("Rename");
+    await page.getByLabel("New path").fill("b");
+    await see("This moves 1 file");
+    await page.keyboard.press("Enter");
+    await decline();
+    expect(await sizes()).toEqual([13, 10, 3]);
+    await press("Delete");
+    await see("This deletes 1 file for everyone. Only versions that were written while versioning was on stay.");
+    await saveScreenshot(page, "delete-suspended");
+    await button("Delete").click();
+    await question.waitFor();
+    await saveScreenshot(page, "version-loss");
+    await press("Remove and continue");
+    await see("Deleted 1 file");
+    expect(await sizes()).toEqual([0, 13, 10]);
+  });
+
+  test("a user has no button to rotate it, and root's link does not advise a rotation", async () => {
+    await open("keys");
+    await button("Rotate job").waitFor();
+    expect(await button("Rotate clerk").count()).toBe(0);
+    await open("files/site/a");
+    await press("Share");
+    await press("Create link");
+    await see("It also ends when that key's secret or password changes.");
+    await button("Done").click();
+  });
+
   test("a user who may only read sees a bucket's page, and what is hidden from it", async () => {
     await run(`
       mc admin user add s reader reader-password

@@ -560,6 +560,18 @@ test("a user with a password and a ready-made policy looks after itself", async 
   expect((await again("GET /api/account")).json.serviceAccounts).toEqual([]);
 });
 
+test("a user with a rule for a folder changes its password, and gets no other right", async () => {
+  const olga = await newUser("olga", { rules: [{ rights: ["read"], bucket: "home", prefix: "olga" }] });
+  expect((await olga("GET /api/account")).json).toMatchObject({ hasPassword: true, managesAccounts: false });
+  expect((await olga("POST /api/account/keys", { label: "job" })).status).toBe(403);
+  const change = { current: "olga's password", password: "a better one" };
+  expect((await olga("POST /api/account/password", change)).status).toBe(204);
+  await withKey({ accessKey: "olga", secretKey: "a better one" });
+  const program = await cluster.keyFor("program", "read:home");
+  const ofProgram = { ...change, current: program.secretKey };
+  expect((await (await withKey(program))("POST /api/account/password", ofProgram)).status).toBe(403);
+});
+
 test("a user that changes its password can end its service accounts with that", async () => {
   const ines = await newUser("ines", { policies: ["readonly"] });
   await ines("POST /api/account/keys", { label: "made by a thief" });
@@ -719,6 +731,10 @@ test("the console serves links of any lifetime, under its published port, and on
   await waitUntil("the brief link has expired", async () =>
     (await askRaw(cluster.consoleUrl, brief)).text.includes("has expired"),
   );
+  expect(await askRaw(cluster.consoleUrl, brief, { headers: { Accept: "text/html,*/*" } })).toMatchObject({
+    status: 403,
+    text: "This link has expired; ask for a new one.\n",
+  });
 
   expect((await share({ validMs }, "home&path=common")).status).toBe(403);
   expect((await share({ validMs, through: "gateway" })).status).toBe(400);

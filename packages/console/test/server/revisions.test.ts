@@ -124,3 +124,35 @@ test("creating a group does not replace one, and changing its policies keeps its
   await send(`PUT access/group?revision=${revision}`, { name: "new", policies: ["readonly"] });
   expect(await group("new").shown()).toMatchObject({ rules, policies: ["readonly"] });
 });
+
+test("a ready-made policy can be edited, but creating one of its name is refused", async () => {
+  const save = (revision: string) =>
+    send(`PUT access/policy?revision=${revision}`, { name: "writeonly", policy: policyOn("mine") });
+  expect((await save("none")).json.message).toContain("policy writeonly is ready-made");
+  const { revision } = named((await get("access")).readyMade, "writeonly");
+  expect([(await save(revision)).status, (await save(revision)).status]).toEqual([204, 412]);
+});
+
+test.each([
+  ["PUT access/group?revision=stale", { name: "new" }],
+  ["POST keys/change?revision=stale", { name: "raced" }],
+  ["POST keys", { name: "raced" }],
+])("%s stores no ready-made policy if it is refused", async (line, body) => {
+  const before = await fs.access.policies();
+  expect((await send(line, { ...body, policies: ["readonly", "diagnostics"] })).status).toBe(412);
+  expect(await fs.access.policies()).toEqual(before);
+});
+
+test("a user is not rotated, since it would lose its name and its password", async () => {
+  await send("POST keys", { name: "anna", password: "a password", rules });
+  expect((await send("POST keys/rotate", { name: "anna", graceMs: 0 })).json.message).toContain("a new password");
+  expect(named((await get("keys")).keys, "anna")).toMatchObject({ isUser: true, pairs: [{ accessKey: "anna" }] });
+});
+
+test.each([
+  ["POST files/share?bucket=history&path=a", { validMs: 1e30 }, "a link can be valid for at most 100 years"],
+  ["POST bucket/settings?bucket=files", { revision: 0, change: { quotaBytes: 1e30 } }, "less than 8 PiB"],
+  ["PUT jobs/rate", { bytesPerSecond: 0 }, "the rate must be above 0"],
+])("%s refuses %j in the words of its form", async (line, body, message) => {
+  expect((await send(line, body)).json.message).toContain(message);
+});

@@ -44,6 +44,8 @@ import type {
   LoginRequest,
   MetadataRequest,
   MoveRequest,
+  NullVersionReport,
+  NullVersionRequest,
   OwnAccountRequest,
   PasswordRequest,
   PastView,
@@ -223,6 +225,8 @@ export const api = {
   restoreFiles: (request: RestoreRequest) => send<BulkReport>("POST", "files/restore", {}, request),
   purgeVersions: (request: RestoreRequest, { bypassGovernance }: { bypassGovernance: boolean }) =>
     send<BulkReport>("POST", "files/purge", { bypassGovernance: String(bypassGovernance) }, request),
+  nullVersions: (request: NullVersionRequest, signal?: AbortSignal) =>
+    send<NullVersionReport>("POST", "files/null-versions", {}, request, signal),
   moveFiles: (request: MoveRequest) => send<BulkReport>("POST", "files/move", {}, request),
   archive: (request: ArchiveRequest) => send<ArchiveTicket>("POST", "files/archive", {}, request),
   archiveUrl: (id: string) => apiUrl("files/archive", { id }),

@@ -143,7 +143,8 @@ const rows = {
     title: "quota",
     group: "protection",
     actions: { read: "s3:GetBucketLocation", change: "quorumfs:ConfigureBucket" },
-    check: (bytes) => ensure(Number.isSafeInteger(bytes) && Number(bytes) > 0, "a quota must be at least 1 byte"),
+    check: (bytes) =>
+      ensure(Number.isSafeInteger(bytes) && Number(bytes) > 0, "a quota must be at least 1 byte, and less than 8 PiB"),
   },
   policy: {
     title: "policy",

@@ -9,7 +9,7 @@ export { parsePortOrOff } from "./port-setting.js";
 export { claimedAddressesIn, isProxied } from "./proxy-headers.js";
 export { Query } from "./query.js";
 export { Refusal } from "./refusal.js";
-export { sendError, sendJson } from "./replies.js";
+export { httpStatusOf, sendError, sendJson } from "./replies.js";
 export { healthRoute, type HttpHandler, metricsRoute } from "./routes.js";
 export { answerScrape, type ScraperCheck } from "./scrape.js";
 export { SharedCheck } from "./shared-check.js";

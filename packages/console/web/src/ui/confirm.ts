@@ -6,16 +6,20 @@ import { type Child, h } from "./h.js";
 export async function confirm({
   title,
   text,
+  details,
   action,
   isHarmless = false,
 }: {
   title: string;
   text: Child;
+  /** Shown below the text. */
+  details?: Child;
   action: string;
   isHarmless?: boolean;
 }): Promise<boolean> {
   const build = (): Child => [
     h("p", { class: "break" }, text),
+    details,
     dialogButtons(
       "Cancel",
       h("button", { class: isHarmless ? "button primary" : "button danger", value: "yes" }, action),

@@ -1,4 +1,5 @@
 /** Labelled inputs that keep a signal up to date. */
+import { effect } from "alien-signals";
 import { type Attributes, type Child, h } from "./h.js";
 import { type Signal, untracked } from "./scope.js";
 
@@ -12,8 +13,14 @@ interface FieldOptions<T> {
   readonly isLabelHidden?: boolean;
 }
 
-/** @param options.input attributes of the input, such as `type`, `required` and `placeholder` */
-export function textField(options: FieldOptions<string> & { readonly input?: Attributes }): HTMLElement {
+export interface TextFieldOptions extends FieldOptions<string> {
+  /** Attributes of the input, such as `type`, `required` and `placeholder`. */
+  readonly input?: Attributes;
+  /** Why the form cannot be submitted with this value; empty if it can. */
+  readonly problem?: () => string;
+}
+
+export function textField(options: TextFieldOptions): HTMLElement {
   const input: HTMLInputElement = h("input", {
     type: "text",
     autocomplete: "off",
@@ -23,11 +30,13 @@ export function textField(options: FieldOptions<string> & { readonly input?: Att
     oninput: () => options.value(input.value),
     ...options.input,
   });
+  const { problem } = options;
+  if (problem) effect(() => input.setCustomValidity(problem()));
   return labelled(input, options);
 }
 
 /** A field for positive whole numbers. Its value is an empty string while the input is empty. */
-export function countField(options: FieldOptions<string> & { readonly input?: Attributes }): HTMLElement {
+export function countField(options: TextFieldOptions): HTMLElement {
   return textField({ ...options, input: { type: "number", min: 1, step: 1, ...options.input } });
 }
 
@@ -103,6 +112,19 @@ export function checkboxes<T extends string>(
       ),
     ),
   );
+}
+
+/** Disables its controls while a request or a job runs, so that they keep showing what it was started with. */
+export function lockedWhile(isBusy: () => boolean, ...controls: readonly Child[]): HTMLElement {
+  const group = h("fieldset", { class: "contents", role: "none" }, controls);
+  let focused: Element | null = null;
+  effect(() => {
+    if (isBusy()) focused = document.activeElement;
+    group.disabled = isBusy();
+    // A control loses the focus when it is disabled.
+    if (!isBusy() && focused instanceof HTMLElement && group.contains(focused)) focused.focus({ preventScroll: true });
+  });
+  return group;
 }
 
 /** Fields side by side, as far as there is room. */

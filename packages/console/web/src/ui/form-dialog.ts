@@ -3,6 +3,7 @@ import { describeError } from "../api.js";
 import { button } from "./button.js";
 import { openDialog } from "./dialog.js";
 import { errorNote } from "./failure.js";
+import { lockedWhile } from "./fields.js";
 import { capitalized } from "./format.js";
 import { type Child, h } from "./h.js";
 
@@ -46,7 +47,7 @@ export async function formDialog<T>(
       if (!isBusy()) submission = submit(close);
     },
     build: (close) => [
-      options.build(close),
+      lockedWhile(() => isBusy(), options.build(close)),
       errorNote(() => errorText()),
       options.afterError?.(),
       h(

@@ -1,3 +1,12 @@
+import { type TextFieldOptions, textField } from "./fields.js";
+import { pathProblem } from "./path-problem.js";
+
+/** Every field for a path within a bucket. @param options.stored the path that the form opened with */
+export function pathField(options: TextFieldOptions & { readonly stored?: string | undefined }): HTMLElement {
+  const { value, stored, problem = () => "" } = options;
+  return textField({ ...options, problem: () => pathProblem(value(), stored) || problem() });
+}
+
 /** The path of a rule: `team` is that file and that folder, and `team*` is a prefix. The server does the reading. */
 export const pathLabel = "Folder or file";
 export const pathHint = "With a * at its end, all paths that begin so.";

@@ -40,23 +40,28 @@ export function accountView(): HTMLElement {
   );
 }
 
-function panels({ serviceAccounts, hasPassword }: AccountView, reload: () => void): HTMLElement {
+function panels({ serviceAccounts, hasPassword, managesAccounts }: AccountView, reload: () => void): HTMLElement {
   const create = button([icon("plus"), "Create a service account"], () => createAccount(reload), {
     class: "button primary",
   });
   return h(
     "div",
     { class: "stack page" },
-    panel(
-      { title: "Service accounts", actions: create },
-      itemList(
-        serviceAccounts.map((key) => accountItem(key, reload)),
-        "You have none yet. A service account is an access key for a program, with your rights or fewer.",
-      ),
-    ),
+    managesAccounts
+      ? panel(
+          { title: "Service accounts", actions: create },
+          itemList(
+            serviceAccounts.map((key) => accountItem(key, reload)),
+            "You have none yet. A service account is an access key for a program, with your rights or fewer.",
+          ),
+        )
+      : note("info", refusedText),
     hasPassword &&
       panel(
-        { title: "Password", actions: button("Change password", () => changePassword(serviceAccounts)) },
+        {
+          title: "Password",
+          actions: button("Change password", () => changePassword(managesAccounts ? serviceAccounts : [])),
+        },
         h("p", { class: "muted" }, "It is also your secret key for S3 clients."),
       ),
   );

@@ -206,7 +206,7 @@ function nameCell(key: KeyView): Child {
 }
 
 function actions(key: KeyView, all: Identities): Child {
-  const { name, state, trust, setBy } = key;
+  const { name, state, trust, isUser, setBy } = key;
   const origin = setBy && h("span", { class: "muted small" }, `set by ${setBy}`);
   // The settings decide the rights of these keys too.
   if (origin && setBy !== "--secret-key") return origin;
@@ -215,9 +215,10 @@ function actions(key: KeyView, all: Identities): Child {
     button(label, action, { class: "button plain", "aria-label": `${label} ${name}` });
   return [
     trust && plainButton("Revoke sessions", () => revokeSessions(name)),
-    // A role has no secret to show, but one that was revoked needs a new one.
+    // A role has no secret to show, but one that was revoked needs a new one. A user's password is under Edit.
     origin ??
-      ((trust ? state === "revoked" : name !== "anonymous") && plainButton("Rotate", () => rotateKey(key, all))),
+      ((trust ? state === "revoked" : !isUser && name !== "anonymous") &&
+        plainButton("Rotate", () => rotateKey(key, all))),
     plainButton("Edit", () => editKey(key, all)),
     plainButton(state === "disabled" ? "Enable" : "Disable", () => toggle(key, reload)),
     iconButton("trash", `Delete ${name}`, () => remove(key, reload)),

@@ -5,11 +5,11 @@ import { api } from "../../api.js";
 import { bucketRights } from "../../rights.js";
 import { checkbox } from "../../ui/checkbox.js";
 import { keyed, slot } from "../../ui/dynamic.js";
-import { countField, fieldRow, textField } from "../../ui/fields.js";
+import { countField, fieldRow } from "../../ui/fields.js";
 import { capitalized, formatList, formatBytes, formatTime, plural } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import { loadable } from "../../ui/loadable.js";
-import { pathHint, pathLabel, pathText } from "../../ui/path-field.js";
+import { pathField, pathHint, pathLabel, pathText } from "../../ui/path-field.js";
 import { onCleanup } from "../../ui/scope.js";
 import { displayName } from "../../ui/display-name.js";
 import { note } from "../../ui/state.js";
@@ -101,9 +101,10 @@ function ruleForm(bucket: EditedBucket, original: LifecycleRule): RuleForm<Lifec
   const { id, expireMarkers, expireDeletedDays } = original;
   const otherActions = actionsOf(withoutBlanks<LifecycleRule>({ id, expireMarkers, expireDeletedDays }));
   const build = (): Child => [
-    textField({
+    pathField({
       label: pathLabel,
       value: prefix,
+      stored: original.prefix,
       hint: otherFilters.length > 0 ? `${pathHint} Only files ${formatList(otherFilters)}.` : pathHint,
       input: { placeholder: "the whole bucket" },
     }),

@@ -6,7 +6,7 @@ import { checkboxes, fieldRow, selectField, textField } from "../../ui/fields.js
 import { capitalized, formatList } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { displayName } from "../../ui/display-name.js";
-import { pathHint, pathLabel, pathText } from "../../ui/path-field.js";
+import { pathField, pathHint, pathLabel, pathText } from "../../ui/path-field.js";
 import type { EditedBucket } from "./edited-bucket.js";
 import { type RuleForm, rulePanel, withoutBlanks } from "./rule-panel.js";
 
@@ -54,7 +54,13 @@ function ruleForm(original: NotificationRule, targets: readonly string[]): RuleF
       selectField({ label: "Target", value: target, choices: targets.map((name) => [name, name]) }),
       checkboxes({ label: "Send", value: events, choices: eventChoices }),
       fieldRow(
-        textField({ label: pathLabel, value: prefix, hint: pathHint, input: { placeholder: "anything" } }),
+        pathField({
+          label: pathLabel,
+          value: prefix,
+          stored: original.prefix,
+          hint: pathHint,
+          input: { placeholder: "anything" },
+        }),
         textField({ label: "Path ends with", value: suffix, input: { placeholder: "anything" } }),
       ),
     ],

@@ -5,10 +5,9 @@ import { button } from "../../ui/button.js";
 import { checkbox } from "../../ui/checkbox.js";
 import { displayName } from "../../ui/display-name.js";
 import { each, slot } from "../../ui/dynamic.js";
-import { textField } from "../../ui/fields.js";
 import { formatList } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
-import { pathHint, pathLabel } from "../../ui/path-field.js";
+import { pathField, pathHint, pathLabel } from "../../ui/path-field.js";
 import type { Signal } from "../../ui/scope.js";
 import { segmented } from "../../ui/segmented.js";
 import { note } from "../../ui/state.js";
@@ -26,6 +25,8 @@ interface Row {
   /** The whole bucket is a choice of its own, so that a name which was left out never opens it. */
   readonly scope: Signal<"folder" | "bucket">;
   readonly prefix: Signal<string>;
+  /** The path that the row opened with. */
+  readonly stored: string | undefined;
   /** `kept` leaves the folder as it is. */
   readonly access: Signal<PublicAccess | "kept">;
   /** Set if the form cannot express its access. It can then only keep or close the folder. */
@@ -40,6 +41,7 @@ export function changePublicAccess(bucket: EditedBucket, editPolicy: () => unkno
     id: (lastId += 1),
     scope: signal<"folder" | "bucket">(folder?.path === "" ? "bucket" : "folder"),
     prefix: signal(folder?.path ?? ""),
+    stored: folder?.path,
     access: signal(folder ? accessOf(folder) : "none"),
     unusual: folder?.isPlain === false ? folder : undefined,
   });
@@ -98,7 +100,7 @@ function accessOf({ rights, isPlain }: PublicFolder): PublicAccess | "kept" {
 
 /** @param options.ofWholeBucket what was allowed in the whole bucket when the dialog opened */
 function rowFields(
-  { scope, prefix, access, unusual }: Row,
+  { scope, prefix, stored, access, unusual }: Row,
   { ofWholeBucket, remove }: { readonly ofWholeBucket: PublicAccess | "kept" | undefined; readonly remove: () => void },
 ): HTMLElement {
   const scopeChoice = (): HTMLElement =>
@@ -114,7 +116,7 @@ function rowFields(
   const scopeField = (): HTMLElement | undefined => {
     // Slashes and stars alone would mean the whole bucket, too.
     const input = { required: true, pattern: String.raw`.*[^\s*\/].*`, title: "The name of a folder or file" };
-    if (scope() === "folder") return textField({ label: pathLabel, value: prefix, hint: pathHint, input });
+    if (scope() === "folder") return pathField({ label: pathLabel, value: prefix, stored, hint: pathHint, input });
     if (access() === ofWholeBucket) return undefined;
     return checkbox({ label: "Make every file in this bucket public", value: signal(false), isRequired: true });
   };

@@ -13,6 +13,7 @@ import { type Child, h } from "../../ui/h.js";
 import { panel } from "../../ui/panel.js";
 import { segmented } from "../../ui/segmented.js";
 import { note } from "../../ui/state.js";
+import { suspensionRule } from "../files/version-loss.js";
 import { changeDialog, type EditedBucket, type SettingRow, settingsDialog } from "./edited-bucket.js";
 import { changeRedundancy, redundancySentence } from "./redundancy.js";
 import { requestSettingRows } from "./request-settings.js";
@@ -96,7 +97,7 @@ function versioningText({ bucket: { versioning } }: BucketDetails): string {
   if (versioning === null) return "Off. What is overwritten or deleted is gone.";
   return versioning === "enabled"
     ? "On. Overwritten and deleted files can be restored."
-    : "Suspended. Existing versions stay, and no new ones are kept.";
+    : "Suspended. Only versions that were written while it was on are kept.";
 }
 
 function lockText({ settings: { objectLock } }: BucketDetails): string {
@@ -114,7 +115,7 @@ function quotaText({ bucket: { quotaBytes, full } }: BucketDetails): string {
 function changeVersioning(bucket: EditedBucket): Promise<void> {
   const isOn = bucket.details().bucket.versioning === "enabled";
   const text = isOn
-    ? "Existing versions stay. From now on, what is overwritten or deleted is no longer kept."
+    ? `Versions that were written while it was on stay, and no new ones are kept. ${suspensionRule}`
     : "Every overwritten or deleted file is kept, and takes space until a lifecycle rule removes it. " +
       "Versioning can be suspended later, but not turned off.";
   return settingsDialog(bucket, {

@@ -6,13 +6,17 @@ import { dialogButtons, openDialog } from "../../ui/dialog.js";
 import { displayName } from "../../ui/display-name.js";
 import { keyed } from "../../ui/dynamic.js";
 import { errorNote } from "../../ui/failure.js";
-import { selectField, textField } from "../../ui/fields.js";
+import { selectField } from "../../ui/fields.js";
 import { formDialog } from "../../ui/form-dialog.js";
 import { formatCount, plural } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import { loadable } from "../../ui/loadable.js";
 import { itemList, listItem } from "../../ui/panel.js";
+import { pathField } from "../../ui/path-field.js";
+import { note } from "../../ui/state.js";
 import { toast } from "../../ui/toast.js";
+import { versioningOf } from "../files/past.js";
+import { suspensionRule } from "../files/version-loss.js";
 
 /** @param all newest first */
 export function compareSnapshot(snapshot: SnapshotName, all: readonly SnapshotView[]): Promise<unknown> {
@@ -56,7 +60,12 @@ export async function restoreSnapshot(snapshot: SnapshotName, path = ""): Promis
     action: "Restore",
     isDanger: true,
     build: () => [
-      textField({ label: "Only this folder or file", value: prefix, input: { placeholder: "all files" } }),
+      pathField({
+        label: "Only this folder or file",
+        value: prefix,
+        stored: path,
+        input: { placeholder: "all files" },
+      }),
       selectField({
         label: "What to take back",
         value: scope,
@@ -68,6 +77,9 @@ export async function restoreSnapshot(snapshot: SnapshotName, path = ""): Promis
       keyed(
         () => prefix(),
         (typed) => differences({ ...snapshot, prefix: typed }, show),
+      ),
+      keyed(versioningOf(snapshot.bucket), ({ versioning }) =>
+        versioning === "suspended" ? note("warning", `Versioning is suspended. ${suspensionRule}`) : undefined,
       ),
       h("p", { class: "muted" }, "It first takes a snapshot, so that you can undo it. Keep this page open meanwhile."),
     ],

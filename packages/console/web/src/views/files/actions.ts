@@ -3,9 +3,9 @@ import { signal } from "alien-signals";
 import type { FileEntry } from "../../../../src/api/index.js";
 import { api } from "../../api.js";
 import { linkToFolder } from "../../router.js";
-import { textField } from "../../ui/fields.js";
 import { formDialog } from "../../ui/form-dialog.js";
 import { plural } from "../../ui/format.js";
+import { pathField } from "../../ui/path-field.js";
 import { bulkDialog } from "./bulk-dialog.js";
 import type { Folder } from "./listing.js";
 
@@ -29,14 +29,18 @@ export function restoreEntries(folder: Folder, entries: readonly FileEntry[], ga
       folder.past === "deleted"
         ? `This brings back ${files}.`
         : `This resets ${files} to that time. Files that were added since then stay.`,
-    keptBecause: () => "that changed in the meantime",
-    perform: (files) =>
-      api.restoreFiles({
-        bucket: folder.bucket,
-        files: files.flatMap(({ path, past }) =>
-          past ? { path, versionId: past.versionId, currentVersion: past.currentVersion } : [],
-        ),
-      }),
+    job: (all) => ({
+      // A null version that is restored lives on in its copy.
+      paths: all.flatMap(({ path, past }) => (past?.versionId === "null" ? [] : path)),
+      keptBecause: "that changed in the meantime",
+      perform: (files) =>
+        api.restoreFiles({
+          bucket: folder.bucket,
+          files: files.flatMap(({ path, past }) =>
+            past ? { path, versionId: past.versionId, currentVersion: past.currentVersion } : [],
+          ),
+        }),
+    }),
   });
 }
 
@@ -59,14 +63,24 @@ export async function renameEntry({ bucket }: Pick<Folder, "bucket">, entry: Fil
     title: `Rename or move ${subjectOf([entry])}`,
     words: { verb: "Rename", done: "Renamed", command: "mv -r" },
     fields: () =>
-      textField({ label: `New path in ${bucket}`, value: typedPath, input: { required: true, onfocus: selectName } }),
-    consequence: (files) => `This moves ${files}. Nothing is overwritten, and older versions stay under the old name.`,
-    keptBecause: () => "whose new name is taken, or that changed in the meantime",
-    perform: (files) =>
-      api.moveFiles({
-        bucket,
-        files: files.map(({ path }) => ({ path, to: newPath() + path.slice(entry.path.length) })),
+      pathField({
+        label: `New path in ${bucket}`,
+        value: typedPath,
+        stored: entry.path,
+        problem: () => (newPath() === entry.path ? "That is its path already. Type another one." : ""),
+        input: { required: true, onfocus: selectName },
       }),
+    consequence: (files) => `This moves ${files}. Nothing is overwritten, and older versions are not moved.`,
+    job: (all) => {
+      const target = newPath();
+      const moveOf = ({ path }: { readonly path: string }) => ({ path, to: target + path.slice(entry.path.length) });
+      return {
+        paths: all.map(moveOf).flatMap(({ path, to }) => [path, to]),
+        sparesCurrent: true,
+        keptBecause: "whose new name is taken, or that changed in the meantime",
+        perform: (files) => api.moveFiles({ bucket, files: files.map(moveOf) }),
+      };
+    },
   });
   return { outcome, path: newPath() };
 }
@@ -77,14 +91,8 @@ export async function createFolder({ bucket, prefix }: Folder): Promise<void> {
   const path = await formDialog({
     title: "New folder",
     action: "Create folder",
-    build: () => textField({ label: "Name", value: name, input: { required: true } }),
-    submit: async () => {
-      const parts = name()
-        .split("/")
-        .filter((part) => part.trim() !== "");
-      if (parts.length === 0) throw new Error("A folder needs a name.");
-      return (await api.createFolder({ bucket, path: `${prefix}${parts.join("/")}/` })).file.path;
-    },
+    build: () => pathField({ label: "Name", value: name, input: { required: true } }),
+    submit: async () => (await api.createFolder({ bucket, path: prefix + name().replace(/\/?$/, "/") })).file.path,
   });
   if (path !== undefined) location.hash = linkToFolder({ bucket, prefix: path });
 }

@@ -6,6 +6,7 @@ import { button } from "../../ui/button.js";
 import { openDialog } from "../../ui/dialog.js";
 import { keyed } from "../../ui/dynamic.js";
 import { errorNote } from "../../ui/failure.js";
+import { lockedWhile } from "../../ui/fields.js";
 import { formatBytes, formatCount, plural } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import { loadable } from "../../ui/loadable.js";
@@ -15,6 +16,7 @@ import { displayName } from "../../ui/display-name.js";
 import { toast } from "../../ui/toast.js";
 import { type Count, countFiles, type ListedFile } from "./count.js";
 import type { Folder } from "./listing.js";
+import { acceptsVersionLoss, type Change } from "./version-loss.js";
 
 /** Small enough for the bar to move, and for Stop to take effect soon. */
 const filesPerBatch = 250;
@@ -35,10 +37,16 @@ export interface BulkAction {
   readonly isOfVersions?: () => boolean;
   /** Why the listing that the entries were selected from is incomplete; empty if it is not. */
   readonly gap?: string;
-  /** @param files `3 files (2 MiB)` */
-  readonly consequence: (files: string) => string;
+  /** @param files `3 files (2 MiB)` @param count `3 files` */
+  readonly consequence: (files: string, count: string) => string;
+  /** Reads the dialog's fields. It is called once, when the user confirms. */
+  readonly job: (files: readonly ListedFile[]) => Job;
+}
+
+export interface Job extends Omit<Change, "bucket"> {
   /** Completes the message `Kept 3 files …` about the files whose precondition failed. */
-  readonly keptBecause: () => string;
+  readonly keptBecause: string;
+  /** Called for each batch. */
   readonly perform: (files: readonly ListedFile[]) => Promise<BulkReport>;
 }
 
@@ -48,17 +56,14 @@ export async function bulkDialog(action: BulkAction): Promise<boolean | undefine
   const doneCount = signal<number | undefined>(undefined);
   const closed = new AbortController();
   let counted: () => Count | undefined;
-  let outcome: Promise<boolean> | undefined;
+  let outcome: Promise<boolean | undefined> | undefined;
   await openDialog({
     title: action.title,
     onSubmit: (close) => {
       const count = counted();
       if (!count?.files.length || outcome) return;
       doneCount(0);
-      outcome = performInBatches(action, count, {
-        stop: closed.signal,
-        onProgress: (done) => doneCount(done),
-      }).finally(close);
+      outcome = runJob(action, count, { stop: closed.signal, onProgress: (done) => doneCount(done) }).finally(close);
     },
     build: (close) => {
       const isOfVersions = (): boolean => action.isOfVersions?.() ?? false;
@@ -78,35 +83,30 @@ export async function bulkDialog(action: BulkAction): Promise<boolean | undefine
         if (!listedFiles) return count.errorText() === "" ? "Counting the files …" : "";
         if (listedFiles.length === 0) return `There is nothing to ${action.words.verb.toLowerCase()}.`;
         const bytes = listedFiles.reduce((sum, { size }) => sum + size, 0);
-        return action.consequence(
-          `${plural(listedFiles.length, count.value()?.noun ?? "file")} (${formatBytes(bytes)})`,
-        );
+        const countText = plural(listedFiles.length, count.value()?.noun ?? "file");
+        return action.consequence(`${countText} (${formatBytes(bytes)})`, countText);
       };
+      const isRunning = (): boolean => doneCount() !== undefined;
       return [
-        action.fields?.() ?? nameList(action),
+        action.fields ? lockedWhile(isRunning, action.fields()) : nameList(action),
         h("p", { role: "status" }, consequence),
         keyed(
           () => warningOf(action, count.value()),
           (text) => (text === "" ? undefined : h("div", { role: "alert" }, note("warning", text))),
         ),
-        action.options &&
-          h(
-            "fieldset",
-            { class: "options", "aria-label": "Options", disabled: () => doneCount() !== undefined },
-            action.options(),
-          ),
+        action.options && lockedWhile(isRunning, h("div", { class: "options" }, action.options())),
         errorNote(count.errorText),
         h("progress", {
           "aria-label": `${action.words.done} files`,
           max: () => files()?.length,
           value: () => doneCount(),
-          hidden: () => doneCount() === undefined,
+          hidden: () => !isRunning(),
         }),
         h(
           "div",
           { class: "row" },
           // Without the focus here, a stray Enter on an option would confirm.
-          button(() => (doneCount() === undefined ? "Cancel" : "Stop"), close, {
+          button(() => (isRunning() ? "Stop" : "Cancel"), close, {
             class: "button end",
             autofocus: !action.fields,
           }),
@@ -114,7 +114,7 @@ export async function bulkDialog(action: BulkAction): Promise<boolean | undefine
             "button",
             {
               class: `button ${action.isDanger ? "danger" : "primary"}`,
-              disabled: () => !files()?.length || doneCount() !== undefined,
+              disabled: () => !files()?.length || isRunning(),
             },
             action.words.verb,
           ),
@@ -141,10 +141,21 @@ function nameList({ folder, entries }: BulkAction): HTMLElement {
   );
 }
 
+interface Progress {
+  readonly stop: AbortSignal;
+  readonly onProgress: (count: number) => void;
+}
+
+async function runJob(action: BulkAction, count: Count, progress: Progress): Promise<boolean | undefined> {
+  const job = action.job(count.files);
+  if (!(await acceptsVersionLoss({ ...job, bucket: action.folder.bucket }, progress.stop))) return undefined;
+  return performInBatches({ ...job, words: action.words }, count, progress);
+}
+
 async function performInBatches(
-  { words, perform, keptBecause }: BulkAction,
+  { words, perform, keptBecause }: Job & Pick<BulkAction, "words">,
   { files, noun, isPartial }: Count,
-  { stop, onProgress }: { stop: AbortSignal; onProgress: (count: number) => void },
+  { stop, onProgress }: Progress,
 ): Promise<boolean> {
   const failures: BulkReport["failures"][number][] = [];
   let attemptedCount = 0;
@@ -167,7 +178,7 @@ async function performInBatches(
   const firstError = failures.find((failure) => !isConflict(failure));
   if (firstError) toast("error", displayName(`${progressText()} ${firstError.path}: ${firstError.message}`));
   else if (failures.length > 0)
-    toast("warning", `${progressText()} Kept ${plural(failures.length, noun)} ${keptBecause()}.`);
+    toast("warning", `${progressText()} Kept ${plural(failures.length, noun)} ${keptBecause}.`);
   else if (attemptedCount < files.length) toast("warning", `Stopped. ${progressText()}`);
   else if (isPartial)
     toast("warning", `${words.done} ${plural(attemptedCount, noun)}. There may be more that you may not list.`);

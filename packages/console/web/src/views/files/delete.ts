@@ -29,7 +29,6 @@ export function deleteEntries(
   const isBucket = entries[0]?.path === "";
   const isAlwaysOfVersions = folder.past === "deleted" || (isBucket && versioning().versioning !== null);
   const [isOfVersions, bypasses] = [signal(isAlwaysOfVersions), signal(false)];
-  const purge = purger(bucket, () => bypasses());
   const options = (): Child => [
     keyed(
       () => !isAlwaysOfVersions && versioning().versioning !== null && allows("purge"),
@@ -53,30 +52,41 @@ export function deleteEntries(
     ...(isBucket && { fields: () => textField({ label: "Type the bucket's name", value: signal(""), input }) }),
     options,
     isOfVersions: () => isOfVersions(),
-    consequence: (files) => {
-      const canRestore = !isOfVersions() && versioning().versioning === "enabled";
-      return `This deletes ${files} for everyone${canRestore ? ". Deleted files can be restored." : ", and cannot be undone."}`;
+    consequence: (files, count) => {
+      const state = isOfVersions() ? null : versioning().versioning;
+      // The size is that of the current versions, which may be the ones that stay.
+      if (state === "suspended")
+        return `This deletes ${count} for everyone. Only versions that were written while versioning was on stay.`;
+      return `This deletes ${files} for everyone${state ? ". Deleted files can be restored." : ", and cannot be undone."}`;
     },
-    keptBecause: () =>
-      isOfVersions() ? "of files that are locked, or that changed in the meantime" : "that changed in the meantime",
-    perform: (files) =>
+    job: (all) =>
       isOfVersions()
-        ? purge(files)
-        : api.deleteFiles({ bucket, files: files.map(({ path, version }) => ({ path, version })) }),
+        ? {
+            // It removes only the versions that the dialog has counted.
+            paths: [],
+            keptBecause: "of files that are locked, or that changed in the meantime",
+            perform: purger(bucket, bypasses()),
+          }
+        : {
+            paths: all.map(({ path }) => path),
+            keptBecause: "that changed in the meantime",
+            perform: (files) =>
+              api.deleteFiles({ bucket, files: files.map(({ path, version }) => ({ path, version })) }),
+          },
   });
 }
 
 export const bypassLabel = "Override a retention in governance mode";
 
 /** A file keeps its current version or delete marker if an older version stays, since that would become current. */
-function purger(bucket: string, bypasses: () => boolean): (files: readonly ListedFile[]) => Promise<BulkReport> {
+function purger(bucket: string, bypassGovernance: boolean): (files: readonly ListedFile[]) => Promise<BulkReport> {
   const keptPaths = new Set<string>();
   const purge = async (versions: readonly ListedFile[]): Promise<BulkReport["failures"]> => {
     const files = versions.flatMap(({ path, past }) =>
       past ? { path, versionId: past.versionId, currentVersion: past.currentVersion } : [],
     );
     if (files.length === 0) return [];
-    const { failures } = await api.purgeVersions({ bucket, files }, { bypassGovernance: bypasses() });
+    const { failures } = await api.purgeVersions({ bucket, files }, { bypassGovernance });
     for (const { path } of failures) keptPaths.add(path);
     return failures;
   };

@@ -139,7 +139,7 @@ function facts(stat: FileStat, versioning: () => Versioning, reload: () => void)
       "dl",
       { class: "facts" },
       fact("Size", `${formatBytes(file.size)}${file.size >= 1024 ? ` (${formatCount(file.size)} bytes)` : ""}`),
-      fact("Version", stat.versionId ?? formatCount(file.version)),
+      fact("Version", stat.versionId === "null" ? "without an id" : (stat.versionId ?? formatCount(file.version))),
       fact("Modified", formatTime(file.modifiedAtMs)),
       fact(etagLabel(stat), h("code", {}, file.etag)),
       fact("Held by", `${holders}, ${medium}`),

@@ -17,6 +17,7 @@ import { loadable } from "../../ui/loadable.js";
 import { itemList, listItem, panel } from "../../ui/panel.js";
 import { bypassLabel } from "./delete.js";
 import { legalHoldButton } from "./legal-hold.js";
+import { acceptsVersionLoss } from "./version-loss.js";
 
 export function historyPanel(file: FileName, onChanged: () => void): HTMLElement {
   const history = signal<VersionPage | undefined>(undefined);
@@ -53,10 +54,15 @@ interface Shown {
   readonly onChanged: () => void;
 }
 
+/** S3 gives the id `null` to a version that was written while versioning was off or suspended. */
+function versionName(versionId: string): string {
+  return versionId === "null" ? "version without an id" : `version ${versionId}`;
+}
+
 function item(shown: Shown): HTMLElement {
   const { file, version, onChanged } = shown;
   const { versionId, isLatest, isDeleteMarker, size, modifiedAtMs, legalHold, retention } = version;
-  const name = isDeleteMarker ? `the deletion of ${formatTime(modifiedAtMs)}` : `version ${versionId}`;
+  const name = isDeleteMarker ? `the deletion of ${formatTime(modifiedAtMs)}` : versionName(versionId);
   const remove = may("purge", file) && !legalHold && iconButton("trash", `Remove ${name}`, () => purgeVersion(shown));
   if (isDeleteMarker) return listItem(formatTime(modifiedAtMs), "deleted", remove);
   const title = [formatTime(modifiedAtMs), " ", isLatest && h("span", { class: "tag tone-good" }, "current")];
@@ -86,6 +92,9 @@ function item(shown: Shown): HTMLElement {
 async function restoreVersion(shown: Shown): Promise<void> {
   const text = `The file gets back the content and the metadata that it had on ${formatTime(shown.version.modifiedAtMs)}.`;
   if (!(await confirm({ title: "Restore this version?", text, action: "Restore", isHarmless: true }))) return;
+  const { bucket, path } = shown.file;
+  // A null version that is restored lives on in its copy.
+  if (shown.version.versionId !== "null" && !(await acceptsVersionLoss({ bucket, paths: [path] }))) return;
   const restored = api.restoreFiles(requestOf(shown)).then(throwFailure);
   await reportOutcome(restored, { what: "restore it", done: "Restored the version" });
   shown.onChanged();

@@ -5,11 +5,12 @@ import { api, type FileName } from "../../api.js";
 import { copyBox, shellQuote } from "../../ui/copy-box.js";
 import { dialogButtons, openDialog } from "../../ui/dialog.js";
 import { keyed } from "../../ui/dynamic.js";
-import { countField, fieldRow, selectField, textField } from "../../ui/fields.js";
+import { countField, fieldRow, selectField } from "../../ui/fields.js";
 import { formDialog } from "../../ui/form-dialog.js";
 import { formatTime } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import { loadable } from "../../ui/loadable.js";
+import { pathField } from "../../ui/path-field.js";
 import { displayName } from "../../ui/display-name.js";
 import { dayMs, hourMs } from "../../ui/time.js";
 import type { Folder } from "./listing.js";
@@ -41,7 +42,7 @@ export async function requestUpload({ bucket, prefix }: Folder): Promise<void> {
     title: "Let somebody upload a file",
     action: "Create link",
     build: () => [
-      textField({
+      pathField({
         label: "File name",
         value: name,
         hint: "Anybody with the link can write this one file, and overwrite it.",
@@ -93,7 +94,7 @@ function showLink(title: string, { url, expiresAtMs, key }: ShareView, box: Chil
   const expiryText = [
     `It works until ${formatTime(expiresAtMs)}, but no longer than the key `,
     h("code", {}, key),
-    ". To end it earlier, rotate or disable that key.",
+    ". It also ends when that key's secret or password changes.",
   ];
   return openDialog({
     title,

@@ -35,11 +35,10 @@ export const lifetimes = [
 /** A user is a key whose access key and secret are a name and a password that somebody has chosen. */
 export type KeyKind = "key" | "user" | "service account" | "role";
 
-function kindOf({ parent, trust, name, pairs }: KeyView): KeyKind {
+function kindOf({ parent, trust, isUser }: KeyView): KeyKind {
   if (trust) return "role";
   if (parent) return "service account";
-  // A second user of a name is stored as `NAME.2`.
-  return [name, name.replace(/\.\d+$/, "")].includes(pairs[0]?.accessKey ?? "") ? "user" : "key";
+  return isUser ? "user" : "key";
 }
 
 /** @param subject a kind creates one */
@@ -153,7 +152,11 @@ function rightsEditor(key: KeyView | undefined, kind: KeyKind, all: Identities):
       nameChooser("Groups", groups, all.groups),
       !suggestsRule && policyChooser(policies, all),
       kind === "user" &&
-        h("p", { class: "muted small" }, "A user without rules can change its password, and create service accounts."),
+        h(
+          "p",
+          { class: "muted small" },
+          "A user can change its password. One without rules can also create service accounts.",
+        ),
       editor.element(),
       key?.limit && limitField(limit.value),
     ],

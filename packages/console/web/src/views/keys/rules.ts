@@ -2,9 +2,9 @@
 import { signal } from "alien-signals";
 import type { AccessRule, KeyView } from "../../../../src/api/index.js";
 import { bucketRights, type Right } from "../../rights.js";
-import { checkboxes, fieldRow, selectField, textField } from "../../ui/fields.js";
+import { checkboxes, fieldRow, selectField } from "../../ui/fields.js";
 import { type Child, h } from "../../ui/h.js";
-import { pathHint, pathLabel } from "../../ui/path-field.js";
+import { pathField, pathHint, pathLabel } from "../../ui/path-field.js";
 import { rowEditor } from "../../ui/row-editor.js";
 import { segmented } from "../../ui/segmented.js";
 import { displayName } from "../../ui/display-name.js";
@@ -77,6 +77,7 @@ export function ruleEditor(
     clusterRights: rights.filter(isClusterRight),
     bucket: signal(bucket),
     prefix: signal(prefix),
+    stored: prefix,
   });
   // A rule may name a bucket that does not exist yet.
   const names = new Set([...buckets, ...(existingRules ?? []).map(({ bucket }) => bucket), "*"]);
@@ -87,17 +88,18 @@ export function ruleEditor(
     noun: "rule",
     rows: (existingRules ?? [defaultRule]).filter((rule) => !isOnlyForCluster(rule)).map(rowOf),
     newRow: () => rowOf(defaultRule),
-    build: ({ rights, bucket, prefix }) => [
+    build: ({ rights, bucket, prefix, stored }) => [
       fieldRow(
         selectField({
           label: "Bucket",
           value: bucket,
           choices: [...names].map((name) => [name, name === "*" ? "every bucket" : name]),
         }),
-        textField({
+        pathField({
           label: pathLabel,
           hint: pathHint,
           value: prefix,
+          stored,
           input: { placeholder: "the whole bucket", disabled: () => bucket() === "*" && prefix() === "" },
         }),
       ),

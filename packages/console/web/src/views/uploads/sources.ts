@@ -10,6 +10,7 @@ import { untracked } from "../../ui/scope.js";
 import { displayName } from "../../ui/display-name.js";
 import { toast } from "../../ui/toast.js";
 import type { Folder } from "../files/listing.js";
+import { acceptsVersionLoss } from "../files/version-loss.js";
 import { addUploads } from "./queue.js";
 
 /** Limited, because the page keeps a handle for each file. */
@@ -98,7 +99,8 @@ async function upload(
     return toast("error", `Nothing was uploaded: ${describeError(error)}`);
   }
   if (files.length === 0) toast("info", "That folder has no files to upload.");
-  else addUploads(files);
+  else if (await acceptsVersionLoss({ bucket, paths: files.map(({ file }) => file.path), sparesCurrent: true }))
+    addUploads(files);
 }
 
 async function* walk(entries: readonly (FileSystemEntry | File)[], prefix: string): AsyncGenerator<LocalFile> {
