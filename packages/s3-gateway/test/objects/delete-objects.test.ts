@@ -37,6 +37,7 @@ function gateway(failureOf = (_name, _running): unknown => undefined, tookMs = 1
     const identity = { kind: "key", name, rules: [] };
     const { body } = await deleteObjects(
       new Call({
+        holdMemory: () => undefined,
         ...{ context, address: { bucket: name }, headers: {}, requestId: "id", signal: () => signal },
         access: { identity, require: () => undefined, originalOf: () => undefined },
         openBody: () => ({ readAll, check: () => undefined }),
