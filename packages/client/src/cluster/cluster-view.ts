@@ -15,6 +15,7 @@ import {
   groupsFor,
   groupsLackingShards,
   holdersFor,
+  isAble,
   isBucketEncryption,
   isInternalBucket,
   type NodeGroup,
@@ -199,7 +200,12 @@ export class ClusterView {
 
   /** Whether these nodes are a quorum of every partition, in at least one bucket. Reads need enough shards too. */
   hasQuorums(kind: "read" | "write", present: ReadonlySet<number>): boolean {
-    if (this.layout === 0 || this.countQuorums(kind, present) < assignmentsOf(this.#table).length) return false;
+    // Each health check asks this after every answer, so it stops at the first partition without a quorum.
+    const isWhole = (quorums: QuorumSettings): boolean =>
+      assignmentsOf(this.#table).every((partition) =>
+        isAble(kind, { partition, buckets: [quorums] }, (node) => present.has(node)),
+      );
+    if (this.layout === 0 || !this.#bucketQuorums().some(isWhole)) return false;
     return kind === "write" || this.#hasShards(present);
   }
 
@@ -215,17 +221,21 @@ export class ClusterView {
 
   /** Of how many partitions these nodes are a quorum, in the bucket that needs the fewest. */
   countQuorums(kind: "read" | "write", present: ReadonlySet<number>): number {
+    const partitions = assignmentsOf(this.#table);
+    const counts = this.#bucketQuorums().map((quorums) =>
+      countAble(kind, { partitions, buckets: [quorums] }, (node) => present.has(node)),
+    );
+    return Math.max(...counts);
+  }
+
+  #bucketQuorums(): readonly QuorumSettings[] {
     const { replicas } = this;
     this.#quorums ??= distinctQuorums(
       [...this.#buckets.values()].flatMap((bucket) =>
         isInternalBucket(bucket.name) ? [] : firstQuorumsOf(bucket, replicas),
       ),
     );
-    const partitions = assignmentsOf(this.#table);
-    const counts = (this.#quorums.length > 0 ? this.#quorums : [completeQuorum({ replicas })]).map((quorums) =>
-      countAble(kind, { partitions, buckets: [quorums] }, (node) => present.has(node)),
-    );
-    return Math.max(...counts);
+    return this.#quorums.length > 0 ? this.#quorums : [completeQuorum({ replicas })];
   }
 
   /** @throws QuorumError `unavailable` while too few DataNodes have joined for a first layout */

@@ -63,13 +63,21 @@ export function hasEnough<Node>({ nodes, needed }: NodeGroup<Node>, isPresent: (
   return nodes.filter(isPresent).length >= needed;
 }
 
+/** Whether the nodes that are present can do a task in a partition. */
+export function isAble<Node extends number>(
+  task: Task,
+  where: { readonly partition: Replicas<Node>; readonly buckets: readonly QuorumSettings[] },
+  isPresent: (node: Node) => boolean,
+): boolean {
+  return groupsFor(task, where.partition, where.buckets).every((group) => hasEnough(group, isPresent));
+}
+
 /** In how many of these partitions the nodes that are present can do a task. */
 export function countAble<Node extends number>(
   task: Task,
   where: { readonly partitions: readonly Replicas<Node>[]; readonly buckets: readonly QuorumSettings[] },
   isPresent: (node: Node) => boolean,
 ): number {
-  const isAble = (partition: Replicas<Node>): boolean =>
-    groupsFor(task, partition, where.buckets).every((group) => hasEnough(group, isPresent));
-  return where.partitions.filter(isAble).length;
+  const { partitions, buckets } = where;
+  return partitions.filter((partition) => isAble(task, { partition, buckets }, isPresent)).length;
 }
