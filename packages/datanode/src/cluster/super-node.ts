@@ -30,6 +30,10 @@ import type { LocalNode } from "./local-node.js";
 // Longer than a loaded SuperNode needs, but short enough to fail within a caller's default deadline.
 const callTimeoutMs = 5000;
 
+// All DataNodes join a new leader at once. If they gave up and asked again, a slow leader would never catch up. A leader
+// that is dead or replaced ends the call sooner.
+const joinTimeoutMs = 30_000;
+
 // A live SuperNode answers within milliseconds, and a dead one must not block shutdown.
 const flushTimeoutMs = 500;
 
@@ -74,7 +78,7 @@ export class SuperNode {
 
   async join(
     request: JoinRequest,
-    { signal, timeoutMs = callTimeoutMs }: { readonly signal: AbortSignal; readonly timeoutMs?: number },
+    { signal, timeoutMs = joinTimeoutMs }: { readonly signal: AbortSignal; readonly timeoutMs?: number },
   ): Promise<Joined> {
     const options = { timeoutMs, signal };
     const { clusterId, nodeId, cluster, cannotVouch, leaderVersion } = await this.#leaderChannel().unary(

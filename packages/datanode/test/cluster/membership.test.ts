@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from "@jest/globals";
-import { QuorumError, serverStreamRoute } from "@quorumfs/core";
-import { AccessServiceService, NodeRole } from "@quorumfs/proto";
+import { pause, QuorumError, serverStreamRoute } from "@quorumfs/core";
+import { AccessServiceService, ClusterServiceService, NodeRole } from "@quorumfs/proto";
 import { MemoryDisk, settle } from "@quorumfs/test-support/fakes";
 import { filesBucket } from "../support/fake-super-node.js";
 import { SmallCluster } from "../support/small-cluster.js";
@@ -59,6 +59,19 @@ describe("membership", () => {
     await cluster.clock.advance(5000);
     await cluster.network.listen({ host: "super", port: 1, routes: cluster.superNode.routes });
     await cluster.clock.advance(2500);
+    expect(cluster.superNode.joins.map((join) => join.nodeId).sort()).toEqual([1, 2, 3]);
+  });
+
+  it("waits for a slow SuperNode to answer its Join, and does not ask again", async () => {
+    cluster = await SmallCluster.start();
+    cluster.network.kill("super:1");
+    cluster.superNode.joins.length = 0;
+    const routes = cluster.superNode.routes.map((route) => {
+      const slowly = (...call) => pause(cluster.clock, 12_000).then(() => route.handle(...call));
+      return route.method === ClusterServiceService.join ? { ...route, handle: slowly } : route;
+    });
+    await cluster.network.listen({ host: "super", port: 1, routes });
+    await cluster.clock.advance(25_000);
     expect(cluster.superNode.joins.map((join) => join.nodeId).sort()).toEqual([1, 2, 3]);
   });
 
