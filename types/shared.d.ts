@@ -550,6 +550,13 @@ declare class Pace {
   /** Like `Clock.after`. During a rest, `action` runs at the next tick instead, within {@link restTickMs}. */
   after(delayMs: number, action: () => void): CancelTimer;
 }
+/** The recent stalls of one thread. Its clock reports each timer. */
+declare class Stalls {
+  #private;
+  noteTimer(dueMs: number, nowMs: number): void;
+  /** How much of the time from `sinceMs` to `nowMs` is left out, including the extra time for the next answer. */
+  excusedMs(sinceMs: number, nowMs: number): number;
+}
 /** Cancels a timer; calling it again, or after the timer fired, does nothing. */
 type CancelTimer = () => void;
 /**
@@ -567,6 +574,8 @@ export interface Clock {
   readonly isInDoubt?: boolean;
   /** Slows routine work while the process is unused. Without it, all work keeps its intervals. */
   readonly pace?: Pace | undefined;
+  /** How late the timers have been. Without it, a stall of this process counts against its peers. */
+  readonly stalls?: Stalls | undefined;
   /** Whether periodic work should share its wake-ups. A simulation tries more orders of events without that. */
   readonly alignsTimers?: boolean | undefined;
   /** Runs `action` once after `delayMs`; never keeps a process alive by itself. */

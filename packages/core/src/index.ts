@@ -417,10 +417,8 @@ export { joinPaths, splitPaths } from "./file/path-column.js";
 export {
   fileOfPrefix,
   prefixCovers,
-  s3BucketRules,
   storedBucketRules,
   storedPrefixes,
-  storedS3BucketRules,
   storedSettings,
   writtenBucketRules,
   writtenSettings,
@@ -596,6 +594,7 @@ export {
 export { differingSubRanges, SubRangeSet } from "./sync/sub-range-set.js";
 export { watchForStep } from "./time/clock-step.js";
 export { ClusterClock } from "./time/cluster-clock.js";
+export { afterListening, graceMs, graceMsMax, listenedMs, Stalls } from "./time/stalls.js";
 export {
   byClock,
   type ClockRound,

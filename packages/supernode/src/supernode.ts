@@ -234,7 +234,7 @@ class Server {
       ...options,
       voter,
       hasTls,
-      peers: new Peers({ voter, network, hasTls }),
+      peers: new Peers({ voter, network, hasTls, clock: options.clock }),
       serve: (term) => this.#takeOver(term),
       rejoin: () => this.#join(),
     });

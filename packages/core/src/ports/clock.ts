@@ -1,4 +1,5 @@
 import type { Pace } from "../flow/pace.js";
+import type { Stalls } from "../time/stalls.js";
 
 /** Cancels a timer; calling it again, or after the timer fired, does nothing. */
 export type CancelTimer = () => void;
@@ -18,6 +19,8 @@ export interface Clock {
   readonly isInDoubt?: boolean;
   /** Slows routine work while the process is unused. Without it, all work keeps its intervals. */
   readonly pace?: Pace | undefined;
+  /** How late the timers have been. Without it, a stall of this process counts against its peers. */
+  readonly stalls?: Stalls | undefined;
   /** Whether periodic work should share its wake-ups. A simulation tries more orders of events without that. */
   readonly alignsTimers?: boolean | undefined;
   /** Runs `action` once after `delayMs`; never keeps a process alive by itself. */

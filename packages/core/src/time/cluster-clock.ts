@@ -1,5 +1,6 @@
 import type { Pace } from "../flow/pace.js";
 import type { CancelTimer, Clock } from "../ports/clock.js";
+import type { Stalls } from "./stalls.js";
 
 export interface ClockSetting {
   /** The cluster's time minus `nowMs()`. */
@@ -26,6 +27,10 @@ export class ClusterClock implements Clock {
 
   get pace(): Pace | undefined {
     return this.machine.pace;
+  }
+
+  get stalls(): Stalls | undefined {
+    return this.machine.stalls;
   }
 
   get alignsTimers(): boolean | undefined {

@@ -1,4 +1,4 @@
-import { alignedMs, type CancelTimer, type Clock, type Disk, noop, restTickMs } from "@quorumfs/core";
+import { alignedMs, type CancelTimer, type Clock, type Disk, graceMs, noop, restTickMs } from "@quorumfs/core";
 import type { Load, PartitionSync } from "@quorumfs/proto";
 import type { ActivityReport } from "../observe/activity-report.js";
 import type { EventOutbox } from "../observe/event-outbox.js";
@@ -92,6 +92,7 @@ export class Heartbeats {
             // The peers may be lost because large packets do not arrive here. Only a padded reply can show that.
             needsNoReply: isAnswered && events.undelivered === 0 && ranges.length === 0,
             restMs: pace && restTickMs,
+            graceMs: graceMs(clock) || undefined,
             fault,
             hasEnvelopes: store.hasEnvelopes,
             keysRevision: this.#options.access.keysRevision,

@@ -75,6 +75,7 @@ export class Peer {
       },
       unpack: (frame) => frame.responses,
       bytesOf: sizeOf,
+      excusesStalls: true,
       clock,
       random,
       queuedMax,

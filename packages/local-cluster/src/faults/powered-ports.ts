@@ -18,6 +18,7 @@ export function poweredClock(clock: Clock, power: Power): Clock {
   return {
     nowMs: () => clock.nowMs(),
     wallMs: () => clock.wallMs(),
+    stalls: clock.stalls,
     after: (delayMs, action) => clock.after(delayMs, unlessOff(action)),
     endOfTurn: (action) => clock.endOfTurn(unlessOff(action)),
   };

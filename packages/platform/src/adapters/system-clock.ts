@@ -1,4 +1,6 @@
-import { type Clock, Pace } from "@quorumfs/core";
+import { type Clock, Pace, Stalls } from "@quorumfs/core";
+
+const stalls = new Stalls();
 
 /** The system clock. Its timers do not keep the process alive. */
 export function systemClock(): Clock {
@@ -6,10 +8,15 @@ export function systemClock(): Clock {
     nowMs: () => performance.now(),
     wallMs: () => Date.now(),
     after: (delayMs, action) => {
-      const timer = setTimeout(action, delayMs).unref();
+      const dueMs = performance.now() + Math.max(0, delayMs);
+      const timer = setTimeout(() => {
+        stalls.noteTimer(dueMs, performance.now());
+        action();
+      }, delayMs).unref();
       return () => clearTimeout(timer);
     },
     endOfTurn: (action) => void setImmediate(action),
+    stalls,
     alignsTimers: true,
   };
 }

@@ -24,7 +24,7 @@ import { GrpcJsTransport } from "./grpc-js-transport.js";
 import { Http2Transport } from "./http2-transport.js";
 import { InProcessClient } from "./in-process/endpoints.js";
 import type { KeepAlive } from "./keep-alive.js";
-import { chunkSilenceMsMax, handshakeGraceMs } from "./limits.js";
+import { chunkSilenceMsMax } from "./limits.js";
 import { withPadding } from "./padding.js";
 import { fromStatus } from "./status.js";
 import { messageOf } from "./system-errors.js";
@@ -78,7 +78,7 @@ export class GrpcChannel implements Channel {
     const dialer = (this.#dialer = new Dialer(options, clock, this.#contexts));
     const onSilence = (): void => this.#bulk.dropSuspects();
     const connection = { peer: options, dialer, contexts: this.#contexts, clock, neighbors, callsMax, onSilence };
-    this.#ordinary = new Connection({ ...connection, transport: GrpcJsTransport, handshakeGraceMs });
+    this.#ordinary = new Connection({ ...connection, transport: GrpcJsTransport });
     this.#direct = new Connection({ ...connection, transport: Http2Transport });
     this.#duplexes = new Connection({
       ...connection,

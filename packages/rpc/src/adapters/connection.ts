@@ -1,10 +1,17 @@
 import type { Socket } from "node:net";
 import type { SecureContext } from "node:tls";
-import { assert, type CancelSignal, type CancelTimer, type Clock, type ConnectOptions } from "@quorumfs/core";
+import {
+  afterListening,
+  assert,
+  type CancelSignal,
+  type CancelTimer,
+  type Clock,
+  type ConnectOptions,
+} from "@quorumfs/core";
 import type { TlsContexts } from "@quorumfs/platform";
 import type { Dialer } from "./dialer.js";
-import { afterListening, KeepAlive } from "./keep-alive.js";
-import { answerTimeoutMs, callsPerConnectionMax, resetsPerConnectionMax } from "./limits.js";
+import { KeepAlive } from "./keep-alive.js";
+import { answerTimeoutMs, callsPerConnectionMax, handshakeGraceMs, resetsPerConnectionMax } from "./limits.js";
 
 /** Speaks gRPC on one socket. Its session decides when that is pinged, and when it is given up. */
 export interface Transport {
@@ -38,8 +45,6 @@ interface ConnectionOptions<Carrier> {
   readonly contexts: TlsContexts | undefined;
   readonly clock: Clock;
   readonly neighbors: Set<KeepAlive>;
-  /** Further time for a server that has accepted the connection, but has not answered yet. Default: none. */
-  readonly handshakeGraceMs?: number;
   /** How long running streams outlast a ping without an answer. Default: `answerTimeoutMs`. */
   readonly silenceMsMax?: number;
   /** Default: `callsPerConnectionMax`. */
@@ -107,14 +112,7 @@ export class Session<Carrier extends Transport> {
   #resets = 0;
 
   constructor(options: ConnectionOptions<Carrier>, onEnd: () => void) {
-    const {
-      peer,
-      dialer,
-      contexts,
-      clock,
-      handshakeGraceMs,
-      callsMax = callsPerConnectionMax,
-    } = (this.#options = options);
+    const { peer, dialer, contexts, clock, callsMax = callsPerConnectionMax } = (this.#options = options);
     this.#onEnd = onEnd;
     this.context = contexts?.context;
     this.transport = new options.transport({
@@ -143,8 +141,7 @@ export class Session<Carrier extends Transport> {
     // The kernel would try for minutes, ever more rarely, and so find a healed link late.
     const giveUp = (): void => this.end(new Error("connection timed out"));
     this.#cancelConnectTimeout = afterListening(clock, answerTimeoutMs, () => {
-      const isAccepted = this.transport.socket?.connecting === false;
-      if (!isAccepted || handshakeGraceMs === undefined) giveUp();
+      if (this.transport.socket?.connecting !== false) giveUp();
       else this.#cancelConnectTimeout = afterListening(clock, handshakeGraceMs, giveUp);
     });
   }

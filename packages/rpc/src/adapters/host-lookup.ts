@@ -7,9 +7,8 @@
  */
 import dns, { type LookupAddress, type LookupOptions } from "node:dns";
 import { connect, type Socket, type TcpNetConnectOpts } from "node:net";
-import { type CancelTimer, type Clock, noop, splitAddress } from "@quorumfs/core";
+import { afterListening, type CancelTimer, type Clock, noop, splitAddress } from "@quorumfs/core";
 import { frameTypes, greeting } from "./http2-frames.js";
-import { afterListening } from "./keep-alive.js";
 
 /** How long only one address is tried, as in RFC 8305. */
 const headStartMs = 250;

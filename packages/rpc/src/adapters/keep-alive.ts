@@ -1,24 +1,8 @@
 /** Notices a peer that has gone without a word (PROTOCOL.md, "Connections"). */
-import { alignedMs, type CancelTimer, type Clock } from "@quorumfs/core";
+import { afterListening, alignedMs, type CancelTimer, type Clock } from "@quorumfs/core";
 import { answerTimeoutMs, keepAliveMs, pingAfterMs } from "./limits.js";
 
-const tickMs = 1000;
-
-/** Like `clock.after`, but a stall of this process counts as one second, so that the peer is not blamed for it. */
-export function afterListening(clock: Clock, delayMs: number, action: () => void): CancelTimer {
-  let cancel: CancelTimer;
-  let isCancelled = false;
-  const wait = (leftMs: number): void => {
-    // Timers run before sockets are read, and the answer may be waiting there.
-    if (leftMs <= 0) clock.endOfTurn(() => isCancelled || action());
-    else cancel = clock.after(Math.min(tickMs, leftMs), () => wait(leftMs - tickMs));
-  };
-  wait(delayMs);
-  return () => {
-    isCancelled = true;
-    cancel();
-  };
-}
+const warnAfterMs = 1000;
 
 interface KeepAliveOptions {
   readonly clock: Clock;
@@ -75,7 +59,7 @@ export class KeepAlive {
   #pingAndWarn(): void {
     if (this.#cancelWait) return;
     const { clock, neighbors } = this.#options;
-    this.#cancelWarning = afterListening(clock, tickMs, () => {
+    this.#cancelWarning = afterListening(clock, warnAfterMs, () => {
       for (const neighbor of neighbors) neighbor.#ping();
     });
     this.#ping();

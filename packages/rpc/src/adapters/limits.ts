@@ -54,7 +54,7 @@ export const keepAliveMs = 10_000;
 export const pingAfterMs = 2_000;
 /** For an attempt to connect, and for a ping. It allows for a lost packet and its retransmission, even with a busy peer. */
 export const answerTimeoutMs = 3_000;
-/** Ordinary calls often have no other server to turn to, and starting over would only burden an overloaded one. */
+/** Further time for a server that has accepted a connection. Starting over would only burden an overloaded one. */
 export const handshakeGraceMs = 7_000;
 /** A ping queues behind the chunks that are being sent, and a connection's window takes 67 s at 1 Mbit/s. */
 export const chunkSilenceMsMax = 75_000;

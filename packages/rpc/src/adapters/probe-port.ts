@@ -3,11 +3,10 @@
  * already need large packets.
  */
 import type { Socket } from "node:net";
-import type { Clock, LinkState } from "@quorumfs/core";
+import { afterListening, type Clock, type LinkState } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
 import { connectPlainly } from "./host-lookup.js";
 import { frame, frameTypes, greeting } from "./http2-frames.js";
-import { afterListening } from "./keep-alive.js";
 
 /** For each step. It allows for one lost SYN. */
 const stepTimeoutMs = 2000;

@@ -1,4 +1,13 @@
-import { BackOff, type CancelTimer, type Clock, type Duplex, QuorumError, type Random } from "@quorumfs/core";
+import {
+  afterListening,
+  BackOff,
+  type CancelTimer,
+  type Clock,
+  type Duplex,
+  listenedMs,
+  QuorumError,
+  type Random,
+} from "@quorumfs/core";
 import { type CallDone, CallTable } from "./call-table.js";
 
 export type { CallDone } from "./call-table.js";
@@ -41,6 +50,8 @@ export interface LaneOptions<Request extends LaneMessage, Response extends LaneM
    * `unavailable`.
    */
   readonly reportsDenials?: boolean;
+  /** Whether calls get more time while this process stalls. Not for deadlines that a user has set. */
+  readonly excusesStalls?: boolean;
   /** Called each time the peer refuses the stream with `permission_denied`. */
   readonly onDenied?: (error: QuorumError) => void;
   /** Called for each frame sent, with its number of requests. */
@@ -308,7 +319,7 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
       if (isCurrent()) this.#onStreamLost(error);
     });
     stream.write(pack([]));
-    this.#cancelRetry = clock.after(openTimeoutMs, () => {
+    this.#cancelRetry = afterListening(clock, openTimeoutMs, () => {
       if (isCurrent() && this.#state !== "up") this.#abandonStream(`no answer within ${openTimeoutMs} ms`);
     });
   }
@@ -335,9 +346,9 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
     const checkSilence = (): void => {
       this.#cancelWatchdog = undefined;
       if (this.#silentSinceMs === undefined) return;
-      const silentMs = clock.nowMs() - this.#silentSinceMs;
-      if (silentMs >= silenceMaxMs) return this.#abandonStream(`it sent nothing for ${silenceMaxMs} ms`);
-      if (silentMs >= probeAfterMs) this.#stream?.write(pack([]));
+      if (listenedMs(clock, this.#silentSinceMs) >= silenceMaxMs)
+        return this.#abandonStream(`it sent nothing for ${silenceMaxMs} ms`);
+      if (clock.nowMs() - this.#silentSinceMs >= probeAfterMs) this.#stream?.write(pack([]));
       this.#cancelWatchdog = clock.after(probeAfterMs, checkSilence);
     };
     this.#cancelWatchdog ??= clock.after(probeAfterMs, checkSilence);
@@ -388,14 +399,18 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
   #scheduleSweep(atMs: number): void {
     const { clock } = this.#options;
     this.#cancelSweep?.();
-    const nowMs = clock.nowMs();
-    this.#sweepAtMs = Math.max(atMs, nowMs + sweepMinMs);
-    this.#cancelSweep = clock.after(this.#sweepAtMs - nowMs, () => this.#sweep());
+    this.#sweepAtMs = atMs;
+    this.#cancelSweep = clock.after(Math.max(sweepMinMs, -this.#overdueMs(atMs)), () => this.#sweep());
+  }
+
+  #overdueMs(deadlineMs: number): number {
+    const { clock, excusesStalls } = this.#options;
+    return excusesStalls ? listenedMs(clock, deadlineMs) : clock.nowMs() - deadlineMs;
   }
 
   #sweep(): void {
+    const { ids, nextMs } = this.#calls.expired(this.#sweepAtMs + this.#overdueMs(this.#sweepAtMs));
     this.#sweepAtMs = Infinity;
-    const { ids, nextMs } = this.#calls.expired(this.#options.clock.nowMs());
     if (nextMs !== Infinity) this.#scheduleSweep(nextMs);
     for (const id of ids) this.#expire(id);
     this.#flushLater();

@@ -1,4 +1,4 @@
-import { type CancelSignal, CancelSource, type Clock, pause, QuorumError } from "@quorumfs/core";
+import { type CancelSignal, CancelSource, type Clock, graceMs, pause, QuorumError } from "@quorumfs/core";
 import type { FindLeaderResponse } from "@quorumfs/proto";
 
 /** How long only the likely leader is asked. If it hangs, it delays the search by no more than this. */
@@ -6,6 +6,8 @@ const headStartMs = 100;
 /** Leaving a relay ends the calls that go through it, so a slow answer is no reason yet. */
 const relayHeadStartMs = 1000;
 const pollEveryMs = 100;
+/** On overloaded machines, the polls of all callers would hold up the election that they wait for. */
+const pollDelayMsMax = 900;
 /**
  * A follower's offer to relay is taken when it has been made this often while the leader was silent. Unlike a timeout, a
  * count does not run out while this process is paused.
@@ -63,7 +65,7 @@ export async function searchLeader(options: LeaderSearchOptions): Promise<FoundL
       if (!(answer instanceof QuorumError) && answer.rejoining) rejoining.set(address, answer);
       pollOthers();
       if ([...outcomes.values()].every((outcome) => outcome instanceof QuorumError)) return end();
-      await pause(clock, pollEveryMs, signal);
+      await pause(clock, pollEveryMs + (found ? 0 : Math.min(graceMs(clock), pollDelayMsMax)), signal);
     }
   };
 

@@ -238,6 +238,20 @@ describe("deadlines and cancelling", () => {
     expect(harness.frames).toEqual([["a"]]);
   });
 
+  test.each([
+    [true, []],
+    [false, ["a: unavailable sent"]],
+  ])("with excusesStalls %s, a stall of the caller ends these calls: %j", (excusesStalls, ended) => {
+    const harness = connectedHarness({ excusesStalls });
+    harness.send("a");
+    harness.clock.block(20_000);
+    harness.clock.advanceSync(500);
+    expect(harness.ended).toEqual(ended);
+    expect(harness.lane.up).toBe(true);
+    harness.clock.advanceSync(10_000);
+    expect(harness.ended).toEqual(["a: unavailable sent"]);
+  });
+
   test("a later call with a shorter deadline still times out on time", () => {
     const harness = connectedHarness();
     harness.call("long", 10_000);

@@ -3,6 +3,7 @@ import {
   CancelSource,
   type Clock,
   compareBallots,
+  listenedMs,
   maxBallot,
   pause,
   sameBallot,
@@ -12,7 +13,7 @@ import type { GroupMember } from "@quorumfs/proto";
 import { withHeld } from "./group.js";
 import type { Peers } from "./peers.js";
 import { pagesOf } from "./rows.js";
-import { nextBeatMs, silenceMs, voteTimeoutMs } from "./timing.js";
+import { nextBeatMs, overdueMs, silenceMs, voteTimeoutMs } from "./timing.js";
 import type { Voter } from "./voter.js";
 
 export interface FollowerOptions {
@@ -57,21 +58,24 @@ export class Follower {
   }
 
   get silentMs(): number {
-    return this.#options.clock.nowMs() - this.#heardAtMs;
+    return listenedMs(this.#options.clock, this.#heardAtMs);
   }
 
   /** Whether the follower answers and keeps up. */
   get isUp(): boolean {
-    return this.#options.clock.nowMs() - this.#votedAtMs < voteTimeoutMs + silenceMs;
+    return listenedMs(this.#options.clock, this.#votedAtMs) < voteTimeoutMs + silenceMs;
   }
 
   /** Runs until {@link close}. */
   async run(): Promise<void> {
     const { voter, round, clock } = this.#options;
     while (!this.#isClosed) {
+      const sentAtMs = clock.nowMs();
       const maySendNext = await this.#send();
       const isBehind = !sameBallot(this.#held, voter.state.accepted) || this.#confirmedRound < round();
-      if (this.#isClosed || (maySendNext && isBehind)) continue;
+      // On a busy machine each wait costs a long turn of the event loop.
+      const isBeatDue = clock.nowMs() - sentAtMs >= overdueMs;
+      if (this.#isClosed || (maySendNext && (isBehind || isBeatDue))) continue;
       this.#idle = new CancelSource();
       await pause(clock, nextBeatMs(clock), this.#idle);
     }

@@ -1,4 +1,13 @@
-import { type CancelSignal, type CancelTimer, type Clock, noop, Notifier, zeroBallot } from "@quorumfs/core";
+import {
+  type CancelSignal,
+  type CancelTimer,
+  type Clock,
+  graceMsMax,
+  listenedMs,
+  noop,
+  Notifier,
+  zeroBallot,
+} from "@quorumfs/core";
 import type { ElectionBackOff } from "./election-back-off.js";
 import { memberOf, votersOf } from "./group.js";
 import type { Peers } from "./peers.js";
@@ -12,10 +21,16 @@ export interface LeaderWatchOptions {
   readonly backOff: ElectionBackOff;
 }
 
+/** A timer may fire this much too early. */
+const timerSlackMs = 2;
+
 interface Silence {
   readonly sinceMs: number;
-  /** When this SuperNode gives up on the leader. */
-  endsAtMs: number;
+  readonly graceMs: number;
+  /** How long a leader that may be running is waited for. */
+  readonly limitMs: number;
+  /** When a call showed that the leader is not running. */
+  goneAtMs?: number;
   /** Whether the leader has been called for its overdue heartbeat, which is done only once. */
   isProbed: boolean;
 }
@@ -37,14 +52,18 @@ export class LeaderWatch {
   }
 
   get hasLeader(): boolean {
-    const { sinceMs, endsAtMs } = this.#silence;
+    const { sinceMs, graceMs, goneAtMs } = this.#silence;
     const { clock, backOff } = this.#options;
-    return clock.nowMs() < Math.min(sinceMs + backOff.stretch(leaderStickinessMs), endsAtMs);
+    return goneAtMs === undefined && listenedMs(clock, sinceMs) < backOff.stretch(leaderStickinessMs) + graceMs;
   }
 
-  /** Call when a leader has been heard from, or a candidate has been given a promise. */
-  resetTimeout(streamEnded: CancelSignal | undefined): void {
-    this.#silence = newSilence(this.#options);
+  /**
+   * Call when a leader has been heard from, or a candidate has been given a promise.
+   *
+   * @param graceMs the extra time that it has asked for
+   */
+  resetTimeout(streamEnded: CancelSignal | undefined, graceMs = 0): void {
+    this.#silence = newSilence(this.#options, Math.min(graceMs, graceMsMax));
     // While heartbeats come in time, the alarm never wakes the process.
     this.#setAlarm(overdueMs);
     if (streamEnded === this.#streamEnded) return;
@@ -58,7 +77,7 @@ export class LeaderWatch {
     const { clock } = this.#options;
     while (!signal.aborted) {
       const silence = this.#silence;
-      const turnInMs = this.#turnAtMs() - clock.nowMs();
+      const turnInMs = this.#turnInMs();
       if (turnInMs <= 0) return true;
       const probeInMs = silence.isProbed ? Infinity : silence.sinceMs + overdueMs - clock.nowMs();
       if (probeInMs <= 0) {
@@ -83,28 +102,37 @@ export class LeaderWatch {
     this.#probe(this.#silence).then(() => this.#alarm.announce(), noop);
   };
 
-  #turnAtMs(): number {
+  #turnInMs(): number {
     const { id, promised, group } = this.#options.voter.state;
     const voters = group ? votersOf(group) : [];
-    if (voters.length === 1 && voters[0] === id) return this.#silence.sinceMs;
+    if (voters.length === 1 && voters[0] === id) return 0;
     // `promised.node` is the silent leader. The other voters take turns; it and members without a vote come last.
     const successors = voters.filter((voter) => voter !== promised.node);
-    return this.#silence.endsAtMs + staggerMs * (successors.includes(id) ? successors.indexOf(id) : successors.length);
+    return (
+      this.#leftMs(this.#silence) + staggerMs * (successors.includes(id) ? successors.indexOf(id) : successors.length)
+    );
+  }
+
+  /** The time until this SuperNode gives up on the leader; negative once it has. */
+  #leftMs({ sinceMs, limitMs, goneAtMs = Infinity }: Silence): number {
+    const { clock } = this.#options;
+    return Math.min(limitMs - listenedMs(clock, sinceMs), goneAtMs - clock.nowMs());
   }
 
   async #probe(silence: Silence): Promise<void> {
     const { voter, peers, clock } = this.#options;
     const { id, promised, group } = voter.state;
     const leader = memberOf(group, promised.node);
-    const timeoutMs = Math.floor(silence.endsAtMs - clock.nowMs());
+    const timeoutMs = Math.floor(silence.sinceMs + silence.limitMs - clock.nowMs());
     if (!leader || leader.id === id || timeoutMs <= 0) return;
+    const timesOutAtMs = clock.nowMs() + timeoutMs - timerSlackMs;
     // A request without a step only asks whether the receiver is running.
     const reply = await peers.ask(leader, { ballot: { ...zeroBallot, node: id }, group, step: undefined }, timeoutMs);
-    if (!reply) silence.endsAtMs = Math.min(silence.endsAtMs, clock.nowMs());
+    // A call that has timed out proves nothing, since this process may have stalled.
+    if (!reply && clock.nowMs() < timesOutAtMs) silence.goneAtMs ??= clock.nowMs();
   }
 }
 
-function newSilence({ clock, backOff }: LeaderWatchOptions): Silence {
-  const sinceMs = clock.nowMs();
-  return { sinceMs, endsAtMs: sinceMs + backOff.stretch(silenceMs), isProbed: false };
+function newSilence({ clock, backOff }: LeaderWatchOptions, graceMs = 0): Silence {
+  return { sinceMs: clock.nowMs(), graceMs, limitMs: backOff.stretch(silenceMs) + graceMs, isProbed: false };
 }

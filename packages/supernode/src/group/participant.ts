@@ -92,7 +92,7 @@ export class Participant {
     // A leader that cannot be called still gets votes, but counts as silent. So it leads until a majority finds a better one.
     if (isGranted && !isDryRun && !this.#link?.isBroken) {
       this.#backOff.observe(voter.state.promised.counter);
-      this.#watch.resetTimeout(streamEnded);
+      this.#watch.resetTimeout(streamEnded, request.graceMs);
       this.#attempts = 0;
     }
     this.#term?.checkVoter();

@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import type { Channel, ConnectOptions, Network } from "@quorumfs/core";
+import { type Channel, type Clock, type ConnectOptions, graceMs, type Network } from "@quorumfs/core";
 import { ControlServiceService, type ControlVoteRequest, type GroupMember } from "@quorumfs/proto";
 import { addressesOf } from "./group.js";
 import type { Voter } from "./voter.js";
@@ -11,6 +11,7 @@ export interface PeersOptions {
   readonly voter: Voter;
   readonly network: Network;
   readonly hasTls: boolean;
+  readonly clock: Clock;
 }
 
 export interface PeerReply extends VoterState {
@@ -40,11 +41,13 @@ export class Peers {
     request: Omit<ControlVoteRequest, "to">,
     timeoutMs: number,
   ): Promise<PeerReply | undefined> {
-    const { voter } = this.#options;
+    const { voter, clock } = this.#options;
     const { signal } = this.#stop;
     if (signal.aborted) return undefined;
+    const extraMs = graceMs(clock);
+    const message = { ...request, to: member.id, graceMs: extraMs || undefined };
     const response = await this.#channelTo(member.address)
-      .unary(ControlServiceService.controlVote, { ...request, to: member.id }, { timeoutMs, signal })
+      .unary(ControlServiceService.controlVote, message, { timeoutMs: timeoutMs + extraMs, signal })
       .catch(() => undefined);
     if (!response || signal.aborted) return undefined;
     const theirs = voterState(response.voter);

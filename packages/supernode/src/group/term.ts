@@ -12,6 +12,7 @@ import {
   type Clock,
   compareBallots,
   type Disk,
+  listenedMs,
   type Log,
   Notifier,
   QuorumError,
@@ -251,7 +252,7 @@ export class Term {
       const isIsolated =
         this.#followers.size > 0 && !this.#hasQuorum(({ silentMs }) => silentMs < backOff.stretch(isolationMs));
       if (isIsolated) this.end("no majority of the SuperNodes follows it");
-      else if (clock.nowMs() - this.#writingSinceMs > writeTimeoutMs) this.end("a write has taken too long");
+      else if (listenedMs(clock, this.#writingSinceMs) > writeTimeoutMs) this.end("a write has taken too long");
       this.progress.announce();
       this.#armCheck();
     });

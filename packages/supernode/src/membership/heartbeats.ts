@@ -3,6 +3,8 @@ import {
   type CallContext,
   type CancelTimer,
   type Duplex,
+  graceMsMax,
+  listenedMs,
   type Log,
   type NodeId,
   nodeId,
@@ -19,9 +21,6 @@ import { type HealthChange, Membership, type MembershipTimes } from "./membershi
 import type { ReportedClock } from "./reported-clock.js";
 
 type BeatStream = Duplex<HeartbeatResponse, HeartbeatRequest>;
-
-/** A timer that fires this late means that this process was paused, and that heartbeats are waiting to be read. */
-const pauseThresholdMs = 300;
 
 /**
  * A process that ends closes its stream. One that waits for a disk on its main thread cannot say so. A node that has lost
@@ -76,17 +75,19 @@ export class Heartbeats {
    * After a takeover, nodes keep the health that the last leader reported, until they have had time to reconnect.
    */
   inheritHealth(): void {
-    const { state, events } = this.#options;
+    const { state, events, clock } = this.#options;
     for (const { id, role } of state.members) {
       if (role === "lost") continue;
       const health = events.reportedHealth(id);
       // A disk that hangs may silence a node first, and end the term of the leader beside it a moment later.
       if (health === "suspect") this.#running.add(id);
       if (health !== "up") continue;
-      this.joined(id, "again");
+      this.#running.add(id);
+      this.#applyHealthChanges(this.#membership.heard(id, clock.nowMs()));
       this.#membership.allowForTakeover(id);
       this.#presumedUp.add(id);
     }
+    this.#scheduleTick();
   }
 
   /** Whether the node has sent this leader a heartbeat. What is only stored may be as old as the node's own store. */
@@ -96,12 +97,14 @@ export class Heartbeats {
 
   /** Notes that another run, with this id in hexadecimal, claims the node's store. @returns how the node itself is */
   noteClaim(node: NodeId, run: string): Original {
-    const nowMs = this.#options.clock.nowMs();
+    const { clock } = this.#options;
+    const nowMs = clock.nowMs();
     const lastBeatAtMs = this.#lastBeatAtMs.get(node);
+    // A node that reports a fault of its disk is down, but not silent.
+    const heardAtMs = Math.max(this.#membership.heardAtMs(node), lastBeatAtMs ?? -Infinity);
     return {
       isConnected: this.#streams.has(node) && this.#membership.healthOf(node) === "up",
-      // A node that reports a fault of its disk is down, but not silent.
-      silentMs: Math.min(this.#membership.silentMs(node, nowMs), nowMs - (lastBeatAtMs ?? -Infinity)),
+      silentMs: listenedMs(clock, heardAtMs),
       ranBeside: this.#claimants.note(run, { nowMs, lastBeatAtMs }),
     };
   }
@@ -122,7 +125,8 @@ export class Heartbeats {
     // A node that has just started may still be waiting for its witnesses.
     if (how === "again") this.#running.add(node);
     else this.#healthEvents.started(node, how);
-    this.#applyHealthChanges(this.#membership.heard(node, this.#options.clock.nowMs()));
+    // Before its first heartbeat, it has to read and store the view, and a server that starts has yet to load code.
+    this.#applyHealthChanges(this.#membership.heard(node, this.#options.clock.nowMs(), graceMsMax));
     this.#scheduleTick();
   }
 
@@ -215,32 +219,29 @@ export class Heartbeats {
     history.addHeartbeat(node, beat);
     // The silence of a node that rests counts from the end of its rest.
     const restMs = Math.min(beat.restMs ?? 0, restTickMs);
-    if (beat.fault === undefined) this.#applyHealthChanges(this.#membership.heard(node, clock.nowMs() + restMs));
-    else this.#applyHealthChanges(this.#membership.failed(node), beat.fault.slice(0, faultCharsMax));
+    const extraMs = Math.min(beat.graceMs ?? 0, graceMsMax);
+    const changes =
+      beat.fault === undefined
+        ? this.#membership.heard(node, clock.nowMs() + restMs, extraMs)
+        : this.#membership.failed(node);
+    this.#applyHealthChanges(changes, beat.fault?.slice(0, faultCharsMax));
     state.heartbeatReceived.announce();
-    if (!this.#timer) this.#scheduleTick();
+    if (!this.#timer || changes.length > 0) this.#scheduleTick();
   }
 
-  /** Heartbeats only postpone the next tick, so a timer that is already set may fire early, but never late. */
+  /** The heartbeats of a node that is up only postpone the next tick, so the timer may fire early, but never late. */
   #scheduleTick(): void {
     const dueMs = this.#membership.nextTickMs();
     if (this.#isClosed || dueMs === undefined || (this.#timer && this.#timer.dueMs <= dueMs)) return;
     this.#timer?.cancel();
-    const delayMs = Math.max(1, dueMs - this.#options.clock.nowMs());
+    const delayMs = Math.max(1, -listenedMs(this.#options.clock, dueMs));
     const cancel = this.#options.clock.after(delayMs, () => this.#tick(dueMs));
     this.#timer = { dueMs, cancel };
   }
 
   #tick(dueMs: number): void {
     this.#timer = undefined;
-    const nowMs = this.#options.clock.nowMs();
-    const lateMs = nowMs - dueMs;
-    if (lateMs >= pauseThresholdMs) {
-      this.#options.log.warn("supernode.slept", { lateMs });
-      // A node that rests is often due when the timer is, so its heartbeat must be read first.
-      this.#membership.excuse(this.#options.clock.pace?.isResting ? lateMs + pauseThresholdMs : lateMs);
-    }
-    this.#applyHealthChanges(this.#membership.tick(nowMs));
+    this.#applyHealthChanges(this.#membership.tick(dueMs + listenedMs(this.#options.clock, dueMs)));
     this.#scheduleTick();
   }
 

@@ -26,6 +26,8 @@ interface NodeStatus {
   health: Health;
   /** The time of its last heartbeat; if there was none, the time at which the wait for it began. */
   heardAtMs: number;
+  /** How much longer than usual it may be silent before it is down. */
+  extraMs: number;
   /** It is not suspected before this time. */
   graceEndsAtMs?: number;
 }
@@ -40,17 +42,18 @@ export class Membership {
 
   /** Registers a member from before this process started. It is suspect until it sends a heartbeat or times out. */
   expect(node: NodeId, nowMs: number): void {
-    this.#nodes.set(node, { health: "suspect", heardAtMs: nowMs });
+    this.#nodes.set(node, { health: "suspect", heardAtMs: nowMs, extraMs: 0 });
   }
 
-  /** Records that the node has joined, or sent a heartbeat. */
-  heard(node: NodeId, nowMs: number): readonly HealthChange[] {
+  /** Records that the node has joined, or sent a heartbeat. @param extraMs for a node that is known to be slow */
+  heard(node: NodeId, nowMs: number, extraMs = 0): readonly HealthChange[] {
     const status = this.#nodes.get(node);
     if (!status) {
-      this.#nodes.set(node, { health: "up", heardAtMs: nowMs });
+      this.#nodes.set(node, { health: "up", heardAtMs: nowMs, extraMs });
       return [{ node, from: "down", to: "up" }];
     }
     status.heardAtMs = nowMs;
+    status.extraMs = extraMs;
     return change(node, status, "up");
   }
 
@@ -75,6 +78,7 @@ export class Membership {
   /** Records that the node's stream has broken. The node is suspect at once, and down after the usual timeout. */
   lost(node: NodeId): readonly HealthChange[] {
     const status = this.#nodes.get(node);
+    if (status) status.extraMs = 0;
     return status?.health === "up" ? change(node, status, "suspect") : [];
   }
 
@@ -88,8 +92,7 @@ export class Membership {
   tick(nowMs: number): readonly HealthChange[] {
     const changes: HealthChange[] = [];
     for (const [node, status] of this.#nodes) {
-      const silentMs = nowMs - status.heardAtMs;
-      if (silentMs >= this.#times.downAfterMs) changes.push(...change(node, status, "down"));
+      if (nowMs >= this.#downAtMs(status)) changes.push(...change(node, status, "down"));
       else if (nowMs >= this.#suspectAtMs(status) && status.health === "up") {
         changes.push(...change(node, status, "suspect"));
       }
@@ -102,24 +105,23 @@ export class Membership {
     let next: number | undefined;
     for (const status of this.#nodes.values()) {
       if (status.health === "down") continue;
-      const dueMs = status.health === "up" ? this.#suspectAtMs(status) : status.heardAtMs + this.#times.downAfterMs;
+      const dueMs = status.health === "up" ? this.#suspectAtMs(status) : this.#downAtMs(status);
       next = next === undefined ? dueMs : Math.min(next, dueMs);
     }
     return next;
   }
 
-  /** Time during which this process was paused does not count against any node. */
-  excuse(sleptMs: number): void {
-    for (const status of this.#nodes.values()) status.heardAtMs += sleptMs;
-  }
-
-  /** How long the node has been silent while this process ran; Infinity if it is no member. */
-  silentMs(node: NodeId, nowMs: number): number {
-    return nowMs - (this.#nodes.get(node)?.heardAtMs ?? -Infinity);
+  /** When the node's silence began; -Infinity if it is no member. */
+  heardAtMs(node: NodeId): number {
+    return this.#nodes.get(node)?.heardAtMs ?? -Infinity;
   }
 
   healthOf(node: NodeId): Health {
     return this.#nodes.get(node)?.health ?? "down";
+  }
+
+  #downAtMs({ heardAtMs, extraMs }: NodeStatus): number {
+    return heardAtMs + this.#times.downAfterMs + extraMs;
   }
 
   #suspectAtMs({ heardAtMs, graceEndsAtMs = -Infinity }: NodeStatus): number {

@@ -3,6 +3,7 @@
  * so the follower checks the other direction, on the connection that also carries the calls that it relays.
  */
 import {
+  afterListening,
   type CancelSignal,
   CancelSource,
   type Channel,
@@ -21,7 +22,7 @@ const firstCheckMs = 500;
 const checkEveryMs = 2000;
 const recheckMs = 250;
 const acceptTimeoutMs = 1500;
-/** One or two may be due to a lost connection, or to a pause of this process. */
+/** One or two may be due to a lost connection. */
 const failedChecksMax = 3;
 /** A server allows 256 streams on one connection. */
 const callsPerChannelMax = 200;
@@ -82,7 +83,7 @@ export class LeaderLink {
     const responses = responsesOf(stream, () => (slot.calls -= 1));
     stream.write({ call, message: new Uint8Array(0) });
     await new Promise((resolve, reject) => {
-      const cancelTimeout = this.#options.clock.after(acceptTimeoutMs, () => {
+      const cancelTimeout = afterListening(this.#options.clock, acceptTimeoutMs, () => {
         const message = `${this.address} has not answered within ${acceptTimeoutMs} ms`;
         reject(new QuorumError({ code: "unavailable", message, details: { mayHaveRun: false } }));
         stream.cancel();

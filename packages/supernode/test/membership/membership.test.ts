@@ -61,14 +61,6 @@ describe("membership", () => {
     expect(membership.tick(60_000)).toEqual([{ node: a, from: "up", to: "down" }]);
   });
 
-  test("time during which the SuperNode was paused does not count against a node", () => {
-    const membership = new Membership(times);
-    membership.heard(a, 0);
-    membership.excuse(60_000);
-    expect(membership.tick(60_500)).toEqual([]);
-    expect(membership.tick(62_500)).toEqual([{ node: a, from: "up", to: "down" }]);
-  });
-
   test("no tick is due while all nodes are down", () => {
     const membership = new Membership(times);
     expect(membership.nextTickMs()).toBeUndefined();

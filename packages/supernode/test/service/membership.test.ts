@@ -206,6 +206,16 @@ describe("health", () => {
     expect(await fixture.health()).toEqual(["1 up", "2 up", "3 up"]);
   });
 
+  test("a DataNode that has joined has longer than usual for its first heartbeat", async () => {
+    await fixture.node(2).kill();
+    await fixture.clock.advance(3000);
+    await fixture.node(2).join();
+    await fixture.clock.advance(6000);
+    expect(await fixture.health()).toEqual(["1 up", "2 suspect", "3 up"]);
+    await fixture.clock.advance(1500);
+    expect(await fixture.health()).toEqual(["1 up", "2 down", "3 up"]);
+  });
+
   test("heartbeats from an earlier incarnation of a DataNode are ignored", async () => {
     const node = fixture.node(2);
     await node.kill();
@@ -214,7 +224,7 @@ describe("health", () => {
     await node.join({ address: "127.0.0.1:9" });
     node.incarnation -= 1;
     node.beat();
-    await fixture.clock.advance(3000);
+    await fixture.clock.advance(7500);
     expect(await fixture.health()).toEqual(["1 up", "2 down", "3 up"]);
   });
 });

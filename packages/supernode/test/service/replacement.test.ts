@@ -125,7 +125,7 @@ describe("a DataNode is dead", () => {
     await fixture.reconnect([1, 3, 4]);
     await fixture.clock.advance(deadAfterMs - 2000);
     expect(await fixture.changes()).toEqual([]);
-    await fixture.clock.advance(5000);
+    await fixture.clock.advance(8000);
     expect(await fixture.changes()).toHaveLength(1);
   });
 

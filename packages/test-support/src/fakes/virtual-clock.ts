@@ -1,4 +1,4 @@
-import { bisect, type CancelTimer, type Clock } from "@quorumfs/core";
+import { bisect, type CancelTimer, type Clock, Stalls } from "@quorumfs/core";
 
 interface Timer {
   readonly atMs: number;
@@ -15,6 +15,7 @@ export interface VirtualClockOptions {
 
 /** The clock of all unit tests. It advances only when a test says so. */
 export class VirtualClock implements Clock {
+  readonly stalls = new Stalls();
   #nowMs = 0;
   #wallOffsetMs: number;
   /** In the order in which they fire. */
@@ -130,6 +131,7 @@ export class VirtualClock implements Clock {
     if (!next?.action || next.atMs > untilMs) return false;
     this.#timers.shift();
     this.#nowMs = Math.max(this.#nowMs, next.atMs);
+    this.stalls.noteTimer(next.atMs, this.#nowMs);
     next.action();
     return true;
   }

@@ -189,8 +189,8 @@ const rules = [
     },
   },
   {
-    name: "a server that has accepted the connection of an ordinary call gets more than 3 s",
-    without: [{ file: channelFile, find: "GrpcJsTransport, handshakeGraceMs }", replace: "GrpcJsTransport }" }],
+    name: "a server that has accepted the connection gets more than 3 s",
+    without: [{ file: "rpc/src/adapters/connection.ts", find: "clock, handshakeGraceMs,", replace: "clock, 0," }],
     async holds({ clock, links, state, call }) {
       state.isCut = true;
       const answer = call();

@@ -1,6 +1,7 @@
 import type { Socket } from "node:net";
 import { status as Status } from "@grpc/grpc-js";
 import {
+  afterListening,
   type CancelSignal,
   type CancelTimer,
   type ConnectOptions,
@@ -12,7 +13,6 @@ import {
 import { type LocalSockets, plainBuffers, systemClock, type TlsContexts } from "@quorumfs/platform";
 import { BulkCall } from "@quorumfs/proto";
 import type { Dialer } from "../dialer.js";
-import { afterListening } from "../keep-alive.js";
 import { answerTimeoutMs, bulkConnectionsMax, bulkIdleMs, keepAliveMs } from "../limits.js";
 import { fromStatus } from "../status.js";
 import { messageOf } from "../system-errors.js";

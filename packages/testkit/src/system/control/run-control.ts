@@ -3,6 +3,7 @@ import { World } from "../world/world.js";
 import { ControlBed } from "./control-bed.js";
 import { closedPort, cutLink, lostAnswer, sickHost, suspectAtTakeover } from "./network-scenarios.js";
 import { chaos, takeovers } from "./random-scenarios.js";
+import { slowing, throttled } from "./overload-scenarios.js";
 import {
   backup,
   blackout,
@@ -33,6 +34,8 @@ const scenarios = {
   sleeper,
   split,
   starved,
+  throttled,
+  slowing,
   sickHost,
   cutLink,
   closedPort,

@@ -1,4 +1,4 @@
-import { assert, type CancelTimer, type Clock, type Random } from "@quorumfs/core";
+import { assert, type CancelTimer, type Clock, type Random, Stalls } from "@quorumfs/core";
 import type { Prng } from "../../simulation/prng.js";
 import type { Machine } from "./machine.js";
 import type { World } from "./world.js";
@@ -73,6 +73,7 @@ export class SimulatedProcess {
 const timerMsMin = 1;
 
 class ProcessClock implements Clock {
+  readonly stalls = new Stalls();
   readonly #process: SimulatedProcess;
   readonly #startedAtMs: number;
 
@@ -90,7 +91,13 @@ class ProcessClock implements Clock {
   }
 
   after(delayMs: number, action: () => void): CancelTimer {
-    return this.#process.world.after(Math.max(timerMsMin, delayMs), action, this.#process);
+    const waitMs = Math.max(timerMsMin, delayMs);
+    const dueMs = this.nowMs() + waitMs;
+    const fire = (): void => {
+      this.stalls.noteTimer(dueMs, this.nowMs());
+      action();
+    };
+    return this.#process.world.after(waitMs, fire, this.#process);
   }
 
   endOfTurn(action: () => void): void {

@@ -56,8 +56,26 @@ export const mutants: readonly (readonly [string, SourcePatch[], ScenarioName, R
     /did not back off/,
   ],
   [
+    "a process does not count its own stall against its peers",
+    [{ file: "core/src/time/stalls.ts", find: "if (lengthMs <= 0) return;", replace: "return;" }],
+    "throttled",
+    /slow leader was deposed|called down/,
+  ],
+  [
+    "a slow leader gets the time that it asks for",
+    patch("group/participant.ts", "request.graceMs", "0"),
+    "slowing",
+    /slow leader was deposed/,
+  ],
+  [
+    "a slow DataNode gets the time that it asks for",
+    patch("membership/heartbeats.ts", "beat.graceMs ?? 0", "0"),
+    "slowing",
+    /called down/,
+  ],
+  [
     "a follower probes a silent leader",
-    patch("group/leader-watch.ts", "if (!reply)", "if (false)"),
+    patch("group/leader-watch.ts", "if (!reply &&", "if (false &&"),
     "crash",
     /waited for a leader/,
   ],

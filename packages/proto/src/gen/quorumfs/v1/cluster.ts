@@ -424,7 +424,11 @@ export interface HeartbeatRequest {
     | boolean
     | undefined;
   /** The revision of the keys that it enforces; absent without TLS. */
-  keysRevision?: number | undefined;
+  keysRevision?:
+    | number
+    | undefined;
+  /** The node has been stalling, so it is not down until it has been silent for this much longer than usual. */
+  graceMs?: number | undefined;
 }
 
 /** Reports that a node durably holds all of a partition that the given layout assigned to it. */
@@ -2373,6 +2377,7 @@ function createBaseHeartbeatRequest(): HeartbeatRequest {
     unreached: undefined,
     hasEnvelopes: undefined,
     keysRevision: undefined,
+    graceMs: undefined,
   };
 }
 
@@ -2422,6 +2427,9 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
     }
     if (message.keysRevision !== undefined) {
       writer.uint32(720).uint64(message.keysRevision);
+    }
+    if (message.graceMs !== undefined) {
+      writer.uint32(728).uint32(message.graceMs);
     }
     return writer;
   },
@@ -2559,6 +2567,14 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
             message.keysRevision = reader.safeUint64();
             continue;
           }
+          case 91: {
+            if (tag !== 728) {
+              break;
+            }
+
+            message.graceMs = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2595,6 +2611,7 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
       : undefined;
     message.hasEnvelopes = object.hasEnvelopes ?? undefined;
     message.keysRevision = object.keysRevision ?? undefined;
+    message.graceMs = object.graceMs ?? undefined;
     return message;
   },
 };

@@ -191,7 +191,12 @@ export interface ControlVoteRequest {
     | Group
     | undefined;
   /** If neither is set, the sender only wants to know whether the receiver is running. */
-  step: { $case: "prepare"; value: ControlPrepare } | { $case: "accept"; value: ControlAccept } | undefined;
+  step:
+    | { $case: "prepare"; value: ControlPrepare }
+    | { $case: "accept"; value: ControlAccept }
+    | undefined;
+  /** The sender has been stalling, so its next heartbeat may come this much later than usual. */
+  graceMs?: number | undefined;
 }
 
 export interface ControlVoteResponse {
@@ -1777,7 +1782,7 @@ export const ControlAccept: MessageFns<ControlAccept> = {
 };
 
 function createBaseControlVoteRequest(): ControlVoteRequest {
-  return { to: 0, ballot: undefined, group: undefined, step: undefined };
+  return { to: 0, ballot: undefined, group: undefined, step: undefined, graceMs: undefined };
 }
 
 export const ControlVoteRequest: MessageFns<ControlVoteRequest> = {
@@ -1798,6 +1803,9 @@ export const ControlVoteRequest: MessageFns<ControlVoteRequest> = {
       case "accept":
         ControlAccept.encode(message.step.value, writer.uint32(42).fork()).join();
         break;
+    }
+    if (message.graceMs !== undefined) {
+      writer.uint32(720).uint32(message.graceMs);
     }
     return writer;
   },
@@ -1855,6 +1863,14 @@ export const ControlVoteRequest: MessageFns<ControlVoteRequest> = {
             message.step = { $case: "accept", value: ControlAccept.decode(reader, reader.uint32()) };
             continue;
           }
+          case 90: {
+            if (tag !== 720) {
+              break;
+            }
+
+            message.graceMs = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1891,6 +1907,7 @@ export const ControlVoteRequest: MessageFns<ControlVoteRequest> = {
         break;
       }
     }
+    message.graceMs = object.graceMs ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,62 @@
+import { expect, test } from "@jest/globals";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
+import { afterListening, graceMs, graceMsMax, listenedMs, noop } from "../../src/index.js";
+
+function stall(clock, lengthMs) {
+  clock.after(0, noop);
+  clock.block(lengthMs);
+  clock.advanceSync(0);
+}
+
+/** Starts a timeout of 3 s, and returns when it has fired, counted from the end of `meanwhile`. */
+function firesAfterMs(meanwhile) {
+  const clock = new VirtualClock({ manualTurns: true });
+  let firedAtMs;
+  afterListening(clock, 3000, () => (firedAtMs = clock.nowMs()));
+  meanwhile(clock);
+  const sinceMs = clock.nowMs();
+  clock.advanceSync(60_000);
+  return firedAtMs - sinceMs;
+}
+
+test("a process that keeps up gives its peers no extra time", () => {
+  expect(firesAfterMs(noop)).toBe(3000);
+  expect(firesAfterMs((clock) => stall(clock, 50))).toBe(2950);
+});
+
+test("a stall adds three times its length, and is forgotten within two minutes", () => {
+  const clock = new VirtualClock({ manualTurns: true });
+  stall(clock, 550);
+  expect(graceMs(clock)).toBe(1500);
+  clock.advanceSync(10_000);
+  expect(graceMs(clock)).toBe(750);
+  clock.advanceSync(110_000);
+  expect(graceMs(clock)).toBe(0);
+});
+
+test.each([2990, 4000, 600_000])(
+  "after a pause of %d ms, a peer has some seconds to answer, and no more",
+  (pauseMs) => {
+    const waitedMs = firesAfterMs((clock) => clock.block(pauseMs));
+    expect(waitedMs).toBeGreaterThan(2000);
+    expect(waitedMs).toBeLessThan(3000 + graceMsMax);
+  },
+);
+
+test("a process that pauses again and again still notices a long silence", () => {
+  const clock = new VirtualClock({ manualTurns: true });
+  for (let round = 0; round < 20; round += 1) {
+    stall(clock, 10_000);
+    clock.advanceSync(1000);
+  }
+  expect(listenedMs(clock, 0)).toBeGreaterThan(20 * 1000);
+  expect(listenedMs(clock, 0)).toBeLessThan(20 * 2500);
+});
+
+test("a cancelled timeout leaves no timer, also after it was extended", () => {
+  const clock = new VirtualClock({ manualTurns: true });
+  const cancel = afterListening(clock, 3000, noop);
+  stall(clock, 5000);
+  cancel();
+  expect(clock.timers).toBe(0);
+});
