@@ -417,8 +417,10 @@ export { joinPaths, splitPaths } from "./file/path-column.js";
 export {
   fileOfPrefix,
   prefixCovers,
+  s3BucketRules,
   storedBucketRules,
   storedPrefixes,
+  storedS3BucketRules,
   storedSettings,
   writtenBucketRules,
   writtenSettings,
