@@ -133,7 +133,9 @@ test("the console downloads files, ranges and archives", async () => {
   expect((await page.content("s3/small", { headers: { Range: "bytes=6-" } })).status).toBe(416);
   const ticket = await page.api("/archive", json({ bucket: Bucket, names: ["s3/"] }));
   const { text } = await page.api(`/archive?id=${JSON.parse(ticket.text).id}`);
-  expect([large, "hidden", "s3/folder/", "%2F"].map((part) => text.includes(part))).toEqual([true, true, true, false]);
+  // An archive has its content uncompressed, in blocks of this size.
+  expect(large.match(/.{1,65535}/gs).every((block) => text.includes(block))).toBe(true);
+  expect(["hidden", "s3/folder/", "%2F"].map((part) => text.includes(part))).toEqual([true, true, false]);
 });
 
 test("the console and its links do only what their access key may do", async () => {
