@@ -613,7 +613,8 @@ describe(`on a screen of ${screen.width} px`, () => {
     await press("Restore monday");
     await see("This brings back 1 file, and deletes 0 newer files.");
     await submit("Restore");
-    await see("11 B on average");
+    // After a slow count, the SuperNode waits twenty times as long before the next.
+    await page.getByText("11 B on average").waitFor({ timeout: 120_000 });
     await see("11 B", panel("Largest folders"));
     expect(await contentOf(`${name}/plan.txt`)).toBe("first draft");
 
