@@ -3,18 +3,21 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, jest } from "@jest/globals";
+import { afterAll, beforeAll, expect } from "@jest/globals";
 import * as fc from "fast-check";
 import { buildOnce, buildTimeoutMs } from "@quorumfs/test-support";
 import { describeIf, testWith } from "@quorumfs/test-support/needs";
-import { isSoak } from "@quorumfs/test-support/suite";
+import { isCollecting, isFresh, searchOf } from "./seeds.js";
 import { type Case, cases } from "./starts/cases.js";
 import { outcomeOf } from "./starts/facts.js";
 import { unexplained } from "./starts/known.js";
 import { canMakeMachines } from "./starts/machine.js";
 import { spelled } from "./starts/spelling.js";
 
-jest.setTimeout(3 * 60 * 60_000);
+const { seeds, timeoutMs } = searchOf({ fixedSeedCount: 1, soakMinutes: 10 });
+const casesPerSeed = 10;
+/** Each step of shrinking takes seconds, or minutes if a store hangs. */
+const shrinkingMsMax = 5 * 60_000;
 
 /** Each part of these has once failed. */
 const examples: [Case][] = [
@@ -37,12 +40,46 @@ const examples: [Case][] = [
   ],
 ];
 
-/** The soak suite takes a fresh seed, or `SEED`. */
-const runs = isSoak ? { numRuns: 100 } : { numRuns: 12, seed: 1, examples };
-
 describeIf(canMakeMachines, "the right to make namespaces")("beside MinIO", () => {
   let scratch: string;
   let places: { readonly directory: string; readonly certificates: string };
+
+  const counts = { cases: 0, servedByBoth: 0, findings: 0 };
+
+  /** @throws if the stores differ in a way that is not known */
+  async function compare(start: Case): Promise<void> {
+    const starting = [outcomeOf("minio", start, places), outcomeOf("ours", start, places)];
+    counts.cases += 1;
+    // If one hangs, the other must not outlive the case.
+    await Promise.allSettled(starting);
+    const [minio, ours] = await Promise.all(starting);
+    if ([minio, ours].every(({ facts }) => facts.readsBack?.includes("milk"))) counts.servedByBoth += 1;
+    const lines = unexplained(start, { minio, ours });
+    if (lines.length === 0) return;
+    const { args, variables } = spelled(start, places.directory);
+    const command = JSON.stringify({ args, variables });
+    throw new Error([...lines, command, `MinIO:\n${minio.output}`, `ours:\n${ours.output}`].join("\n"));
+  }
+
+  /** Fails with the shortest case that it finds in time. */
+  async function play(seed: number): Promise<void> {
+    let endMs = Infinity;
+    const property = fc.property(cases, async (start) => {
+      if (performance.now() > endMs) return;
+      try {
+        await compare(start);
+      } catch (finding) {
+        counts.findings += 1;
+        if (isCollecting)
+          return void process.stderr.write(`seed ${seed}: ${JSON.stringify(start)}\n${String(finding)}\n`);
+        endMs = Math.min(endMs, performance.now() + shrinkingMsMax);
+        throw finding;
+      }
+    });
+    const fixed = isFresh ? [] : examples;
+    await fc.assert(property, { seed, examples: fixed, numRuns: fixed.length + casesPerSeed });
+    if (isFresh) process.stderr.write(`after seed ${seed}: ${JSON.stringify(counts)}\n`);
+  }
 
   beforeAll(() => {
     buildOnce();
@@ -59,22 +96,14 @@ describeIf(canMakeMachines, "the right to make namespaces")("beside MinIO", () =
 
   afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
-  testWith(
-    "minio",
-    "curl",
-    "openssl",
-  )("the same start serves in the same places, and lets the same users in", async () => {
-    let servedByBoth = 0;
-    const property = fc.property(cases, async (start) => {
-      const [minio, ours] = await Promise.all([outcomeOf("minio", start, places), outcomeOf("ours", start, places)]);
-      const lines = unexplained(start, { minio, ours });
-      if ([minio, ours].every(({ facts }) => facts.readsBack?.includes("milk"))) servedByBoth += 1;
-      if (lines.length === 0) return;
-      const { args, variables } = spelled(start, places.directory);
-      const command = JSON.stringify({ args, variables });
-      throw new Error([...lines, command, `MinIO:\n${minio.output}`, `ours:\n${ours.output}`].join("\n"));
-    });
-    await fc.assert(property, runs);
-    expect(servedByBoth).toBeGreaterThan(runs.numRuns / 4);
-  });
+  testWith("minio", "curl", "openssl")(
+    "the same start serves in the same places, and lets the same users in",
+    async () => {
+      for (const seed of seeds()) await play(seed);
+      expect(counts.findings).toBe(0);
+      // Two stores that refuse everything would agree too.
+      expect(counts.servedByBoth).toBeGreaterThan(counts.cases / 4);
+    },
+    timeoutMs,
+  );
 });

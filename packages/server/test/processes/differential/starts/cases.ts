@@ -114,6 +114,8 @@ const variables = some({
   // Other programs' variables. Nothing listens on port 9.
   http_proxy: sometimes(8, "http://127.0.0.1:9", "127.0.0.1:9", "socks5://127.0.0.1:9"),
   HTTPS_PROXY: sometimes(8, "http://127.0.0.1:9", "socks5h://127.0.0.1:9"),
+  // With this one, MinIO behaves as outside a container.
+  CI: sometimes(2, "true"),
   AWS_ACCESS_KEY_ID: sometimes(12, "another-user"),
   HOME: sometimes(8, "$PWD/new home"),
   TMPDIR: sometimes(12, "/proc/none"),

@@ -6,7 +6,7 @@ import type { Case } from "./cases.js";
 import { type Machine, makeMachine, ownAddresses } from "./machine.js";
 import { other, type Spelled, spelled } from "./spelling.js";
 
-/** Each is a set of things that work. A store that has ended has only `serves`. */
+/** Each is a set of things that work. A store that has ended or given up has only `serves`. */
 type Facts = Readonly<Record<string, readonly string[]>>;
 
 export interface Outcome {
@@ -17,6 +17,12 @@ export interface Outcome {
 const domains = ["s3.test", "files.test", "localhost", "my_store"];
 const origins = ["https://app.test", "http://app.test", "http://localhost:3000", "https://other.test", "null"];
 
+/**
+ * In a container, MinIO waits forever for a drive's host to resolve to something else than loopback, which counts as a
+ * refusal. `--anonymous` hides the words of its message, but not the function that logs it.
+ */
+const endlessWait = /PoolEndpointList\.UpdateIsLocal/;
+
 export async function outcomeOf(
   name: StoreName,
   start: Case,
@@ -26,10 +32,12 @@ export async function outcomeOf(
   await using machine = await makeMachine(start, places);
   for (const [path, text] of Object.entries(command.files)) await writeFile(machine.pathOf(path), text);
   await using store = spawnStore(name, command, { directory: places.directory, enter: machine.enter });
-  const ports = [command.port, 9000, Number(other.address.slice(1))];
-  const healthy = () => answering(machine, ports, "/minio/health/cluster");
+  const ports = async () =>
+    command.port ? [command.port, 9000, Number(other.address.slice(1))] : await listeningPorts(machine);
+  const healthy = async () => answering(machine, await ports(), "/minio/health/cluster");
+  const hasGivenUp = () => store.hasEnded() || endlessWait.test(store.output());
   const untilEndOr = (what: string, condition: () => Promise<boolean>) =>
-    waitUntil(what, async () => store.hasEnded() || (await condition()), startMsMax).catch((cause) => {
+    waitUntil(what, async () => hasGivenUp() || (await condition()), startMsMax).catch((cause) => {
       throw new Error(`${name} has neither ended nor started:\n${store.output()}`, { cause });
     });
   // Both stores print this line once they have set up everything, but some flags keep MinIO from that.
@@ -38,12 +46,9 @@ export async function outcomeOf(
   // MinIO opens its console last, or ends then.
   const isConsoleOff = /^(off|f|false|0|disabled)$/i.test(start.variables?.MINIO_BROWSER ?? "");
   if (name === "minio" && command.consolePort && !isConsoleOff)
-    await untilEndOr(
-      "the console listens",
-      async () => (await machine.run("ss", "-Hltn", `sport = :${command.consolePort}`)) !== "",
-    );
+    await untilEndOr("the console listens", async () => (await listeningPorts(machine)).includes(command.consolePort));
   // Unlike the check above, this one cannot fail because the machine is busy.
-  const s3At = store.hasEnded() ? [] : await answering(machine, ports, "/minio/health/live");
+  const s3At = hasGivenUp() ? [] : await answering(machine, await ports(), "/minio/health/live");
   const facts = s3At.length > 0 ? await factsOf(machine, command, s3At) : {};
   return { facts: store.hasEnded() || s3At.length === 0 ? { serves: [] } : facts, output: store.output() };
 }
@@ -114,6 +119,10 @@ async function factsOf(
 
 function signedBy(pair: string, region = "us-east-1"): Request {
   return ["--aws-sigv4", `aws:amz:${region}:s3`, "-u", pair, "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD"];
+}
+
+async function listeningPorts(machine: Machine): Promise<readonly number[]> {
+  return Array.from((await machine.run("ss", "-Hltn")).matchAll(/:(\d+) /g), ([, port]) => Number(port));
 }
 
 /** The URLs of the machine at which the path is served. */

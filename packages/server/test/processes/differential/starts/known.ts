@@ -29,6 +29,8 @@ const hasDefaultPair = ({ start, ours }: Mismatch) =>
   (start.rootIn === "nowhere" || start.user === "" || start.password === "") &&
   ours.output.includes("the default user minioadmin works only from loopback");
 
+const hostIn = (address = "") => address.replace(/:\d+$/, "").toLowerCase();
+
 export const startDifferences: readonly StartDifference[] = [
   {
     what: "Without the root user's variables, `minioadmin` works only from loopback, and not under a domain.",
@@ -57,6 +59,20 @@ export const startDifferences: readonly StartDifference[] = [
     explains: (mismatch) =>
       new Set(mismatch.start.drives?.map((drive) => /^http:..([^:$]+)/.exec(drive)?.[1])).size > 1 &&
       isRefused(mismatch, /the machines differ in their drives or ports/),
+  },
+  {
+    what: "If `MINIO_VOLUMES` and the command name different drives, the start stops. MinIO takes the variable.",
+    why: "QuorumFS 0.8.0 took the command, and the wrong choice would hide a store.",
+    explains: (mismatch) =>
+      mismatch.start.drivesIn === "both" &&
+      mismatch.start.drives?.some((drive) => drive.includes(" ")) &&
+      isRefused(mismatch, /MINIO_VOLUMES and the command name different drives/),
+  },
+  {
+    what: "An `--address` without a port stops the start. MinIO listens on a random port.",
+    why: "No client would find it. For any free port, write `:0`.",
+    explains: (mismatch) =>
+      !/:\d+$/.test(mismatch.start.address ?? ":9000") && isRefused(mismatch, /(--address|MINIO_ADDRESS) must give/),
   },
   {
     what: "`0.0.0.0` means only IPv4, apart from S3 on `::1`. Of a name's addresses, the console takes only one.",
@@ -113,11 +129,13 @@ export const startDifferences: readonly StartDifference[] = [
   {
     what: "A browser at the S3 port is not sent to a console that listens on another single address.",
     why: "MinIO keeps the browser's host, at which the console may not listen. Set `MINIO_BROWSER_REDIRECT_URL`.",
-    explains: ({ fact, item, onlyIn, minio, ours }) =>
+    explains: ({ fact, item, onlyIn, start, minio, ours }) =>
       fact === "redirectsTo" &&
       onlyIn === "minio" &&
       ours.facts.redirectsTo.length === 0 &&
-      (minio.facts.consoleAt.length === 1 || !minio.facts.consoleAt.includes(new URL(item).origin)),
+      hostIn(start.consoleAddress) !== hostIn(start.address) &&
+      (new Set(ours.facts.consoleAt.map((url) => new URL(url).host)).size === 1 ||
+        !minio.facts.consoleAt.includes(new URL(item).origin)),
   },
   {
     what: "A port without certificates also speaks HTTPS, and one with certificates speaks HTTP to its own machine.",

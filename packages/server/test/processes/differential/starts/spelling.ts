@@ -6,7 +6,8 @@ export interface Spelled extends Start {
   /** By their paths within the store's directory. */
   readonly files: Readonly<Record<string, string>>;
   readonly scheme: "http" | "https";
-  readonly port: number;
+  /** Undefined if the address has none, for which MinIO takes any. */
+  readonly port: number | undefined;
   /** Set if the case names it. */
   readonly consolePort: number | undefined;
   /** `USER:PASSWORD` of everybody whom a store might take for its root user. */
@@ -38,8 +39,8 @@ export function withMistake({ mistake, ...rest }: Case): Case {
 export function spelled(given: Case, directory: string): Spelled {
   const start = withMistake(given);
   const portIn = (address = "") => Number(/:(\d+)$/.exec(address)?.[1]) || undefined;
-  const port = portIn(start.address) ?? 9000;
-  const filled = (text: string) => text.replaceAll("$PWD", directory).replaceAll("$PORT", String(port));
+  const port = portIn(start.address ?? ":9000");
+  const filled = (text: string) => text.replaceAll("$PWD", directory).replaceAll("$PORT", String(port ?? 9000));
   const s3 = addressOf("address", start.address, start.addressIn);
   const page = addressOf("console-address", start.consoleAddress, start.consoleAddressIn);
   const { user = root.accessKey, password = root.secretKey, drives = ["data"], drivesIn = "", padding = "%" } = start;
