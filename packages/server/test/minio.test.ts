@@ -414,6 +414,15 @@ test("empty directories in the drive become buckets, and others are named", asyn
 });
 
 test("a data directory of quorumfs-server can be the drive", async () => {
+test("a machine of several that has had one drive is told how to take a second one", async () => {
+  write("grown/disk1/_quorumfs/cluster-id", "1");
+  const { disks, minio } = await configOf("server http://minio{1...3}~/grown/disk1 http://minio{1...3}~/grown/disk2");
+  expect(disks).toEqual([]);
+  expect(minio.notices).toContainEqual(
+    expect.stringMatching(/only \S+disk1 is used.*"A second drive in each machine"/),
+  );
+});
+
   expect(await configOf("server ~/ours")).toMatchObject({ dataDirectory: `${root}/ours` });
 });
 

@@ -25,6 +25,8 @@ export const storeName = "_quorumfs";
 /** With fewer machines, only one SuperNode votes, and no other could give it back a store that was lost with a drive. */
 export const peersToRebuildMin = 3;
 
+const secondDriveAdvice = '; to use them all, follow "A second drive in each machine" in docs/FROM-MINIO.md';
+
 export interface Drives {
   readonly dataDirectory: string;
   /** All of this machine, whether they are used or not. */
@@ -110,6 +112,7 @@ export function drivesOf(patterns: readonly string[], files: LocalFiles, homeDir
     store === undefined && peers.length >= peersToRebuildMin
       ? dataDirectoriesAmong(mounted.length > 0 ? mounted : paths, files)
       : [store ?? join(files.stateDirectory(homeDirectory), `quorumfs-server-${hash("sha256", first).slice(0, 12)}`)];
+  const canTakeDrives = peers.length >= peersToRebuildMin && !isOneVolume && !isDataDirectory;
   return {
     dataDirectory,
     paths,
@@ -128,7 +131,7 @@ export function drivesOf(patterns: readonly string[], files: LocalFiles, homeDir
       ...unserved.map(({ name }) => unservedNotice(join(drive, name))),
       ...(single === undefined && isOneVolume ? [`${paths.join(", ")} are on one file system, and fail together`] : []),
       ...(single !== undefined && paths.length > 1
-        ? [`of ${paths.join(", ")}, only ${single} is used, without parity`]
+        ? [`of ${paths.join(", ")}, only ${single} is used, without parity${canTakeDrives ? secondDriveAdvice : ""}`]
         : []),
     ],
   };

@@ -1,14 +1,14 @@
 /** Servers that boot without their drives, on real mounts in a namespace of the test's own. It needs Linux and root. */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterEach, beforeAll, beforeEach, expect, jest, test } from "@jest/globals";
 import { freePorts } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
-import { binary, buildOnce, buildTimeoutMs, Program } from "@quorumfs/test-support";
+import { binary, buildOnce, buildTimeoutMs, clone, Program } from "@quorumfs/test-support";
 import { describeIf } from "@quorumfs/test-support/needs";
 import { canRunContainers, Container, credentials } from "../support/container.js";
 
@@ -69,6 +69,14 @@ describeIf(canRunContainers, "the right to make namespaces")("without its drive"
     await s3("notes/a", "-X PUT -d milk");
   }
 
+  /** One of three machines, whose drives are in `mnt/NUMBER`. @param pools the drives' names, such as `disk{1...2}` */
+  function startMachine(number: number, ...pools: readonly string[]): Program {
+    const urls = pools.map((pool) => `http://127.0.0.{1...3}/proc/self/cwd/${pool}`);
+    const own = { WORKING_DIRECTORY: `mnt/${number}`, MINIO_ADDRESS: `127.0.0.${number}:${port + 181}` };
+    return start("server", `server ${urls.join(" ")} --host 127.0.0.${number}`, own);
+  }
+
+  const allSay = (machines: readonly Program[], text: RegExp) => Promise.all(machines.map((one) => one.said(text)));
   const filesOnSystemDisk = () => sh("find mnt -mindepth 2");
 
   test("a server with one drive and no home waits, answers nothing, and serves its objects when the drive comes", async () => {
@@ -113,12 +121,7 @@ describeIf(canRunContainers, "the right to make namespaces")("without its drive"
       for drive in drives/?-?; do mount -t tmpfs -o size=1g drive $drive; done`);
     await using running = new AsyncDisposableStack();
     const boot = (numbers: readonly number[]) =>
-      numbers.map((number) => {
-        const line = `server http://127.0.0.{1...3}/proc/self/cwd/disk{1...2} --host 127.0.0.${number}`;
-        const own = { WORKING_DIRECTORY: `mnt/${number}`, MINIO_ADDRESS: `127.0.0.${number}:${port + 181}` };
-        return running.use(start("server", line, own));
-      });
-    const allSay = (machines: readonly Program[], text: RegExp) => Promise.all(machines.map((one) => one.said(text)));
+      numbers.map((number) => running.use(startMachine(number, "disk{1...2}")));
     await Promise.all([1, 2].map(mount));
     const first = boot([1, 2, 3]);
     await allSay(first, ready);
@@ -139,6 +142,27 @@ describeIf(canRunContainers, "the right to make namespaces")("without its drive"
 
     await allSay(boot([1, 2]), ready);
     expect(await s3("notes/a")).toBe("milk");
+  });
+
+  test("a machine with one drive takes a second one by the manual's steps, and keeps its DataNode", async () => {
+    const [, move] = /`(mkdir _server .*?)`/.exec(readFileSync(`${clone}docs/FROM-MINIO.md`, "utf8"));
+    await sh(`mkdir -p mnt/{1,2,3}/disk1 mnt/1/disk2;  head -c 3000000 /dev/urandom > large
+      mount --bind drives/1 mnt/1/disk1;  mount --bind drives/new mnt/1/disk2`);
+    await using running = new AsyncDisposableStack();
+    const machines = [1, 2, 3].map((number) => running.use(startMachine(number, "disk1")));
+    await allSay(machines, ready);
+    await s3("notes", "-X PUT");
+    await s3("notes/large", "-T large");
+    const [, node] = /datanode\.serving node=(\d+)/.exec(machines[0].stderr);
+    await machines[0][Symbol.asyncDispose]();
+    await sh(`cd mnt/1/disk1;  ${move}`);
+    expect(await sh("ls -A mnt/1/disk1/_server/data/datanode")).toBe("");
+
+    const converted = running.use(startMachine(1, "disk1", "disk2"));
+    for (const text of [`datanode.serving node=${node} `, /server\.disk-filling .*disk2/, ready, "server.rebalancing"])
+      await converted.said(text);
+    await s3("notes/large", "-o copy");
+    await sh("cmp large copy");
   });
 
   test("a SuperNode waits, but not on a new drive, an emptied one, or once its note is deleted", async () => {
