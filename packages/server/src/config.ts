@@ -144,6 +144,7 @@ export function serverConfigOf(values: ServerValues, machine: Machine, minio?: M
   const isAlone = peers.every((peer) => peer === self);
   // On a single machine, the disks stand in for machines.
   const [domains, unit] = isAlone && disks.length > 1 ? [disks.length, "disks"] : [peers.length, "machines"];
+  const drives = peers.length * Math.max(1, disks.length, minio?.drives.length ?? 0);
   const { supernodes, replicas = Math.min(3, domains), "secret-file": secretFile } = values;
   const duplicate = peers.map((peer) => addressAt(peer)).find((address, index, all) => all.indexOf(address) !== index);
   if (duplicate !== undefined) throw invalidArgument(`--peers lists ${duplicate} twice`);
@@ -208,7 +209,7 @@ export function serverConfigOf(values: ServerValues, machine: Machine, minio?: M
     s3Port,
     publicUrl: values["public-url"] as string | undefined,
     replicas,
-    firstProtection: firstProtectionOf({ ...values, parity: minio?.parity }, { replicas, domains, unit }),
+    firstProtection: firstProtectionOf({ ...values, parity: minio?.parity }, { replicas, domains, unit, drives }),
     rebalances: values.rebalance,
     secretFile: secretFile === undefined ? undefined : resolve(secretFile),
     encryption: encryptionOf(values),

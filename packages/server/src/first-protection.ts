@@ -29,6 +29,8 @@ interface Cluster {
   /** How many machines it has, or disks if it is a single one. `unit` says which. */
   readonly domains: number;
   readonly unit: string;
+  /** Of all machines, whether they are used or not. */
+  readonly drives: number;
 }
 
 /** @throws QuorumError `invalid_argument` */
@@ -64,9 +66,13 @@ export function firstProtectionOf(given: Given, cluster: Cluster): FirstProtecti
  */
 function nearestTo(
   parity: number,
-  { domains, unit, setting, given }: Cluster & { readonly setting: string; readonly given: Given },
+  { domains, unit, drives, setting, given }: Cluster & { readonly setting: string; readonly given: Given },
 ): FirstProtection {
   if (domains === 1) throw invalidArgument(`${setting} needs several drives or machines; remove the setting`);
+  if (2 * parity > drives)
+    throw invalidArgument(
+      `${setting} needs ${2 * parity} drives; with ${drives}, choose at most EC:${Math.floor(drives / 2)}`,
+    );
   const replicas = Math.min(domains, replicasToSurvive(survivesMax));
   if ((given.replicas ?? replicas) < replicas) throw invalidArgument(`${setting} needs --replicas ${replicas}`);
   const [servesWithout, keepsWithout] = [Math.floor((replicas - 1) / 2), Math.floor(replicas / 2)];

@@ -371,10 +371,17 @@ test.each([
   ["http://minio{1...4}~/data --replicas 3", "EC:2", "EC:2 needs --replicas 4"],
   ["http://minio{1...4}~/data --survive 2", "EC:2", /--survive 2 needs 5 machines, since .*; with 4, choose at most 1/],
   ["http://minio{1...6}~/data --replicas 3", "EC:2", "needs --replicas 5"],
+  ["~/disk{1...4}", "EC:3", "EC:3 needs 6 drives; with 4, choose at most EC:2"],
+  ["http://minio{1...4}~/disk{1...2}", "EC:5", "with 8, choose at most EC:4"],
   ["~/data", "EC:1", "remove the setting"],
   ["~/data", "two", "such as EC:2"],
 ])("server %s is refused the storage class %s", async (line, value, message) => {
   await expect(configOf(`server ${line}`, `${user} STORAGE_CLASS_STANDARD=${value}`)).rejects.toThrow(message);
+});
+
+test.each(["9001", ":9000", ":99999"])("a console that is turned off may have the address %s", async (address) => {
+  const { supernode } = await configOf(`server ~/data --console-address ${address}`, `${user} BROWSER=off`);
+  expect(supernode).toContain("--console-port=off");
 });
 
 test("ranges multiply, and keep their leading zeros", () => {
@@ -407,13 +414,6 @@ test("of several directories, the one that 0.3.0 has used stays the only one", a
   expect(config).toMatchObject({ dataDirectory: `${root}/before1/_quorumfs`, disks: [], replicas: 1 });
 });
 
-test("empty directories in the drive become buckets, and others are named", async () => {
-  const { minio } = await configOf("server ~/folders");
-  expect(minio.buckets).toEqual([{ name: "empty" }, { name: "in-git" }]);
-  expect(minio.notices).toEqual([expect.stringContaining("folders/full are not served")]);
-});
-
-test("a data directory of quorumfs-server can be the drive", async () => {
 test("a machine of several that has had one drive is told how to take a second one", async () => {
   write("grown/disk1/_quorumfs/cluster-id", "1");
   const { disks, minio } = await configOf("server http://minio{1...3}~/grown/disk1 http://minio{1...3}~/grown/disk2");
@@ -423,6 +423,13 @@ test("a machine of several that has had one drive is told how to take a second o
   );
 });
 
+test("empty directories in the drive become buckets, and others are named", async () => {
+  const { minio } = await configOf("server ~/folders");
+  expect(minio.buckets).toEqual([{ name: "empty" }, { name: "in-git" }]);
+  expect(minio.notices).toEqual([expect.stringContaining("folders/full are not served")]);
+});
+
+test("a data directory of quorumfs-server can be the drive", async () => {
   expect(await configOf("server ~/ours")).toMatchObject({ dataDirectory: `${root}/ours` });
 });
 

@@ -12,7 +12,10 @@ export interface GivenAddress {
   readonly origin: string;
 }
 
-/** @param anyHost what `:9000` listens on @throws QuorumError `invalid_argument` */
+/**
+ * @param anyHost what `:9000` listens on
+ * @throws QuorumError `invalid_argument`; as in MinIO, not for the address of a console that is turned off
+ */
 export function addressesOf({ flags }: MinioCommand, variables: Variables, anyHost: string) {
   const given = (flag: "address" | "console-address", name: string, portName: string) => {
     const [text, port] = [variables.take(name), variables.take(portName)];
@@ -22,7 +25,9 @@ export function addressesOf({ flags }: MinioCommand, variables: Variables, anyHo
   };
   return {
     s3: given("address", "ADDRESS", "API_PORT_NUMBER"),
-    page: given("console-address", "CONSOLE_ADDRESS", "CONSOLE_PORT_NUMBER"),
+    page: variables.takeSwitch("BROWSER")
+      ? given("console-address", "CONSOLE_ADDRESS", "CONSOLE_PORT_NUMBER")
+      : undefined,
   };
 }
 
