@@ -1,32 +1,18 @@
 /** Sends the same generated requests to a real MinIO and to our server. CONTRIBUTING.md says how to run fresh seeds. */
-import { randomInt } from "node:crypto";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import * as fc from "fast-check";
 import { describeWith } from "@quorumfs/test-support/needs";
-import { isSoak } from "@quorumfs/test-support/suite";
 import { cases } from "./requests/cases.js";
 import { Comparison } from "./requests/comparison.js";
 import { describe, kindOf } from "./requests/mismatch.js";
 import { domain } from "./requests/wire.js";
+import { isCollecting, isFresh, searchOf } from "./seeds.js";
 import { host, type Store, type StoreName, startStore } from "./stores.js";
 
-const { SEED, QUORUMFS_TEST_MINUTES, QUORUMFS_TEST_COLLECT } = process.env;
-const isFresh = isSoak || QUORUMFS_TEST_MINUTES !== undefined;
-const freshMs = Number(QUORUMFS_TEST_MINUTES ?? 3) * 60_000;
-const fixedSeedCount = 12;
+const { seeds, timeoutMs } = searchOf({ fixedSeedCount: 12, soakMinutes: 3 });
 const casesPerSeed = 10;
 /** Much of a case's time goes to waiting for disks and heartbeats, so several seeds run at once. */
 const laneCount = 8;
-/** Leaves time for shrinking. */
-const timeoutMs = freshMs + 30 * 60_000;
-
-/** The fixed seeds, whatever `SEED` says; or those from `SEED` on, until the time is over. */
-function* seeds(): Generator<number> {
-  const endMs = performance.now() + freshMs;
-  let seed = isFresh ? Number(SEED ?? randomInt(2 ** 31)) : 1;
-  do yield seed++;
-  while (isFresh ? performance.now() < endMs : seed <= fixedSeedCount);
-}
 
 describeWith("minio")("beside MinIO", () => {
   const cleanUp = new AsyncDisposableStack();
@@ -46,7 +32,7 @@ describeWith("minio")("beside MinIO", () => {
   async function play(seed: number): Promise<void> {
     const property = fc.property(fc.noBias(cases), async (generated) => {
       for (const mismatch of await comparison.run(generated)) {
-        if (!QUORUMFS_TEST_COLLECT) throw new Error(describe(mismatch));
+        if (!isCollecting) throw new Error(describe(mismatch));
         if (!kindsFound.has(kindOf(mismatch))) process.stderr.write(`seed ${seed}: ${describe(mismatch)}\n`);
         kindsFound.add(kindOf(mismatch));
       }
