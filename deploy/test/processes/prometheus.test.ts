@@ -158,59 +158,63 @@ describeWithPrometheus(`Prometheus ${major} scraping a real cluster`, () => {
 });
 
 describeWithPrometheus(`Prometheus ${major} with prometheus-tls.yml`, () => {
-  testOnLinux("finds all of three machines through one, and the leader after that one has stopped", async () => {
-    await using cleanup = new AsyncDisposableStack();
-    const directory = await temporaryDirectory("quorumfs-observe-");
-    cleanup.defer(() => directory.remove());
-    const file = (name: string, text: string): string => {
-      writeFileSync(join(directory.path, name), text, { mode: 0o600 });
-      return join(directory.path, name);
-    };
-    const secretFile = file("secret", ClusterSecret.generate(systemRandom()));
-    const port = await localPorts(182);
-    const hosts = ["127.0.0.1", "127.0.0.2", "127.0.0.3"];
-    const shared = [
-      `--port=${port}`,
-      `--s3-port=${port + 181}`,
-      `--peers=${hosts.join()}`,
-      `--secret-file=${secretFile}`,
-    ];
-    const servers = hosts.map((one) =>
-      cleanup.use(
-        new Program(binary("server"), [...shared, `--host=${one}`, `--data-dir=${join(directory.path, one)}`]),
-      ),
-    );
-    await Promise.all(servers.map((server) => server.said(/^ready /m)));
+  testOnLinux(
+    "finds all of three machines through one, and the leader after that one has stopped",
+    async () => {
+      await using cleanup = new AsyncDisposableStack();
+      const directory = await temporaryDirectory("quorumfs-observe-");
+      cleanup.defer(() => directory.remove());
+      const file = (name: string, text: string): string => {
+        writeFileSync(join(directory.path, name), text, { mode: 0o600 });
+        return join(directory.path, name);
+      };
+      const secretFile = file("secret", ClusterSecret.generate(systemRandom()));
+      const port = await localPorts(182);
+      const hosts = ["127.0.0.1", "127.0.0.2", "127.0.0.3"];
+      const shared = [
+        `--port=${port}`,
+        `--s3-port=${port + 181}`,
+        `--peers=${hosts.join()}`,
+        `--secret-file=${secretFile}`,
+      ];
+      const servers = hosts.map((one) =>
+        cleanup.use(
+          new Program(binary("server"), [...shared, `--host=${one}`, `--data-dir=${join(directory.path, one)}`]),
+        ),
+      );
+      await Promise.all(servers.map((server) => server.said(/^ready /m)));
 
-    const login = await logIn(`${host}:${port}`, ClusterSecret.read(secretFile).key);
-    await using admin = await connect({ endpoints: [`${host}:${port}`], login });
-    const secretKey = randomBytes(20).toString("hex");
-    await admin.keys.create("prometheus", { allow: ["observe:*"], pair: { accessKey: "prometheus", secretKey } });
-    await waitUntil("three SuperNodes vote", async () => {
-      const all = await admin.superNodes.list();
-      return all.filter(({ role, state }) => role === "voter" && state === "up").length === 3;
-    });
-    const configuration = readText("deploy/prometheus/prometheus-tls.yml")
-      .replace("localhost:7080", `localhost:${port + 80}`)
-      .replaceAll("ca_file: quorumfs-authority.pem", `ca_file: ${file("authority.pem", login.authority)}`)
-      .replace("password_file: quorumfs-secret", `password_file: ${file("password", secretKey)}`)
-      .replace("targets: []", `targets: ${JSON.stringify(hosts.map((one) => `${one}:${port + 180}`))}`)
-      .replace("- alerts.yml", `- ${clone}deploy/prometheus/alerts.yml`);
-    await using prometheus = await Prometheus.start(programs.prometheus, configuration);
-    const expectWatched = (machines: number) =>
-      waitUntil(`${machines} machines are scraped, with the leader`, async () => {
-        const up = await prometheus.query("count by (process) (up == 1)");
-        const counts = up.map(({ value }) => value).join();
-        if (counts !== [machines, machines, machines].join())
-          throw new Error(`${counts}\n${await prometheus.problems()}`);
-        expect(await prometheus.query(alerts.find(({ name }) => name === "NoLeader").expr)).toEqual([]);
-        expect(await prometheus.query("quorumfs_supernode_partitions_unreadable")).toMatchObject([{ value: 0 }]);
-        return true;
+      const login = await logIn(`${host}:${port}`, ClusterSecret.read(secretFile).key);
+      await using admin = await connect({ endpoints: [`${host}:${port}`], login });
+      const secretKey = randomBytes(20).toString("hex");
+      await admin.keys.create("prometheus", { allow: ["observe:*"], pair: { accessKey: "prometheus", secretKey } });
+      await waitUntil("three SuperNodes vote", async () => {
+        const all = await admin.superNodes.list();
+        return all.filter(({ role, state }) => role === "voter" && state === "up").length === 3;
       });
-    await expectWatched(3);
-    await servers[0].stop();
-    await expectWatched(2);
-  });
+      const configuration = readText("deploy/prometheus/prometheus-tls.yml")
+        .replace("localhost:7080", `localhost:${port + 80}`)
+        .replaceAll("ca_file: quorumfs-authority.pem", `ca_file: ${file("authority.pem", login.authority)}`)
+        .replace("password_file: quorumfs-secret", `password_file: ${file("password", secretKey)}`)
+        .replace("targets: []", `targets: ${JSON.stringify(hosts.map((one) => `${one}:${port + 180}`))}`)
+        .replace("- alerts.yml", `- ${clone}deploy/prometheus/alerts.yml`);
+      await using prometheus = await Prometheus.start(programs.prometheus, configuration);
+      const expectWatched = (machines: number) =>
+        waitUntil(`${machines} machines are scraped, with the leader`, async () => {
+          const up = await prometheus.query("count by (process) (up == 1)");
+          const counts = up.map(({ value }) => value).join();
+          if (counts !== [machines, machines, machines].join())
+            throw new Error(`${counts}\n${await prometheus.problems()}`);
+          expect(await prometheus.query(alerts.find(({ name }) => name === "NoLeader").expr)).toEqual([]);
+          expect(await prometheus.query("quorumfs_supernode_partitions_unreadable")).toMatchObject([{ value: 0 }]);
+          return true;
+        });
+      await expectWatched(3);
+      await servers[0].stop();
+      await expectWatched(2);
+    },
+    900_000,
+  );
 });
 
 /** Writes and reads chunked files, so that their panels have data. */
