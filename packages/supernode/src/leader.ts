@@ -411,7 +411,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     ...trustRoutes({ authority, tlsMode, clusterId, keys: knownKeys, storedKeys: keys, gateways, notice, clock }),
     ...activityRoutes({ history, watchers, stopping: stopping.signal }),
     ...workloadRoutes({ disk, log }),
-    ...rosterRoutes({ roster, address, network, hasTls }),
+    ...rosterRoutes({ roster, address, network, hasTls, clock }),
     reseeder.route,
     ...eventRoutes({ events, watchers, stopping: stopping.signal }),
   ];

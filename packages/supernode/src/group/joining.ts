@@ -1,5 +1,5 @@
 /** Joins this SuperNode to an existing group. */
-import { type CancelSignal, type Clock, type Log, type Network, pause, QuorumError } from "@quorumfs/core";
+import { type CancelSignal, type Clock, graceMs, type Log, type Network, pause, QuorumError } from "@quorumfs/core";
 import {
   AdminServiceService,
   ControlServiceService,
@@ -40,7 +40,10 @@ export async function joinGroup(newcomer: Newcomer, options: JoinOptions): Promi
   try {
     for (let attempt = 1; ; attempt += 1) {
       try {
-        await channel.unary(SuperNodeServiceService.joinGroup, newcomer, { timeoutMs: callTimeoutMs, signal });
+        await channel.unary(SuperNodeServiceService.joinGroup, newcomer, {
+          timeoutMs: callTimeoutMs + graceMs(clock),
+          signal,
+        });
         return;
       } catch (cause) {
         const { code, message: reason } = QuorumError.from(cause);
@@ -73,10 +76,14 @@ export async function probe(
  * Whether the SuperNode at this address can share a cluster with this one. A follower does not name its release. But it
  * refuses PlanProtection because it does not lead, whereas one before 0.8.0 does not know the call.
  */
-export async function probeRelease(address: string, options: ConnectionOptions): Promise<"fits" | "old" | "silent"> {
+export async function probeRelease(
+  address: string,
+  options: ConnectionOptions & { readonly clock: Clock },
+): Promise<"fits" | "old" | "silent"> {
+  const timeoutMs = probeTimeoutMs + graceMs(options.clock);
   const channel = options.network.connect({ ...peerConnection(options.hasTls), address });
   try {
-    await channel.unary(AdminServiceService.planProtection, { goal: undefined }, { timeoutMs: probeTimeoutMs });
+    await channel.unary(AdminServiceService.planProtection, { goal: undefined }, { timeoutMs });
     return "fits";
   } catch (thrown) {
     const { code, details } = QuorumError.from(thrown);

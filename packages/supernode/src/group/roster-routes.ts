@@ -1,5 +1,6 @@
 import {
   type CallContext,
+  type Clock,
   describePrincipal,
   invalidArgument,
   type Network,
@@ -20,6 +21,7 @@ export interface RosterRoutesOptions {
   readonly address: () => string;
   readonly network: Network;
   readonly hasTls: boolean;
+  readonly clock: Clock;
 }
 
 /** The routes of SuperNodeService. */
