@@ -59,7 +59,7 @@ export async function readPageFiles(directory: string): Promise<ReadonlyMap<stri
 async function compressVariants(plain: Buffer): Promise<Pick<PageFile, "gzip" | "brotli">> {
   const [gzipBytes, brotliBytes] = await Promise.all([
     toGzip(plain, { level: 9 }),
-    toBrotli(plain, { params: { [constants.BROTLI_PARAM_QUALITY]: 10 } }),
+    toBrotli(plain, { params: { [constants.BROTLI_PARAM_QUALITY]: constants.BROTLI_MAX_QUALITY } }),
   ]);
   return {
     gzip: gzipBytes.length < plain.length ? gzipBytes : undefined,
