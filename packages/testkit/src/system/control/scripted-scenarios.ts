@@ -75,14 +75,13 @@ export async function outsider(bed: ControlBed): Promise<void> {
   assert(!bed.cluster.logs.counts.has("supernode.stepped-down"), "a working leader was deposed");
 }
 
-/** Whichever SuperNode leads is short of CPU, and keeps stalling. */
+/** Whichever SuperNode leads has a congested link. Its timers are on time, so it asks for no grace. */
 export async function starved(bed: ControlBed): Promise<void> {
   await bed.startThree();
   for (let round = 0; round < 10; round += 1) {
-    const leader = await bed.leader();
-    leader.pause();
+    bed.cut([await bed.leader()]);
     await bed.world.sleep(1500);
-    leader.resume();
+    bed.healNetwork();
     await bed.world.sleep(1000);
   }
   assert((bed.cluster.logs.counts.get("supernode.stepped-down") ?? 0) <= 5, "the elections did not back off");
