@@ -52,5 +52,5 @@ test("a run that fails says where its files are", async () => {
   await cluster.waitUntil("it has written files", async () => /"done":[1-9]/.test(program.stderr));
   await client.buckets.setSettings("small", { quotaBytes: 1 });
   await program.ended;
-  expect(program.stderr).toMatch(/rm -r small\/workload\/\w+\n.*could not create the files/);
+  expect(program.stderr).toMatch(/rm -r small\/workload\/\w+\n.*could not create the files/s);
 });
