@@ -147,6 +147,11 @@ export class CopyJudgement {
     return this.#lossCount;
   }
 
+  /** The parts whose loss the user has accepted. */
+  get allowed(): readonly CopyPart[] {
+    return [...this.#allowed];
+  }
+
   get isWhole(): boolean {
     return this.#lossCount === 0;
   }

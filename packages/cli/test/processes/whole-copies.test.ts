@@ -293,8 +293,8 @@ test.each(["", "s3://"])("replicate to %sBUCKET adds locks, also later ones, and
   await admin.put(`${source}/b`, "x", { lock: { retention } });
   expect(await replicate(" --allow-loss copy-locks")).toMatchObject({ code: 0 });
   expect(await lockOf(`${standby}/b`)).toBeUndefined();
-  // The feed has passed that file, so only a comparison finds it.
-  expect(await replicate(" --resync")).toMatchObject({ code: 0 });
+  // The feed has passed that file, but the run without the flag compares all copies again.
+  expect(await replicate()).toMatchObject({ code: 0 });
   expect(await lockOf(`${standby}/b`)).toEqual({ retention, legalHold: false });
 });
 

@@ -1,4 +1,4 @@
-import { invalidArgument, type ListingGap, QuorumError } from "@quorumfs/core";
+import { type CopyPart, invalidArgument, type ListingGap, QuorumError } from "@quorumfs/core";
 import type { PendingTask } from "./backlog.js";
 import type { StoredDowntimes } from "./downtimes.js";
 import type { Sides } from "./reconcile.js";
@@ -43,6 +43,8 @@ export interface Checkpoint {
   pass?: Pass | undefined;
   /** When the last pass ended, or else when the replication began. */
   lastPassMs: number;
+  /** The losses that the user has accepted. Absent in a file of 0.8.0, whose copies may lack anything. */
+  readonly allowedLosses?: readonly CopyPart[];
   readonly pending: readonly PendingTask[];
 }
 
@@ -60,7 +62,7 @@ export function completeUntilMs({ readUntilMs, pass, pending }: Checkpoint): num
  * @throws QuorumError `precondition_failed`, `invalid_argument`
  */
 export async function startingPoint(
-  { source, target, deletes }: Sides,
+  { source, target, deletes, judgement }: Sides,
   { stored, overwrite, nowMs }: { stored: Checkpoint | undefined; overwrite: boolean; nowMs: number },
 ): Promise<Checkpoint> {
   const identity = await source.identify();
@@ -69,7 +71,7 @@ export async function startingPoint(
   const hasCopies = await hasFiles(target);
   if (hasCopies) {
     if (stored) requireSameSource(stored, identity);
-    if (stored?.target === target.identity) return stored;
+    if (stored?.target === target.identity) return resumed(stored, judgement.allowed, nowMs);
     if (deletes && !(await hasFiles(source)))
       throw refusal("the source is empty and the target is not; replicating would delete all files in the target");
     if (!overwrite)
@@ -89,8 +91,15 @@ export async function startingPoint(
     readUntilMs: nowMs,
     pass: { after: "", sinceMs: nowMs, proof: hasCopies ? "deleted" : "missed" },
     lastPassMs: nowMs,
+    allowedLosses: judgement.allowed,
     pending,
   };
+}
+
+/** If a loss is no longer accepted, all copies are compared again, since the feed has passed those that have it. */
+function resumed(stored: Checkpoint, allowedLosses: readonly CopyPart[], nowMs: number): Checkpoint {
+  if (stored.allowedLosses?.every((part) => allowedLosses.includes(part))) return { ...stored, allowedLosses };
+  return { ...stored, allowedLosses, pass: { ...stored.pass, after: "", sinceMs: stored.pass?.sinceMs ?? nowMs } };
 }
 
 /**

@@ -77,6 +77,7 @@ function isCheckpoint(value: unknown): value is StoredCheckpoint {
     }) &&
     value["format"] === 1 &&
     (value["kept"] === undefined || Array.isArray(value["kept"])) &&
+    (value["allowedLosses"] === undefined || Array.isArray(value["allowedLosses"])) &&
     (value["gaps"] === undefined ||
       (Array.isArray(value["gaps"]) && value["gaps"].every((gap) => hasFields(gap, { from: "string" })))) &&
     (value["downtimes"] === undefined ||
