@@ -41,7 +41,7 @@ describeIf(mayMount, "root, and a mount namespace")("a backup in a directory", (
       contained() { export HOME=$(mktemp -dp $PWD);  mount --bind $1 backup;  backup create backup files;  umount backup; }
       mount -t tmpfs first disk;  mkdir disk/quorumfs;  contained disk/quorumfs;  umount disk
       mkdir disk/quorumfs;  contained disk/quorumfs;  ls disk/quorumfs
-      contained bare;  ls bare`);
+      touch bare/.other;  contained bare;  ls bare`);
       expect(said).toEqual(["0", expect.stringMatching(/^4 .*mount it and restart the container/), gone]);
     },
   );

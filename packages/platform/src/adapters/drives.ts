@@ -28,7 +28,7 @@ const linksMax = 40;
 export interface NotePlaces {
   /** Each of these gets every note, since any may be read-only, or gone with a container. */
   readonly usual: readonly string[];
-  /** Gets a note that none of the others has taken. */
+  /** Gets a note too, unless one of the others has taken it and cannot be missing. */
   readonly spare?: string;
 }
 
@@ -48,7 +48,7 @@ interface Note {
   readonly root: string;
 }
 
-/** The mounts and the notes at one moment. Its methods take paths without links, and touch no drive. */
+/** The mounts and the notes at one moment. Its methods take paths without links, and read a drive only if its root has changed. */
 export class Drives {
   readonly mounts = parseMounts(textOf("/proc/self/mountinfo"));
   readonly #fstab = parseFstab(textOf("/etc/fstab"), this.mounts);
@@ -66,8 +66,11 @@ export class Drives {
     if (!present) return undefined;
     const isUnmounted = (point: string) =>
       isWithin(path, point) && point.length > present.point.length && !neverMissing.has(point);
+    // The root of a subvolume, or of a host's bind mount, says nothing about the mount point. Only the content does.
     const isUnmountedOnHost = ({ point, root }: Note) =>
-      point === present.point && root !== "" && isBareRoot(present.root, { withDrive: root });
+      point === present.point &&
+      ![present.root, ""].includes(root) &&
+      (isBareRoot(present.root, { withDrive: root }) || isEmpty(point));
     const notes = this.#notes.filter((note) => isUnmounted(note.point) || isUnmountedOnHost(note));
     const point = notes[0]?.point ?? this.#fstab.find(isUnmounted);
     if (point === undefined) return undefined;
@@ -86,7 +89,10 @@ export class Drives {
     if (!drive || neverMissing.has(drive.point)) return true;
     const { usual, spare } = this.#places;
     const written = await Promise.all(usual.map((directory) => this.#write(drive, directory)));
-    return written.includes(true) || (spare !== undefined && this.#write(drive, spare));
+    const taken = await Promise.all(usual.filter((_, index) => written[index]).map(realPathOf));
+    // A home can be on the same pool of drives as the data.
+    if (taken.some((directory) => neverMissing.has(driveOf(directory, this.mounts)?.point ?? ""))) return true;
+    return (spare !== undefined && (await this.#write(drive, spare))) || taken.length > 0;
   }
 
   async #write({ point, root }: Mount, directory: string): Promise<boolean> {
@@ -160,6 +166,11 @@ function isOwn(directory: string): boolean {
   } catch {
     return false;
   }
+}
+
+/** An unused volume of the image may have notes. */
+function isEmpty(directory: string): boolean {
+  return namesIn(directory).every((name) => name.startsWith(".quorumfs-drives-"));
 }
 
 function namesIn(directory: string): readonly string[] {

@@ -95,6 +95,32 @@ describeIf(canRunContainers, "the right to make namespaces")("without its drive"
     expect(await s3("notes/a")).toBe("milk");
   });
 
+  test("a server waits if its home is on a drive that is missing too", async () => {
+    const startServer = () => start("server", "server mnt/disk1/data");
+    await sh("mount --bind drives/1 mnt/disk1;  mount --bind drives/2 home");
+    await storeNote(startServer());
+    await sh("umount mnt/disk1 home");
+    await using server = startServer();
+    await server.said(waits("mnt/disk1"));
+    expect(await filesOnSystemDisk()).toBe("");
+  });
+
+  test("a mount that shows another directory is waited for if that is empty, as without a subvolume", async () => {
+    const startServer = () => start("server", "server mnt/disk1");
+    await sh("mkdir drives/1/@data drives/2/bare;  mount --bind drives/1/@data mnt/disk1");
+    await storeNote(startServer());
+    await sh("umount mnt/disk1;  mount --bind drives/2/bare mnt/disk1");
+    {
+      await using server = startServer();
+      await server.said(waits("mnt/disk1"));
+      expect(await filesOnSystemDisk()).toBe("");
+    }
+    await sh("umount mnt/disk1;  mv drives/1/@data drives/1/moved;  mount --bind drives/1/moved mnt/disk1");
+    await using moved = startServer();
+    await moved.said(ready);
+    expect(await s3("notes/a")).toBe("milk");
+  });
+
   test("a server with several drives waits for one with its store, and takes the others as they come", async () => {
     const startServer = () => start("server", "server mnt/disk{1...3}/data");
     await sh("for n in 1 2 3; do mount --bind drives/$n mnt/disk$n; done");
