@@ -27,7 +27,7 @@ export class Stalls {
 
   noteTimer(dueMs: number, nowMs: number): void {
     const lengthMs = Math.min(nowMs - dueMs - ordinaryMs, stallMsMax);
-    if (lengthMs <= 0) return;
+    if (lengthMs <= 0 || Number.isNaN(lengthMs)) return;
     if (lengthMs > this.#worstMs(nowMs)) this.#worst = { lengthMs, endedAtMs: nowMs };
     if (lengthMs < stallMsMax) return;
     const [fromMs, last] = [dueMs + stallMsMax, this.#pauses.at(-1)];
@@ -60,6 +60,11 @@ export function listenedMs(clock: StallClock, sinceMs: number): number {
 export function graceMs(clock: StallClock): number {
   const nowMs = clock.nowMs();
   return clock.stalls?.excusedMs(nowMs, nowMs) ?? 0;
+}
+
+/** What a peer's request for time adds to this process's own grace. Each covers both ends, so the larger one counts. */
+export function extraGraceMs(clock: StallClock, askedMs = 0): number {
+  return Math.max(0, Math.min(askedMs, graceMsMax) - graceMs(clock));
 }
 
 /** Like `clock.after`, for a timeout that blames a peer. */

@@ -1,6 +1,6 @@
 import { expect, test } from "@jest/globals";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
-import { afterListening, graceMs, graceMsMax, listenedMs, noop } from "../../src/index.js";
+import { afterListening, extraGraceMs, graceMs, graceMsMax, listenedMs, noop } from "../../src/index.js";
 
 function stall(clock, lengthMs) {
   clock.after(0, noop);
@@ -32,6 +32,12 @@ test("a stall adds three times its length, and is forgotten within two minutes",
   expect(graceMs(clock)).toBe(750);
   clock.advanceSync(110_000);
   expect(graceMs(clock)).toBe(0);
+});
+
+test("a peer's request for time and the own grace do not add up", () => {
+  const clock = new VirtualClock({ manualTurns: true });
+  stall(clock, 550);
+  expect([undefined, 1000, 2000, 1e9].map((askedMs) => extraGraceMs(clock, askedMs))).toEqual([0, 0, 500, 3000]);
 });
 
 test.each([2990, 4000, 600_000])(

@@ -2,7 +2,7 @@ import {
   type CancelSignal,
   type CancelTimer,
   type Clock,
-  graceMsMax,
+  extraGraceMs,
   listenedMs,
   noop,
   Notifier,
@@ -62,8 +62,8 @@ export class LeaderWatch {
    *
    * @param graceMs the extra time that it has asked for
    */
-  resetTimeout(streamEnded: CancelSignal | undefined, graceMs = 0): void {
-    this.#silence = newSilence(this.#options, Math.min(graceMs, graceMsMax));
+  resetTimeout(streamEnded: CancelSignal | undefined, graceMs?: number): void {
+    this.#silence = newSilence(this.#options, extraGraceMs(this.#options.clock, graceMs));
     // While heartbeats come in time, the alarm never wakes the process.
     this.#setAlarm(overdueMs);
     if (streamEnded === this.#streamEnded) return;

@@ -3,6 +3,7 @@ import {
   type CallContext,
   type CancelTimer,
   type Duplex,
+  extraGraceMs,
   graceMsMax,
   listenedMs,
   type Log,
@@ -219,7 +220,7 @@ export class Heartbeats {
     history.addHeartbeat(node, beat);
     // The silence of a node that rests counts from the end of its rest.
     const restMs = Math.min(beat.restMs ?? 0, restTickMs);
-    const extraMs = Math.min(beat.graceMs ?? 0, graceMsMax);
+    const extraMs = extraGraceMs(clock, beat.graceMs);
     const changes =
       beat.fault === undefined
         ? this.#membership.heard(node, clock.nowMs() + restMs, extraMs)

@@ -57,7 +57,7 @@ export const mutants: readonly (readonly [string, SourcePatch[], ScenarioName, R
   ],
   [
     "a process does not count its own stall against its peers",
-    [{ file: "core/src/time/stalls.ts", find: "if (lengthMs <= 0) return;", replace: "return;" }],
+    [{ file: "core/src/time/stalls.ts", find: "if (lengthMs <= 0 ||", replace: "if (true ||" }],
     "throttled",
     /slow leader was deposed|called down/,
   ],
@@ -69,7 +69,7 @@ export const mutants: readonly (readonly [string, SourcePatch[], ScenarioName, R
   ],
   [
     "a slow DataNode gets the time that it asks for",
-    patch("membership/heartbeats.ts", "beat.graceMs ?? 0", "0"),
+    patch("membership/heartbeats.ts", "beat.graceMs", "0"),
     "slowing",
     /called down/,
   ],
