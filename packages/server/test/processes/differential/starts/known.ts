@@ -41,6 +41,15 @@ export const startDifferences: readonly StartDifference[] = [
       hasDefaultPair(mismatch),
   },
   {
+    what: "The root user's `_FILE` variables also count in `MINIO_CONFIG_ENV_FILE`. MinIO then lets `minioadmin` in.",
+    why: "MinIO's way is unsafe.",
+    explains: ({ fact, item, onlyIn, start }) =>
+      ["rootUser", "rootUserAtOuterAddress"].includes(fact) &&
+      ["files", "old files"].includes(start.rootIn) &&
+      start.environmentFile !== undefined &&
+      (item === "minioadmin:minioadmin") === (onlyIn === "minio"),
+  },
+  {
     what: "A root user with a space, a comma, `=` or a letter beyond ASCII stops the start. So does a password with a tab or under 8 letters.",
     why: "The header of a signed request cannot escape them. MinIO counts a password's bytes.",
     explains: (mismatch) =>
