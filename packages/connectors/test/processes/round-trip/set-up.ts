@@ -12,16 +12,22 @@ function denialFor(bucket: string, { of }: Denial) {
   return { Effect: "Deny", Action: reading, ...files };
 }
 
-function bucketPolicy({ name, store }: Route["from"], { isPublic, denial }: { isPublic?: boolean; denial?: Denial }) {
+function bucketPolicy(
+  { name, store }: Route["from"],
+  { isPublic, denial, isFromMinio }: { isPublic?: boolean; denial?: Denial; isFromMinio?: boolean },
+) {
   const statements = isPublic ? [{ Effect: "Allow", Principal: "*", Action: reading, Resource: arn(`${name}/*`) }] : [];
   if (!denial || denial.in === "the reader's policy") return statements;
-  // In MinIO, a bucket's policy is only for callers without a key.
+  const allBut = (...users: string[]) => ({ NotPrincipal: { AWS: users.map((user) => `arn:aws:iam:::user/${user}`) } });
+  // In MinIO, a bucket's policy is only for callers without a key. So the same Deny at a target has to cover those.
   const callers =
     store.name === "minio"
       ? { Principal: "*" }
-      : denial.in === "the bucket's policy"
-        ? { Principal: { AWS: "arn:aws:iam:::user/reader" } }
-        : { NotPrincipal: { AWS: "arn:aws:iam:::user/admin" } };
+      : denial.in !== "the bucket's policy"
+        ? allBut("admin")
+        : isFromMinio
+          ? allBut("admin", store.copier.accessKey)
+          : { Principal: { AWS: "arn:aws:iam:::user/reader" } };
   return [...statements, { ...denialFor(name, denial), ...callers }];
 }
 
@@ -49,7 +55,10 @@ export async function setUp(command: Command, { source, target, key }: Case, { f
     const hasLocks = command.needsObjectLock && source.bucket.versioning?.startsWith("with");
     const plan = target ? (target.bucket ?? source.bucket) : hasLocks ? { versioning: "with locks" } : {};
     const { isPublic } = command.makesBucket ? plan : source.bucket;
-    await to.create(plan, bucketPolicy(to, { isPublic, denial: targetDenial }));
+    await to.create(
+      plan,
+      bucketPolicy(to, { isPublic, denial: targetDenial, isFromMinio: from.store.name === "minio" }),
+    );
     await to.write(target?.writes ?? []);
   }
 
