@@ -418,6 +418,7 @@ export {
   fileOfPrefix,
   prefixCovers,
   s3BucketRules,
+  s3RuleId,
   storedBucketRules,
   storedPrefixes,
   storedS3BucketRules,

@@ -345,6 +345,7 @@ describe("S3's lifecycle configuration", () => {
     expect(Rules).toMatchObject([{ Filter: { Prefix: "logs/" } }]);
     const due = async () => (await fs.lifecycle.run(Bucket, { dryRun: true })).files;
     await put(Bucket, [{ ...Rules[0], Expiration: { Days: 90 } }]);
+    expect((await s3("HeadObject", { Bucket, Key: "logs" })).Expiration).toContain(`rule-id="${Rules[0].ID}"`);
     expect(await due()).toBe(0);
     await put(Bucket, [rule, ...Rules]);
     expect(await due()).toBe(2);

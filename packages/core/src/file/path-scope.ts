@@ -81,6 +81,12 @@ export function storedS3BucketRules<Rule extends BucketRule>(rules: readonly Rul
   });
 }
 
+/** The id under which S3 clients see one of the stored rules. */
+export function s3RuleId(rule: BucketRule, stored: readonly BucketRule[]): string {
+  const before = fileOfPrefix(rule.prefix ?? "") === undefined ? undefined : stored[stored.indexOf(rule) - 1];
+  return before && withNames([before, rule]).length === 1 ? before.id : rule.id;
+}
+
 function fileRuleId({ id }: BucketRule): string {
   return `${id}/file`;
 }

@@ -1,4 +1,5 @@
 import type { FileInfo } from "@quorumfs/client";
+import { s3RuleId } from "@quorumfs/core";
 import { type Checksum, type ContentFacts, factsOf } from "@quorumfs/platform";
 import { httpDateOf } from "../http/adapters/http-date.js";
 import type { AnswerHeaders } from "../http/answer.js";
@@ -35,11 +36,12 @@ export function objectHeaders(call: Call, file: FileInfo, facts: ContentFacts = 
 
 /** When a lifecycle rule will delete this current version, if one will. */
 export function expirationHeader({ context, bucket }: Call, file: FileInfo): AnswerHeaders | undefined {
-  const expiry = context.settings.peek(context.buckets.find(bucket)).lifecycle.current(file, file.modifiedAt.getTime());
+  const { lifecycle } = context.settings.peek(context.buckets.find(bucket));
+  const expiry = lifecycle.current(file, file.modifiedAt.getTime());
   if (!expiry) return undefined;
   // A rule id may contain any character, so escape those that a header cannot hold. The detour through a Buffer
   // replaces lone surrogates, on which `encodeURIComponent` would throw.
-  const id = expiry.rule.id.replace(/[^ !#-~]+/g, (unsafeText) =>
+  const id = s3RuleId(expiry.rule, lifecycle.rules).replace(/[^ !#-~]+/g, (unsafeText) =>
     encodeURIComponent(Buffer.from(unsafeText).toString()),
   );
   return { "x-amz-expiration": `expiry-date="${httpDateOf(expiry.atMs)}", rule-id="${id}"` };
