@@ -14,7 +14,7 @@ export interface AccountView {
   readonly serviceAccounts: readonly KeyView[];
   /** The login is a user with a password of its own, not an operator, a service account or a session. */
   readonly hasPassword: boolean;
-  /** False for a user who has only rules, and so may not create or delete service accounts. */
+  /** False for a user with rules of its own, which may not create or delete service accounts by default. */
   readonly managesAccounts: boolean;
 }
 

@@ -14,12 +14,12 @@ export function accountRoutes(random: Random): Routes {
       const views = keyViews(keys, [], context.clock.wallMs());
       const user = views.find(({ parent }) => parent === null);
       const accessKey = context.viewer().connection.login?.key?.accessKey;
-      const { rules = [], groups = [], policies = [] } = user ?? {};
+      const rules = user?.rules ?? [];
       const isOperator = isAllowedInCluster(rules, "operate");
       return {
         serviceAccounts: views.filter((key) => key !== user),
         hasPassword: user !== undefined && user.userName === accessKey && !isOperator,
-        managesAccounts: isOperator || rules.length === 0 || groups.length + policies.length > 0,
+        managesAccounts: isOperator || rules.length === 0,
       };
     },
     "POST /api/account/keys": async (context): Promise<KeySecret> => {

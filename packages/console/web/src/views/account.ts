@@ -47,27 +47,27 @@ function panels({ serviceAccounts, hasPassword, managesAccounts }: AccountView, 
   return h(
     "div",
     { class: "stack page" },
-    managesAccounts
-      ? panel(
-          { title: "Service accounts", actions: create },
-          itemList(
-            serviceAccounts.map((key) => accountItem(key, reload)),
-            "You have none yet. A service account is an access key for a program, with your rights or fewer.",
-          ),
-        )
-      : note("info", refusedText),
+    !managesAccounts && note("info", refusedText),
+    (managesAccounts || serviceAccounts.length > 0) &&
+      panel(
+        { title: "Service accounts", actions: managesAccounts && create },
+        itemList(
+          serviceAccounts.map((key) => accountItem(key, managesAccounts, reload)),
+          "You have none yet. A service account is an access key for a program, with your rights or fewer.",
+        ),
+      ),
     hasPassword &&
       panel(
         {
           title: "Password",
-          actions: button("Change password", () => changePassword(managesAccounts ? serviceAccounts : [])),
+          actions: button("Change password", () => changePassword(serviceAccounts, managesAccounts)),
         },
         h("p", { class: "muted" }, "It is also your secret key for S3 clients."),
       ),
   );
 }
 
-function accountItem(key: KeyView, reload: () => void): HTMLElement {
+function accountItem(key: KeyView, mayDelete: boolean, reload: () => void): HTMLElement {
   const { state, limit, expiresAtMs, lastUsedAtMs } = key;
   const [title, accessKey] = [key.label ?? key.userName, key.pairs[0]?.accessKey];
   const remove = async (doomed: string): Promise<void> => {
@@ -84,7 +84,7 @@ function accountItem(key: KeyView, reload: () => void): HTMLElement {
       lastUsedAtMs === null ? " · never used" : [" · used ", relativeTime(lastUsedAtMs)],
       state === "active" && expiresAtMs !== null && [" · expires ", relativeTime(expiresAtMs)],
     ],
-    accessKey && iconButton("trash", `Delete ${title}`, () => remove(accessKey)),
+    mayDelete && accessKey && iconButton("trash", `Delete ${title}`, () => remove(accessKey)),
   );
 }
 
@@ -108,9 +108,9 @@ async function createAccount(reload: () => void): Promise<void> {
   reload();
 }
 
-async function changePassword(accounts: readonly KeyView[]): Promise<void> {
+async function changePassword(accounts: readonly KeyView[], mayDelete: boolean): Promise<void> {
   const [current, password, repeated] = [signal(""), signal(""), signal("")];
-  const ending = accountsChoice(accounts);
+  const ending = accountsChoice(accounts, mayDelete);
   const input = { type: "password", autocomplete: "current-password", required: true };
   await formDialog({
     title: "Change your password",

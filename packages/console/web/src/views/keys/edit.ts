@@ -186,16 +186,24 @@ export function passwordField(label: string, value: Signal<string>, { isOptional
 }
 
 /** Lists a user's service accounts beside its new secret, and offers to delete them. */
-export function accountsChoice(accounts: readonly KeyView[]): {
+export function accountsChoice(
+  accounts: readonly KeyView[],
+  mayDelete = true,
+): {
   element(): HTMLElement | undefined;
   isChosen(): boolean;
 } {
   const chosen = signal<readonly "delete"[]>([]);
-  const names = accounts.map(({ label, userName }) => label ?? userName).join(", ");
+  // A revoked account has no secret.
+  const lasting = accounts.filter(({ pairs }) => pairs.length > 0);
+  const names = lasting.map(({ label, userName }) => label ?? userName).join(", ");
   const label = `These service accounts keep working after a new secret: ${names}`;
   const choices = [["delete", "Delete them, since the old secret may have leaked"]] as const;
   return {
-    element: () => (accounts.length > 0 ? checkboxes({ label, value: chosen, choices }) : undefined),
+    element: () => {
+      if (lasting.length === 0) return undefined;
+      return mayDelete ? checkboxes({ label, value: chosen, choices }) : h("p", {}, label);
+    },
     isChosen: () => chosen().length > 0,
   };
 }
@@ -228,6 +236,14 @@ export async function rotateKey(key: KeyView, all: Identities): Promise<void> {
     action: "Rotate",
     build: () => [
       h("p", {}, "The key gets a new access key and a new secret. Its name and its rules stay."),
+      key.pairs.length === 0 &&
+        !key.trust &&
+        !key.parent &&
+        h(
+          "p",
+          {},
+          "If it was a user with a password, this makes it a plain key. Delete it and create it again instead.",
+        ),
       selectField({
         label: "The old secret stops working",
         value: graceMs,
