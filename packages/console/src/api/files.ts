@@ -205,6 +205,8 @@ export interface MetadataRequest {
   readonly version: number;
   readonly metadata?: readonly Pair[];
   readonly tags?: readonly Pair[];
+  /** New metadata makes a new version even if that removes an older null version. */
+  readonly acceptsLoss?: boolean;
 }
 
 export interface Pair {

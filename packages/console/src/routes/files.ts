@@ -5,7 +5,7 @@ import { Fields } from "@quorumfs/service/http";
 import type { Explanation, FileEntry, FilePage, FileStat, Pair, VersionPage, VersionView } from "../api/index.js";
 import { folderEntries } from "../files/listing.js";
 import { metadataOf, withMetadata } from "../files/metadata.js";
-import { isVersioningSuspended } from "../files/null-versions.js";
+import { risksOlderVersion } from "../files/null-versions.js";
 import { previewTypeOf } from "../files/preview.js";
 import { explanationView } from "../views/explanation-view.js";
 import { fileView, lockView, voteView } from "../views/file-view.js";
@@ -98,7 +98,7 @@ async function listVersions({ client, query, signal }: RequestContext): Promise<
 
 async function changeMetadata(context: RequestContext): Promise<void> {
   const { query, response, signal } = context;
-  const fields = await readFields(context, ["version", "metadata", "tags"]);
+  const fields = await readFields(context, ["version", "metadata", "tags", "acceptsLoss"]);
   const ifVersion = required(fields.whole("version", Number.MAX_SAFE_INTEGER), "version");
   const client = await context.client();
   const { file } = await client.stat(fileNameOf(context), { signal });
@@ -115,9 +115,9 @@ async function changeMetadata(context: RequestContext): Promise<void> {
   const changesOnlyTags = Object.keys({ ...file.attributes, ...attributes }).every(
     (name) => name === s3TagsAttribute || attributes[name] === file.attributes[name],
   );
-  // As in S3, new metadata makes a new version, and new tags do not. But while versioning is suspended, a new version
-  // would remove the file's null version.
-  const inPlace = changesOnlyTags || (await isVersioningSuspended(client, file.bucket, signal));
+  // As in S3, new metadata makes a new version, and new tags do not. A change in place needs more rights, so metadata
+  // gets one only to save an older null version.
+  const inPlace = changesOnlyTags || (!fields.flag("acceptsLoss") && (await risksOlderVersion(client, file, signal)));
   await client.setAttributes(file.name, attributes, { ifVersion, inPlace, signal });
   response.statusCode = 204;
 }

@@ -152,7 +152,8 @@ describeWith("mc")("on things that mc and the command line have set", () => {
       }
     }
     expect(counts).toMatchObject({ "buckets/odd": 17, "buckets/site": 16, keys: 4, "keys/policies": 6 });
-    expect(changes).toEqual([]);
+    // This request is a POST, but only reads.
+    expect(changes.filter((url) => !url.endsWith("/null-versions"))).toEqual([]);
     expect(await stored()).toEqual(before);
   });
 
@@ -342,6 +343,10 @@ describeWith("mc")("on things that mc and the command line have set", () => {
     await decline();
     await open("files/paused/a");
     await see("version without an id");
+    await button("Edit metadata and tags").click();
+    await see("Versioning is suspended, so saving changes this version itself. Its old metadata is not kept.");
+    await button("Cancel").click();
+    await page.waitForFunction(() => !document.querySelector("dialog"));
     await page.getByRole("button", { name: /^Restore version \d/ }).dispatchEvent("click");
     await press("Restore");
     await decline();

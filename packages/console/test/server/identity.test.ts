@@ -572,6 +572,43 @@ test("a user with a rule for a folder changes its password, and gets no other ri
   expect((await (await withKey(program))("POST /api/account/password", ofProgram)).status).toBe(403);
 });
 
+test("a user with a rule and a policy is not offered service accounts, which the cluster refuses", async () => {
+  const rules = [{ rights: ["read"], bucket: "home", prefix: "rita" }];
+  const rita = await newUser("rita", { rules, policies: ["readonly"] });
+  expect((await rita("GET /api/account")).json.managesAccounts).toBe(false);
+  expect((await rita("POST /api/account/keys", { label: "job" })).status).toBe(403);
+});
+
+test("while versioning is suspended, a user who may not read versions edits metadata, and loses none unasked", async () => {
+  const { admin } = cluster;
+  await admin.buckets.create("paused");
+  for (const path of ["plain", "replaced", "deleted"]) await admin.put(`paused/${path}`, "old");
+  await admin.buckets.setSettings("paused", { versioning: "enabled" });
+  await admin.put("paused/replaced", "newer");
+  await admin.delete("paused/deleted");
+  await admin.buckets.setSettings("paused", { versioning: "suspended" });
+  const Action = ["s3:GetObject", "s3:PutObject", "s3:ListBucket"];
+  await admin.access.setPolicy("basic", policyOf({ Effect: "Allow", Action, Resource: "arn:aws:s3:::paused*" }));
+  const { accessKey, secretKey } = await admin.keys.create("basic", { allow: [], policies: ["basic"] });
+  const user = await withKey({ accessKey, secretKey });
+  const stat = (path: string) => user(`GET /api/files/stat?bucket=paused&path=${path}`);
+  await waitUntil("the DataNode knows the key", async () => (await stat("plain")).status === 200);
+
+  const paths = ["new", "plain", "replaced", "deleted"];
+  const { json } = await user("POST /api/files/null-versions", { bucket: "paused", paths });
+  expect(json.versions).toMatchObject([{ path: "plain", isLatest: true }]);
+  expect(json.failures.map(({ path }) => path).sort()).toEqual(["deleted", "replaced"]);
+
+  const edit = async (path: string, acceptsLoss = false) => {
+    const { version } = (await admin.stat(`paused/${path}`)).file;
+    const body = { version, metadata: [{ name: "owner", value: "anna" }], acceptsLoss };
+    return (await user(`POST /api/files/metadata?bucket=paused&path=${path}`, body)).status;
+  };
+  expect([await edit("plain"), await edit("replaced")]).toEqual([204, 403]);
+  expect((await admin.stat("paused/replaced", { versionId: "null" })).file.size).toBe(3);
+  expect(await edit("replaced", true)).toBe(204);
+});
+
 test("a user that changes its password can end its service accounts with that", async () => {
   const ines = await newUser("ines", { policies: ["readonly"] });
   await ines("POST /api/account/keys", { label: "made by a thief" });

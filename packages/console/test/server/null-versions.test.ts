@@ -47,6 +47,14 @@ test("an edit of metadata loses no version", async () => {
   expect(Buffer.from((await fs.get("files/replaced", { versionId: "null" })).content).toString()).toBe("old");
 });
 
+test("an edit of metadata keeps that of a numbered version if no null version is at risk", async () => {
+  const { version, versionId } = (await fs.stat("files/versioned")).file;
+  const metadata = [{ name: "owner", value: "anna" }];
+  expect((await post("metadata?bucket=files&path=versioned", { version, metadata })).status).toBe(204);
+  expect((await fs.stat("files/versioned", { versionId })).file.attributes.owner).toBeUndefined();
+  await fs.delete("files/versioned");
+});
+
 test("a delete leaves only a marker as the null version, so nothing is at risk afterwards", async () => {
   await fs.delete("files/replaced");
   const { versions, failures } = await atRisk();

@@ -10,6 +10,7 @@ import { h } from "../../ui/h.js";
 import { panel } from "../../ui/panel.js";
 import { rowEditor } from "../../ui/row-editor.js";
 import { displayName } from "../../ui/display-name.js";
+import { acceptsVersionLoss } from "./version-loss.js";
 
 export function metadataPanel(stat: FileStat, onChanged: () => void): HTMLElement {
   const edit = button("Edit", () => editMetadata(stat, onChanged), {
@@ -35,13 +36,30 @@ async function editMetadata(stat: FileStat, onChanged: () => void): Promise<void
   const name = { bucket: stat.bucket, path: stat.file.path };
   const metadata = pairEditor({ label: "Metadata", noun: "field", example: "content-type" }, stat.metadata);
   const tags = pairEditor({ label: "Tags", noun: "tag", example: "project" }, stat.tags);
+  const change = { bucket: name.bucket, paths: [name.path] };
+  const isInPlace = signal(false);
+  if (stat.versionId)
+    api.nullVersions(change).then(
+      ({ versions }) => isInPlace(versions.some(({ isLatest }) => !isLatest)),
+      () => undefined,
+    );
+  const inPlaceText = "Versioning is suspended, so saving changes this version itself. Its old metadata is not kept.";
   await editDialog({
     title: "Metadata and tags",
     isWide: true,
-    build: () => [metadata.element(), tags.element()],
+    build: () => [metadata.element(), tags.element(), h("p", { hidden: () => !isInPlace() }, inPlaceText)],
     values: () => ({ metadata: metadata.pairs(), tags: tags.pairs() }),
     revision: stat.revision,
-    save: (changes, revision) => api.changeMetadata(name, { version: stat.file.version, ...changes }, revision),
+    save: (changes, revision) => {
+      const send = (acceptsLoss: boolean) =>
+        api.changeMetadata(name, { version: stat.file.version, ...changes, acceptsLoss }, revision);
+      return send(false).catch(async (error: unknown) => {
+        // A user who may not change a version in place may still write a new one.
+        const mayRetry = error instanceof RequestError && error.status === 403 && changes.metadata;
+        if (!mayRetry || !(await acceptsVersionLoss({ ...change, sparesCurrent: true }))) throw error;
+        return send(true);
+      });
+    },
     reload: async () => {
       // A failure here must not pass for that of the change.
       const now = await api
