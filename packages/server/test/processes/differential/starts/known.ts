@@ -147,6 +147,16 @@ export const startDifferences: readonly StartDifference[] = [
         !minio.facts.consoleAt.includes(new URL(item).origin)),
   },
   {
+    what: "`localhost` means loopback even if /etc/hosts lacks it. MinIO then listens on all addresses.",
+    why: "MinIO's way is unsafe.",
+    isHarmless: true,
+    explains: ({ fact, onlyIn, start }) =>
+      onlyIn === "minio" &&
+      start.machine === "without localhost" &&
+      hostIn({ s3At: start.address, rootUserAtOuterAddress: start.address, consoleAt: start.consoleAddress }[fact]) ===
+        "localhost",
+  },
+  {
     what: "A port without certificates also speaks HTTPS, and one with certificates speaks HTTP to its own machine.",
     why: "The cluster has certificates of its own, and local health checks need none.",
     isHarmless: true,
