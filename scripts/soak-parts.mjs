@@ -37,7 +37,7 @@ export const soakParts = {
 /** The test files that run only in the soak suite, or do more there. */
 export function soakFiles() {
   const own = filesWith(".", ["*.soak.test.ts", "bench/test/*.test.ts"]);
-  const varied = filesWith("test-support/suite|playSeeds|test-support/fuzz", ["*.test.ts"]);
+  const varied = filesWith("test-support/suite|playSeeds|searchOf|test-support/fuzz", ["*.test.ts"]);
   return [...new Set([...own, ...varied])];
 }
 
