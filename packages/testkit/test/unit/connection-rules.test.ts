@@ -65,7 +65,8 @@ const rules: readonly Rule[] = [
     async holds(bed) {
       bed.isCut = true;
       const first = bed.connection.session();
-      await bed.clock.advance(3000);
+      // No real time passes, so the server cannot accept it.
+      bed.clock.advanceSync(3000);
       return !first.takesStreams;
     },
   },
@@ -75,7 +76,7 @@ const rules: readonly Rule[] = [
     async holds(bed) {
       bed.isCut = true;
       bed.connection.session();
-      await bed.clock.advance(3000);
+      await bed.clock.advance(10_000);
       return bed.connection.session().takesStreams;
     },
   },
@@ -122,7 +123,7 @@ const rules: readonly Rule[] = [
   },
   {
     name: "a process does not blame its peer for its own stall",
-    without: [{ file: keepAliveFile, find: "wait(leftMs - tickMs)", replace: "wait(0)" }],
+    without: [{ file: "core/src/time/stalls.ts", find: "if (leftMs > 1)", replace: "if (clock.nowMs() < dueMs)" }],
     async holds({ clock, openAndForget }) {
       const { stream } = await openAndForget();
       await clock.advance(10_000);
