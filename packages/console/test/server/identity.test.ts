@@ -620,13 +620,13 @@ test("a user that changes its password can end its service accounts with that", 
 });
 
 test("during a rotation's grace period, the old secret gets no new password and no service account", async () => {
-  const rita = await newUser("rita", { policies: ["readonly"] });
-  const { accessKey } = await cluster.admin.keys.rotate("rita");
-  const change = { current: "rita's password", password: "here to stay" };
-  expect((await rita("POST /api/account/password", change)).status).toBe(403);
-  expect((await rita("POST /api/account/keys", { label: "here to stay" })).status).toBe(403);
-  const { pairs } = (await cluster.admin.keys.list()).find(({ name }) => name === "rita");
-  expect(pairs.map((pair) => pair.accessKey)).toEqual([accessKey, "rita"]);
+  const rolf = await newUser("rolf", { policies: ["readonly"] });
+  const { accessKey } = await cluster.admin.keys.rotate("rolf");
+  const change = { current: "rolf's password", password: "here to stay" };
+  expect((await rolf("POST /api/account/password", change)).status).toBe(403);
+  expect((await rolf("POST /api/account/keys", { label: "here to stay" })).status).toBe(403);
+  const { pairs } = (await cluster.admin.keys.list()).find(({ name }) => name === "rolf");
+  expect(pairs.map((pair) => pair.accessKey)).toEqual([accessKey, "rolf"]);
 });
 
 test("nobody gains rights through service accounts or groups", async () => {
