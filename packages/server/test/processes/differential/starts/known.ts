@@ -115,11 +115,11 @@ export const startDifferences: readonly StartDifference[] = [
     explains: ({ fact, item, onlyIn }) => fact === "buckets" && onlyIn === "minio" && /[A-Z_]/.test(item),
   },
   {
-    what: "Certificates in the folder `certs` of `--config-dir` turn HTTPS on. MinIO 2025-01-20 ignores them.",
+    what: "With `--config-dir`, certificates in its folder `certs` or in the home turn HTTPS on. MinIO 2025-01-20 may ignore them.",
     why: "An operator who has put them there expects HTTPS.",
     explains: ({ fact, start, minio }) =>
       ["givenCertificate", "rootUserAtOuterAddress", "redirectsTo", "consoleAt"].includes(fact) &&
-      start.certificates === "--config-dir" &&
+      (start.certificates === "--config-dir" || start.flags?.includes("--config-dir")) &&
       minio.facts.givenCertificate?.length === 0,
   },
   {
