@@ -4,7 +4,7 @@ import { testIf } from "@quorumfs/test-support/needs";
 import { whyNoNamespaces } from "../../src/nemesis/network/adapters/isolate.js";
 import { passedIn, seed } from "../nemesis/program.js";
 
-const programs = ["faketime", "haproxy", "jq", "openssl"];
+const programs = ["haproxy", "jq", "openssl"];
 const canRun = whyNoNamespaces() === undefined && programs.every(isInstalled);
 
 testIf(canRun, `network namespaces, nftables, ${programs.join(", ")}`)(

@@ -1,6 +1,6 @@
 /** `npm run nemesis -- fleet`. */
 import { invalidArgument, requireWholeNumber } from "@quorumfs/core";
-import { installedVersion, systemRandom, usableCores } from "@quorumfs/platform";
+import { installedVersion, systemRandom } from "@quorumfs/platform";
 import { runBinary } from "@quorumfs/service/process";
 import { startIsolated } from "../network/adapters/isolate.js";
 import { parseList, settings as faultSettings } from "../options.js";
@@ -9,17 +9,9 @@ import type { FleetConfig } from "./run.js";
 
 const names = faults.map(({ name }) => name);
 
-/** With less, thirteen servers miss their own heartbeats as soon as several of them have work. */
-const coresNeeded = 4;
-
 const settings = {
   faults: { type: "string", default: names.join(","), describe: "Each occurs once, in the order above" },
   seed: { ...faultSettings.seed, describe: "Seed for the load, and the machines that the faults strike" },
-  slowdown: {
-    type: "number",
-    default: Math.ceil(coresNeeded / usableCores()),
-    describe: "Run all clocks so many times slower, so that the machines get more work done in each of their seconds",
-  },
 } as const;
 
 export function runFleetCommand(): Promise<void> {
@@ -29,7 +21,7 @@ export function runFleetCommand(): Promise<void> {
       "Runs quorumfs-server with default settings on twelve machines in three racks, in network namespaces,",
       "behind HAProxy with the manual's settings, and under load from the AWS SDK. No file may be lost, the",
       "history must be linearizable, and no request for a file with a quorum may fail. It needs root,",
-      "iproute2, nftables, haproxy, jq, openssl and faketime, and leaves this host's network alone.",
+      "iproute2, nftables, haproxy, jq and openssl, and leaves this host's network alone.",
       "",
       "Faults:",
       ...faults.map(({ name, summary }) => `${name}: ${summary}`),
@@ -48,7 +40,6 @@ export function runFleetCommand(): Promise<void> {
       return {
         faults: chosen,
         seed: requireWholeNumber("--seed", seed, { min: 0, max: 2 ** 32 - 1 }),
-        slowdown: requireWholeNumber("--slowdown", values.slowdown, { min: 1, max: 16 }),
       };
     },
     start: async (config) => startIsolated(new URL("adapters/first-process.js", import.meta.url), config),

@@ -23,7 +23,6 @@ import { copiesBucket, coldFiles, files, Load } from "./load.js";
 export interface FleetConfig {
   readonly faults: readonly string[];
   readonly seed: number;
-  readonly slowdown: number;
 }
 
 interface RunOptions {

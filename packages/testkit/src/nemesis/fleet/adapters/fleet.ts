@@ -13,7 +13,6 @@ import { commandScript } from "@quorumfs/platform";
 import { writeSecret } from "../../adapters/node-files.js";
 import { expectThat } from "../../daily/expect.js";
 import type { S3Target } from "../../load/messages.js";
-import { clockEnvironment } from "../../network/adapters/isolate.js";
 import { appKey, Host, Lan, nameOf, ownAddress, run } from "../../network/adapters/lan.js";
 
 const zones = ["a", "b", "c"];
@@ -55,8 +54,7 @@ export class Fleet {
     );
     const newcomer = hostOf(numbers.length + 1, ["--zone", "a", "--host", nameOf(numbers.length + 1)]);
     const { hosts } = await Lan.connect(directory, [...racks.flat(), newcomer]);
-    // All others join at the first machine. With a twelfth of two cores, it answers so late that they ask again and again.
-    await Promise.all(racks.flat().map((host, index) => host.powerOn({ yields: index > 0 })));
+    await Promise.all(racks.flat().map((host) => host.powerOn()));
     const fleet = new Fleet({ racks, newcomer, balancer: await startBalancer(directory, hosts), directory });
     await fleet.type(`quorumfs login ${nameOf(1)} --secret-file secret --timeout 2m`);
     return fleet;
@@ -82,7 +80,7 @@ export class Fleet {
   async type(script: string, onRestart: (host: Host) => void = noop): Promise<string> {
     const shell = spawn("bash", ["-ec", `exec 2>&1${shellFunctions}\n${script}`], {
       cwd: this.#directory,
-      env: { PATH: process.env["PATH"], HOME: this.#directory, cli: commandScript("quorumfs"), ...clockEnvironment() },
+      env: { PATH: process.env["PATH"], HOME: this.#directory, cli: commandScript("quorumfs") },
       stdio: ["ignore", "pipe", "ignore", "pipe"],
       timeout: hangMs,
     });

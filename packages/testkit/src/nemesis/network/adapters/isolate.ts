@@ -24,14 +24,6 @@ export function whyNoNamespaces(): string | undefined {
 
 interface Seeded {
   readonly seed: number;
-  /** All clocks in the namespaces run so many times slower, which makes the processors that much faster. Default: 1. */
-  readonly slowdown?: number;
-}
-
-/** What a process in the namespaces needs in its environment, to have the same time as the others. */
-export function clockEnvironment(): NodeJS.ProcessEnv {
-  const { LD_PRELOAD, FAKETIME, FAKETIME_SHARED } = process.env;
-  return { LD_PRELOAD, FAKETIME, FAKETIME_SHARED };
 }
 
 /** @param script calls {@link playIsolated} */
@@ -74,10 +66,7 @@ async function runIsolated(script: URL, config: Seeded): Promise<void> {
   try {
     const workspace = await machine.workspace();
     const args = [...namespaces, process.execPath, fileURLToPath(script), workspace.path, JSON.stringify(config)];
-    const { slowdown = 1 } = config;
-    const slowed = ["-m", "-f", `+0 x${1 / slowdown}`, "unshare", ...args];
-    const [program, all] = slowdown === 1 ? ["unshare", args] : ["faketime", slowed];
-    const child = spawn(program, all, { env, stdio: ["pipe", "inherit", "inherit"] });
+    const child = spawn("unshare", args, { env, stdio: ["pipe", "inherit", "inherit"] });
     await once(child, "exit");
     await workspace.close(child.exitCode !== 0);
     if (child.exitCode === 0) return;

@@ -4,7 +4,7 @@
  */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { appendFileSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { S3 } from "@aws-sdk/client-s3";
 import { assert, QuorumError } from "@quorumfs/core";
@@ -13,7 +13,6 @@ import { writeSecret } from "../../adapters/node-files.js";
 import { signalTree } from "../../adapters/process-tree.js";
 import { expectThat, failureText } from "../../daily/expect.js";
 import type { NetworkConfig } from "../run.js";
-import { clockEnvironment } from "./isolate.js";
 
 export const bucket = "app";
 /** That of this process. */
@@ -82,11 +81,8 @@ export class Host {
     await this.shell(`ip link set lo up; ip address add ${this.address}/24 dev eth0; ip link set eth0 up`);
   }
 
-  /**
-   * Resolves when its server says that it is ready.
-   * @param options.yields until then, it leaves most of the processors to the other machines
-   */
-  async powerOn({ yields = false } = {}): Promise<void> {
+  /** Resolves when its server says that it is ready. */
+  async powerOn(): Promise<void> {
     await run("ip", ["link", "set", this.name, "up"]);
     const settings = {
       QUORUMFS_ACCESS_KEY: appKey.accessKey,
@@ -106,9 +102,7 @@ export class Host {
       server.once("exit", () => settle(false));
       setTimeout(() => settle(false), hangMs).unref();
     });
-    if (yields) await setNice(server, 8);
     expectThat(await isReady, `${this.name} has not become ready`);
-    if (yields) await setNice(server, 0);
   }
 
   /** The cable goes first, since a machine without power closes no connection. */
@@ -153,7 +147,7 @@ export class Host {
 
   get #environment(): NodeJS.ProcessEnv {
     const { PATH, NODE_OPTIONS, NODE_COMPILE_CACHE } = process.env;
-    return { HOME: this.#home, PATH, NODE_OPTIONS, NODE_COMPILE_CACHE, ...clockEnvironment() };
+    return { HOME: this.#home, PATH, NODE_OPTIONS, NODE_COMPILE_CACHE };
   }
 }
 
@@ -212,12 +206,6 @@ export class Lan {
     const lines = ["127.0.0.1 localhost", ...this.hosts.map(({ address, name }) => `${address} ${name}`)];
     writeFileSync(this.#hostsFile, `${lines.join("\n")}\n`);
   }
-}
-
-/** Linux goes by the session's value if it has autogroups, and otherwise by that of each thread. */
-async function setNice({ pid }: ReturnType<typeof spawn>, nice: number): Promise<void> {
-  if (existsSync(`/proc/${pid}/autogroup`)) writeFileSync(`/proc/${pid}/autogroup`, `${nice}`);
-  await run("renice", [`${nice}`, "-g", `${pid}`]);
 }
 
 async function verdictAt(url: string): Promise<string> {
