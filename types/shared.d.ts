@@ -553,6 +553,8 @@ declare class Pace {
 /** The recent stalls of one thread. Its clock reports each timer. */
 declare class Stalls {
   #private;
+  /** @param coresOf the process's quota of the processor; called at the first stall */
+  constructor(coresOf?: () => number);
   noteTimer(dueMs: number, nowMs: number): void;
   /** How much of the time from `sinceMs` to `nowMs` is left out, including the extra time for the next answer. */
   excusedMs(sinceMs: number, nowMs: number): number;

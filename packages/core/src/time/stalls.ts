@@ -21,13 +21,22 @@ const stepMs = 1000;
 
 /** The recent stalls of one thread. Its clock reports each timer. */
 export class Stalls {
+  readonly #coresOf: () => number;
+  #halfLifeMs: number | undefined;
   #worst = { lengthMs: 0, endedAtMs: 0 };
   /** The parts of long stalls that do not count at all, oldest first. */
   readonly #pauses: { readonly fromMs: number; toMs: number }[] = [];
 
+  /** @param coresOf the process's quota of the processor; called at the first stall */
+  constructor(coresOf: () => number = () => 1) {
+    this.#coresOf = coresOf;
+  }
+
   noteTimer(dueMs: number, nowMs: number): void {
     const lengthMs = Math.min(nowMs - dueMs - ordinaryMs, stallMsMax);
     if (lengthMs <= 0 || Number.isNaN(lengthMs)) return;
+    // With a tenth of a core, the collections that cause the longest stalls are ten times as far apart.
+    this.#halfLifeMs ??= halfLifeMs / Math.min(1, this.#coresOf());
     if (lengthMs > this.#worstMs(nowMs)) this.#worst = { lengthMs, endedAtMs: nowMs };
     if (lengthMs < stallMsMax) return;
     const [fromMs, last] = [dueMs + stallMsMax, this.#pauses.at(-1)];
@@ -44,7 +53,7 @@ export class Stalls {
 
   #worstMs(nowMs: number): number {
     const { lengthMs, endedAtMs } = this.#worst;
-    return lengthMs * 2 ** ((endedAtMs - nowMs) / halfLifeMs);
+    return lengthMs * 2 ** ((endedAtMs - nowMs) / (this.#halfLifeMs ?? halfLifeMs));
   }
 }
 

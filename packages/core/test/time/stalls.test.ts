@@ -1,6 +1,6 @@
 import { expect, test } from "@jest/globals";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
-import { afterListening, extraGraceMs, graceMs, graceMsMax, listenedMs, noop } from "../../src/index.js";
+import { afterListening, extraGraceMs, graceMs, graceMsMax, listenedMs, noop, Stalls } from "../../src/index.js";
 
 function stall(clock, lengthMs) {
   clock.after(0, noop);
@@ -38,6 +38,15 @@ test("a peer's request for time and the own grace do not add up", () => {
   const clock = new VirtualClock({ manualTurns: true });
   stall(clock, 550);
   expect([undefined, 1000, 2000, 1e9].map((askedMs) => extraGraceMs(clock, askedMs))).toEqual([0, 0, 500, 3000]);
+});
+
+test.each([
+  [8, 10_000],
+  [0.25, 40_000],
+])("with %d cores, the grace halves in %d ms", (cores, halfLifeMs) => {
+  const stalls = new Stalls(() => cores);
+  stalls.noteTimer(-550, 0);
+  expect(stalls.excusedMs(halfLifeMs, halfLifeMs)).toBe(750);
 });
 
 test.each([2990, 4000, 600_000])(

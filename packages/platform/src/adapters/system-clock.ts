@@ -1,6 +1,7 @@
 import { type Clock, Pace, Stalls } from "@quorumfs/core";
+import { processorShare } from "./system-limits.js";
 
-const stalls = new Stalls();
+const stalls = new Stalls(processorShare);
 
 /** The system clock. Its timers do not keep the process alive. */
 export function systemClock(): Clock {
