@@ -7,6 +7,7 @@ import { slowing, throttled } from "./overload-scenarios.js";
 import {
   backup,
   blackout,
+  congested,
   crash,
   fence,
   founder,
@@ -16,7 +17,6 @@ import {
   retry,
   sleeper,
   split,
-  starved,
 } from "./scripted-scenarios.js";
 
 const scenarios = {
@@ -33,7 +33,7 @@ const scenarios = {
   retry,
   sleeper,
   split,
-  starved,
+  congested,
   throttled,
   slowing,
   sickHost,

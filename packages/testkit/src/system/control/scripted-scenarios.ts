@@ -76,7 +76,7 @@ export async function outsider(bed: ControlBed): Promise<void> {
 }
 
 /** Whichever SuperNode leads has a congested link. Its timers are on time, so it asks for no grace. */
-export async function starved(bed: ControlBed): Promise<void> {
+export async function congested(bed: ControlBed): Promise<void> {
   await bed.startThree();
   for (let round = 0; round < 10; round += 1) {
     bed.cut([await bed.leader()]);

@@ -52,7 +52,7 @@ export const mutants: readonly (readonly [string, SourcePatch[], ScenarioName, R
   [
     "elections back off",
     patch("group/election-back-off.ts", "timeoutMs * 2 **", "timeoutMs * 1 **"),
-    "starved",
+    "congested",
     /did not back off/,
   ],
   [
