@@ -31,7 +31,7 @@ export const alerts: readonly Alert[] = [
     summary: "DataNode {{ $labels.node }} does not answer",
     description: "Prometheus cannot reach {{ $labels.instance }} in zone {{ $labels.zone }}.",
     meaning:
-      "The process or its machine is down or hangs, Prometheus cannot reach it, or it refuses [the key of Prometheus](SECURITY.md#metrics). With N=3, some files become unavailable if a second node fails.",
+      "The DataNode or its machine is down or hangs, or Prometheus cannot reach it. The DataNode may also be refusing [the key of Prometheus](SECURITY.md#metrics). With N=3, some files become unavailable if a second node fails.",
     todo: "Check `quorumfs node list`. Start the service, which catches up by itself, or [replace the disk](RECOVERY.md#a-disk-or-a-machine-is-lost). After `dead-after`, other nodes take over its files.",
   },
   {
@@ -42,7 +42,7 @@ export const alerts: readonly Alert[] = [
     summary: "A disk of DataNode {{ $labels.node }} hangs or fails",
     description: "Its writes do not complete, so the node counts as down.",
     meaning:
-      "A DataNode's disk hangs or fails, and clients avoid the node. If it has the only copy, writes fail. A disk that blocks the whole process raises [NodeDown](#quorumfsnodedown) instead.",
+      "A DataNode's disk hangs or fails, and clients avoid the node. If the node has the only copy of your files, writes fail. A disk that blocks the whole process raises [NodeDown](#quorumfsnodedown) instead.",
     todo: "`quorumfs status` names the directory. Check the kernel's log, the storage behind it, and whether a backup has left it frozen. The node returns once the disk works, or is replaced after `dead-after`.",
   },
   {
@@ -54,7 +54,7 @@ export const alerts: readonly Alert[] = [
     description: "Prometheus gets no metrics from a SuperNode.",
     meaning:
       "Files are still served, but [new connections and changes to the cluster fail](NODES.md#supernodes). No partition moves, and nodes that fail are not replaced.",
-    todo: "Start the service, or [rebuild its store](RECOVERY.md#the-supernodes-store-is-lost) if that is lost. If it is running, check that Prometheus can reach `console-port`.",
+    todo: "Start the service, or [rebuild its store](RECOVERY.md#the-supernodes-store-is-lost) if the store is lost. If the service is running, check that Prometheus can reach `console-port`.",
   },
   {
     name: "NoLeader",
@@ -63,8 +63,8 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "1m",
     summary: "No SuperNode leads",
     description: "SuperNodes are running, but none has a majority behind it.",
-    meaning: "The same as [SuperNodeAbsent](#quorumfssupernodeabsent).",
-    todo: "Start the SuperNodes that are down, and check the network between them. If they are lost for good, [reseed a survivor](RECOVERY.md#most-supernodes-are-lost). If the cluster works, Prometheus does not know all SuperNodes.",
+    meaning: "No SuperNode is the leader. The effects are the same as for [SuperNodeAbsent](#quorumfssupernodeabsent).",
+    todo: "Start the SuperNodes that are down, and check the network between them. If they are lost for good, [reseed a survivor](RECOVERY.md#most-supernodes-are-lost). If the cluster works normally, Prometheus is not scraping the leader; make it scrape all SuperNodes.",
   },
   {
     name: "SuperNodeOutdated",
@@ -73,7 +73,7 @@ export const alerts: readonly Alert[] = [
     summary: "The SuperNode's store is an old copy",
     description: "A DataNode knows of changes that the SuperNode lacks.",
     meaning:
-      "The SuperNode's store is an old copy, probably from a disk image. Files are still served, but it admits no node, and changes and deletes nothing.",
+      "The SuperNode's store is an old copy, probably from a disk image. Files are still served, but the SuperNode admits no new node, and does not change or delete anything.",
     todo: "Start all DataNodes, and run [`quorumfs supernode reseed`](RECOVERY.md#supernodes-were-restored).",
   },
   {
@@ -83,8 +83,9 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "5m",
     summary: "{{ $value }} SuperNodes are down",
     description: "They do not answer the leader.",
-    meaning: "Everything works, but the next failure may leave the others without a majority.",
-    todo: "Find them with `quorumfs supernode list`. Start them, or [replace them](NODES.md#replace-a-supernode).",
+    meaning:
+      "At least one SuperNode is down. Everything works, but after another failure the SuperNodes may lack a majority.",
+    todo: "Find the SuperNodes that are down with `quorumfs supernode list`. Start them, or [replace them](NODES.md#replace-a-supernode).",
   },
   {
     name: "CannotWrite",
@@ -94,8 +95,8 @@ export const alerts: readonly Alert[] = [
     summary: "{{ $value }} partitions cannot be written",
     description: "Fewer of their DataNodes are up than the W of some bucket.",
     meaning:
-      "Some partitions have fewer live replicas than a bucket's W, so writes there fail with `quorum_unavailable` until enough are back. No data is lost.",
-    todo: "Start the nodes that `quorumfs node list` shows down. Empty no data directory now: it may hold data that the others lack.",
+      "Some partitions have fewer live replicas than a bucket's write quorum. Writes to these partitions fail with `quorum_unavailable` until enough replicas are back. No data is lost.",
+    todo: "Start the nodes that `quorumfs node list` shows down. Do not empty any data directory now, because it may hold data that the other nodes lack.",
   },
   {
     name: "CannotRead",
@@ -106,7 +107,7 @@ export const alerts: readonly Alert[] = [
     description: "Fewer of their DataNodes are up than the R of some bucket, or than its erasure coding needs.",
     meaning:
       "The same as [CannotWrite](#quorumfscannotwrite), for reads. If an older version is good enough, `--consistency relaxed` still works while one replica is up.",
-    todo: "The same as for writes.",
+    todo: "Follow the steps for [CannotWrite](#quorumfscannotwrite).",
   },
   {
     name: "UnderReplicated",
@@ -116,7 +117,7 @@ export const alerts: readonly Alert[] = [
     summary: "{{ $value }} partitions have been missing a replica for 20 minutes",
     description: "One of their DataNodes is down or lost, and no other one has taken over.",
     meaning: "A node is down or lost, so some files have one copy less than they should.",
-    todo: "Find the nodes with `quorumfs node list` and the files with `quorumfs state --under-replicated`. Bring the node back, or add one if none is left to take over.",
+    todo: "Find the nodes with `quorumfs node list` and the files with `quorumfs state --under-replicated`. Bring the node back. If no other node can take over its files, add a node.",
   },
   {
     name: "NamedKeyMissing",
@@ -125,7 +126,8 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "2m",
     summary: "A gateway lacks a named key",
     description: "Objects need a key that a running gateway does not hold.",
-    meaning: "A gateway cannot read the objects under that key, and may refuse encrypted writes.",
+    meaning:
+      "A gateway lacks a named encryption key. It cannot read the objects that are encrypted with that key, and may refuse encrypted writes.",
     todo: "Run `quorumfs kms status`, and [put the key back](ENCRYPTION.md#a-wrong-or-lost-key).",
   },
   {
@@ -135,7 +137,8 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "10m",
     summary: "The copy at the second site is behind",
     description: "A replicated bucket lags by over five minutes, or has a problem.",
-    meaning: "A bucket's copy is over five minutes behind, or has stopped. Later writes exist only at the source.",
+    meaning:
+      "A bucket's copy at the second site is over five minutes behind, or the copying has stopped. The newest writes exist only at the source.",
     todo: "Run `quorumfs site status`.",
   },
   {
@@ -155,8 +158,9 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "1m",
     summary: "{{ $value }} chunks cannot be read",
     description: "Too few of their shards are on DataNodes that are up.",
-    meaning: "More shards are out of reach than the scheme has parity, so these parts of files cannot be read.",
-    todo: "Start the nodes that `quorumfs node list` shows down. Empty no data directory, and declare no node lost: it may hold the needed shards.",
+    meaning:
+      "Some chunks are missing more shards than their scheme can make up for, so parts of some files cannot be read.",
+    todo: "Start the nodes that `quorumfs node list` shows down. Do not empty any data directory or declare any node lost, because that node may hold the missing shards.",
   },
   {
     name: "ShardsMissing",
@@ -176,7 +180,7 @@ export const alerts: readonly Alert[] = [
     summary: "The cluster has too few machines for a scheme",
     description: "One machine holds more shards of a chunk than the scheme can lose.",
     meaning:
-      "One machine holds too many shards of each chunk, so losing it can lose files that are already coded. New files remain N copies, and take more space.",
+      "One machine holds too many shards of each chunk, so losing that machine can destroy files that are already erasure coded. New files stay stored as full copies, which take more space.",
     todo: "`quorumfs doctor` names the buckets. Add a machine and run `quorumfs layout apply`, or [choose another scheme](REDUNDANCY.md).",
   },
   {
@@ -187,8 +191,8 @@ export const alerts: readonly Alert[] = [
     summary: "DataNode {{ $labels.node }} has been behind for 30 minutes",
     description: "It lacks records or chunks that other replicas have, or could not compare itself with them.",
     meaning:
-      "The node still votes, but files that it lacks have one copy less. Half an hour is long unless it was down for days.",
-    todo: "`quorumfs jobs` shows the time left and the last error, and `quorumfs jobs rate` speeds it up. If the backlog does not fall, look in `quorumfs doctor` and its log for a full disk, damage, or nodes that it cannot reach.",
+      "A DataNode has not caught up for half an hour, which is unusual unless it was down for days. It still votes, but the files that it lacks have one copy less.",
+    todo: "`quorumfs jobs` shows the time left and the last error, and `quorumfs jobs rate` can speed up the work. If the backlog does not shrink, run `quorumfs doctor` and read the node's log. Look for a full disk, damage, or other nodes that the node cannot reach.",
   },
   {
     name: "LayoutStuck",
@@ -198,7 +202,7 @@ export const alerts: readonly Alert[] = [
     summary: "A layout change is blocked",
     description: "The event layout.obstructed says what it is waiting for.",
     meaning: "Files are served, but no partition moves, so a node that is being emptied cannot leave.",
-    todo: "`quorumfs layout show` says what it is waiting for, usually a node that is down or full. Fix that node, or run `quorumfs layout stop` and plan a new change without it.",
+    todo: "`quorumfs layout show` says what the layout change is waiting for, usually a node that is down or full. Fix that node, or run `quorumfs layout stop` and plan a new change without it.",
   },
   {
     name: "ClockWrong",
@@ -208,7 +212,7 @@ export const alerts: readonly Alert[] = [
     summary: "The clock of DataNode {{ $labels.node }} is wrong",
     description: "Its machine's clock is more than a minute off the cluster's time.",
     meaning:
-      "The DataNode goes by [the cluster's time](NODES.md#clocks), so no data is at risk. But its machine may be unable to make TLS connections, and one more failure may pause expiry.",
+      "A machine's clock is off by over a minute. Its DataNode uses [the cluster's time](NODES.md#clocks), so no data is at risk. But its machine may be unable to make TLS connections, and one more failure may pause expiry.",
     todo: "Correct the clock, and run chrony or systemd-timesyncd there. No restart is needed.",
   },
   {
@@ -239,7 +243,7 @@ export const alerts: readonly Alert[] = [
     summary: "DataNode {{ $labels.node }} is full",
     description: "The free space on its volume is down to full-below, or an upload has just brought it there.",
     meaning:
-      "The node accepts no new content. If too few replicas have space, [writes fail](OPERATIONS.md#a-full-volume), but reads and deletes work. After an upload that did not fit, the alert lasts 5 more minutes.",
+      "The node accepts no new content. If too few replicas have space, [writes fail](OPERATIONS.md#a-full-volume), but reads and deletes work. The alert also fires for 5 minutes after an upload that did not fit.",
     todo: "Abort [unfinished uploads](CLI.md#unfinished-uploads), delete files, [add a node](NODES.md), or enlarge the volume.",
   },
   {
@@ -259,7 +263,8 @@ export const alerts: readonly Alert[] = [
     expr: "increase(quorumfs_datanode_damage_found_total[1h]) > 0",
     summary: "DataNode {{ $labels.node }} found damage on its disk",
     description: "{{ $value | humanize }} of its {{ $labels.what }}s did not match their checksum in the last hour.",
-    meaning: "A disk, a cable or memory has corrupted data. It is never served, and is replaced from another replica.",
+    meaning:
+      "A disk, a cable or memory has corrupted data. The damaged data is never served, and is replaced with a good copy from another replica.",
     todo: "Once a year is normal. If it happens twice in a week, check the memory and the disk of the machine (`smartctl -a`), and [replace](RECOVERY.md#a-disk-or-a-machine-is-lost) what is faulty.",
   },
   {
@@ -270,8 +275,8 @@ export const alerts: readonly Alert[] = [
     summary: "DataNode {{ $labels.node }} cannot repair {{ $value }} {{ $labels.what }}s",
     description: "They have been damaged for an hour, and no good copy was available.",
     meaning:
-      "Repair usually takes seconds. The other replicas are down, or have no good copy either, so files may be lost.",
-    todo: "Start all nodes. `quorumfs state --node ID` and `quorumfs explain BUCKET/PATH` show what each replica has. If none has a good copy, restore the file from a backup.",
+      "Damage has not been repaired for an hour, although a repair usually takes seconds. The other replicas are down, or have no good copy either, so files may be lost.",
+    todo: "Start all nodes. `quorumfs state --node ID` and `quorumfs explain BUCKET/PATH` show what each replica has. If no replica has a good copy, restore the file from a backup.",
   },
   {
     name: "DataInQuarantine",
@@ -281,7 +286,7 @@ export const alerts: readonly Alert[] = [
     summary: "DataNode {{ $labels.node }} has set {{ $value }} {{ $labels.what }}s aside",
     description: "Its records do not account for them.",
     meaning:
-      "A directory of the node was removed, restored or mixed up. The node keeps what no file needs, in case that was a mistake.",
+      "A directory of the node was removed, restored or mixed up. The node has found data that no file needs, and has set it aside instead of deleting it, in case the change was a mistake.",
     todo: "Find out what happened to the disk. If no file is missing, [empty the quarantine](RECOVERY.md#the-quarantine).",
   },
   {
@@ -293,7 +298,8 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "1h",
     summary: "DataNode {{ $labels.node }} has not been scrubbed for four weeks",
     description: "Its last complete pass (or its start, if there was none) was {{ $value | humanizeDuration }} ago.",
-    meaning: "Damage to files that nobody reads goes unnoticed. A pass should take `scrub-period` (14 days).",
+    meaning:
+      "No scrub has finished for 28 days, so damage to files that nobody reads goes unnoticed. A scrub should take `scrub-period` (14 days).",
     todo: "Check with `quorumfs scrub status` whether the scrub is paused or too slow, and run `quorumfs scrub start --rate 50MiB`. If you change `scrub-period`, change this rule too.",
   },
   {
@@ -318,7 +324,7 @@ export const alerts: readonly Alert[] = [
     summary: "The slowest {{ $labels.kind }}s take {{ $value | humanizeDuration }}",
     description: "99th percentile over five minutes, measured at the DataNodes.",
     meaning: "One in a hundred operations takes over half a second, a hundred times the usual latency.",
-    todo: "Compare the nodes in the *DataNodes* dashboard: commits ([a slow disk](#quorumfsfsyncslow)), event loop ([too much load](#quorumfseventlooplate)), votes (a slow or lost peer), admission (a queue).",
+    todo: "Compare the nodes in the *DataNodes* dashboard. Slow commits point to [a slow disk](#quorumfsfsyncslow), and a late event loop to [too much load](#quorumfseventlooplate). Slow votes point to a slow or lost peer. Slow admission means that requests wait in a queue.",
   },
   {
     name: "OperationsRefused",
@@ -347,7 +353,7 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "5m",
     summary: "The S3 gateway at {{ $labels.instance }} does not answer",
     description: "Prometheus has not been able to reach it for five minutes.",
-    meaning: "Clients that know only this gateway get no answer; the others serve the same files.",
+    meaning: "Clients that know only this gateway get no answer. The other gateways serve the same files.",
     todo: "[Start it](#quorumfss3absent), or remove a retired gateway from `prometheus.yml`.",
   },
   {
@@ -383,7 +389,7 @@ export const alerts: readonly Alert[] = [
     summary: "The slowest {{ $labels.operation }} requests take {{ $value | humanizeDuration }} to answer",
     description: "99th percentile over five minutes of the time to the first byte, measured at the gateways.",
     meaning: "One in a hundred requests waits over a second. Slow clients do not cause this.",
-    todo: "If [LatencyHigh](#quorumfslatencyhigh) is there too, the DataNodes are slow. If not, look at *Event loop* and *CPU* in the *S3* dashboard: let the gateway [use more cores](NODES.md#use-all-cores), or add gateways.",
+    todo: "If [LatencyHigh](#quorumfslatencyhigh) is firing too, the DataNodes are slow. If not, look at *Event loop* and *CPU* in the *S3* dashboard: let the gateway [use more cores](NODES.md#use-all-cores), or add gateways.",
   },
   {
     name: "S3KeysOutdated",
@@ -392,8 +398,8 @@ export const alerts: readonly Alert[] = [
     summary: "The S3 gateway at {{ $labels.instance }} does not hear of changed access keys",
     description: "The SuperNode last confirmed them {{ $value | humanizeDuration }} ago.",
     meaning:
-      "A gateway has reached no SuperNode for 15 minutes. It refuses new keys, and hears of disabled or deleted ones only [from the DataNodes](SECURITY.md#change-expire-rotate-revoke).",
-    todo: "Check that the gateway can reach a SuperNode of its cluster; the `access.` events in its log say what is wrong. To lock out a key at once, revoke it, and stop the gateway if it does not confirm that.",
+      "A gateway has reached no SuperNode for 15 minutes. It does not accept new access keys, and learns of disabled or deleted keys only [from the DataNodes](SECURITY.md#change-expire-rotate-revoke).",
+    todo: "Check that the gateway can reach a SuperNode of its cluster; the `access.` events in its log say what is wrong. To lock out a key at once, revoke the key. If the gateway does not confirm the revocation, stop the gateway.",
   },
   {
     name: "EventLoopLate",
@@ -402,8 +408,9 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "5m",
     summary: "The {{ $labels.process }} at {{ $labels.instance }} responds slowly",
     description: "Its event loop is delayed by {{ $value | humanizeDuration }} (99th percentile).",
-    meaning: "Everything in the process is delayed. From one second, a DataNode becomes suspect.",
-    todo: "Check whether the machine is out of CPU (*Process* in the dashboard) or swapping. Run fewer processes on it, or add machines.",
+    meaning:
+      "Everything in the process is delayed. If the delay reaches one second, the cluster suspects that a DataNode has failed.",
+    todo: "Check whether the machine is out of CPU (*Process* in the dashboard) or swapping. Run fewer processes on that machine, or add machines.",
   },
   {
     name: "FsyncSlow",
@@ -412,7 +419,7 @@ export const alerts: readonly Alert[] = [
     forAtLeast: "10m",
     summary: "The disk of DataNode {{ $labels.node }} is slow",
     description: "Commits take {{ $value | humanizeDuration }} to become durable (99th percentile).",
-    meaning: "With the default quorums, one slow disk does no harm, but two delay writes.",
+    meaning: "With the default quorums, one slow disk does no harm, but two slow disks delay writes.",
     todo: "Measure all disks with `quorumfs doctor`. Common causes are a failing disk (`smartctl -a`, `dmesg`), another program on the same disk, and a cloud volume that has used up its I/O budget.",
   },
   {
@@ -423,6 +430,6 @@ export const alerts: readonly Alert[] = [
     summary: "{{ $value }} different versions are running",
     description: "An upgrade was started but not finished.",
     meaning: "Releases should differ only during an upgrade.",
-    todo: "`quorumfs doctor` lists the versions of the SuperNode and the DataNodes, the *S3* dashboard those of the gateways. [Upgrade](UPGRADE.md) the rest.",
+    todo: "`quorumfs doctor` lists the versions of the SuperNode and the DataNodes. The *S3* dashboard shows the versions of the gateways. [Upgrade](UPGRADE.md) the servers that are behind.",
   },
 ];
