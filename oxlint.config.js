@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { defineConfig } from "oxlint";
 
 // Where the world may be touched. Everything else gets clock, randomness, network, disk and log handed in, so that
-// whole clusters run on virtual time (docs/ARCHITECTURE.md, "The core decides, the shell acts").
+// whole clusters run on virtual time (docs/design/ARCHITECTURE.md, "The core decides, the shell acts").
 const adapters = ["packages/*/src/**/adapters/**/*.ts", "packages/*/src/**/adapters.ts", "packages/*/src/bin.ts"];
 
 const testSupport = "packages/test-support/src/**/*.ts";
@@ -57,7 +57,7 @@ const packages = packageNames.map((name) => {
       : {
           regex: `^@quorumfs/${noneOf(ours.map((dependency) => dependency.slice("@quorumfs/".length)))}`,
           message:
-            "Not a dependency of this package. Packages meet through their index, along the graph of docs/ARCHITECTURE.md.",
+            "Not a dependency of this package. Packages meet through their index, along the graph of docs/design/ARCHITECTURE.md.",
         };
   return { name, patterns: [boundary, { regex: "^(\\.\\./)+[a-z-]+/(src|dist)/", message: "Import the package." }] };
 });

@@ -1589,7 +1589,7 @@ export interface BucketSettings {
   readonly objectLock?: ObjectLockSettings;
   /** Writes are refused once all versions of the bucket's files have this total size. Checked every ten seconds. */
   readonly quotaBytes?: number;
-  /** An S3 bucket policy as JSON text, at most 20 KiB; docs/ACCESS.md says which statements are supported. */
+  /** An S3 bucket policy as JSON text, at most 20 KiB; docs/guides/ACCESS.md says which statements are supported. */
   readonly policy?: string;
   readonly acl?: PublicAcl;
   /** If absent, the gateway's `--public-acls` decides whether ACLs count, and nothing else is blocked. */
@@ -2092,7 +2092,9 @@ export interface AuditEntry {
   /** The DataNode that coordinated the operation and logged this entry. */
   readonly node: number;
   readonly at: WallDate;
-  /** `put`, `get`, `stat`, `delete`, `list` or another name in docs/AUDIT.md; `note` for an entry about the log. */
+  /**
+   * `put`, `get`, `stat`, `delete`, `list` or another name in docs/guides/AUDIT.md; `note` for an entry about the log.
+   */
   readonly operation: string;
   /** Name of the access key. Undefined if there was none; `address` then identifies the caller. */
   readonly key: string | undefined;
@@ -4619,8 +4621,8 @@ export interface ClusterStatus {
   };
 }
 /**
- * The versions that lost because a DataNode voted with an old copy of its store; see docs/RECOVERY.md. Every call needs
- * the `operate` right, and fails with `unavailable` while a DataNode that holds files is down.
+ * The versions that lost because a DataNode voted with an old copy of its store; see docs/guides/RECOVERY.md. Every
+ * call needs the `operate` right, and fails with `unavailable` while a DataNode that holds files is down.
  */
 export interface Conflicts {
   /** Each kept version once, in no particular order. `timeoutMs` does not limit the listing. */
@@ -4650,8 +4652,8 @@ export interface Conflict {
   readonly modifiedAt: WallDate;
 }
 /**
- * Recovery after more DataNodes were lost than the quorums allow, or damage has hit the only copy; see docs/RECOVERY.md. Every call needs the `operate`
- * right.
+ * Recovery after more DataNodes were lost than the quorums allow, or damage has hit the only copy; see
+ * docs/guides/RECOVERY.md. Every call needs the `operate` right.
  */
 export interface Recovery {
   /** The versions that lost because a DataNode voted with an old copy of its store. */

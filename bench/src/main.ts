@@ -1,4 +1,4 @@
-/** `npm run bench -- NAME`: measures the performance and resource use of a cluster. See docs/BENCHMARKS.md. */
+/** `npm run bench -- NAME`: measures the performance and resource use of a cluster. See docs/design/BENCHMARKS.md. */
 import { benchAged } from "./aged/aged.js";
 import { benchCores } from "./cores/cores.js";
 import { benchCatalog } from "./catalog.js";

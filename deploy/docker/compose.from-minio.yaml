@@ -1,4 +1,4 @@
-# Moves what is on a volume of MinIO to a new volume of QuorumFS, and compares the two. See docs/FROM-MINIO.md.
+# Moves what is on a volume of MinIO to a new volume of QuorumFS, and compares the two. See docs/guides/FROM-MINIO.md.
 #
 #   export OLD_VOLUME=app_minio-data MINIO_ROOT_USER=... MINIO_ROOT_PASSWORD=...
 #   docker compose -f compose.from-minio.yaml run --rm import

@@ -26,7 +26,7 @@ tests:
             exp_annotations:
               summary: DataNode 2 does not answer
               description: Prometheus cannot reach n2:7101 in zone b.
-              runbook_url: docs/ALERTS.md#quorumfsnodedown
+              runbook_url: docs/reference/ALERTS.md#quorumfsnodedown
       - eval_time: 5m
         alertname: QuorumFSSuperNodeAbsent
       - eval_time: 8m
@@ -36,7 +36,7 @@ tests:
             exp_annotations:
               summary: The SuperNode does not answer
               description: Prometheus gets no metrics from a SuperNode.
-              runbook_url: docs/ALERTS.md#quorumfssupernodeabsent
+              runbook_url: docs/reference/ALERTS.md#quorumfssupernodeabsent
 
   - name: one unreachable gateway raises S3GatewayDown, and all of them raise S3Absent
     interval: 15s
@@ -150,7 +150,7 @@ tests:
             exp_annotations:
               summary: The S3 gateway at a:7180 does not hear of changed access keys
               description: The SuperNode last confirmed them 16m 0s ago.
-              runbook_url: docs/ALERTS.md#quorumfss3keysoutdated
+              runbook_url: docs/reference/ALERTS.md#quorumfss3keysoutdated
 
   - name: SuperNodeAbsent fires even if no SuperNode was ever scraped
     interval: 15s
@@ -178,7 +178,7 @@ tests:
             exp_annotations:
               summary: 12 partitions cannot be written
               description: Fewer of their DataNodes are up than the W of some bucket.
-              runbook_url: docs/ALERTS.md#quorumfscannotwrite
+              runbook_url: docs/reference/ALERTS.md#quorumfscannotwrite
       - eval_time: 5m
         alertname: QuorumFSCannotWrite
       - eval_time: 15m
@@ -190,7 +190,7 @@ tests:
             exp_annotations:
               summary: 300 partitions have been missing a replica for 20 minutes
               description: One of their DataNodes is down or lost, and no other one has taken over.
-              runbook_url: docs/ALERTS.md#quorumfsunderreplicated
+              runbook_url: docs/reference/ALERTS.md#quorumfsunderreplicated
 
   - name: a lag or a problem of the second site raises SiteBehind
     interval: 1m
@@ -207,7 +207,7 @@ tests:
             exp_annotations:
               summary: The copy at the second site is behind
               description: A replicated bucket lags by over five minutes, or has a problem.
-              runbook_url: docs/ALERTS.md#quorumfssitebehind
+              runbook_url: docs/reference/ALERTS.md#quorumfssitebehind
       - eval_time: 20m
         alertname: QuorumFSSiteBehind
 
@@ -224,7 +224,7 @@ tests:
             exp_annotations:
               summary: A gateway lacks a named key
               description: Objects need a key that a running gateway does not hold.
-              runbook_url: docs/ALERTS.md#quorumfsnamedkeymissing
+              runbook_url: docs/reference/ALERTS.md#quorumfsnamedkeymissing
       - eval_time: 9m
         alertname: QuorumFSNamedKeyMissing
 
@@ -241,7 +241,7 @@ tests:
             exp_annotations:
               summary: A snapshot schedule fails
               description: A bucket gets no new snapshots.
-              runbook_url: docs/ALERTS.md#quorumfssnapshotsfailing
+              runbook_url: docs/reference/ALERTS.md#quorumfssnapshotsfailing
       - eval_time: 25m
         alertname: QuorumFSSnapshotsFailing
 

@@ -4,7 +4,7 @@ import type { Alert } from "./alerts.js";
 import { anchorOf } from "./markdown.js";
 
 /** A path, not a URL: both a clone and the installed package contain the page. */
-const runbook = "docs/ALERTS.md";
+const runbook = "docs/reference/ALERTS.md";
 
 const header = "# Written by `npm run docs` from deploy/src/alerts.ts: change it there.\n";
 

@@ -1,6 +1,6 @@
 /**
- * The alerts, from which alerts.yml and docs/ALERTS.md are generated. There are few, and each calls for an action.
- * A problem that heals by itself is only an event, unless it lasts too long.
+ * The alerts, from which alerts.yml and docs/reference/ALERTS.md are generated. There are few, and each calls for an
+ * action. A problem that heals by itself is only an event, unless it lasts too long.
  */
 
 export interface Alert {
@@ -31,8 +31,8 @@ export const alerts: readonly Alert[] = [
     summary: "DataNode {{ $labels.node }} does not answer",
     description: "Prometheus cannot reach {{ $labels.instance }} in zone {{ $labels.zone }}.",
     meaning:
-      "The DataNode or its machine is down or hangs, or Prometheus cannot reach it. The DataNode may also be refusing [the key of Prometheus](SECURITY.md#metrics). With N=3, some files become unavailable if a second node fails.",
-    todo: "Check `quorumfs node list`. Start the service, which catches up by itself, or [replace the disk](RECOVERY.md#a-disk-or-a-machine-is-lost). After `dead-after`, other nodes take over its files.",
+      "The DataNode or its machine is down or hangs, or Prometheus cannot reach it. The DataNode may also be refusing [the key of Prometheus](../guides/SECURITY.md#metrics). With N=3, some files become unavailable if a second node fails.",
+    todo: "Check `quorumfs node list`. Start the service, which catches up by itself, or [replace the disk](../guides/RECOVERY.md#a-disk-or-a-machine-is-lost). After `dead-after`, other nodes take over its files.",
   },
   {
     name: "DiskHangs",
@@ -53,8 +53,8 @@ export const alerts: readonly Alert[] = [
     summary: "The SuperNode does not answer",
     description: "Prometheus gets no metrics from a SuperNode.",
     meaning:
-      "Files are still served, but [new connections and changes to the cluster fail](NODES.md#supernodes). No partition moves, and nodes that fail are not replaced.",
-    todo: "Start the service, or [rebuild its store](RECOVERY.md#the-supernodes-store-is-lost) if the store is lost. If the service is running, check that Prometheus can reach `console-port`.",
+      "Files are still served, but [new connections and changes to the cluster fail](../guides/NODES.md#supernodes). No partition moves, and nodes that fail are not replaced.",
+    todo: "Start the service, or [rebuild its store](../guides/RECOVERY.md#the-supernodes-store-is-lost) if the store is lost. If the service is running, check that Prometheus can reach `console-port`.",
   },
   {
     name: "NoLeader",
@@ -64,7 +64,7 @@ export const alerts: readonly Alert[] = [
     summary: "No SuperNode leads",
     description: "SuperNodes are running, but none has a majority behind it.",
     meaning: "No SuperNode is the leader. The effects are the same as for [SuperNodeAbsent](#quorumfssupernodeabsent).",
-    todo: "Start the SuperNodes that are down, and check the network between them. If they are lost for good, [reseed a survivor](RECOVERY.md#most-supernodes-are-lost). If the cluster works normally, Prometheus is not scraping the leader; make it scrape all SuperNodes.",
+    todo: "Start the SuperNodes that are down, and check the network between them. If they are lost for good, [reseed a survivor](../guides/RECOVERY.md#most-supernodes-are-lost). If the cluster works normally, Prometheus is not scraping the leader; make it scrape all SuperNodes.",
   },
   {
     name: "SuperNodeOutdated",
@@ -74,7 +74,7 @@ export const alerts: readonly Alert[] = [
     description: "A DataNode knows of changes that the SuperNode lacks.",
     meaning:
       "The SuperNode's store is an old copy, probably from a disk image. Files are still served, but the SuperNode admits no new node, and does not change or delete anything.",
-    todo: "Start all DataNodes, and run [`quorumfs supernode reseed`](RECOVERY.md#supernodes-were-restored).",
+    todo: "Start all DataNodes, and run [`quorumfs supernode reseed`](../guides/RECOVERY.md#supernodes-were-restored).",
   },
   {
     name: "SuperNodeDown",
@@ -85,7 +85,7 @@ export const alerts: readonly Alert[] = [
     description: "They do not answer the leader.",
     meaning:
       "At least one SuperNode is down. Everything works, but after another failure the SuperNodes may lack a majority.",
-    todo: "Find the SuperNodes that are down with `quorumfs supernode list`. Start them, or [replace them](NODES.md#replace-a-supernode).",
+    todo: "Find the SuperNodes that are down with `quorumfs supernode list`. Start them, or [replace them](../guides/NODES.md#replace-a-supernode).",
   },
   {
     name: "CannotWrite",
@@ -128,7 +128,7 @@ export const alerts: readonly Alert[] = [
     description: "Objects need a key that a running gateway does not hold.",
     meaning:
       "A gateway lacks a named encryption key. It cannot read the objects that are encrypted with that key, and may refuse encrypted writes.",
-    todo: "Run `quorumfs kms status`, and [put the key back](ENCRYPTION.md#a-wrong-or-lost-key).",
+    todo: "Run `quorumfs kms status`, and [put the key back](../guides/ENCRYPTION.md#a-wrong-or-lost-key).",
   },
   {
     name: "SiteBehind",
@@ -170,7 +170,7 @@ export const alerts: readonly Alert[] = [
     summary: "{{ $value }} chunks have been missing shards for an hour",
     description: "A DataNode is down and was not replaced, or repair is slow or blocked.",
     meaning: "No data is lost, but some chunks survive fewer failures than their scheme promises.",
-    todo: "`quorumfs status` says how many more shards they can lose, how long repair will take, and what blocks it. Bring the node back, or [replace it](RECOVERY.md#a-disk-or-a-machine-is-lost).",
+    todo: "`quorumfs status` says how many more shards they can lose, how long repair will take, and what blocks it. Bring the node back, or [replace it](../guides/RECOVERY.md#a-disk-or-a-machine-is-lost).",
   },
   {
     name: "SchemeCrowded",
@@ -181,7 +181,7 @@ export const alerts: readonly Alert[] = [
     description: "One machine holds more shards of a chunk than the scheme can lose.",
     meaning:
       "One machine holds too many shards of each chunk, so losing that machine can destroy files that are already erasure coded. New files stay stored as full copies, which take more space.",
-    todo: "`quorumfs doctor` names the buckets. Add a machine and run `quorumfs layout apply`, or [choose another scheme](REDUNDANCY.md).",
+    todo: "`quorumfs doctor` names the buckets. Add a machine and run `quorumfs layout apply`, or [choose another scheme](../guides/REDUNDANCY.md).",
   },
   {
     name: "NodeBehind",
@@ -212,7 +212,7 @@ export const alerts: readonly Alert[] = [
     summary: "The clock of DataNode {{ $labels.node }} is wrong",
     description: "Its machine's clock is more than a minute off the cluster's time.",
     meaning:
-      "A machine's clock is off by over a minute. Its DataNode uses [the cluster's time](NODES.md#clocks), so no data is at risk. But its machine may be unable to make TLS connections, and one more failure may pause expiry.",
+      "A machine's clock is off by over a minute. Its DataNode uses [the cluster's time](../guides/NODES.md#clocks), so no data is at risk. But its machine may be unable to make TLS connections, and one more failure may pause expiry.",
     todo: "Correct the clock, and run chrony or systemd-timesyncd there. No restart is needed.",
   },
   {
@@ -223,7 +223,7 @@ export const alerts: readonly Alert[] = [
     summary: "DataNode {{ $labels.node }} is not sure of the time",
     description: "No majority of machines agrees on the time, or the clock of the only machine has leapt.",
     meaning: "A DataNode is not sure of the time. Reads and writes go on, but no file, retention or upload expires.",
-    todo: "Run `quorumfs doctor`, which says [how to go on](NODES.md#when-expiry-pauses).",
+    todo: "Run `quorumfs doctor`, which says [how to go on](../guides/NODES.md#when-expiry-pauses).",
   },
   {
     name: "AuthorityEnding",
@@ -233,7 +233,7 @@ export const alerts: readonly Alert[] = [
     summary: "The cluster's certificate authority ends in {{ $value | humanizeDuration }}",
     description: "After that, no node or client can connect.",
     meaning: "The cluster's certificate authority ends within 90 days. After that, no node or client can connect.",
-    todo: "[Renew the authority](SECURITY.md#renew-the-authority).",
+    todo: "[Renew the authority](../guides/SECURITY.md#renew-the-authority).",
   },
   {
     name: "NodeFull",
@@ -243,8 +243,8 @@ export const alerts: readonly Alert[] = [
     summary: "DataNode {{ $labels.node }} is full",
     description: "The free space on its volume is down to full-below, or an upload has just brought it there.",
     meaning:
-      "The node accepts no new content. If too few replicas have space, [writes fail](OPERATIONS.md#a-full-volume), but reads and deletes work. The alert also fires for 5 minutes after an upload that did not fit.",
-    todo: "Abort [unfinished uploads](CLI.md#unfinished-uploads), delete files, [add a node](NODES.md), or enlarge the volume.",
+      "The node accepts no new content. If too few replicas have space, [writes fail](../guides/OPERATIONS.md#a-full-volume), but reads and deletes work. The alert also fires for 5 minutes after an upload that did not fit.",
+    todo: "Abort [unfinished uploads](CLI.md#unfinished-uploads), delete files, [add a node](../guides/NODES.md), or enlarge the volume.",
   },
   {
     name: "DiskFilling",
@@ -255,7 +255,7 @@ export const alerts: readonly Alert[] = [
     description:
       "{{ $value | humanizePercentage }} of its volume is free; below full-below (5 %), it accepts no new content.",
     meaning: "The node will soon lack the space to take over a lost node's files.",
-    todo: "[Add a node](NODES.md). If one node is much smaller than the others, set its `capacity` and run `quorumfs layout apply`. Space that the dashboard shows as *Reclaimable* is freed automatically.",
+    todo: "[Add a node](../guides/NODES.md). If one node is much smaller than the others, set its `capacity` and run `quorumfs layout apply`. Space that the dashboard shows as *Reclaimable* is freed automatically.",
   },
   {
     name: "DamageFound",
@@ -265,7 +265,7 @@ export const alerts: readonly Alert[] = [
     description: "{{ $value | humanize }} of its {{ $labels.what }}s did not match their checksum in the last hour.",
     meaning:
       "A disk, a cable or memory has corrupted data. The damaged data is never served, and is replaced with a good copy from another replica.",
-    todo: "Once a year is normal. If it happens twice in a week, check the memory and the disk of the machine (`smartctl -a`), and [replace](RECOVERY.md#a-disk-or-a-machine-is-lost) what is faulty.",
+    todo: "Once a year is normal. If it happens twice in a week, check the memory and the disk of the machine (`smartctl -a`), and [replace](../guides/RECOVERY.md#a-disk-or-a-machine-is-lost) what is faulty.",
   },
   {
     name: "DamageRemains",
@@ -287,7 +287,7 @@ export const alerts: readonly Alert[] = [
     description: "Its records do not account for them.",
     meaning:
       "A directory of the node was removed, restored or mixed up. The node has found data that no file needs, and has set it aside instead of deleting it, in case the change was a mistake.",
-    todo: "Find out what happened to the disk. If no file is missing, [empty the quarantine](RECOVERY.md#the-quarantine).",
+    todo: "Find out what happened to the disk. If no file is missing, [empty the quarantine](../guides/RECOVERY.md#the-quarantine).",
   },
   {
     name: "ScrubOverdue",
@@ -364,8 +364,8 @@ export const alerts: readonly Alert[] = [
     summary: "The S3 gateway at {{ $labels.instance }} cannot serve",
     description: "It runs, but the cluster refuses it, or it reaches no quorum.",
     meaning:
-      "A gateway runs, but its writes fail for some or all files, and usually its reads too. [`/minio/health/cluster`](OPERATIONS.md#health-checks) answers 503.",
-    todo: "Its log gives the reason, as `s3.unhealthy`. If the cluster refuses it, look for [its key](SECURITY.md) in `quorumfs key list`. Otherwise, run `quorumfs doctor`.",
+      "A gateway runs, but its writes fail for some or all files, and usually its reads too. [`/minio/health/cluster`](../guides/OPERATIONS.md#health-checks) answers 503.",
+    todo: "Its log gives the reason, as `s3.unhealthy`. If the cluster refuses it, look for [its key](../guides/SECURITY.md) in `quorumfs key list`. Otherwise, run `quorumfs doctor`.",
   },
   {
     name: "S3ErrorsMany",
@@ -389,7 +389,7 @@ export const alerts: readonly Alert[] = [
     summary: "The slowest {{ $labels.operation }} requests take {{ $value | humanizeDuration }} to answer",
     description: "99th percentile over five minutes of the time to the first byte, measured at the gateways.",
     meaning: "One in a hundred requests waits over a second. Slow clients do not cause this.",
-    todo: "If [LatencyHigh](#quorumfslatencyhigh) is firing too, the DataNodes are slow. If not, look at *Event loop* and *CPU* in the *S3* dashboard: let the gateway [use more cores](NODES.md#use-all-cores), or add gateways.",
+    todo: "If [LatencyHigh](#quorumfslatencyhigh) is firing too, the DataNodes are slow. If not, look at *Event loop* and *CPU* in the *S3* dashboard: let the gateway [use more cores](../guides/NODES.md#use-all-cores), or add gateways.",
   },
   {
     name: "S3KeysOutdated",
@@ -398,7 +398,7 @@ export const alerts: readonly Alert[] = [
     summary: "The S3 gateway at {{ $labels.instance }} does not hear of changed access keys",
     description: "The SuperNode last confirmed them {{ $value | humanizeDuration }} ago.",
     meaning:
-      "A gateway has reached no SuperNode for 15 minutes. It does not accept new access keys, and learns of disabled or deleted keys only [from the DataNodes](SECURITY.md#change-expire-rotate-revoke).",
+      "A gateway has reached no SuperNode for 15 minutes. It does not accept new access keys, and learns of disabled or deleted keys only [from the DataNodes](../guides/SECURITY.md#change-expire-rotate-revoke).",
     todo: "Check that the gateway can reach a SuperNode of its cluster; the `access.` events in its log say what is wrong. To lock out a key at once, revoke the key. If the gateway does not confirm the revocation, stop the gateway.",
   },
   {
@@ -430,6 +430,6 @@ export const alerts: readonly Alert[] = [
     summary: "{{ $value }} different versions are running",
     description: "An upgrade was started but not finished.",
     meaning: "Releases should differ only during an upgrade.",
-    todo: "`quorumfs doctor` lists the versions of the SuperNode and the DataNodes. The *S3* dashboard shows the versions of the gateways. [Upgrade](UPGRADE.md) the servers that are behind.",
+    todo: "`quorumfs doctor` lists the versions of the SuperNode and the DataNodes. The *S3* dashboard shows the versions of the gateways. [Upgrade](../guides/UPGRADE.md) the servers that are behind.",
   },
 ];

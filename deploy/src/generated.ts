@@ -19,13 +19,13 @@ export interface GeneratedFile {
 /** Every generated file, with the content that it should have. */
 export function generated(): readonly GeneratedFile[] {
   return [
-    { path: "docs/METRICS.md", content: metricsPage(registries()) },
+    { path: "docs/reference/METRICS.md", content: metricsPage(registries()) },
     withParts(
-      "docs/SETTINGS.md",
+      "docs/reference/SETTINGS.md",
       settingsSections().map(([name, settings]) => [`settings of ${name}`, settingsTable(settings)]),
     ),
-    withParts("docs/ALERTS.md", [["alerts", alertsChapter(alerts)]]),
-    withParts("docs/EVENTS.md", [["events", eventsTable()]]),
+    withParts("docs/reference/ALERTS.md", [["alerts", alertsChapter(alerts)]]),
+    withParts("docs/reference/EVENTS.md", [["events", eventsTable()]]),
     { path: "deploy/prometheus/alerts.yml", content: rulesYaml(alerts) },
     // A chart can read only its own files.
     { path: "deploy/helm/quorumfs/files/alerts.yml", content: rulesYaml(alerts) },

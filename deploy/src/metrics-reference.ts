@@ -12,7 +12,7 @@ export interface Registry {
 const intro = `# Metrics
 
 Written by \`npm run docs\` from the code; do not edit it. Counters end in \`_total\`, histograms are marked, and the others are gauges.
-[Prometheus](MONITORING.md) adds the labels \`process\`, \`node\` and \`zone\`.`;
+[Prometheus](../guides/MONITORING.md) adds the labels \`process\`, \`node\` and \`zone\`.`;
 
 export function metricsPage(registries: readonly Registry[]): string {
   const chapters = registries.map(({ title, served, metrics }) => {

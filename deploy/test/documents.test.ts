@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, globSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { describe, expect, test } from "@jest/globals";
 import { eventKinds } from "@quorumfs/core";
 import { alertName, runbookOf } from "../src/alert-rules.js";
@@ -18,6 +18,8 @@ const documents = [
     .filter((name) => name.endsWith(".md"))
     .map((name) => `docs/${name}`),
 ];
+const pages = documents.filter((path) => /^docs\/(guides|reference|design)\//.test(path));
+const linksOfRelease = read("compat/manual-links.txt").trim().split("\n");
 
 describe("documents", () => {
   test.each(documents)("%s has no broken links", (path) => {
@@ -37,29 +39,43 @@ describe("documents", () => {
     expect(anchorsOf(read(path))).toContain(anchor);
   });
 
-  test("the links in the alerts, messages and settings files of 0.8.0 still work", () => {
-    for (const link of read("compat/manual-links.txt").trim().split("\n")) {
-      const [path = "", anchor] = link.split("#");
-      const anchors = anchorsOf(read(path));
-      if (anchor !== undefined) expect({ link, anchors }).toEqual({ link, anchors: expect.arrayContaining([anchor]) });
-    }
+  test.each(linksOfRelease)("0.8.0's link to %s leads to the page or section of today", (link) => {
+    const [path = "", anchor] = link.split("#");
+    const [opening, ...sections] = read(path).split(/^(?=## )/m);
+    const part = anchor === undefined ? opening : sections.find((section) => anchorsOf(section).includes(anchor));
+    const target = /\]\((?:guides|reference|design)\/([^)]+)\)/.exec(part ?? "")?.[1];
+    expect(`docs/${target}`).toBe(link);
+  });
+
+  test("the only pages outside of the manual's folders are the index and the pointers that 0.8.0 needs", () => {
+    const needed = new Set(["docs/README.md", ...linksOfRelease.map((link) => link.split("#")[0])]);
+    expect(new Set(documents.filter((path) => path.startsWith("docs/") && !pages.includes(path)))).toEqual(needed);
+  });
+
+  test("messages, comments and deployed files name pages that exist, and no pointers", () => {
+    const sources = ["{packages/*,deploy}/src/**/*.ts", "deploy/{docker,helm,prometheus,systemd}/**/*.*", "*.md"];
+    const named = globSync(sources, { cwd: repositoryRoot }).flatMap((path) =>
+      Array.from(read(path).matchAll(/\bdocs\/(?!README)[\w/-]+\.md/g), ([page]) => ({ path, page })),
+    );
+    expect(named).not.toEqual([]);
+    expect(named.filter(({ page }) => !pages.includes(page))).toEqual([]);
   });
 
   test("the manual's index lists every page", () => {
-    const pages = documents.filter((path) => /^docs\/(?!README|protocol\/)/.test(path));
-    expect(pages.filter((path) => !read("docs/README.md").includes(`](${path.slice("docs/".length)})`))).toEqual([]);
+    const listed = pages.filter((path) => !path.startsWith("docs/design/protocol/"));
+    expect(listed.filter((path) => !read("docs/README.md").includes(`](${path.slice("docs/".length)})`))).toEqual([]);
   });
 
   test("PROTOCOL.md names each section of its parts, since the code cites them through it", () => {
-    const index = read("docs/PROTOCOL.md").split("## The other parts")[1]?.replaceAll(/\s+/g, " ");
-    const parts = documents.filter((path) => path.startsWith("docs/protocol/"));
+    const index = read("docs/design/PROTOCOL.md").split("## The other parts")[1]?.replaceAll(/\s+/g, " ");
+    const parts = documents.filter((path) => path.startsWith("docs/design/protocol/"));
     const sections = parts.flatMap((path) => read(path).match(/(?<=^##+ ).*/gm) ?? []);
     expect(sections).toContain("Receipts");
     expect(sections.filter((section) => !index?.includes(section))).toEqual([]);
   });
 
   test("the folders of code that the protocol names exist", () => {
-    const parts = documents.filter((path) => /^docs\/protocol/i.test(path));
+    const parts = documents.filter((path) => /^docs\/design\/protocol/i.test(path));
     const folders = parts.flatMap((path) => read(path).match(/(?<=`)[\w-]+\/src\/[\w/-]+(?=`)/g) ?? []);
     expect(folders).toContain("core/src/register");
     expect(folders.filter((folder) => !existsSync(new URL(`../../packages/${folder}`, import.meta.url)))).toEqual([]);

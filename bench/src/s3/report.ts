@@ -1,4 +1,6 @@
-/** Turns the measurements into the Markdown tables of docs/BENCHMARKS.md. Every figure is a median of the rounds. */
+/**
+ * Turns the measurements into the Markdown tables of docs/design/BENCHMARKS.md. Every figure is a median of the rounds.
+ */
 import { median } from "../comparison.js";
 import { hasTls, isAlone, type StoreName } from "./stores.js";
 import { isSmall, type Measurement } from "./workload.js";

@@ -1,7 +1,7 @@
-# docs/KUBERNETES.md explains these values, and values.schema.json checks them.
+# docs/guides/KUBERNETES.md explains these values, and values.schema.json checks them.
 
 # 1, or 3 and more. From three pods on, each file has three copies and any one pod may fail.
-# A cluster that begins with six or more uses erasure coding, and any two may fail (docs/REDUNDANCY.md).
+# A cluster that begins with six or more uses erasure coding, and any two may fail (docs/guides/REDUNDANCY.md).
 replicaCount: 3
 # How many of the first pods run a SuperNode: 3 or 5. Default: 5 if the cluster begins with six or more pods, else 3.
 superNodes: null
@@ -27,7 +27,7 @@ persistence:
   size: 20Gi
   storageClass: ""
 
-# As in docs/APPLY.md:
+# As in docs/guides/APPLY.md:
 #   - { name: uploads, versioning: "on" }
 buckets: []
 notificationTargets: []

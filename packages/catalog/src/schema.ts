@@ -1,4 +1,6 @@
-/** The catalog's tables. People's queries depend on them, so they only ever gain columns. See docs/CATALOG.md. */
+/**
+ * The catalog's tables. People's queries depend on them, so they only ever gain columns. See docs/guides/CATALOG.md.
+ */
 import { QuorumError } from "@quorumfs/core";
 import type { Query } from "./database.js";
 

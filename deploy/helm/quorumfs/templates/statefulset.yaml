@@ -1,7 +1,7 @@
 {{- $name := include "quorumfs.name" . }}
 {{- $running := dig "spec" dict (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) | toJson }}
 {{- if and (contains "--allow-http=true" $running) (not (kindIs "bool" .Values.s3.allowHttp)) }}
-{{- fail "S3 is served over plain HTTP now, and this upgrade would cut off the clients that use it. Set s3.allowHttp: true to go on, or false once they use HTTPS (see Connect in docs/KUBERNETES.md)." }}
+{{- fail "S3 is served over plain HTTP now, and this upgrade would cut off the clients that use it. Set s3.allowHttp: true to go on, or false once they use HTTPS (see Connect in docs/guides/KUBERNETES.md)." }}
 {{- end }}
 # A pod reads this when it starts. It is not part of the StatefulSet, so that scaling restarts no pod.
 apiVersion: v1

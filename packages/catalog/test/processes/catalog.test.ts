@@ -74,7 +74,7 @@ describeWith("initdb")("quorumfs-catalog", () => {
   afterAll(() => Promise.all([cluster.close(), postgres.close()]));
 
   test("the ten queries of the manual give the right answers", async () => {
-    const queries = [...readFileSync(`${clone}docs/CATALOG.md`, "utf8").matchAll(/^```sql\n(.*?);\n```/gms)];
+    const queries = [...readFileSync(`${clone}docs/guides/CATALOG.md`, "utf8").matchAll(/^```sql\n(.*?);\n```/gms)];
     expect(await Promise.all(queries.map(([, sql = ""]) => postgres.rows(sql)))).toEqual([
       [["files", 3, total, "15 MB"]],
       [

@@ -5,7 +5,7 @@ import { startCluster } from "@quorumfs/test-support";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { CliBench } from "@quorumfs/test-support/cli";
 
-const [, example] = /```yaml\n(.*?)```/s.exec(readFileSync("docs/APPLY.md", "utf8"));
+const [, example] = /```yaml\n(.*?)```/s.exec(readFileSync("docs/guides/APPLY.md", "utf8"));
 let cluster, fs, bench;
 let files = 0;
 

@@ -8,7 +8,7 @@ import { CliBench } from "@quorumfs/test-support/cli";
 import { plan } from "../../src/declare/declaration.js";
 
 const example =
-  /## Policies, groups and roles.*?```yaml\n(.*?)```/s.exec(readFileSync("docs/APPLY.md", "utf8"))?.[1] ?? "";
+  /## Policies, groups and roles.*?```yaml\n(.*?)```/s.exec(readFileSync("docs/guides/APPLY.md", "utf8"))?.[1] ?? "";
 const denial = { Effect: "Deny", Principal: "*", Action: "s3:GetObject", Resource: "arn:aws:s3:::docs/secret/*" };
 let clusters: Cluster[];
 let fs: QuorumFs;

@@ -1,4 +1,4 @@
-/** Runs the commands of docs/S3.md for public access and encryption, on a cluster like that of `npm start`. */
+/** Runs the commands of docs/guides/S3.md for public access and encryption, on a cluster like that of `npm start`. */
 import { once } from "node:events";
 import { get } from "node:http";
 import { text } from "node:stream/consumers";

@@ -15,7 +15,9 @@ export interface AuditEntry {
   /** The DataNode that coordinated the operation and logged this entry. */
   readonly node: number;
   readonly at: WallDate;
-  /** `put`, `get`, `stat`, `delete`, `list` or another name in docs/AUDIT.md; `note` for an entry about the log. */
+  /**
+   * `put`, `get`, `stat`, `delete`, `list` or another name in docs/guides/AUDIT.md; `note` for an entry about the log.
+   */
   readonly operation: string;
   /** Name of the access key. Undefined if there was none; `address` then identifies the caller. */
   readonly key: string | undefined;

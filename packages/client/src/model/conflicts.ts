@@ -2,8 +2,8 @@ import type { WallDate } from "../adapters/wall-date.js";
 import type { GetOptions, OperationOptions } from "../options.js";
 
 /**
- * The versions that lost because a DataNode voted with an old copy of its store; see docs/RECOVERY.md. Every call needs
- * the `operate` right, and fails with `unavailable` while a DataNode that holds files is down.
+ * The versions that lost because a DataNode voted with an old copy of its store; see docs/guides/RECOVERY.md. Every
+ * call needs the `operate` right, and fails with `unavailable` while a DataNode that holds files is down.
  */
 export interface Conflicts {
   /** Each kept version once, in no particular order. `timeoutMs` does not limit the listing. */

@@ -5,8 +5,8 @@ import type { Conflicts } from "./conflicts.js";
 import type { LayoutChange } from "./layout.js";
 
 /**
- * Recovery after more DataNodes were lost than the quorums allow, or damage has hit the only copy; see docs/RECOVERY.md. Every call needs the `operate`
- * right.
+ * Recovery after more DataNodes were lost than the quorums allow, or damage has hit the only copy; see
+ * docs/guides/RECOVERY.md. Every call needs the `operate` right.
  */
 export interface Recovery {
   /** The versions that lost because a DataNode voted with an old copy of its store. */

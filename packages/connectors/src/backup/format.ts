@@ -1,5 +1,5 @@
 /**
- * The backup format; see also docs/BACKUP-REFERENCE.md.
+ * The backup format; see also docs/reference/BACKUP-REFERENCE.md.
  *
  * A snapshot refers to index pages, and a page lists files and the packs that hold their bytes. All three are named
  * after their SHA-256, never change, and are written bottom-up: packs, pages, snapshot. So every object that exists is

@@ -1,4 +1,4 @@
-/** Moves the buckets of an S3 store into the cluster. See docs/FROM-MINIO.md. */
+/** Moves the buckets of an S3 store into the cluster. See docs/guides/FROM-MINIO.md. */
 import { setMaxListeners } from "node:events";
 import type { QuorumFs } from "@quorumfs/client";
 import { AcceptedKeys, KeyRecord } from "@quorumfs/client/keys";

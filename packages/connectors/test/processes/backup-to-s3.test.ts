@@ -188,10 +188,10 @@ test("a key that is limited to one bucket can back up that bucket, but not the s
   expect(await create("photos")).toMatchObject({ code: 0, secrets: "no keys" });
 });
 
-describeWith("jq")("docs/BACKUP.md", () => {
+describeWith("jq")("docs/guides/BACKUP.md", () => {
   test("the commands in the manual work, and recover a file with standard tools", async () => {
     await Promise.all(["a", "index.html", "z"].map((name) => fresh.fs.put(`files/www/${name}`, `in ${name}`)));
-    const manual = readFileSync(join(clone, "docs/BACKUP.md"), "utf8");
+    const manual = readFileSync(join(clone, "docs/guides/BACKUP.md"), "utf8");
     const blocks = [...manual.matchAll(/```sh\n([^]*?)```/g)].map(([, block]) => block);
     const options = { cwd: fresh.directory, env: { PATH: process.env["PATH"] } };
     const shell = async (script: string) => (await promisify(execFile)("sh", ["-ec", script], options)).stdout;

@@ -12,7 +12,7 @@ import { runInProcess } from "@quorumfs/test-support/cli";
 const waitUntil = waitUpTo(3 * patienceMs);
 
 test("a site is destroyed under load, the other takes over, and hands back to the rebuilt one", async () => {
-  const manual = await readFile(new URL("../../../../docs/SITES.md", import.meta.url), "utf8");
+  const manual = await readFile(new URL("../../../../docs/guides/SITES.md", import.meta.url), "utf8");
   const [setUp, takeOver, goBack, rebuild, handBack, ...others] = [...manual.matchAll(/```sh\n([^`]+)\n```/g)].map(
     ([, block]) => block,
   );

@@ -16,7 +16,7 @@ export function authorityEnding(
 ): AuthorityEnding | undefined {
   const daysLeft = Math.ceil((times.expiresAtMs - times.wallMs) / dayMs);
   if (daysLeft > daysLeftAt.near) return undefined;
-  const advice = 'renew it (docs/SECURITY.md, "Renew the authority")';
+  const advice = 'renew it (docs/guides/SECURITY.md, "Renew the authority")';
   if (daysLeft <= 0) return { stage: "ended", message: "the certificate authority has expired", advice };
   const message = `the certificate authority expires within ${countText(daysLeft, "day")}, and then nothing can connect`;
   return { stage: daysLeft > daysLeftAt.imminent ? "near" : "imminent", message, advice };

@@ -61,7 +61,7 @@ export interface BucketSettings {
   readonly objectLock?: ObjectLockSettings;
   /** Writes are refused once all versions of the bucket's files have this total size. Checked every ten seconds. */
   readonly quotaBytes?: number;
-  /** An S3 bucket policy as JSON text, at most 20 KiB; docs/ACCESS.md says which statements are supported. */
+  /** An S3 bucket policy as JSON text, at most 20 KiB; docs/guides/ACCESS.md says which statements are supported. */
   readonly policy?: string;
   readonly acl?: PublicAcl;
   /** If absent, the gateway's `--public-acls` decides whether ACLs count, and nothing else is blocked. */

@@ -135,7 +135,8 @@ export function parseConditions(block: Place, isOfMinio: boolean): Condition[] {
     if (fields.length === 0) throw keys.error("names no key");
     return fields.map(([name, values]) => {
       const key = conditionKeyNamed(name);
-      if (!key) throw values.error("is a condition key that is not supported; docs/ACCESS.md lists those that are");
+      if (!key)
+        throw values.error("is a condition key that is not supported; docs/guides/ACCESS.md lists those that are");
       return conditionOf(operator, isOfMinio ? keyInMinio(key) : key, { place: values, isOfMinio });
     });
   });
@@ -194,7 +195,7 @@ function valueTest(
   const [, quantifier, name = "", ifExists] =
     /^(?:(ForAllValues|ForAnyValue):)?(.*?)(IfExists)?$/s.exec(operatorName) ?? [];
   const operator = operatorNamed(name);
-  if (!operator) throw place.error("has an operator that is not supported; docs/ACCESS.md lists those that are");
+  if (!operator) throw place.error("has an operator that is not supported; docs/guides/ACCESS.md lists those that are");
   if (!operator.types.includes(key.type)) throw place.error(`has an operator that cannot compare a ${key.type}`);
   const { isNegated = false } = operator;
   const tests = values.map(operator.testFor);

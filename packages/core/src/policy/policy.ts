@@ -411,7 +411,7 @@ function parseAction(place: Place, { effect, bucket }: { effect: string; bucket:
   if (bucket === undefined && /^kms:/i.test(place.text)) return [];
   const includingAction = Object.entries(includedActions).find(([name]) => isNamed(name))?.[1];
   if (includingAction && effect === "Allow") return [];
-  throw place.unsupported(includingAction ?? "an action of docs/ACCESS.md");
+  throw place.unsupported(includingAction ?? "an action of docs/guides/ACCESS.md");
 }
 
 /** A Deny of deleting objects with a certain tag would protect nothing. */

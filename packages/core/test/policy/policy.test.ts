@@ -19,7 +19,7 @@ test.each([
   [{ ...read, Effect: "allow" }, 'Statement[1] needs the Effect "Allow" or "Deny"'],
   [{ ...read, Action: ["s3:GetObject", "s3:DeleteObjects"] }, 'Statement[1].Action[1] is "s3:DeleteObjects"'],
   [{ ...read, Action: "admin:*" }, "cannot be limited to buckets"],
-  [{ Effect: "Deny", Action: "admin:DeleteUsers" }, "use an action of docs/ACCESS.md"],
+  [{ Effect: "Deny", Action: "admin:DeleteUsers" }, "use an action of docs/guides/ACCESS.md"],
   [deny("s3:GetObjectAttributes", "*"), "use s3:GetObject"],
   [{ ...read, Action: [] }, "Statement[1].Action is an empty list"],
   [{ ...read, NotAction: "s3:PutObject" }, "needs either Action or NotAction"],
@@ -129,6 +129,6 @@ fuzz("any policy is either refused with a short message, or decides without an e
 });
 
 test("the manual lists every action", () => {
-  const manual = readFileSync(new URL("../../../../docs/ACCESS.md", import.meta.url), "utf8");
+  const manual = readFileSync(new URL("../../../../docs/guides/ACCESS.md", import.meta.url), "utf8");
   expect(actions.filter((action) => !manual.includes(`\`${action.replace("s3:", "")}\``))).toEqual([]);
 });

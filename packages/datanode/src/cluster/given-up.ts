@@ -21,7 +21,7 @@ export function wasGivenUp(
 export function givenUpError(): QuorumError {
   const message =
     "the cluster has recovered without this DataNode, so it cannot join again. Its data directory was not changed, and may " +
-    'hold files that the cluster has lost; see "If a lost machine comes back" in docs/RECOVERY.md';
+    'hold files that the cluster has lost; see "If a lost machine comes back" in docs/guides/RECOVERY.md';
   return new QuorumError({ code: "permission_denied", message });
 }
 

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs, SyncInfo } from "@quorumfs/client";
 import { type Cluster, mebibyte, sample, startCluster } from "@quorumfs/test-support";
 
-// 10,000 files take too long for a test; docs/RELIABILITY.md has those figures.
+// 10,000 files take too long for a test; docs/design/RELIABILITY.md has those figures.
 const files = Number(process.env["QUORUMFS_TEST_SYNC_FILES"] ?? 100);
 const atOnce = 64;
 const patienceMs = 120_000;

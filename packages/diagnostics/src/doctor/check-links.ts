@@ -7,7 +7,7 @@ import { hostIn, isBroken, type LinkFacts, Reach } from "./reach.js";
 
 export const minorityAdvice =
   "no majority of the machines can be reached from here, and the rest may be working: run quorumfs doctor on another, " +
-  "and give up none of them until you have seen that it is gone (docs/RECOVERY.md)";
+  "and give up none of them until you have seen that it is gone (docs/guides/RECOVERY.md)";
 
 const symptoms: Readonly<Record<LinkState, string>> = {
   ok: "it answers",

@@ -302,7 +302,7 @@ export function checkVersions({ status, version }: Facts): readonly CheckResult[
   return [
     warning(
       `different versions are running (${list})`,
-      "upgrade the others one by one, as described in docs/UPGRADE.md",
+      "upgrade the others one by one, as described in docs/guides/UPGRADE.md",
     ),
   ];
 }

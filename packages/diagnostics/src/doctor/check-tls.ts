@@ -13,7 +13,7 @@ export function checkTls(facts: Facts): readonly CheckResult[] {
       return [
         warning(
           "the cluster has no TLS: everybody who reaches it can read and change all files",
-          "restart the SuperNode with --tls optional, then each DataNode with --join, then require it (docs/SECURITY.md)",
+          "restart the SuperNode with --tls optional, then each DataNode with --join, then require it (docs/guides/SECURITY.md)",
         ),
       ];
     }

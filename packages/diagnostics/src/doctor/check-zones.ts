@@ -91,7 +91,7 @@ function superNodeFaults({ placement }: Facts, zones: Zones): readonly CheckResu
   const share = voters.length === 1 ? "the only SuperNode" : `${inZone.length} of ${voters.length} SuperNodes`;
   const message = `zone ${vital.zone} has ${share}: without it, commands fail, and buckets, keys and the layout cannot change`;
   if (zones.size < 3) return [warning(message, "add a third zone, and move a SuperNode there")];
-  if (voters.length < 3) return [warning(message, "run three SuperNodes, each in another zone (docs/NODES.md)")];
+  if (voters.length < 3) return [warning(message, "run three SuperNodes, each in another zone (docs/guides/NODES.md)")];
 
   const after = [...voters];
   const replacements: (readonly [old: string, by: string])[] = [];

@@ -9,7 +9,7 @@ const descriptions = new Map([
 ]);
 
 const expiredCertificate =
-  "a certificate has expired; check the clocks, or renew the authority (docs/SECURITY.md) and log in again";
+  "a certificate has expired; check the clocks, or renew the authority (docs/guides/SECURITY.md) and log in again";
 
 /**
  * Extracts the OS error from a library's message and puts it in plain words. For display only; no logic depends on it.

@@ -84,7 +84,7 @@ describeWith("rclone")("rclone", () => {
 
   test("the manual's remote uploads a file with a key that may not create buckets", async () => {
     const key = await (await cluster.client()).keys.create("uploader", { allow: ["read,write,list:files"] });
-    const [, line] = /^rclone (config create .*\\\n.*)/m.exec(await readFile(`${clone}docs/S3.md`, "utf8"));
+    const [, line] = /^rclone (config create .*\\\n.*)/m.exec(await readFile(`${clone}docs/guides/S3.md`, "utf8"));
     const filled = line
       .replace("http://127.0.0.1:9000", cluster.s3Url)
       .replace("$AWS_ACCESS_KEY_ID", key.accessKey)

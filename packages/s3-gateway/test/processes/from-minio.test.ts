@@ -1,4 +1,4 @@
-/** The shell blocks of docs/FROM-MINIO.md, run against a real MinIO. Only the placeholders are changed. */
+/** The shell blocks of docs/guides/FROM-MINIO.md, run against a real MinIO. Only the placeholders are changed. */
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -25,7 +25,7 @@ import { objectsOf, putInParts } from "../support/bucket-contents.js";
 import { runCommand } from "../support/command.js";
 import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
-const page = readFileSync(join(clone, "docs/FROM-MINIO.md"), "utf8");
+const page = readFileSync(join(clone, "docs/guides/FROM-MINIO.md"), "utf8");
 const [plan = "", follow = "", end = "", verify = "", importKey = "", ...untested] = [
   ...page.matchAll(/^```sh\n(.*?)\n```$/gms),
 ].map(([, block]) => block);
@@ -35,7 +35,7 @@ const ofRoot = { accessKey: "root-job", secretKey: "may-do-everything" };
 const pages = isSoak ? 40 : 4;
 const inDays = (days: number) => new Date(Math.floor(Date.now() / 1000) * 1000 + days * 86_400_000);
 
-describeWith("minio", "mc")("docs/FROM-MINIO.md", () => {
+describeWith("minio", "mc")("docs/guides/FROM-MINIO.md", () => {
   let cluster: GatewayCluster;
   let minio: OtherStore;
   let source: S3;

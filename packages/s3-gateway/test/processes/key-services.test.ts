@@ -234,7 +234,7 @@ describeWith("vault")("Vault", () => {
     await waitUntil("Vault has started", () => output.includes("Root Token"));
     await post("sys/mounts/transit", { type: "transit" });
     await post("transit/keys/main");
-    const manual = readFileSync(`${clone}docs/ENCRYPTION.md`, "utf8");
+    const manual = readFileSync(`${clone}docs/guides/ENCRYPTION.md`, "utf8");
     await post("sys/policies/acl/gateway", { policy: /```hcl\n([^`]*)/.exec(manual)[1] });
     await renewToken();
     flags = [`--kms-vault=https://${address}`, `--kms-vault-ca=${at("vault-ca.pem")}`, "--kms-default-key=main"];

@@ -1,4 +1,4 @@
-/** Runs proxies with the configurations from docs/S3.md. Only addresses and file names are changed. */
+/** Runs proxies with the configurations from docs/guides/S3.md. Only addresses and file names are changed. */
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -57,7 +57,7 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 
 /** The manual's code block under this heading, with the replacements applied. */
 function documented(heading: string, replacements: Record<string, string>): string {
-  const page = readFileSync(join(clone, "docs/S3.md"), "utf8");
+  const page = readFileSync(join(clone, "docs/guides/S3.md"), "utf8");
   let block = new RegExp(`### ${heading}\n[^]*?\`\`\`\\w+\n([^]*?)\`\`\``).exec(page)?.[1] ?? "";
   const gateways = { "10.0.0.11:9000": new URL(firstGateway.url).host, "10.0.0.12:9000": secondGateway };
   for (const [from, to] of Object.entries({ ...gateways, ...replacements })) {

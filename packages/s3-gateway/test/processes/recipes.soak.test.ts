@@ -1,4 +1,4 @@
-/** Runs applications with the settings of docs/RECIPES.md, and a key that has only the rights which it names. */
+/** Runs applications with the settings of docs/guides/RECIPES.md, and a key that has only the rights which it names. */
 import { execFile, spawn, type SpawnOptions } from "node:child_process";
 import { createHash, randomBytes } from "node:crypto";
 import { once } from "node:events";
@@ -12,7 +12,7 @@ import { clone, localPorts, pathOf, waitUntil } from "@quorumfs/test-support";
 import { testWith } from "@quorumfs/test-support/needs";
 import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
-const page = readFileSync(`${clone}docs/RECIPES.md`, "utf8");
+const page = readFileSync(`${clone}docs/guides/RECIPES.md`, "utf8");
 const home = mkdtempSync(join(tmpdir(), "quorumfs-recipes-"));
 const inHome = { cwd: home, env: { PATH: process.env["PATH"], HOME: home, AWS_EC2_METADATA_DISABLED: "true" } };
 /** Large enough for an upload in parts. */

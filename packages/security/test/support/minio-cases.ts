@@ -329,7 +329,7 @@ const texts = (value: unknown) => [value ?? []].flat().map(String);
 const takingAway = (statements: readonly Statement[]) =>
   statements.filter((one) => one.Effect === "Deny" || one.NotAction);
 
-/** Why we may refuse what MinIO allows. docs/MINIO-COMPATIBILITY.md has the same list. */
+/** Why we may refuse what MinIO allows. docs/reference/MINIO-COMPATIBILITY.md has the same list. */
 export const stricterCases: Record<string, (request: Request, statements: readonly Statement[]) => boolean> = {
   "an upload with tags needs PutObjectTagging": ({ operation }) => operation === "putTagged",
   "a Deny or a NotAction of an action for versions, ACLs or disabling counts": ({ operation }, statements) =>

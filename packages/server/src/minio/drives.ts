@@ -25,7 +25,7 @@ export const storeName = "_quorumfs";
 /** With fewer machines, only one SuperNode votes, and no other could give it back a store that was lost with a drive. */
 export const peersToRebuildMin = 3;
 
-const secondDriveAdvice = '; to use them all, follow "A second drive in each machine" in docs/FROM-MINIO.md';
+const secondDriveAdvice = '; to use them all, follow "A second drive in each machine" in docs/guides/FROM-MINIO.md';
 
 export interface Drives {
   readonly dataDirectory: string;
@@ -53,7 +53,7 @@ export function refuseMinioData(directory: string, files: LocalFiles): void {
   throw invalidArgument(
     `${directory} holds MinIO's data, which QuorumFS cannot read and has not touched; start QuorumFS on an empty ` +
       "directory, and any MinIO or its fork Silo on this one, and copy everything with `quorumfs import URL`. " +
-      'The steps and a Compose file are in docs/FROM-MINIO.md, under "Only a volume is left"',
+      'The steps and a Compose file are in docs/guides/FROM-MINIO.md, under "Only a volume is left"',
   );
 }
 

@@ -355,7 +355,8 @@ beforeAll(async () => {
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 test("every flag in the help, and every flag of MinIO's that the manual lists as honored, has a case", () => {
-  const minioTable = readFileSync(`${clone}docs/MINIO-COMPATIBILITY.md`, "utf8").match(/^\| `--[^|]*/gm) ?? [];
+  const minioTable =
+    readFileSync(`${clone}docs/reference/MINIO-COMPATIBILITY.md`, "utf8").match(/^\| `--[^|]*/gm) ?? [];
   const documented = [
     ...Array.from(help.matchAll(/^ {2}(?:-\w,| {3}) --([\w-]+)/gm), ([, name]) => name),
     ...Array.from(minioTable.join().matchAll(/`--([\w-]+)/g), ([, name]) => name),

@@ -53,7 +53,7 @@ const starts = {
 
 /** The manual's configuration, for one gateway and without TLS. */
 function documented(heading: string, { port, gatewayPort }: Record<string, number>): string {
-  const page = readFileSync(join(clone, "docs/S3.md"), "utf8");
+  const page = readFileSync(join(clone, "docs/guides/S3.md"), "utf8");
   return new RegExp(`### ${heading}\n[^]*?\`\`\`\\w+\n([^]*?)\`\`\``)
     .exec(page)[1]
     .replaceAll(/.*(10\.0\.0\.12|ssl_certificate).*/g, "")

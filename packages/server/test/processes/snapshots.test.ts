@@ -57,7 +57,7 @@ afterAll(() => cluster?.close());
 const textOf = async (name) => Buffer.from((await fs.get(name)).content).toString();
 
 test("the manual's commands work as typed", async () => {
-  const manual = await readFile(`${clone}docs/SNAPSHOTS.md`, "utf8");
+  const manual = await readFile(`${clone}docs/guides/SNAPSHOTS.md`, "utf8");
   const [create, restore, ...others] = [...manual.matchAll(/```sh\n([^`]+)\n```/g)].map(([, block]) => block);
   await fs.put("photos/2026/cat.jpg", "cat");
   await type(create);

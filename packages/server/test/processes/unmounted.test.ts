@@ -171,7 +171,7 @@ describeIf(canRunContainers, "the right to make namespaces")("without its drive"
   });
 
   test("a machine with one drive takes a second one by the manual's steps, and keeps its DataNode", async () => {
-    const [, move] = /`(mkdir _server .*?)`/.exec(readFileSync(`${clone}docs/FROM-MINIO.md`, "utf8"));
+    const [, move] = /`(mkdir _server .*?)`/.exec(readFileSync(`${clone}docs/guides/FROM-MINIO.md`, "utf8"));
     await sh(`mkdir -p mnt/{1,2,3}/disk1 mnt/1/disk2;  head -c 3000000 /dev/urandom > large
       mount --bind drives/1 mnt/1/disk1;  mount --bind drives/new mnt/1/disk2`);
     await using running = new AsyncDisposableStack();

@@ -89,7 +89,7 @@ async function check(request: CheckAccessRequest, options: ExplainOptions): Prom
   const action = actionNamed(request.action);
   if (!action)
     throw invalidArgument(
-      `there is no action ${JSON.stringify(request.action.slice(0, 80))}; docs/ACCESS.md lists them`,
+      `there is no action ${JSON.stringify(request.action.slice(0, 80))}; docs/guides/ACCESS.md lists them`,
     );
   const scope = scopeOf(action);
   const isList = action.startsWith("s3:ListBucket");

@@ -93,6 +93,6 @@ function superNodeWarnings(goal: Failures, { state, roster }: ProtectionRoutesOp
   const cure = addresses.length < needed ? `run ${needed}` : "spread them";
   return [
     `with ${countText(addresses.length, "SuperNode")}, such a loss can stop changes of buckets, keys and the layout; ` +
-      `${cure} (docs/NODES.md#supernodes)`,
+      `${cure} (docs/guides/NODES.md#supernodes)`,
   ];
 }

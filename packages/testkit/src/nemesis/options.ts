@@ -107,7 +107,7 @@ export const settings = {
   report: { type: "string", describe: "Write report.html and report.json to this directory" },
   markdown: {
     type: "string",
-    describe: "Write the table of faults to this file; in docs/RELIABILITY.md, replace the existing table",
+    describe: "Write the table of faults to this file; in docs/design/RELIABILITY.md, replace the existing table",
   },
   json: { type: "boolean", default: false, describe: "Print the report as JSON on stdout instead of a table" },
   keep: { type: "boolean", default: false, describe: "Keep the logs and data even if nothing was violated" },

@@ -14,7 +14,7 @@ describeWithEngine(
   (engine) => {
     describe("from MinIO", () => testFromMinio(engine));
     describe("under systemd", () => testSystemd(engine));
-    test("docs/SITES.md: the copy survives an attack on the source", () => survivesAttack(engine));
+    test("docs/guides/SITES.md: the copy survives an attack on the source", () => survivesAttack(engine));
   },
   { programs: ["podman", "minio"], build: `${buildImage.text}\n${buildMachine}` },
 );

@@ -1,4 +1,6 @@
-/** Somebody has the source's root key and cluster secret. The copy survives, by the commands of docs/SITES.md. */
+/**
+ * Somebody has the source's root key and cluster secret. The copy survives, by the commands of docs/guides/SITES.md.
+ */
 import { readFileSync } from "node:fs";
 import { expect } from "@jest/globals";
 import { binary, clone, patienceMs, waitUpTo } from "@quorumfs/test-support";
@@ -12,7 +14,7 @@ const inPhotos = { Action: ["s3:*"], Resource: ["arn:aws:s3:::photos", "arn:aws:
 const policyOf = (statement) => JSON.stringify({ Version: "2012-10-17", Statement: [statement] });
 
 export async function survivesAttack(engine: Engine): Promise<void> {
-  const blocks = readFileSync(`${clone}docs/SITES.md`, "utf8").match(/(?<=```sh\n)[^`]+/g);
+  const blocks = readFileSync(`${clone}docs/guides/SITES.md`, "utf8").match(/(?<=```sh\n)[^`]+/g);
   const manual = (part: string) => blocks.find((text) => text.includes(part));
   // Each person has logins of their own.
   const as = (person: string) => (script: string) =>

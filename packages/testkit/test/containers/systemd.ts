@@ -26,7 +26,7 @@ export const buildMachine = `
   echo '${dockerfile}' > "$context/Dockerfile"
   docker build --tag machine "$context"`;
 
-const manual = (part: string | RegExp) => block("docs/OPERATIONS.md", part);
+const manual = (part: string | RegExp) => block("docs/guides/OPERATIONS.md", part);
 
 export function testSystemd(engine: Engine): void {
   const run = (script: string) => engine.run('docker exec machine bash -ec "$(cat)"', script);
@@ -65,7 +65,7 @@ export function testSystemd(engine: Engine): void {
   test(
     "the nightly backup runs inside its sandbox, and shows as failed without its volume",
     async () => {
-      await run(block("docs/ONE-MACHINE.md", "quorumfs-backup.timer").text);
+      await run(block("docs/guides/ONE-MACHINE.md", "quorumfs-backup.timer").text);
       await run("quorumfs backup get /mnt/backup/quorumfs files/a - | cmp - <(seq 1000000)");
       expect(await run("systemctl list-timers")).toMatch(/04:00:00.*quorumfs-backup/);
       await run(

@@ -124,7 +124,7 @@ describeWithEngine("in containers", (engine) => {
     expect(await engine.run("docker logs store 2>&1")).toMatch(/^API: http:/m);
   });
 
-  test("docs/OPERATIONS.md: start with Compose, and run commands inside", async () => {
+  test("docs/guides/OPERATIONS.md: start with Compose, and run commands inside", async () => {
     const compose = engine.spawn(`cd ${repository}; ${composeUp.text}`);
     try {
       await compose.said(/\| ready /);
@@ -137,7 +137,7 @@ describeWithEngine("in containers", (engine) => {
     }
   });
 
-  testWith("podman")("docs/OPERATIONS.md: three machines with Compose, of which one may fail", async () => {
+  testWith("podman")("docs/guides/OPERATIONS.md: three machines with Compose, of which one may fail", async () => {
     await engine.run(
       "ip address add 10.0.0.1/24 dev lan; (umask 077; docker run --rm quorumfs quorumfs secret > secret)",
     );

@@ -32,7 +32,7 @@ export function describePackage(installation: Installation): void {
     });
 
     test("the package contains every page that its pages link to", () => {
-      expect(existsSync(join(installation.package, "docs/OPERATIONS.md"))).toBe(true);
+      expect(existsSync(join(installation.package, "docs/guides/OPERATIONS.md"))).toBe(true);
       expect(brokenLinks(installation.package)).toEqual([]);
     });
 

@@ -75,14 +75,14 @@ describeIf(canRun, `${programs.join(", ")}, and a Node.js without shared librari
   );
 
   test(
-    "docs/OPERATIONS.md: install the archive, which has the libraries that are loaded only on demand",
+    "docs/guides/OPERATIONS.md: install the archive, which has the libraries that are loaded only on demand",
     async () => {
       mkdirSync(join(home, "bin"));
       await run(
         unpackArchive.fill({ "/opt/quorumfs": `${home}/opt`, "/usr/local/bin": `${home}/bin` }).text,
         join(home, "release"),
       ).succeed();
-      await run("ls opt/docs/ONE-MACHINE.md opt/deploy/systemd/quorumfs-backup.timer", home).succeed();
+      await run("ls opt/docs/guides/ONE-MACHINE.md opt/deploy/systemd/quorumfs-backup.timer", home).succeed();
       // A release has this version. It cannot make the archive here, because conda-forge's has shared libraries.
       await run(`ln -sf ${pathOf(lowestNode)} opt/libexec/node`, home).succeed();
       expect(await run("bin/quorumfs --version", home).succeed()).toContain(version);

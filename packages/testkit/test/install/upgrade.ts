@@ -1,6 +1,6 @@
 /**
- * Three machines upgrade from the last release under S3 load, as docs/UPGRADE.md describes it, go back and forth once
- * more, and then survive a wrong clock. The release is built from the git history.
+ * Three machines upgrade from the last release under S3 load, as docs/guides/UPGRADE.md describes it, go back and forth
+ * once more, and then survive a wrong clock. The release is built from the git history.
  */
 import { spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";

@@ -25,7 +25,7 @@ const programs = [
 const limitMs = 900_000;
 jest.setTimeout(2 * limitMs);
 
-const manual = readFileSync(`${clone}docs/KUBERNETES.md`, "utf8");
+const manual = readFileSync(`${clone}docs/guides/KUBERNETES.md`, "utf8");
 const [, manualValues] = /```yaml\n(.*?)```/s.exec(manual);
 // So that four pods fit on one small machine.
 const values = `${manualValues}antiAffinity: preferred\nresources: { requests: { cpu: 100m, memory: 256Mi } }\n`;

@@ -22,7 +22,9 @@ export interface Difference {
   /** What QuorumFS does, and what MinIO does instead. */
   readonly what: string;
   readonly why: string;
-  /** Set if a program that works with MinIO cannot mind. docs/MINIO-COMPATIBILITY.md shows all other entries. */
+  /**
+   * Set if a program that works with MinIO cannot mind. docs/reference/MINIO-COMPATIBILITY.md shows all other entries.
+   */
   readonly isHarmless?: true;
 }
 

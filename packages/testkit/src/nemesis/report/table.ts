@@ -52,7 +52,7 @@ export function reportAsTable(report: NemesisReport): string {
   ].join("\n");
 }
 
-/** The fault table for docs/RELIABILITY.md, with a description of the run. */
+/** The fault table for docs/design/RELIABILITY.md, with a description of the run. */
 export function reportAsMarkdown(report: NemesisReport): string {
   const { config, verification, answered, failures } = report;
   const sumOf = (field: "count" | "needsAll") =>

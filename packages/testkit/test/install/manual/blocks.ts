@@ -9,17 +9,17 @@ export const repository = fileURLToPath(new URL("../../../../../", import.meta.u
 
 const pages = [
   "README.md",
-  "docs/TUTORIAL.md",
-  "docs/ONE-MACHINE.md",
-  "docs/OPERATIONS.md",
-  "docs/MANY-MACHINES.md",
-  "docs/MONITORING.md",
-  "docs/NODES.md",
-  "docs/UPGRADE.md",
-  "docs/SECURITY.md",
-  "docs/AUDIT.md",
-  "docs/ENCRYPTION.md",
-  "docs/RECOVERY.md",
+  "docs/guides/TUTORIAL.md",
+  "docs/guides/ONE-MACHINE.md",
+  "docs/guides/OPERATIONS.md",
+  "docs/guides/MANY-MACHINES.md",
+  "docs/guides/MONITORING.md",
+  "docs/guides/NODES.md",
+  "docs/guides/UPGRADE.md",
+  "docs/guides/SECURITY.md",
+  "docs/guides/AUDIT.md",
+  "docs/guides/ENCRYPTION.md",
+  "docs/guides/RECOVERY.md",
 ] as const;
 export type Page = (typeof pages)[number];
 

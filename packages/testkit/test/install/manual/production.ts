@@ -1,10 +1,10 @@
-/** Follows docs/ONE-MACHINE.md on host 11. Host 12 is the application. */
+/** Follows docs/guides/ONE-MACHINE.md on host 11. Host 12 is the application. */
 import { expect } from "@jest/globals";
 import type { Installation } from "../installation.js";
 import { notRun } from "./blocks.js";
 import { describeHosts } from "./hosts.js";
 
-const page = "docs/ONE-MACHINE.md";
+const page = "docs/guides/ONE-MACHINE.md";
 
 export function describeProduction(installation: Installation): void {
   describeHosts("in production", { installation, numbers: [11, 12] }, (host, step) => {
@@ -59,7 +59,11 @@ export function describeProduction(installation: Installation): void {
       await host(11).run("systemctl start quorumfs-backup");
     });
 
-    notRun(page, "systemctl restart", "the same commands as in docs/UPGRADE.md, which servers.ts runs on one machine");
+    notRun(
+      page,
+      "systemctl restart",
+      "the same commands as in docs/guides/UPGRADE.md, which servers.ts runs on one machine",
+    );
 
     step(page, "backup restore", "after a lost disk, restore the files and the application's key", async (block) => {
       await host(11).run("systemctl stop quorumfs-server; rm -r /var/lib/quorumfs/server ~/.config ~/.cache");

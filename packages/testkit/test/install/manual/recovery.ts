@@ -1,10 +1,10 @@
 /**
- * Tests docs/RECOVERY.md on the cluster that supernodes.ts leaves behind: the administrator is on host 11, and the
- * SuperNode on 13.
+ * Tests docs/guides/RECOVERY.md on the cluster that supernodes.ts leaves behind: the administrator is on host 11, and
+ * the SuperNode on 13.
  */
 import { expect } from "@jest/globals";
 
-const page = "docs/RECOVERY.md";
+const page = "docs/guides/RECOVERY.md";
 
 export function recoverySteps({ host, step, superNodes, dataNodes }): void {
   const admin = async (script): Promise<string> => (await host(11).run(script)).trim();

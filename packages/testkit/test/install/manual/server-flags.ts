@@ -6,7 +6,7 @@ export function describeServerFlags(installation): void {
   describeHosts("flags of the server", { installation, numbers: [11, 12] }, (host, step) => {
     const login = (dataDir, flags = "") => `quorumfs login 127.0.0.1 --secret-file ${dataDir}/secret ${flags} >&2`;
 
-    step("docs/ENCRYPTION.md", "openssl rand -hex", "turn on encryption", async (block) => {
+    step("docs/guides/ENCRYPTION.md", "openssl rand -hex", "turn on encryption", async (block) => {
       await host(11).run("mkdir /etc/quorumfs");
       const server = await host(11).serve(block);
       await host(11).run(
@@ -16,14 +16,14 @@ export function describeServerFlags(installation): void {
       await host(11).run("test -s /data/datanode/data-keys.json; ! grep -rE 'Bring milk|qfs-secret|PRIVATE KEY' /data");
     });
 
-    step("docs/ENCRYPTION.md", "vault kv get", "take the key from a command", async (block) => {
+    step("docs/guides/ENCRYPTION.md", "vault kv get", "take the key from a command", async (block) => {
       await host(11).run("cat > /usr/local/bin/vault; chmod +x /usr/local/bin/vault", {
         input: "#!/bin/sh\ncat /etc/quorumfs/node-1.key\n",
       });
       await (await host(11).serve(block, { env: { QUORUMFS_DATA_DIR: "/data" } })).stop();
     });
 
-    step("docs/ENCRYPTION.md", "--old-key", "change the key", async (block) => {
+    step("docs/guides/ENCRYPTION.md", "--old-key", "change the key", async (block) => {
       await host(11).run("umask 077; cp /etc/quorumfs/node-1.key old.key; openssl rand -hex 32 > new.key");
       const server = await host(11).serve(block);
       await server.said(/encryption\.completed/);
@@ -32,22 +32,22 @@ export function describeServerFlags(installation): void {
     });
 
     let withNamedKeys;
-    step("docs/ENCRYPTION.md", "openssl rand -base64", "give the gateway a named key", async (block) => {
+    step("docs/guides/ENCRYPTION.md", "openssl rand -base64", "give the gateway a named key", async (block) => {
       withNamedKeys = await host(11).serve(block, { env: { QUORUMFS_ENCRYPT_WITH: "new.key" } });
     });
 
-    step("docs/ENCRYPTION.md", "--encryption aws:kms", "set a bucket's default encryption", async (block) => {
+    step("docs/guides/ENCRYPTION.md", "--encryption aws:kms", "set a bucket's default encryption", async (block) => {
       await host(11).run(block);
       expect(await host(11).run("echo a | quorumfs put - files/a")).toContain("of ciphertext");
       expect(await host(11).run("quorumfs cat files/a")).toBe("a\n");
     });
 
-    step("docs/ENCRYPTION.md", "kms rewrap", "rewrap the data keys", async (block) => {
+    step("docs/guides/ENCRYPTION.md", "kms rewrap", "rewrap the data keys", async (block) => {
       expect(await host(11).run(block)).toContain("nothing in the cluster needs an old key");
       await withNamedKeys.stop();
     });
 
-    step("docs/NODES.md", "--processes auto", "use all cores", async ({ text }) => {
+    step("docs/guides/NODES.md", "--processes auto", "use all cores", async ({ text }) => {
       // A limit on the cores keeps the test small on a large machine.
       const cores =
         '$(awk \'/Cpus_allowed_list/ { split($2, n, /[-,]/); print n[1] (n[2] ? "," n[2] : "") }\' /proc/self/status)';

@@ -68,7 +68,7 @@ export function describeServers(installation: Installation): void {
     });
 
     step(
-      "docs/OPERATIONS.md",
+      "docs/guides/OPERATIONS.md",
       "QUORUMFS_BUCKETS",
       "one machine takes its key and bucket from the environment",
       async (block) => {
@@ -79,7 +79,7 @@ export function describeServers(installation: Installation): void {
       },
     );
 
-    step("docs/OPERATIONS.md", "systemd-sysusers", "install", async (block) => {
+    step("docs/guides/OPERATIONS.md", "systemd-sysusers", "install", async (block) => {
       await admin("quorumfs secret > secret");
       await copySecret();
       // Skip the install: the hosts use the shared installation, which the same README line has made.
@@ -89,13 +89,13 @@ export function describeServers(installation: Installation): void {
       await Promise.all([host(11), host(12), host(13), host(14)].map((machine) => machine.run(script)));
     });
 
-    step("docs/OPERATIONS.md", "enable --now quorumfs-server", "start the service on one machine", (block) => {
+    step("docs/guides/OPERATIONS.md", "enable --now quorumfs-server", "start the service on one machine", (block) => {
       startService = (machine, peers) => machine.run(block, editing({ PEERS: peers }));
       return startService(host(11), "10.0.0.11");
     });
 
     step(
-      "docs/OPERATIONS.md",
+      "docs/guides/OPERATIONS.md",
       /^quorumfs status\nquorumfs doctor$/m,
       "log in, and check the cluster",
       async (block) => {
@@ -105,57 +105,78 @@ export function describeServers(installation: Installation): void {
       },
     );
 
-    step("docs/SECURITY.md", "quorumfs key create ci", "create access keys", async (block) => {
+    step("docs/guides/SECURITY.md", "quorumfs key create ci", "create access keys", async (block) => {
       const [, accessKey, secretKey] = /access key +(\S+)[^]*?secret[ a-z]* +(\S+)/i.exec(await admin(block)) ?? [];
       ci = { accessKey, secretKey };
     });
 
-    step("docs/AUDIT.md", "bucket audit builds", "turn on the audit log", admin);
+    step("docs/guides/AUDIT.md", "bucket audit builds", "turn on the audit log", admin);
 
     securitySteps({ host, step, ci: () => ci });
 
-    step("docs/SECURITY.md", "quorumfs secret --key", "make a new secret", async (block) => {
+    step("docs/guides/SECURITY.md", "quorumfs secret --key", "make a new secret", async (block) => {
       await admin(block);
       await copySecret();
       await admin("cat secret > /etc/quorumfs/secret");
     });
 
-    step("docs/UPGRADE.md", "systemctl restart quorumfs-server", "restart, and use the new secret", async (block) => {
-      // Skip the install, as in the first step.
-      await change(block.fill({ "npm install --global ./quorumfs-VERSION.tgz": "" }));
-      await ready(host(11));
-      await admin("quorumfs login 10.0.0.11 --secret-file secret; quorumfs key revoke admin");
-    });
+    step(
+      "docs/guides/UPGRADE.md",
+      "systemctl restart quorumfs-server",
+      "restart, and use the new secret",
+      async (block) => {
+        // Skip the install, as in the first step.
+        await change(block.fill({ "npm install --global ./quorumfs-VERSION.tgz": "" }));
+        await ready(host(11));
+        await admin("quorumfs login 10.0.0.11 --secret-file secret; quorumfs key revoke admin");
+      },
+    );
 
-    step("docs/OPERATIONS.md", /^quorumfs layout apply --replicas 3$/, "grow to three machines", async (block) => {
-      // While the first machine is down, the two empty ones are a majority, but must not create a new cluster.
-      await admin("systemctl stop quorumfs-server");
-      await Promise.all([host(12), host(13)].map((machine) => startService(machine, three)));
-      await host(12).until(`${readyz(host(12))} | grep '11:7000 does not answer at 10.0.0.11:7090"'`);
-      await startService(host(11), three);
-      await Promise.all([host(11), host(12), host(13)].map(ready));
-      await change(block);
-      await expectServing(host(13));
-      expect(await admin("quorumfs status")).toContain("N = 3");
-    });
+    step(
+      "docs/guides/OPERATIONS.md",
+      /^quorumfs layout apply --replicas 3$/,
+      "grow to three machines",
+      async (block) => {
+        // While the first machine is down, the two empty ones are a majority, but must not create a new cluster.
+        await admin("systemctl stop quorumfs-server");
+        await Promise.all([host(12), host(13)].map((machine) => startService(machine, three)));
+        await host(12).until(`${readyz(host(12))} | grep '11:7000 does not answer at 10.0.0.11:7090"'`);
+        await startService(host(11), three);
+        await Promise.all([host(11), host(12), host(13)].map(ready));
+        await change(block);
+        await expectServing(host(13));
+        expect(await admin("quorumfs status")).toContain("N = 3");
+      },
+    );
 
-    step("docs/SECURITY.md", "-out renewed.pem", "renew the authority's certificate", admin);
+    step("docs/guides/SECURITY.md", "-out renewed.pem", "renew the authority's certificate", admin);
 
-    step("docs/SECURITY.md", "cp renewed.pem", "start with it, while the old login keeps working", async (block) => {
-      const [machines, input] = [[host(11), host(12), host(13)], await host(11).run("cat renewed.pem")];
-      await Promise.all(machines.map((one) => one.run("cat > renewed.pem; systemctl stop quorumfs-server", { input })));
-      await Promise.all(machines.map((one) => one.run(block).then(() => ready(one))));
-      await expectServing(host(13));
-      await admin("quorumfs login 10.0.0.11 --secret-file secret");
-      expect(await admin("cat .config/quorumfs/logins/10.0.0.11* | jq -r .authority")).toContain(input.trim());
-    });
+    step(
+      "docs/guides/SECURITY.md",
+      "cp renewed.pem",
+      "start with it, while the old login keeps working",
+      async (block) => {
+        const [machines, input] = [[host(11), host(12), host(13)], await host(11).run("cat renewed.pem")];
+        await Promise.all(
+          machines.map((one) => one.run("cat > renewed.pem; systemctl stop quorumfs-server", { input })),
+        );
+        await Promise.all(machines.map((one) => one.run(block).then(() => ready(one))));
+        await expectServing(host(13));
+        await admin("quorumfs login 10.0.0.11 --secret-file secret");
+        expect(await admin("cat .config/quorumfs/logins/10.0.0.11* | jq -r .authority")).toContain(input.trim());
+      },
+    );
 
-    notRun("docs/NODES.md", "--disks /mnt", "needs disks; processes/disks.test.ts runs it on directories");
-    notRun("docs/NODES.md", "quorumfs token > /mnt", "needs disks; processes/disks.test.ts runs it on directories");
+    notRun("docs/guides/NODES.md", "--disks /mnt", "needs disks; processes/disks.test.ts runs it on directories");
+    notRun(
+      "docs/guides/NODES.md",
+      "quorumfs token > /mnt",
+      "needs disks; processes/disks.test.ts runs it on directories",
+    );
 
     for (const part of ["quorumfs doctor", "layout apply", "systemctl restart"])
       notRun(
-        "docs/MANY-MACHINES.md",
+        "docs/guides/MANY-MACHINES.md",
         part,
         "needs twelve machines; processes/fleet.soak.test.ts takes it from the page",
       );
@@ -163,7 +184,7 @@ export function describeServers(installation: Installation): void {
     let old = "";
 
     step(
-      "docs/RECOVERY.md",
+      "docs/guides/RECOVERY.md",
       "mount the new disk",
       "the first machine loses its disk, and joins again",
       async (block) => {
@@ -176,31 +197,41 @@ export function describeServers(installation: Installation): void {
       },
     );
 
-    step("docs/RECOVERY.md", "node remove OLD", "remove the old disk's node", async (block) => {
+    step("docs/guides/RECOVERY.md", "node remove OLD", "remove the old disk's node", async (block) => {
       await change(block.fill({ OLD: old }));
       await expectServing(host(11));
     });
 
-    step("docs/AUDIT.md", "quorumfs audit accept", "accept that the old node's log is missing", async (block) => {
-      await host(11).until(`! quorumfs node list -o json | jq -e 'any(.id == ${old})'`);
-      await admin(block.fill({ "accept 3": `accept ${old}` }));
-      await admin("quorumfs audit verify");
-    });
-
-    step("docs/RECOVERY.md", "node replace OLD NEW", "replace a machine by one at another address", async (block) => {
-      const lost = await nodeAt(host(13));
-      await host(13).run("systemctl stop quorumfs-server");
-      // A machine stays ready when a peer stops.
-      expect(await host(12).run(readyz(host(12)))).toContain('"ready"');
-      await startService(host(14), "10.0.0.11,10.0.0.12,10.0.0.14");
-      await ready(host(14));
-      await change(block.fill({ OLD: lost, NEW: await nodeAt(host(14)) }));
-      await threeVoters();
-      await expectServing(host(14));
-    });
+    step(
+      "docs/guides/AUDIT.md",
+      "quorumfs audit accept",
+      "accept that the old node's log is missing",
+      async (block) => {
+        await host(11).until(`! quorumfs node list -o json | jq -e 'any(.id == ${old})'`);
+        await admin(block.fill({ "accept 3": `accept ${old}` }));
+        await admin("quorumfs audit verify");
+      },
+    );
 
     step(
-      "docs/RECOVERY.md",
+      "docs/guides/RECOVERY.md",
+      "node replace OLD NEW",
+      "replace a machine by one at another address",
+      async (block) => {
+        const lost = await nodeAt(host(13));
+        await host(13).run("systemctl stop quorumfs-server");
+        // A machine stays ready when a peer stops.
+        expect(await host(12).run(readyz(host(12)))).toContain('"ready"');
+        await startService(host(14), "10.0.0.11,10.0.0.12,10.0.0.14");
+        await ready(host(14));
+        await change(block.fill({ OLD: lost, NEW: await nodeAt(host(14)) }));
+        await threeVoters();
+        await expectServing(host(14));
+      },
+    );
+
+    step(
+      "docs/guides/RECOVERY.md",
       "quorumfs supernode reseed",
       "restore all SuperNodes, and mend their store",
       async (block) => {
@@ -223,7 +254,7 @@ export function describeServers(installation: Installation): void {
     );
 
     step(
-      "docs/OPERATIONS.md",
+      "docs/guides/OPERATIONS.md",
       "nft add table",
       "the firewall keeps a DataNode's metrics for Prometheus, and the console open",
       async (block) => {
@@ -239,13 +270,20 @@ export function describeServers(installation: Installation): void {
       testWith("nft"),
     );
 
-    step("docs/RECOVERY.md", "RESEED_LOST", "lose two machines, and get a SuperNode on the third", async (block) => {
-      const lost = [await nodeAt(host(12)), await nodeAt(host(14))];
-      await Promise.all([host(12), host(14)].map((machine) => machine.run("systemctl stop quorumfs-server")));
-      await admin(block.fill({ "10.0.0.13": "10.0.0.11", "1,2": lost.join() }));
-      await host(11).until("quorumfs node list | grep '10.0.0.11:7001.* up '");
-      expect(await admin(`quorumfs recover start ${lost.join(" ")} --yes; quorumfs cat builds/ci/a`)).toMatch(/kept$/);
-    });
+    step(
+      "docs/guides/RECOVERY.md",
+      "RESEED_LOST",
+      "lose two machines, and get a SuperNode on the third",
+      async (block) => {
+        const lost = [await nodeAt(host(12)), await nodeAt(host(14))];
+        await Promise.all([host(12), host(14)].map((machine) => machine.run("systemctl stop quorumfs-server")));
+        await admin(block.fill({ "10.0.0.13": "10.0.0.11", "1,2": lost.join() }));
+        await host(11).until("quorumfs node list | grep '10.0.0.11:7001.* up '");
+        expect(await admin(`quorumfs recover start ${lost.join(" ")} --yes; quorumfs cat builds/ci/a`)).toMatch(
+          /kept$/,
+        );
+      },
+    );
 
     test(
       "the server exits with code 2 if one of its processes rejects a setting",

@@ -26,7 +26,7 @@ export function describeServices(installation: Installation): void {
       expect(await host(11).until(request)).toBe("kept\n");
     };
 
-    step("docs/OPERATIONS.md", "systemd-sysusers", "install, and start the services", async (block) => {
+    step("docs/guides/OPERATIONS.md", "systemd-sysusers", "install, and start the services", async (block) => {
       // Skip the install: the hosts use the shared installation, which the same README line has made.
       const install = block.fill({ "npm install --global ./quorumfs-[0-9]*.tgz": "" });
       await Promise.all(machines().map((machine) => machine.run(install)));
@@ -48,24 +48,24 @@ export function describeServices(installation: Installation): void {
       await admin("quorumfs wait --in-sync --timeout 1m");
     });
 
-    step("docs/SECURITY.md", "quorumfs key create ci", "create access keys", async (block) => {
+    step("docs/guides/SECURITY.md", "quorumfs key create ci", "create access keys", async (block) => {
       const [, accessKey, secretKey] = /access key +(\S+)[^]*?secret[ a-z]* +(\S+)/i.exec(await admin(block)) ?? [];
       s3User = `${accessKey}:${secretKey}`;
       await admin("quorumfs bucket create builds; echo kept | quorumfs put - builds/ci/a");
       await expectServing();
     });
 
-    step("docs/RECOVERY.md", "QUORUMFS_RESEED_FROM", "rebuild the SuperNode's store", async (block) => {
+    step("docs/guides/RECOVERY.md", "QUORUMFS_RESEED_FROM", "rebuild the SuperNode's store", async (block) => {
       expect(await admin(block)).toContain("builds");
     });
 
-    step("docs/RECOVERY.md", "create-keys.sh", "create the access keys again", async (block) => {
+    step("docs/guides/RECOVERY.md", "create-keys.sh", "create the access keys again", async (block) => {
       await admin(block);
       expect(await admin("quorumfs key list")).toMatch(/^ci /m);
       await expectServing();
     });
 
-    step("docs/SECURITY.md", "old-authority", "replace the authority", async (block) => {
+    step("docs/guides/SECURITY.md", "old-authority", "replace the authority", async (block) => {
       const env = await adminKey();
       const edits = editing({ JOIN: /^qfs1-\S+$/m.exec(await host(11).run(block, { env }))?.[0] ?? "" });
       const restart = "editor /etc/quorumfs/datanode.env; systemctl restart quorumfs-datanode@7001";
@@ -74,12 +74,17 @@ export function describeServices(installation: Installation): void {
       await expectServing();
     });
 
-    step("docs/NODES.md", "systemctl try-restart", "change the address of the SuperNode's machine", async (block) => {
-      await admin("ip address del 10.0.0.11/24 dev eth0; ip address add 10.0.0.21/24 dev eth0");
-      for (const machine of machines()) await machine.run(block);
-    });
+    step(
+      "docs/guides/NODES.md",
+      "systemctl try-restart",
+      "change the address of the SuperNode's machine",
+      async (block) => {
+        await admin("ip address del 10.0.0.11/24 dev eth0; ip address add 10.0.0.21/24 dev eth0");
+        for (const machine of machines()) await machine.run(block);
+      },
+    );
 
-    step("docs/NODES.md", "login 10.0.0.21:7000", "log in at the new address", async (block) => {
+    step("docs/guides/NODES.md", "login 10.0.0.21:7000", "log in at the new address", async (block) => {
       await host(11).run(block, { env: await adminKey() });
       expect(await admin("quorumfs node list")).toMatch(/10.0.0.21:7001 .* up /);
       expect(await admin("ls .config/quorumfs/logins")).toBe("10.0.0.21_7000.json");

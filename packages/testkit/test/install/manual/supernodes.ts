@@ -1,11 +1,14 @@
-/** Tests the manual installation in docs/OPERATIONS.md, then docs/NODES.md, and then docs/RECOVERY.md. */
+/**
+ * Tests the manual installation in docs/guides/OPERATIONS.md, then docs/guides/NODES.md, and then
+ * docs/guides/RECOVERY.md.
+ */
 import { expect, test } from "@jest/globals";
 import type { Installation } from "../installation.js";
 import { type Job, timeoutMs } from "../shell.js";
 import { describeHosts } from "./hosts.js";
 import { recoverySteps } from "./recovery.js";
 
-const page = "docs/NODES.md";
+const page = "docs/guides/NODES.md";
 const placeholder = "TOKEN@10.0.0.11:7000";
 
 export function describeSuperNodes(installation: Installation): void {
@@ -15,7 +18,7 @@ export function describeSuperNodes(installation: Installation): void {
     const admin = async (script: string): Promise<string> => (await host(11).run(script)).trim();
     let join = "";
 
-    step("docs/OPERATIONS.md", "quorumfs-supernode --host", "start the SuperNode and log in", async (block) => {
+    step("docs/guides/OPERATIONS.md", "quorumfs-supernode --host", "start the SuperNode and log in", async (block) => {
       const [start, login] = block.split(2);
       const superNode = await host(11).serve(start);
       superNodes.set(11, superNode);
@@ -23,14 +26,19 @@ export function describeSuperNodes(installation: Installation): void {
       expect(await host(11).run(login)).toMatch(/^logged in to cluster \w+ at 10.0.0.11:7000$/m);
     });
 
-    step("docs/OPERATIONS.md", "--join qfs1-", "start the DataNodes; commands go to the cluster", async (block) => {
-      const fill = (address: string) =>
-        block.fill({ "qfs1-…@10.0.0.11:7000": join, "--host 10.0.0.11": `--host ${address}` });
-      const start = async (number: 11 | 12 | 13) =>
-        dataNodes.set(number, await host(number).serve(fill(host(number).address)));
-      await Promise.all([start(11), start(12), start(13)]);
-      await admin("quorumfs wait --in-sync; echo kept | quorumfs put - files/a");
-    });
+    step(
+      "docs/guides/OPERATIONS.md",
+      "--join qfs1-",
+      "start the DataNodes; commands go to the cluster",
+      async (block) => {
+        const fill = (address: string) =>
+          block.fill({ "qfs1-…@10.0.0.11:7000": join, "--host 10.0.0.11": `--host ${address}` });
+        const start = async (number: 11 | 12 | 13) =>
+          dataNodes.set(number, await host(number).serve(fill(host(number).address)));
+        await Promise.all([start(11), start(12), start(13)]);
+        await admin("quorumfs wait --in-sync; echo kept | quorumfs put - files/a");
+      },
+    );
 
     step(page, "quorumfs supernode token", "grow from one SuperNode to three", async (block) => {
       const [makeToken, second, third] = block.split(3);
@@ -81,7 +89,7 @@ export function describeSuperNodes(installation: Installation): void {
       timeoutMs,
     );
 
-    step("docs/RECOVERY.md", "7001 --generation 2", "recover after losing a majority", async (block) => {
+    step("docs/guides/RECOVERY.md", "7001 --generation 2", "recover after losing a majority", async (block) => {
       await Promise.all([superNodes.get(14)?.stop("SIGKILL"), superNodes.get(13)?.stop()]);
       superNodes.set(13, await host(13).serve(block));
       await admin("quorumfs wait --in-sync; quorumfs bucket list; quorumfs key list; quorumfs layout show");

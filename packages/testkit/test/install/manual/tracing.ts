@@ -6,7 +6,7 @@ import { timeoutMs } from "../shell.js";
 import { block } from "./blocks.js";
 
 export function describeTracing(installation: Installation): void {
-  const { text } = block("docs/MONITORING.md", "@opentelemetry/api");
+  const { text } = block("docs/guides/MONITORING.md", "@opentelemetry/api");
   const tracing = installation.further((folder) =>
     folder.run("env", [`npm_config_prefix=${folder.path}`, "bash", "-c", text]),
   );

@@ -4,7 +4,7 @@ import type { Installation } from "../installation.js";
 import type { Block } from "./blocks.js";
 import { describeHosts } from "./hosts.js";
 
-const page = "docs/TUTORIAL.md";
+const page = "docs/guides/TUTORIAL.md";
 
 export function describeTutorial(installation: Installation): void {
   describeHosts("tutorial", { installation, numbers: [11] }, (host, step) => {

@@ -105,7 +105,7 @@ export interface Event {
   id: number;
   /** By the wall clock of the process that observed the event. */
   atMs: number;
-  /** Dotted, from the list in docs/EVENTS.md: node.joined, repair.completed, ... */
+  /** Dotted, from the list in docs/reference/EVENTS.md: node.joined, repair.completed, ... */
   kind: string;
   severity: Severity;
   /** The DataNode that it is about; 0 means none in particular. */

@@ -1758,7 +1758,7 @@ export const AwaitChangeLogResponse: MessageFns<AwaitChangeLogResponse> = {
   },
 };
 
-/** The change feed of a bucket. See docs/PROTOCOL.md, "The change feed". */
+/** The change feed of a bucket. See docs/design/PROTOCOL.md, "The change feed". */
 export type FeedServiceService = typeof FeedServiceService;
 export const FeedServiceService = {
   /** Served by the SuperNode. Turns the feed on, unless it has been configured before. */

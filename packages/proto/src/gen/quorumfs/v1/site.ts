@@ -1947,7 +1947,7 @@ export const PreviewFollowResponse: MessageFns<PreviewFollowResponse> = {
   },
 };
 
-/** Replication between clusters, served by the SuperNode. See docs/PROTOCOL.md, "A second site". */
+/** Replication between clusters, served by the SuperNode. See docs/design/PROTOCOL.md, "A second site". */
 export type SiteServiceService = typeof SiteServiceService;
 export const SiteServiceService = {
   /** Registers another cluster, or forgets it. */

@@ -487,7 +487,7 @@ export interface StoreHistory {
   starts: StorePosition[];
 }
 
-/** A bucket's part in the replication between two sites. See docs/PROTOCOL.md, "A second site". */
+/** A bucket's part in the replication between two sites. See docs/design/PROTOCOL.md, "A second site". */
 export interface BucketSite {
   /** "source", "copy", "demoted", or "off". A copy and a demoted bucket are read-only. */
   role: string;

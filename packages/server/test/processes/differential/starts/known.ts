@@ -58,7 +58,7 @@ export const startDifferences: readonly StartDifference[] = [
   },
   {
     what: "The name in `MINIO_KMS_SECRET_KEY` may have only letters, digits and `_.-`.",
-    why: "It becomes a [named key](ENCRYPTION.md#named-keys).",
+    why: "It becomes a [named key](../guides/ENCRYPTION.md#named-keys).",
     explains: (mismatch) =>
       /^[^:]*[^\w.:-]/.test(mismatch.start.namedKey?.MINIO_KMS_SECRET_KEY ?? "") && isRefused(mismatch, /NAME:KEY/),
   },

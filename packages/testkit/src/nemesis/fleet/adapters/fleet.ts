@@ -17,7 +17,7 @@ import { appKey, Host, Lan, nameOf, ownAddress, run } from "../../network/adapte
 
 const zones = ["a", "b", "c"];
 const rackSize = 4;
-const docs = new URL("../../../../../../docs/", import.meta.url);
+const guides = new URL("../../../../../../docs/guides/", import.meta.url);
 /** Only ends commands that hang. */
 const hangMs = 900_000;
 
@@ -110,7 +110,7 @@ export class Fleet {
 
 /** The code block of the manual that contains `part`. */
 export function documented(page: string, part: string): string {
-  const blocks = [...readFileSync(new URL(page, docs), "utf8").matchAll(/^```\w*\n([^]*?)^```$/gm)];
+  const blocks = [...readFileSync(new URL(page, guides), "utf8").matchAll(/^```\w*\n([^]*?)^```$/gm)];
   const block = blocks.map(([, body = ""]) => body).find((body) => body.includes(part));
   expectThat(block !== undefined, `${page} has no block with ${part}`);
   return block;
