@@ -8,10 +8,11 @@ export function consoleRedirect({ exchange: { request }, head }: Incoming, conso
   if (!isBrowser || head.method !== "GET" || head.query.length > 0 || authorization !== undefined) return undefined;
   let location = consoleUrl;
   if (consoleUrl.startsWith(":")) {
-    const [, name, port] = /^([\w.-]+|\[[\da-f:.]+\]):(\d+)$/i.exec(host) ?? [];
+    const [scheme, usualPort] = isEncrypted(request) ? ["https", 443] : ["http", 80];
+    const [, name, port = usualPort] = /^([\w.-]+|\[[\da-f:.]+\])(?::(\d+))?$/i.exec(host) ?? [];
     // Behind a proxy or another published port, the console's port is unknown.
-    if (Number(port) !== request.socket.localPort) return undefined;
-    location = `${isEncrypted(request) ? "https" : "http"}://${name}${consoleUrl}/`;
+    if (name === undefined || Number(port) !== request.socket.localPort) return undefined;
+    location = `${scheme}://${name}${consoleUrl}/`;
   }
   return { operation: "ConsoleRedirect", answer: () => ({ status: 307, headers: { Location: location } }) };
 }
