@@ -9,9 +9,9 @@ import { buildOnce, buildTimeoutMs } from "@quorumfs/test-support";
 import { describeIf, testWith } from "@quorumfs/test-support/needs";
 import { isCollecting, isFresh, searchOf } from "./seeds.js";
 import { type Case, cases } from "./starts/cases.js";
-import { outcomeOf } from "./starts/facts.js";
+import { outcomesOf } from "./starts/facts.js";
 import { unexplained } from "./starts/known.js";
-import { canMakeMachines } from "./starts/machine.js";
+import { canMakeMachines, type Places } from "./starts/machine.js";
 import { spelled } from "./starts/spelling.js";
 
 const { seeds, timeoutMs } = searchOf({ fixedSeedCount: 1, soakMinutes: 10 });
@@ -42,17 +42,14 @@ const examples: [Case][] = [
 
 describeIf(canMakeMachines, "the right to make namespaces")("beside MinIO", () => {
   let scratch: string;
-  let places: { readonly directory: string; readonly certificates: string };
+  let places: Places;
 
   const counts = { cases: 0, servedByBoth: 0, findings: 0 };
 
   /** @throws if the stores differ in a way that is not known */
   async function compare(start: Case): Promise<void> {
-    const starting = [outcomeOf("minio", start, places), outcomeOf("ours", start, places)];
     counts.cases += 1;
-    // If one hangs, the other must not outlive the case.
-    await Promise.allSettled(starting);
-    const [minio, ours] = await Promise.all(starting);
+    const { minio, ours } = await outcomesOf(start, places);
     if ([minio, ours].every(({ facts }) => facts.readsBack?.includes("milk"))) counts.servedByBoth += 1;
     const lines = unexplained(start, { minio, ours });
     if (lines.length === 0) return;

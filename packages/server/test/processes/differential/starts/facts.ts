@@ -1,18 +1,20 @@
-/** Starts one store on a machine of its own, and finds out with curl what its users would notice. */
+/** Starts each store on a machine of its own, and finds out with curl what its users would notice. */
 import { writeFile } from "node:fs/promises";
 import { waitUntil } from "@quorumfs/test-support";
 import { spawnStore, startMsMax, type StoreName } from "../stores.js";
 import type { Case } from "./cases.js";
-import { type Machine, makeMachine, ownAddresses } from "./machine.js";
+import { type Machine, makeMachine, ownAddresses, type Places } from "./machine.js";
 import { other, type Spelled, spelled } from "./spelling.js";
 
 /** Each is a set of things that work. A store that has ended or given up has only `serves`. */
 type Facts = Readonly<Record<string, readonly string[]>>;
 
-export interface Outcome {
+interface Outcome {
   readonly facts: Facts;
   readonly output: string;
 }
+
+export type Outcomes = Readonly<Record<StoreName, Outcome>>;
 
 const domains = ["s3.test", "files.test", "localhost", "my_store"];
 const origins = ["https://app.test", "http://app.test", "http://localhost:3000", "https://other.test", "null"];
@@ -23,15 +25,35 @@ const origins = ["https://app.test", "http://app.test", "http://localhost:3000",
  */
 const endlessWait = /PoolEndpointList\.UpdateIsLocal/;
 
-export async function outcomeOf(
-  name: StoreName,
-  start: Case,
-  places: Parameters<typeof makeMachine>[1],
-): Promise<Outcome> {
+export async function outcomesOf(start: Case, places: Places): Promise<Outcomes> {
   const command = spelled(start, places.directory);
-  await using machine = await makeMachine(start, places);
-  for (const [path, text] of Object.entries(command.files)) await writeFile(machine.pathOf(path), text);
-  await using store = spawnStore(name, command, { directory: places.directory, enter: machine.enter });
+  await using cleanUp = new AsyncDisposableStack();
+  const starting = (["minio", "ours"] as const).map(async (name) => {
+    const machine = cleanUp.use(await makeMachine(start, places));
+    for (const [path, text] of Object.entries(command.files)) await writeFile(machine.pathOf(path), text);
+    const store = cleanUp.use(spawnStore(name, command, { directory: places.directory, enter: machine.enter }));
+    return { machine, store, s3At: await awaitS3({ name, machine, store }, start, command) };
+  });
+  // If one hangs, the other must not outlive the case.
+  await Promise.allSettled(starting);
+  const both = await Promise.all(starting);
+  // Both are asked at the same URL, or a difference in where they listen would change the other facts too.
+  const shared = both[0].s3At.filter((url) => both[1].s3At.includes(url));
+  const [minio, ours] = await Promise.all(
+    both.map(async ({ machine, store, s3At }) => {
+      const facts = s3At.length > 0 && (await factsOf(machine, command, shared.length > 0 ? shared : s3At));
+      return { facts: facts && !store.hasEnded() ? { ...facts, s3At } : { serves: [] }, output: store.output() };
+    }),
+  );
+  return { minio, ours };
+}
+
+/** @returns the URLs at which the store serves S3; none if it has ended or given up */
+async function awaitS3(
+  { name, machine, store }: { name: StoreName; machine: Machine; store: ReturnType<typeof spawnStore> },
+  start: Case,
+  command: Spelled,
+): Promise<readonly string[]> {
   const ports = async () =>
     command.port ? [command.port, 9000, Number(other.address.slice(1))] : await listeningPorts(machine);
   const healthy = async () => answering(machine, await ports(), "/minio/health/cluster");
@@ -48,20 +70,12 @@ export async function outcomeOf(
   if (name === "minio" && command.consolePort && !isConsoleOff)
     await untilEndOr("the console listens", async () => (await listeningPorts(machine)).includes(command.consolePort));
   // Unlike the check above, this one cannot fail because the machine is busy.
-  const s3At = hasGivenUp() ? [] : await answering(machine, await ports(), "/minio/health/live");
-  const facts = s3At.length > 0 ? await factsOf(machine, command, s3At) : {};
-  return { facts: store.hasEnded() || s3At.length === 0 ? { serves: [] } : facts, output: store.output() };
+  return hasGivenUp() ? [] : answering(machine, await ports(), "/minio/health/live");
 }
 
-async function factsOf(
-  machine: Machine,
-  { pairs, consolePort, scheme }: Spelled,
-  s3At: readonly string[],
-): Promise<Facts> {
-  // With certificates, only HTTPS is common to both stores. Without them, only HTTP.
-  const urls = s3At.filter((one) => one.startsWith(`${scheme}:`));
+async function factsOf(machine: Machine, { pairs, consolePort }: Spelled, urls: readonly string[]): Promise<Facts> {
   const at = (address: string) => urls.find((one) => one.includes(address));
-  const [url = s3At[0], outer] = [at("127.0.0.2") ?? urls[0], at("10.0.0.11")];
+  const [url, outer] = [at("127.0.0.2") ?? urls[0], at("10.0.0.11")];
   const ask = (requests: readonly Request[]) => answersTo(machine, requests);
   const accepted = async (choices: readonly string[], requestOf: (choice: string) => Request, isGood = isOk) => {
     const answers = await ask(choices.map(requestOf));
@@ -82,7 +96,6 @@ async function factsOf(
   ];
   const ofAnybody = {
     serves: ["yes"],
-    s3At,
     consoleAt: consolePort ? await answering(machine, [consolePort], "/") : [],
     redirectsTo: redirect.location
       ? [consolePort ? URL.parse(redirect.location)?.href : redirect.location.toLowerCase().replace(/:\d+\/?$|\/$/, "")]

@@ -2,10 +2,8 @@
 import type { Difference } from "../differences.js";
 import type { StoreName } from "../stores.js";
 import type { Case } from "./cases.js";
-import type { Outcome } from "./facts.js";
+import type { Outcomes } from "./facts.js";
 import { withMistake } from "./spelling.js";
-
-type Outcomes = Readonly<Record<StoreName, Outcome>>;
 
 /** Something that works with only one of the stores. */
 interface Mismatch extends Outcomes {
@@ -118,7 +116,7 @@ export const startDifferences: readonly StartDifference[] = [
     what: "With `--config-dir`, certificates in its folder `certs` or in the home turn HTTPS on. MinIO 2025-01-20 may ignore them.",
     why: "An operator who has put them there expects HTTPS.",
     explains: ({ fact, start, minio }) =>
-      ["givenCertificate", "rootUserAtOuterAddress", "redirectsTo", "consoleAt"].includes(fact) &&
+      ["givenCertificate", "rootUserAtOuterAddress", "consoleAt"].includes(fact) &&
       (start.certificates === "--config-dir" || start.flags?.includes("--config-dir")) &&
       minio.facts.givenCertificate?.length === 0,
   },
@@ -153,8 +151,7 @@ export const startDifferences: readonly StartDifference[] = [
     explains: ({ fact, onlyIn, start }) =>
       onlyIn === "minio" &&
       start.machine === "without localhost" &&
-      hostIn({ s3At: start.address, rootUserAtOuterAddress: start.address, consoleAt: start.consoleAddress }[fact]) ===
-        "localhost",
+      hostIn({ s3At: start.address, consoleAt: start.consoleAddress }[fact]) === "localhost",
   },
   {
     what: "A port without certificates also speaks HTTPS, and one with certificates speaks HTTP to its own machine.",

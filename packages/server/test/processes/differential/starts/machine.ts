@@ -23,7 +23,7 @@ const setUp = `
   printf %s "$NAMES" > hosts;  mount --bind hosts /etc/hosts
   echo 'hosts: files' > resolver;  mount --bind resolver /etc/nsswitch.conf
   mkdir -p spare real filled/{uploads,lost+found,.hidden,No_Bucket} keys/certs linked;  ln -s real link
-  mount --bind spare /var/tmp
+  mount --bind spare /var/tmp;  mount -t tmpfs memory /dev/shm
   cp "$CERTIFICATES"/* keys/certs;  ln -s ../keys/certs linked/..data;  ln -s ..data/{public.crt,private.key} linked
   if [ "$KIND" = "without IPv6" ]; then echo 1 > /proc/sys/net/ipv6/conf/lo/disable_ipv6; fi
   ip link set lo up
@@ -43,11 +43,14 @@ export interface Machine extends AsyncDisposable {
   run(...command: readonly string[]): Promise<string>;
 }
 
-/** @param places `directory` is where the machine sees its drive; `certificates` has MinIO's two files */
-export async function makeMachine(
-  start: Case,
-  { directory, certificates }: { readonly directory: string; readonly certificates: string },
-): Promise<Machine> {
+export interface Places {
+  /** Where the machine sees its drive. */
+  readonly directory: string;
+  /** Has MinIO's two files. */
+  readonly certificates: string;
+}
+
+export async function makeMachine(start: Case, { directory, certificates }: Places): Promise<Machine> {
   const env = {
     PATH: process.env["PATH"],
     HOST_NAME: start.hostName ?? "store.test",

@@ -5,7 +5,6 @@ import type { Case, Way } from "./cases.js";
 export interface Spelled extends Start {
   /** By their paths within the store's directory. */
   readonly files: Readonly<Record<string, string>>;
-  readonly scheme: "http" | "https";
   /** Undefined if the address has none, for which MinIO takes any. */
   readonly port: number | undefined;
   /** Set if the case names it. */
@@ -65,24 +64,25 @@ export function spelled(given: Case, directory: string): Spelled {
   const inEnvironment = variables
     .filter((variable) => !inFile.includes(variable))
     .map(([name, value]) => [name, /^MINIO_(?!.*ADDRESS)/.test(name) ? padding.replace("%", () => value) : value]);
-  const flags = [...s3.args, ...page.args, ...(start.flags ?? []), ...(certificateFlags[start.certificates] ?? [])];
+  const [first = [], later = []] = start.flagsFirst ? [start.flags, []] : [[], start.flags];
+  const flags = [...s3.args, ...page.args, ...later, ...(certificateFlags[start.certificates] ?? [])];
   const named = drivesIn.startsWith("MINIO_") ? [] : drives;
-  const args = start.flagsFirst
-    ? [...(start.flags ?? []), "server", ...flags.filter((flag) => !start.flags?.includes(flag)), ...named]
-    : drivesIn === "before the flags"
-      ? ["server", ...named, ...flags]
-      : ["server", ...flags, ...(drivesIn === "after --" ? ["--"] : []), ...named];
+  const args =
+    drivesIn === "before the flags"
+      ? [...first, "server", ...named, ...flags]
+      : [...first, "server", ...flags, ...(drivesIn === "after --" ? ["--"] : []), ...named];
   return {
     args: args.map(filled),
     variables: {
       MINIO_ROOT_USER: undefined,
       MINIO_ROOT_PASSWORD: undefined,
       MINIO_BROWSER: undefined,
+      // Without a home, our server works in the temporary directory. /tmp would outlast the machine.
+      TMPDIR: "/dev/shm",
       ...(line && { MINIO_CONFIG_ENV_FILE: "minio.env" }),
       ...Object.fromEntries(inEnvironment),
     },
     files: { ...rootUser.files, ...(line && { "minio.env": `${lines.join("\n")}\n` }) },
-    scheme: [undefined, "empty", "missing"].includes(start.certificates) ? "http" : "https",
     port,
     consolePort: portIn(start.consoleAddress),
     pairs: [
