@@ -39,7 +39,7 @@ export {
   type Tracer,
 } from "./observe/tracer.js";
 export type { CancelTimer, Clock } from "./ports/clock.js";
-export type { ContentDraft, ContentFiles, ContentShelves } from "./ports/content-files.js";
+export type { ContentDraft, ContentFiles, ContentLinks, ContentShelves } from "./ports/content-files.js";
 export type { Disk, Prefetcher, Table, TableRange, TableWrite } from "./ports/disk.js";
 export type { Log, LogFields } from "./ports/log.js";
 export {

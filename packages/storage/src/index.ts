@@ -17,6 +17,7 @@ export { type SetAsideStores, setAsideStoresIn, setStoreAside } from "./adapters
 export { syncDirectory } from "./adapters/sync-directory.js";
 export { openVolumeProbe, type VolumeProbe } from "./adapters/volume-probe.js";
 export type { DiskProbe } from "./content/disk-probe.js";
+export { filesOfEntries } from "./content/linked-file-system.js";
 export type { Rewritable } from "./encryption/rewrite-step.js";
 export { hasLostCommits, hasLostJournal, lostCommitsWrite } from "./journal/lost-commits.js";
 export { mendStore } from "./adapters/mend-store.js";

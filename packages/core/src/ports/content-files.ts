@@ -24,6 +24,29 @@ export interface ContentShelves {
   list(shelf: string): Promise<readonly string[]>;
 }
 
+/** Lets files share bytes. Each file is still read and removed by itself, and the bytes go with the last one. */
+export interface ContentLinks {
+  /** Whether any file may be linked. A release without links cannot read those. */
+  readonly exist: boolean;
+  /** Makes {@link exist} true, durably. Call it before {@link create}, and one call at a time. */
+  allow(): Promise<void>;
+  /**
+   * Like {@link ContentFiles.create}, for a file that begins with the first bytes of another, and has at most 8 KiB of
+   * its own.
+   *
+   * @throws QuorumError `precondition_failed` from `write` or `publish`: the file system has no links, or the other file
+   * is gone, has too many, or has yet to be re-encrypted
+   */
+  create(name: string, head: { readonly place: string; readonly bytes: number }): ContentDraft;
+  /**
+   * Gives each linked file its own bytes, at the same place, and yields after each. At the end, {@link exist} is false.
+   * Nothing else may use the files meanwhile.
+   *
+   * @throws QuorumError `resource_exhausted`: the disk is full
+   */
+  separate(): AsyncIterable<{ readonly bytes: number; readonly isDamaged: boolean }>;
+}
+
 /**
  * Immutable files on one disk, for content that does not fit into records. The caller names each file (by a hash), and
  * later refers to it by the place that `publish` returned.
@@ -69,6 +92,8 @@ export interface ContentFiles {
   list(): AsyncIterable<string>;
   /** Absent if the files can only be listed all at once; a DataNode then does that at each start. */
   readonly shelves?: ContentShelves | undefined;
+  /** Absent if files cannot share bytes. */
+  readonly links?: ContentLinks | undefined;
   /** How many files have been published since the start, which shows that a slow disk is still working. */
   readonly published?: number;
   /** Free and total bytes of the volume, and its inodes if their number is limited. */

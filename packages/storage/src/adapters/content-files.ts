@@ -2,22 +2,33 @@
  * The ContentFiles port on a directory:
  *
  *     000000/, 000001/, ...   the files, in directories ("shelves") that fill up in turn
- *     drafts/                 the file that is being re-encrypted; emptied at each start
+ *     drafts/                 the file that is being rewritten; emptied at each start
  *     quarantine/             damaged files, kept for inspection
+ *     has-links/              empty; present if files may share bytes (`linked-file-system.ts`)
  *
  * A file is written under its final name, since a rename would cost another commit of the file system's journal. It is
  * published once it and its shelf are synced, and is not listed until then. So a crash can leave an incomplete file,
  * but only at a place that no caller has been told.
  */
 import { randomBytes } from "node:crypto";
-import { mkdirSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { assert, type ContentDraft, type ContentFiles, noop, QuorumError, Semaphore } from "@quorumfs/core";
+import {
+  assert,
+  type ContentDraft,
+  type ContentFiles,
+  type ContentLinks,
+  noop,
+  QuorumError,
+  Semaphore,
+} from "@quorumfs/core";
 import { alignedBuffer, lockDirectory, threadPool, withinFileLimit } from "@quorumfs/platform";
 import { BlockingCalls } from "../blocking-calls.js";
 import { DiskTrust } from "../content/disk-trust.js";
 import { FileDraft } from "../content/file-draft.js";
 import type { FileSystem, OpenDirectory, OpenFile } from "../content/file-system.js";
+import { filesOfEntries, linkedFileSystem } from "../content/linked-file-system.js";
+import { Links, linksMarker } from "../content/links.js";
 import { OpenFiles } from "../content/open-files.js";
 import { Quarantine, quarantineBytesMax } from "../content/quarantine.js";
 import { Rewriter } from "../content/rewriter.js";
@@ -101,7 +112,7 @@ function newestShelf(directory: string): { readonly number: number; readonly nam
   const newest = Math.max(0, ...numbers);
   return {
     number: newest,
-    names: numbers.length === 0 ? [] : readdirSync(`${directory}/${shelfNameOf(newest)}`),
+    names: numbers.length === 0 ? [] : filesOfEntries(readdirSync(`${directory}/${shelfNameOf(newest)}`)),
   };
 }
 
@@ -109,6 +120,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
   published = 0;
   readonly allocate = alignedBuffer;
   readonly shelves = { names: () => this.#shelfNames(), list: (shelf: string) => this.#placesIn(shelf) };
+  readonly links: ContentLinks;
   readonly #directory: string;
   readonly #fileSystem: FileSystem;
   readonly #trust = new DiskTrust();
@@ -136,7 +148,22 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     const trust = this.#trust;
     const encryptedFiles =
       keys && encryptedFileSystem({ fileSystem: plainFiles, keys, newSalt: () => randomBytes(saltBytes) });
-    const fileSystem = encryptedFiles ?? plainFiles;
+    // The rewriter may have passed the shelf of a new link, which would then keep a key that is about to be dropped.
+    const mayLink = async (path: string) => !(await encryptedFiles?.isOutdated(path));
+    const fileSystem = linkedFileSystem(encryptedFiles ?? plainFiles, { mayLink });
+    const rewriting = {
+      trust,
+      draft: `${directory}/drafts/rewritten`,
+      directories: async () => [...(await this.#shelfNames()), "quarantine"].map((name) => `${directory}/${name}`),
+    };
+    this.links = new Links({
+      ...rewriting,
+      directory,
+      exist: existsSync(`${directory}/${linksMarker}`),
+      fileSystem: encryptedFiles ?? plainFiles,
+      create: (name, { place, bytes }) =>
+        this.#draft(name, (path) => fileSystem.createLinked(path, { path: `${directory}/${place}`, bytes })),
+    });
     this.#directory = directory;
     this.#fileSystem = fileSystem;
     this.#unlock = unlock;
@@ -164,20 +191,22 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     this.#rewriter =
       encryptedFiles &&
       new Rewriter({
+        ...rewriting,
         fileSystem: encryptedFiles,
-        trust,
-        draft: `${directory}/drafts/rewritten`,
-        directories: async () => [...(await this.#shelfNames()), "quarantine"].map((name) => `${directory}/${name}`),
         isBeingWritten: (path) => this.#shelves.isDraft(path),
         onReplaced: (path) => this.#closeCached(path),
       });
   }
 
   create(name: string, { cached = false } = {}): ContentDraft {
+    return this.#draft(name, (path) => this.#fileSystem.create(path, { cached }));
+  }
+
+  #draft(name: string, create: (path: string) => Promise<OpenFile>): ContentDraft {
     assert(namePattern.test(name), "the name of a content file must be 1 to 64 lower-case hexadecimal digits");
     const draft = new FileDraft({
       name,
-      cached,
+      create,
       fileSystem: this.#fileSystem,
       trust: this.#trust,
       syncs: this.#syncs,
@@ -281,8 +310,10 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     for (const shelf of await this.#shelfNames()) yield* await this.#placesIn(shelf);
   }
 
-  async rewriteSome(): Promise<RewriteStep | undefined> {
-    return this.#closing ? undefined : this.#track(async () => this.#rewriter?.rewriteSome());
+  async rewriteSome(sharersOf: (place: string) => readonly string[] = () => []): Promise<RewriteStep | undefined> {
+    const pathsOf = (path: string) =>
+      sharersOf(path.slice(this.#directory.length + 1)).flatMap((place) => this.#pathOf(place) ?? []);
+    return this.#closing ? undefined : this.#track(async () => this.#rewriter?.rewriteSome(pathsOf));
   }
 
   space(): ReturnType<ContentFiles["space"]> {

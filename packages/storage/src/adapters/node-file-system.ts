@@ -1,9 +1,11 @@
 import {
+  type BigIntStats,
   close,
   closeSync,
   constants,
   fdatasync,
   fsync,
+  link,
   mkdir,
   open,
   openSync,
@@ -40,6 +42,8 @@ export const nodeFileSystem: FileSystem = {
     return opened(path, constants.O_RDONLY, (descriptor) => new NodeDirectory(descriptor));
   },
   rename: (path, newPath) => inPool((end) => rename(path, newPath, end)),
+  link: (path, newPath) => inPool((end) => link(path, newPath, end)),
+  inode: async (path) => (await inPool<BigIntStats>((end) => stat(path, { bigint: true }, end))).ino,
   unlink: (path) => inPool((end) => unlink(path, end)),
   makeDirectory: (path) => inPool((end) => mkdir(path, end)),
   removeDirectory: (path) => inPool((end) => rmdir(path, end)),

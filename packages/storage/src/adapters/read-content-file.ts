@@ -1,5 +1,7 @@
 import { Buffer } from "node:buffer";
 import { blockBytes, chunkBytesMax, noop } from "@quorumfs/core";
+import type { FileSystem } from "../content/file-system.js";
+import { linkedFileSystem, linkOf } from "../content/linked-file-system.js";
 import { exhaustionOf } from "../content/system-error.js";
 import { type DataKeys, saltBytes } from "../encryption/data-keys.js";
 import { encryptedFileSystem } from "../encryption/encrypted-file-system.js";
@@ -21,11 +23,18 @@ export async function readContentFile(
 ): Promise<Buffer> {
   const encrypted =
     keys && encryptedFileSystem({ fileSystem: nodeFileSystem, keys, newSalt: () => Buffer.alloc(saltBytes) });
+  const unchecked = encrypted ? { ...encrypted, open: encrypted.openUnchecked.bind(encrypted) } : nodeFileSystem;
+  const bytes = await readRemains(linkedFileSystem(unchecked), path, lastBytes);
+  // A linked file that has lost its tail still has its content, but the end of that belongs to another file.
+  return bytes.length > 0 || lastBytes < bytesMax ? bytes : readRemains(unchecked, linkOf(path), lastBytes);
+}
+
+async function readRemains(fileSystem: FileSystem, path: string, lastBytes: number): Promise<Buffer> {
   try {
-    const size = Math.min(bytesMax, await (encrypted ?? nodeFileSystem).size(path));
+    const size = Math.min(bytesMax, await fileSystem.size(path));
     const start = Math.max(0, size - lastBytes);
     const bytes = Buffer.alloc(size - start);
-    const file = await (encrypted ? encrypted.openUnchecked(path) : nodeFileSystem.open(path));
+    const file = await fileSystem.open(path);
     for (let filled = 0, stepBytes = bytes.length; filled < bytes.length;) {
       const count = await file.read(bytes.subarray(filled, filled + stepBytes), start + filled).catch(() => undefined);
       if (count === 0) break;

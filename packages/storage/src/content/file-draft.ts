@@ -5,7 +5,7 @@ import type { Shelves, Slot } from "./shelves.js";
 
 export interface FileDraftOptions {
   readonly name: string;
-  readonly cached: boolean;
+  readonly create: (path: string) => Promise<OpenFile>;
   readonly fileSystem: FileSystem;
   /** Remembers a failure of the disk, after which all writes are refused. */
   readonly trust: DiskTrust;
@@ -109,11 +109,11 @@ export class FileDraft implements ContentDraft {
   }
 
   async #create(): Promise<CreatedFile> {
-    const { fileSystem, shelves, name } = this.#options;
+    const { create, shelves, name } = this.#options;
     const slot = await shelves.reserve(name);
     try {
       await slot.shelf.open();
-      const file = await fileSystem.create(slot.path, this.#options);
+      const file = await create(slot.path);
       return { file, slot, entry: slot.shelf.countEntry() };
     } catch (error) {
       await shelves.release(slot);

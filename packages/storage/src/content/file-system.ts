@@ -11,6 +11,10 @@ export interface FileSystem {
   open(path: string, options?: ReadOptions): Promise<OpenFile>;
   openDirectory(path: string): Promise<OpenDirectory>;
   rename(path: string, newPath: string): Promise<void>;
+  /** Makes a hard link. Fails if `newPath` exists. */
+  link(path: string, newPath: string): Promise<void>;
+  /** Is the same for all hard links of a file. */
+  inode(path: string): Promise<bigint>;
   unlink(path: string): Promise<void>;
   makeDirectory(path: string): Promise<void>;
   /** Fails unless the directory is empty. */

@@ -2,20 +2,23 @@
  * Rewrites files that are unencrypted or use an old data key. The new file is durable before it replaces the old one,
  * so a crash only wastes one copy. Each start checks all files again, reading 48 bytes of each.
  */
-import { Buffer } from "node:buffer";
-import { QuorumError } from "@quorumfs/core";
+import { noop, QuorumError } from "@quorumfs/core";
 import { ignoreMissing } from "@quorumfs/platform";
 import type { EncryptedFileSystem } from "../encryption/encrypted-file-system.js";
 import type { Rewritable, RewriteStep } from "../encryption/rewrite-step.js";
 import type { DiskTrust } from "./disk-trust.js";
+import { copyToDraft, syncEntries } from "./file-copy.js";
+import { fileOfEntry, linkOf, tailOf } from "./linked-file-system.js";
 import { isMissing, systemCodeOf } from "./system-error.js";
-
-const pieceBytes = 256 * 1024;
 
 /** Files checked per step when none needs rewriting. */
 const filesPerStep = 64;
 
+/** The paths of the files that may share the bytes of this one. */
+type SharersOf = (path: string) => readonly string[];
+
 export interface RewriterOptions {
+  /** Shows the parts of a linked file as files of their own. */
   readonly fileSystem: EncryptedFileSystem;
   readonly trust: DiskTrust;
   /** Where the new file is written; emptied at each start. */
@@ -55,11 +58,11 @@ export class Rewriter implements Rewritable {
     }
   }
 
-  async rewriteSome(): Promise<RewriteStep | undefined> {
+  async rewriteSome(sharersOf: SharersOf): Promise<RewriteStep | undefined> {
     if (this.#isDone) return undefined;
     this.#paths ??= this.#walk();
     try {
-      return await this.#rewriteNext(this.#paths);
+      return await this.#rewriteNext(this.#paths, sharersOf);
     } catch (error) {
       // No file may be skipped, so the next call starts over.
       this.#paths = undefined;
@@ -67,21 +70,24 @@ export class Rewriter implements Rewritable {
     }
   }
 
-  async #rewriteNext(paths: AsyncGenerator<string, void, undefined>): Promise<RewriteStep | undefined> {
+  async #rewriteNext(
+    paths: AsyncGenerator<string, void, undefined>,
+    sharersOf: SharersOf,
+  ): Promise<RewriteStep | undefined> {
     for (let checked = 0; checked < filesPerStep; checked += 1) {
       const next = await paths.next();
       if (next.done === true) {
         this.#isDone = true;
         return undefined;
       }
-      const bytes = await this.#rewrite(next.value);
+      const bytes = await this.#rewrite(next.value, sharersOf);
       if (bytes > 0) return { bytes, share: this.#fractionChecked };
     }
     return { bytes: 0, share: this.#fractionChecked };
   }
 
   async *#walk(): AsyncGenerator<string, void, undefined> {
-    const { fileSystem, trust, directories } = this.#options;
+    const { fileSystem, directories } = this.#options;
     // Try these first, so that one bad file does not cost a walk over all files at every retry.
     const failedBefore = [...this.#failed];
     this.#failed.clear();
@@ -93,12 +99,7 @@ export class Rewriter implements Rewritable {
       const names = await fileSystem.list(directory).catch(ignoreMissing);
       for (const name of names ?? []) yield `${directory}/${name}`;
       // Sync the directory: until the renames are durable, a crash would bring the old files back.
-      const handle = await fileSystem.openDirectory(directory).catch(ignoreMissing);
-      try {
-        await trust.sync(async () => handle?.sync());
-      } finally {
-        await handle?.close();
-      }
+      await syncEntries(directory, this.#options);
     }
     this.#throwIfAnyFailed();
   }
@@ -112,53 +113,59 @@ export class Rewriter implements Rewritable {
   }
 
   /** @returns the bytes copied; 0 if the file is up to date, gone or unreadable */
-  async #rewrite(path: string): Promise<number> {
-    const { fileSystem, draft, isBeingWritten, onReplaced } = this.#options;
-    if (this.#removing.has(path) || isBeingWritten(path)) return 0;
-    const current = { path, isGone: false };
-    this.#current = current;
+  async #rewrite(path: string, sharersOf: SharersOf): Promise<number> {
+    const { fileSystem } = this.#options;
+    let [bytes, inode] = [0, 0n];
     try {
-      if (!(await fileSystem.isOutdated(path))) return 0;
-      const bytes = await this.#copy(path, draft);
-      if (!current.isGone) await fileSystem.rename(draft, path);
-      // The file was removed during the rename, which may have recreated it.
-      if (current.isGone) await fileSystem.unlink(path).catch(ignoreMissing);
-      await onReplaced(path);
-      return bytes;
+      await this.#replace(path, async () => {
+        if (!(await fileSystem.isOutdated(path))) return false;
+        inode = await fileSystem.inode(path);
+        bytes = await copyToDraft(await fileSystem.openUnchecked(path), this.#options);
+        return true;
+      });
     } catch (error) {
-      await fileSystem.unlink(draft).catch(() => undefined);
       if (!isMissing(error) && systemCodeOf(error) !== "EIO") throw error;
       // What is missing may also be the draft.
       const isGone = await fileSystem.size(path).then(() => false, isMissing);
       if (!isGone) this.#failed.add(path);
       return 0;
-    } finally {
-      this.#current = undefined;
+    }
+    const file = fileOfEntry(path);
+    if (bytes > 0 && path !== tailOf(file)) await this.#relink(sharersOf(file), { inode, path });
+    return bytes;
+  }
+
+  /** Points the other names of a rewritten file to the new one. The walk copies those for which that fails. */
+  async #relink(sharers: readonly string[], rewritten: { inode: bigint; path: string }): Promise<void> {
+    const { fileSystem, draft } = this.#options;
+    for (const path of sharers.flatMap((sharer) => [sharer, linkOf(sharer)])) {
+      await this.#replace(path, async () => {
+        // An inode's number is reused once its last name is gone, but not by a file with an old key.
+        if ((await fileSystem.inode(path)) !== rewritten.inode || !(await fileSystem.isOutdated(path))) return false;
+        await fileSystem.link(rewritten.path, draft);
+        return true;
+      }).catch(noop);
     }
   }
 
-  async #copy(path: string, draft: string): Promise<number> {
-    const { fileSystem, trust } = this.#options;
-    const source = await fileSystem.openUnchecked(path);
+  /** @param makeDraft resolves to false if the file stays as it is */
+  async #replace(path: string, makeDraft: () => Promise<boolean>): Promise<void> {
+    const { fileSystem, draft, isBeingWritten, onReplaced } = this.#options;
+    const current = { path: fileOfEntry(path), isGone: false };
+    if (this.#removing.has(current.path) || isBeingWritten(current.path)) return;
+    this.#current = current;
     try {
-      const target = await fileSystem.create(draft);
-      try {
-        const piece = Buffer.allocUnsafe(pieceBytes);
-        let length = 0;
-        for (;;) {
-          const bytesRead = await source.read(piece, length);
-          if (bytesRead === 0) break;
-          await target.write([piece.subarray(0, bytesRead)], length);
-          length += bytesRead;
-        }
-        await target.finish?.();
-        await trust.sync(() => target.sync());
-        return length;
-      } finally {
-        await target.close();
-      }
+      if (!(await makeDraft())) return;
+      if (current.isGone) return await fileSystem.unlink(draft);
+      await fileSystem.rename(draft, path);
+      // The file was removed during the rename, which may have recreated it.
+      if (current.isGone) await fileSystem.unlink(path).catch(ignoreMissing);
+      await onReplaced(current.path);
+    } catch (error) {
+      await fileSystem.unlink(draft).catch(noop);
+      throw error;
     } finally {
-      await source.close();
+      this.#current = undefined;
     }
   }
 }

@@ -70,6 +70,8 @@ export function encryptedFileSystem(options: {
   return {
     openDirectory: (path) => fileSystem.openDirectory(path),
     rename: (path, newPath) => fileSystem.rename(path, newPath),
+    link: (path, newPath) => fileSystem.link(path, newPath),
+    inode: (path) => fileSystem.inode(path),
     unlink: (path) => fileSystem.unlink(path),
     makeDirectory: (path) => fileSystem.makeDirectory(path),
     removeDirectory: (path) => fileSystem.removeDirectory(path),

@@ -11,8 +11,9 @@ export interface Rewritable {
   /**
    * Re-encrypts a batch of data that is unencrypted or uses an old key. Calls must not overlap.
    *
+   * @param sharersOf for content files: the places that may share the bytes of this one, and then go on sharing them
    * @returns undefined if nothing is left to do
    * @throws QuorumError
    */
-  rewriteSome(): Promise<RewriteStep | undefined>;
+  rewriteSome(sharersOf?: (place: string) => readonly string[]): Promise<RewriteStep | undefined>;
 }

@@ -5,6 +5,7 @@ export type Operation =
   | "open"
   | "openDirectory"
   | "rename"
+  | "link"
   | "unlink"
   | "makeDirectory"
   | "removeDirectory"
@@ -68,6 +69,14 @@ export class FaultyFileSystem implements FileSystem {
 
   rename(path: string, newPath: string): Promise<void> {
     return this.#step("rename", newPath, () => this.#inner.rename(path, newPath));
+  }
+
+  link(path: string, newPath: string): Promise<void> {
+    return this.#step("link", newPath, () => this.#inner.link(path, newPath));
+  }
+
+  inode(path: string): Promise<bigint> {
+    return this.#inner.inode(path);
   }
 
   unlink(path: string): Promise<void> {
