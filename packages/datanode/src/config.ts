@@ -87,6 +87,8 @@ export interface DataNodeConfig {
   readonly quarantineMs: number;
   /** Fraction of the volume. With less free space than this, new content goes to other nodes. */
   readonly fullBelow: number;
+  /** Whether a copy of a chunk that this node has shares its file. If not, the start separates those that do. */
+  readonly linksCopies: boolean;
   /** Rate, in files per second, at which expired uploads are checked, and all files with chunks after a scrub. */
   readonly ownersPerSecond: number;
   /** The maximum number of records per second that this node fetches when it catches up with other replicas. */
@@ -150,6 +152,7 @@ export function dataNodeConfig(settings: Partial<DataNodeConfig> & { readonly su
     retireAfterMs: retireAfterMsDefault,
     quarantineMs: quarantineMsDefault,
     fullBelow: fullBelowDefault,
+    linksCopies: true,
     ownersPerSecond: ownersPerSecondDefault,
     catchUpRecordsPerSecond: catchUpRecordsPerSecondDefault,
     catchUpBytesPerSecond: catchUpBytesPerSecondDefault,
@@ -312,6 +315,12 @@ export const flags = {
     describe:
       "Use the main thread to open chunks and, in a process of its own, to write the journal; turn off if the disk sometimes stalls",
   },
+  "link-copies": {
+    type: "boolean",
+    default: true,
+    describe:
+      "Let a copied or moved file share its source's bytes on the disk; if off, the start gives each such file its own",
+  },
   "scrub-period": {
     type: "string",
     default: "14d",
@@ -416,6 +425,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
       retireAfterMs: parseDuration(values["retire-after"]),
       quarantineMs: parseDuration(values["quarantine-period"]),
       fullBelow: parsePercentage(values["full-below"]),
+      linksCopies: values["link-copies"],
       auditKeepMs: parseDuration(values["audit-keep"]),
       auditBytesMax: parseBytes(values["audit-size"]),
       scrubPeriodMs: values["scrub-period"] === "0" ? 0 : parseDuration(values["scrub-period"]),

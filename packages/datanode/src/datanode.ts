@@ -13,6 +13,7 @@ import type { ScraperCheck } from "@quorumfs/service/http";
 import { Cluster } from "./cluster/cluster.js";
 import { Epochs } from "./cluster/epochs.js";
 import { openLocalState } from "./cluster/local-state.js";
+import { linkPermit } from "./cluster/store-migrations.js";
 import { clockPrecisionMs } from "./cluster/time/clock-round.js";
 import { Timekeeper } from "./cluster/time/timekeeper.js";
 import { createContent } from "./content/content.js";
@@ -38,6 +39,7 @@ import { Feed } from "./serve/feed/feed.js";
 import { noteLostJournal } from "./rebuild/lost-journal.js";
 import { Serving } from "./serve/serve.js";
 import { ChunkStore } from "./store/chunks/chunk-store.js";
+import { separateCopies } from "./store/chunks/separate-copies.js";
 import { OwedFiles } from "./store/chunks/debts/owed-files.js";
 import { stopOnDiskFailure } from "./store/disk-failure.js";
 import { DiskWatch } from "./store/disk-watch.js";
@@ -113,6 +115,9 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   });
   const diskFault = () => diskWatch.fault;
 
+  const { links } = options.content;
+  const { fullBelow, linksCopies } = config;
+  if (!linksCopies) await separateCopies({ files: options.content, fullBelow, signal: options.signal, ...ports });
   const commitsAtStart = disk.commits;
   await noteLostJournal(disk);
   const local = await openLocalState({
@@ -120,6 +125,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     version,
     certificateId: options.certificateId,
     forgive: config.forgiveStore,
+    hasLinks: links?.exist,
     ...ports,
   });
   const epochs = new Epochs({ store: local.store, clock, log });
@@ -203,7 +209,8 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     jobs,
     leaseMs: config.uploadLeaseMs,
     retireAfterMs: config.retireAfterMs,
-    fullBelow: config.fullBelow,
+    fullBelow,
+    allowLinks: linksCopies && links ? linkPermit(disk, links) : undefined,
     ...ports,
   });
   const auditOptions = options.auditFiles && {

@@ -28,7 +28,9 @@ export class Load {
     this.#largeEvery = largeEvery;
   }
 
+  /** Also after {@link stop}. */
   add(name, client) {
+    this.#isStopped = false;
     this.clients.set(name, client);
     this.#rounds.set(name, 0);
     this.#loops.push(this.#loop(name, client));
@@ -60,6 +62,7 @@ export class Load {
   async stop() {
     this.#isStopped = true;
     await Promise.all(this.#loops);
+    this.#rounds.clear();
   }
 
   async #loop(name, client) {

@@ -5,36 +5,54 @@
  * one, and a migration runs again if 0.7.0 has had the store meanwhile. What they write, 0.7.0 can read.
  */
 import { Buffer } from "node:buffer";
-import { type Disk, QuorumError, type TableWrite } from "@quorumfs/core";
+import { type ContentLinks, type Disk, QuorumError, type TableWrite } from "@quorumfs/core";
 import { SealedTable } from "@quorumfs/storage";
-import { prefixRange } from "../store/chunks/row-range.js";
+import { linksTable } from "../store/chunks/chunk-index.js";
+import { prefixRange, wholeTable } from "../store/chunks/row-range.js";
 import { bucketBytes, pathOfKey, wholeRange } from "../store/records/record-key.js";
 
 const storeFormat = 5;
+/** The same, but chunk files may be linked, which 0.8.0 would take for lost. A store has it only while they may be. */
+const linkedFormat = 6;
 /** In the table `holdings`, because the first releases check no number, but do refuse a row there that they cannot read. */
 const formatKey = Buffer.from("format");
 /** Marks a mend of 0.6.0 or 0.7.0. The row's next byte is the format from before. */
 const mendingFormat = 255;
 
 /** @returns no writes if the store does not need it. It must find that out quickly, since every start asks */
-type Migration = (disk: Disk) => readonly TableWrite[];
+type Migration = (disk: Disk, files: { readonly hasLinks: boolean }) => readonly TableWrite[];
 
-const migrations: readonly Migration[] = [noteDamageByStoredKey, removeMendGuards, raiseFormat];
+const migrations: readonly Migration[] = [noteDamageByStoredKey, removeMendGuards, forgetLinks, setFormat];
 
 /** Call it before anything is written. @throws QuorumError `precondition_failed` if a later release has written the store */
 export function checkStoreFormat(disk: Disk): void {
   const [first = 0, before = 0] = holdingsOn(disk).get(formatKey) ?? [];
   const format = first === mendingFormat ? before : first;
-  if (format <= storeFormat) return;
-  const message = `this DataNode's store has format ${format}, and this release knows only ${storeFormat}; start a newer release`;
+  if (format <= linkedFormat) return;
+  const message = `this DataNode's store has format ${format}, and this release knows only ${linkedFormat}; start a newer release`;
   throw new QuorumError({ code: "precondition_failed", message });
 }
 
-export async function migrateStore(disk: Disk): Promise<void> {
+export async function migrateStore(disk: Disk, files: { readonly hasLinks: boolean }): Promise<void> {
   for (const migration of migrations) {
-    const writes = migration(disk);
+    const writes = migration(disk, files);
     if (writes.length > 0) await disk.commit(writes);
   }
+}
+
+/** @returns a function to call before each link. The first call raises the format, and then lets the files have links */
+export function linkPermit(disk: Disk, links: ContentLinks): () => Promise<void> {
+  let allowing: Promise<void> | undefined;
+  const allow = async (): Promise<void> => {
+    if (links.exist) return;
+    await disk.commit(setFormat(disk, { hasLinks: true }));
+    await links.allow();
+  };
+  return () =>
+    (allowing ??= allow().catch((error: unknown) => {
+      allowing = undefined;
+      throw error;
+    }));
 }
 
 export function isFormatKey(key: Uint8Array): boolean {
@@ -69,10 +87,18 @@ function removeMendGuards(disk: Disk): readonly TableWrite[] {
   return Array.from(guards, ({ key }) => ({ table, key: Buffer.from(key), value: undefined }));
 }
 
+/** The linked chunks have been given their own bytes. */
+function forgetLinks(disk: Disk, { hasLinks }: { readonly hasLinks: boolean }): readonly TableWrite[] {
+  const table = disk.table(linksTable);
+  return hasLinks
+    ? []
+    : Array.from(table.range(wholeTable), ({ key }) => ({ table, key: Buffer.from(key), value: undefined }));
+}
+
 /** Up to 0.7.0, a store got a number only when a feature needed it. A new or rebuilt store may have none either. */
-function raiseFormat(disk: Disk): readonly TableWrite[] {
-  const holdings = holdingsOn(disk);
-  return holdings.get(formatKey)?.[0] === storeFormat ? [] : [holdings.write(formatKey, Uint8Array.of(storeFormat))];
+function setFormat(disk: Disk, { hasLinks }: { readonly hasLinks: boolean }): readonly TableWrite[] {
+  const [holdings, format] = [holdingsOn(disk), hasLinks ? linkedFormat : storeFormat];
+  return holdings.get(formatKey)?.[0] === format ? [] : [holdings.write(formatKey, Uint8Array.of(format))];
 }
 
 function holdingsOn(disk: Disk): SealedTable {

@@ -26,7 +26,7 @@ export class ServerMachine {
   }
 
   /** @param root an installed package, or a built clone */
-  start(root: string): Job {
+  start(root: string, ...flags: readonly string[]): Job {
     const clock = {
       NODE_OPTIONS: "--require ./wrong-clock.cjs",
       CLOCK_OFFSET_FILE: this.#clockFile,
@@ -38,7 +38,10 @@ export class ServerMachine {
       QUORUMFS_EXIT_WITH_PARENT: "1",
       XDG_CONFIG_HOME: this.#folder,
     };
-    this.#job = new Job(join(root, "packages/server/bin/quorumfs-server.js"), this.#args, { cwd: this.#folder, env });
+    this.#job = new Job(join(root, "packages/server/bin/quorumfs-server.js"), [...this.#args, ...flags], {
+      cwd: this.#folder,
+      env,
+    });
     return this.#job;
   }
 

@@ -99,24 +99,30 @@ function scenario(installation: Installation): void {
     await inSync();
   });
 
-  step("they upgrade one by one, and no S3 request fails", async () => {
-    // Like a load balancer, the requests take turns among the machines that are in service.
+  /** Restarts each machine with each of these, while requests take turns among the others, as behind a load balancer. */
+  async function restartUnderLoad(name: string, ...starts: readonly (readonly [string, ...string[]])[]): Promise<void> {
     let [inService, turn] = [machines, 0];
     const next = () => gatewayOf(inService[(turn += 1) % inService.length]);
-    load.add("s3", { put: (path, content) => next().put(path, content), get: (path) => next().get(path) });
-    root = installation.package;
+    load.add(name, { put: (path, content) => next().put(path, content), get: (path) => next().get(path) });
     for (const machine of machines) {
       inService = machines.filter((other) => other !== machine);
       await load.progress();
       await quorumfs(`node may-stop ${hosts[machines.indexOf(machine)]} --wait --timeout 4m`);
-      await machine.stop();
-      await machine.start(root).said(ready);
+      for (const start of starts) {
+        await machine.stop();
+        await machine.start(...start).said(ready);
+      }
       inService = machines;
     }
     await inSync();
     await load.progress();
     await load.stop();
     expect(load.failures).toEqual([]);
+  }
+
+  step("they upgrade one by one, and no S3 request fails", async () => {
+    root = installation.package;
+    await restartUnderLoad("s3", [root]);
     expect((await client.nodes()).map(({ version }) => version)).toEqual(hosts.map(installedVersion));
   });
 
@@ -150,13 +156,20 @@ function scenario(installation: Installation): void {
     expect(paths).toEqual(["by-sdk", "copy"]);
   });
 
-  step("they go back to the release and upgrade again, and keep every file and a revocation", async () => {
+  step("they go back to the release and upgrade again, and keep every file, a copy and a revocation", async () => {
     const key = await client.keys.create("leaked", { allow: ["read:files"] });
     await client.keys.revoke("leaked");
-    for (const to of [join((await released()).path, "release"), installation.package]) {
+    const goBack = async () =>
+      restartUnderLoad("back", [root, "--no-link-copies"], [join((await released()).path, "release")]);
+    const upgrade = async () => {
       await Promise.all(machines.map((machine) => machine.stop()));
-      await Promise.all(machines.map((machine) => machine.start(to).said(ready)));
+      await Promise.all(machines.map((machine) => machine.start(root).said(ready)));
       await inSync();
+    };
+    for (const restart of [goBack, upgrade]) {
+      await restart();
+      const copy = await gatewayOf(machines[1]).get("mixed/copy");
+      expect(readFileSync(join(folder.path, "large")).equals(copy)).toBe(true);
       const file = { path: `files/after-${load.files.length}`, size: 200_000 };
       await gatewayOf(machines[0]).put(file.path, contentOf(file));
       load.files.push(file);

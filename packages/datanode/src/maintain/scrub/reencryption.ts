@@ -22,7 +22,11 @@ export interface ReencryptionOptions {
   readonly keyRing: Pick<KeyRing, "isComplete" | "complete" | "plainStores">;
   readonly meter: StoreMeter;
   /** Knows which chunk files are missing. They need their old key if their volume returns. */
-  readonly node: { readonly lostChunks: number; readonly isTakingInventory?: boolean };
+  readonly node: {
+    readonly lostChunks: number;
+    readonly isTakingInventory?: boolean;
+    sharersOf?(place: string): readonly string[];
+  };
   readonly jobs: Jobs;
   readonly clock: Clock;
   readonly log: Log;
@@ -66,7 +70,7 @@ export function startReencryption(options: ReencryptionOptions): void {
     let first: { readonly share: number; readonly bytes: number } | undefined;
     while (!signal.aborted) {
       // Undefined once nothing is left; otherwise `share` is the fraction of the store that is done.
-      const step = await options[what].rewriteSome();
+      const step = await options[what].rewriteSome((place) => node.sharersOf?.(place) ?? []);
       if (signal.aborted) return false;
       meter.encrypted = { records: 0, chunks: 0, ...meter.encrypted, [what]: step?.share ?? 1 };
       bytesLeft = 0;

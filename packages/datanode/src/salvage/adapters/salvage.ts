@@ -9,6 +9,7 @@ import {
   hasDataKeys,
   type KeyRing,
   occasionally,
+  filesOfEntries,
   readContentFile,
   readDamagedStore,
   readDataKeys,
@@ -185,7 +186,7 @@ function shelvesIn(home: string, keys: DataKeys | undefined, findings: Finding[]
   return shelves
     .map((name) => join(home, "chunks", name))
     .map((directory) => ({
-      names: () => namesIn(directory),
+      names: () => filesOfEntries(namesIn(directory)),
       read: (name, part) => readContentFile(join(directory, name), { keys, ...part }),
     }));
 }

@@ -193,18 +193,24 @@ class ChunkService {
    * Once a chunk is coded, its replicas no longer have a copy to compare a second upload with, and a CRC is easy to
    * forge. So where older versions must be immutable, a client's chunk is compared with the shards instead.
    *
-   * @returns "held" if the chunk is already stored, here or as shards
+   * @param source a chunk with the same bytes, whose file the new one may share
+   * @returns "held" if the chunk is stored without its bytes being written: already, here or as shards, or by a link
    */
   #begin(
     key: ChunkKey,
     content: ChunkContent,
     { shortLease }: ChunkHeader,
     call: CallContext,
+    source?: ChunkKey,
   ): Promise<"held" | ChunkWrite> {
     const { chunks, context } = this.#options;
     const bucket = context.bucket(key.owner.bucket);
     const mustCompare = bucket?.store && hasTwin(bucket) && !isNodeCall(call);
-    const begin = () => chunks.begin(key, content, call.signal, { fromClient: !isFromNode(call), shortLease });
+    const sender = { fromClient: !isFromNode(call), shortLease };
+    const write = () => chunks.begin(key, content, call.signal, sender);
+    const begin: BeginWrite = source
+      ? async () => ((await chunks.link({ source, key, content }, call.signal, sender)) ? "held" : write())
+      : write;
     if (!mustCompare) return begin();
     return key.shard ? this.#beginIfNew(key, call, begin) : this.#beginUnlessCoded(key, content, call, begin);
   }
@@ -296,7 +302,7 @@ class ChunkService {
     if (!target) throw invalidArgument("a copy must have a target");
     const key = this.#keyToWrite(target, call);
     await this.#options.assembler.copy(source, {
-      into: (content) => this.#begin(key, content, target, call),
+      into: (content) => this.#begin(key, content, target, call, source),
       expected: { size: target.size, checksum: target.crc32c },
       signal: call.signal,
     });

@@ -5,6 +5,7 @@ import { type ChunkKey, chunkKeyOf, uploadPartOf } from "./chunk-key.js";
 import { openChunkRow } from "./chunk-rows.js";
 import { PlaceSet } from "./quarantine/place-set.js";
 import { wholeTable } from "./row-range.js";
+import type { SharedChunks } from "./shared-chunks.js";
 
 /** Limit on remembered damaged chunks. Damage beyond it is simply detected again. */
 const damagedMax = 65_536;
@@ -13,6 +14,7 @@ const damagedMax = 65_536;
 export class ChunkDamage {
   onLost: (count: number) => void = () => undefined;
   readonly #index: ChunkIndex;
+  readonly #shared: Pick<SharedChunks, "sharersOf">;
   readonly #log: Log;
   readonly #damagedKeys = new Set<string>();
   /** The files that were missing when the inventory looked. */
@@ -20,8 +22,9 @@ export class ChunkDamage {
   #lostChunks = 0;
   #listener: (chunk: ChunkKey) => void = () => undefined;
 
-  constructor(index: ChunkIndex, log: Log) {
+  constructor(index: ChunkIndex, shared: Pick<SharedChunks, "sharersOf">, log: Log) {
     this.#index = index;
+    this.#shared = shared;
     this.#log = log;
   }
 
@@ -73,14 +76,16 @@ export class ChunkDamage {
     return this.#damagedKeys.size > 0 && this.#damagedKeys.has(mapKeyOf(keyBytes));
   }
 
-  /** Records and reports a damaged chunk. @returns the error for the reader */
+  /** Records and reports a damaged chunk, and all that share its bytes. @returns the error for the reader */
   report(key: ChunkKey, keyBytes: Buffer): QuorumError {
-    if (this.#index.chunk(keyBytes) === "damaged") this.#index.noteDamagedRow();
-    if (!this.has(keyBytes)) {
-      if (this.#damagedKeys.size < damagedMax) this.#damagedKeys.add(mapKeyOf(keyBytes));
-      this.#log.error("chunk.damaged", { ...logFieldsOf(key) });
+    const row = this.#index.chunk(keyBytes);
+    if (row === "damaged") this.#index.noteDamagedRow();
+    const sharers = typeof row === "object" && !this.has(keyBytes) ? this.#shared.sharersOf(row.place) : [];
+    this.#record(key, keyBytes);
+    for (const sharer of sharers) {
+      const sharerKey = chunkKeyOf(sharer.key);
+      if (sharerKey) this.#record(sharerKey, sharer.key);
     }
-    this.#listener(key);
     return new QuorumError({
       code: "corrupt",
       message: "the chunk is damaged on this DataNode; read it from another replica",
@@ -92,6 +97,14 @@ export class ChunkDamage {
     this.#damagedKeys.delete(mapKeyOf(keyBytes));
     const place = this.#lostPlaceOf(keyBytes);
     if (place !== undefined) this.#lostPlaces.delete(place);
+  }
+
+  #record(key: ChunkKey, keyBytes: Buffer): void {
+    if (!this.has(keyBytes)) {
+      if (this.#damagedKeys.size < damagedMax) this.#damagedKeys.add(mapKeyOf(keyBytes));
+      this.#log.error("chunk.damaged", { ...logFieldsOf(key) });
+    }
+    this.#listener(key);
   }
 
   #lostPlaceOf(keyBytes: Buffer): string | undefined {

@@ -10,13 +10,15 @@ import {
   type Semaphore,
 } from "@quorumfs/core";
 import { crc32c } from "@quorumfs/platform";
-import { encodeFooter } from "./chunk-file.js";
+import { type ChunkFooter, encodeFooter } from "./chunk-file.js";
 import type { ChunkContent, ChunkWrite, CommitOptions } from "./chunk.js";
 
 export interface ChunkFileWriteOptions {
   readonly draft: ContentDraft;
   readonly keyBytes: Uint8Array;
   readonly expected: ChunkContent;
+  /** Set if the draft begins with the bytes of another chunk, and lacks only its footer. */
+  readonly linked?: ChunkFooter | undefined;
   /** Only a few chunks may be made durable at once. */
   readonly publishSlots: Semaphore;
   /** Adds the file, which is durable at this place, to the index. @returns its receipt, if it gets one */
@@ -34,13 +36,15 @@ export class ChunkFileWrite implements ChunkWrite {
   #state: "open" | "committing" | "discarding" | "ended" = "open";
   #committing: Promise<Uint8Array | undefined> | undefined;
   #writing: Promise<void> | undefined;
-  #size = 0;
+  #size: number;
   readonly #gathered: { readonly bytes: Uint8Array; readonly onWritten: () => void }[] = [];
   /** The CRC-32C of each block so far; the last block may be incomplete. */
-  readonly #blocks: number[] = [];
+  readonly #blocks: number[];
 
   constructor(options: ChunkFileWriteOptions) {
     this.#options = options;
+    this.#size = options.linked?.size ?? 0;
+    this.#blocks = [...(options.linked?.blocks ?? [])];
   }
 
   write(bytes: Uint8Array): Promise<void> {

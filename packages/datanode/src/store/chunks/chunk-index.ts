@@ -30,6 +30,8 @@ const rowsPerTurn = 1024;
 /** Rows whose lookups in other tables are fetched together. Each may take a seek, which clients queue behind. */
 const lookupsPerStep = 32;
 
+export const linksTable = "chunk-links";
+
 export interface ChunkTables {
   readonly chunks: Table;
   readonly places: Table;
@@ -41,6 +43,7 @@ export interface ChunkTables {
   readonly digests: Table;
   readonly debts: Table;
   readonly summary: Table;
+  readonly links: Table;
 }
 
 interface WaitingChange {
@@ -112,6 +115,7 @@ export class ChunkIndex {
       digests: disk.table("chunk-digests"),
       debts: disk.table("chunk-debts"),
       summary: disk.table("chunk-summary"),
+      links: disk.table(linksTable),
     };
     this.digests = new KeptDigests(this.tables.digests, options.partitionOf);
     this.#summary = new ChunkSummary({

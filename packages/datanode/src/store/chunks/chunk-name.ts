@@ -4,7 +4,7 @@
  *     12 bytes   of the SHA-256 of the chunk's key: finds a file that has no row, without opening any
  *      6 bytes   of the id of the store that wrote it
  *      6 bytes   that store's number of commits at the time
- *      8 bytes   random, so that no file is ever overwritten
+ *      8 bytes   random, so that no file is ever overwritten. A linked file has those of its source: its _family_
  *
  * Each file thus says which records it belongs with, even if directories of different stores or ages are mixed. Up to
  * 0.2.0 the hash had 24 bytes, so those files look like another store's.
@@ -15,6 +15,7 @@ import type { Random } from "@quorumfs/core";
 const namePattern = /([0-9a-f]{24})([0-9a-f]{12})([0-9a-f]{12})[0-9a-f]{16}$/;
 
 export const keyHashDigits = 24;
+export const familyDigits = 16;
 
 /** A store at one moment of its history. */
 export interface StoreMoment {
@@ -22,9 +23,21 @@ export interface StoreMoment {
   readonly commits: number;
 }
 
-export function newFileName(chunkKey: Uint8Array, { storeId, commits }: StoreMoment, random: Random): string {
-  const unique = random.bytes(8).toHex();
-  return `${keyHashOf(chunkKey)}${tagOf(storeId)}${commits.toString(16).padStart(12, "0")}${unique}`;
+export function newFileName(chunkKey: Uint8Array, moment: StoreMoment, random: Random): string {
+  return fileNameIn(random.bytes(familyDigits / 2).toHex(), chunkKey, moment);
+}
+
+export function fileNameIn(family: string, chunkKey: Uint8Array, { storeId, commits }: StoreMoment): string {
+  return `${keyHashOf(chunkKey)}${tagOf(storeId)}${commits.toString(16).padStart(12, "0")}${family}`;
+}
+
+export function familyOf(place: string): string {
+  return place.slice(-familyDigits);
+}
+
+/** How many commits its store had made when the file was written. */
+export function commitsIn(place: string): number {
+  return Number.parseInt(namePattern.exec(place)?.[3] ?? "0", 16);
 }
 
 export function keyHashOf(chunkKey: Uint8Array): string {

@@ -139,10 +139,9 @@ export class ChunkReader {
     return checksumOfBlocks({ size, blocks }) === checksum;
   }
 
-  /** Whether the file is there, and has this chunk's footer. */
-  async hasFooter(chunk: StoredChunk): Promise<boolean> {
-    const footer = this.#footers.get(chunk.row.place) ?? (await this.#readFooter(chunk, false).catch(unlessUnreadable));
-    return footer !== undefined;
+  /** @returns undefined unless the file is there, and has this chunk's footer */
+  async footerOf(chunk: StoredChunk): Promise<ChunkFooter | undefined> {
+    return this.#footers.get(chunk.row.place) ?? (await this.#readFooter(chunk, false).catch(unlessUnreadable));
   }
 
   /** What a file's footer says. @returns undefined if the file is damaged or not a chunk */

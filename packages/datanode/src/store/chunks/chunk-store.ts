@@ -28,6 +28,7 @@ import type {
   ChosenVersion,
   ChunkContent,
   ChunkEntry,
+  ChunkLink,
   ChunkSender,
   ChunkWrite,
   ChunkUsage,
@@ -57,7 +58,7 @@ import {
 } from "./chunk-key.js";
 import { openChunkRow, openLeaseRow, openOwnerRow } from "./chunk-rows.js";
 import { DiskSpace } from "./disk-space.js";
-import { newFileName, type StoreMoment } from "./chunk-name.js";
+import { fileNameIn, newFileName, type StoreMoment } from "./chunk-name.js";
 import { ChunkQuarantine } from "./quarantine/chunk-quarantine.js";
 import { Inventory } from "./quarantine/inventory.js";
 import { checkRanges } from "./retention/chunk-set.js";
@@ -66,6 +67,7 @@ import { receiptValidityMs } from "./retention/receipt.js";
 import { ReceiptIssuer, type Withdraw } from "./retention/receipt-issuer.js";
 import { Reaper, type ReaperOptions } from "./retention/reaper.js";
 import { keyAfter, pageOf, prefixRange, wholeTable } from "./row-range.js";
+import { SharedChunks } from "./shared-chunks.js";
 import { ChunkReader } from "./chunk-reader.js";
 import { type AbortResult, UnfinishedUploads, type UploadPage } from "./retention/unfinished-uploads.js";
 import { type StatOptions, UploadLeases } from "./retention/upload-leases.js";
@@ -113,6 +115,8 @@ export interface ChunkStoreOptions {
   readonly retireAfterMs: number;
   /** New content is refused when less than this fraction of the volume is free. */
   readonly fullBelow: number;
+  /** Resolves once the store says that it may have links. Without it, {@link ChunkStore.link} makes none. */
+  readonly allowLinks?: (() => Promise<void>) | undefined;
   /** Called when the disk can no longer be trusted: nothing more is acknowledged, and the process must exit. */
   readonly onDiskFailure: (error: QuorumError) => void;
 }
@@ -128,6 +132,7 @@ export class ChunkStore {
   readonly digests: Pick<KeptDigests, "digestOf" | "countOf" | "subRangesOf" | "chunksIn">;
   readonly #options: ChunkStoreOptions;
   readonly #index: ChunkIndex;
+  readonly #shared: SharedChunks;
   readonly #damage: ChunkDamage;
   readonly #leases: UploadLeases;
   readonly #unfinishedUploads: UnfinishedUploads;
@@ -159,7 +164,8 @@ export class ChunkStore {
       onFailure: (error) => this.#fail(error),
     });
     const owed = (this.owed = new OwedChunks({ index, clock, partitionOf, belongsHere, hasStore, holdsShard }));
-    const damage = new ChunkDamage(index, log);
+    const shared = (this.#shared = new SharedChunks(index, clock));
+    const damage = new ChunkDamage(index, shared, log);
     const onUse = (uploadKey: Buffer): void => reaper.recordUse(uploadKey);
     const cache = new CachePolicy(clock);
     const adopt = (chunk: ChunkKey) => writer.adopt(chunk);
@@ -174,6 +180,7 @@ export class ChunkStore {
       diskSpace,
       index,
       receipts,
+      shared,
       jobs: options.jobs,
       files,
       reader,
@@ -187,10 +194,14 @@ export class ChunkStore {
     this.pieces = new LocalPieces({ index, damage, drop });
     const onFilesDeleted = () => diskSpace.onFilesDeleted();
     const quarantine = (this.quarantine = new ChunkQuarantine({ index, files, reader, opened, onFilesDeleted }));
-    const parts = { index, files, reader, damage, cache, leases, receipts, diskSpace, quarantine };
+    const parts = { index, files, reader, damage, cache, leases, receipts, diskSpace, quarantine, shared };
     const writer = new ChunkWriter({
       ...parts,
-      newFileName: (key) => newFileName(key, { ...opened, commits: disk.commits }, random),
+      newFileName: (key, family) => {
+        const now = { ...opened, commits: disk.commits };
+        return family ? fileNameIn(family, key, now) : newFileName(key, now, random);
+      },
+      allowLinks: options.allowLinks,
       log,
       onDiskError,
     });
@@ -237,6 +248,22 @@ export class ChunkStore {
   ): Promise<"held" | ChunkWrite> {
     const refusal = this.#refusal();
     return refusal ? Promise.reject(refusal) : this.#writer.begin(key, content, signal, sender);
+  }
+
+  /**
+   * Stores a copy of a chunk that is here, by a link to its file. Resolves when the copy is durable.
+   *
+   * @returns false if the bytes have to be written instead: see {@link begin}
+   * @throws QuorumError as {@link begin}; `corrupt`: the source has just turned out to be damaged
+   */
+  async link(link: ChunkLink, signal: CancelSignal, sender: ChunkSender): Promise<boolean> {
+    this.#checkOpen();
+    return this.#writer.link(link, signal, sender);
+  }
+
+  /** The places of the other files that have the same bytes on the disk as this one. */
+  sharersOf(place: string): readonly string[] {
+    return this.#shared.sharersOf(place).map(({ row }) => row.place);
   }
 
   /**
@@ -563,8 +590,9 @@ export class ChunkStore {
   }
 
   /** The disk space of each bucket that has chunks here. */
-  space(): Promise<ReadonlyMap<BucketId, ChunkSpace>> {
-    return chunkSpaceOf(this.#index, this.#options);
+  async space(): Promise<ReadonlyMap<BucketId, ChunkSpace>> {
+    await this.#shared.refresh();
+    return chunkSpaceOf(this.#index, this.#shared.space, this.#options);
   }
 
   usage(): ChunkUsage {
@@ -573,7 +601,7 @@ export class ChunkStore {
     return {
       chunks,
       bytes,
-      reclaimableBytes: retiredBytes + lapsedBytes,
+      reclaimableBytes: Math.max(0, retiredBytes - this.#shared.retiredBytes) + lapsedBytes,
       uploadingBytes: leasedBytes - lapsedBytes,
     };
   }
@@ -635,7 +663,7 @@ export class ChunkStore {
   async #close(): Promise<void> {
     const reason = stoppingError();
     this.#writer.refuse(reason);
-    await Promise.all([this.#reaper.close(), this.quarantine.settled()]);
+    await Promise.all([this.#reaper.close(), this.#shared.close(), this.quarantine.settled()]);
     await this.#writer.close(reason);
     await this.#keeper.settled();
     // A failed commit has been reported through `onDiskFailure`.

@@ -3,23 +3,36 @@ import {
   blockBytes,
   type CancelSignal,
   chunkBytesMax,
+  type ContentDraft,
   type ContentFiles,
+  ignore,
   invalidArgument,
   type Log,
+  noop,
   QuorumError,
   Semaphore,
   sizeOfShard,
 } from "@quorumfs/core";
 import { withinMemoryLimit } from "@quorumfs/platform";
+import { allFetched } from "../all-fetched.js";
+import { allocationBytes } from "./bucket-chunks.js";
 import type { CachePolicy } from "./cache-policy.js";
 import { type ChunkDamage, logFieldsOf } from "./chunk-damage.js";
-import { blocksIn, footerBytes } from "./chunk-file.js";
+import { blocksIn, type ChunkFooter, footerBytes } from "./chunk-file.js";
 import type { ChunkIndex } from "./chunk-index.js";
 import { ChunkFileWrite, type ChunkFileWriteOptions, reportWriteFailure } from "./chunk-file-write.js";
 import { type ChunkKey, chunkKeyBytes, indexedPartOf, uploadPartOf } from "./chunk-key.js";
+import { familyOf } from "./chunk-name.js";
 import type { ChunkReader } from "./chunk-reader.js";
 import { type ChunkRow, openChunkRow } from "./chunk-rows.js";
-import { type ChunkContent, type ChunkSender, type ChunkWrite, type CommitOptions, wholeContentOf } from "./chunk.js";
+import {
+  type ChunkContent,
+  type ChunkLink,
+  type ChunkSender,
+  type ChunkWrite,
+  type CommitOptions,
+  wholeContentOf,
+} from "./chunk.js";
 import type { IndexChange } from "./index-change.js";
 import type { DiskSpace } from "./disk-space.js";
 import type { ChunkQuarantine } from "./quarantine/chunk-quarantine.js";
@@ -27,6 +40,7 @@ import { queueFullRefusal } from "./queue-full-refusal.js";
 import type { ReceiptIssuer } from "./retention/receipt-issuer.js";
 import type { UploadLeases } from "./retention/upload-leases.js";
 import { prefixRange } from "./row-range.js";
+import type { SharedChunks } from "./shared-chunks.js";
 
 /**
  * Limit on incoming bytes: eight chunks, enough to keep a disk busy, and half of the node's memory budget for content.
@@ -54,7 +68,11 @@ export interface ChunkWriterOptions {
   readonly receipts: ReceiptIssuer;
   readonly diskSpace: DiskSpace;
   readonly quarantine: ChunkQuarantine;
-  readonly newFileName: (chunkKey: Buffer) => string;
+  readonly shared: SharedChunks;
+  /** @param family that of the file whose bytes the new one shares */
+  readonly newFileName: (chunkKey: Buffer, family?: string) => string;
+  /** Resolves once the store says that it may have links. Undefined if it makes none. */
+  readonly allowLinks: (() => Promise<void>) | undefined;
   readonly log: Log;
   readonly onDiskError: (error: QuorumError) => void;
 }
@@ -132,6 +150,41 @@ export class ChunkWriter {
     return "held";
   }
 
+  /** See `ChunkStore.link`. */
+  async link({ source, key, content }: ChunkLink, signal: CancelSignal, sender: ChunkSender): Promise<boolean> {
+    const { index, files, reader, damage, diskSpace, shared, newFileName, allowLinks, onDiskError } = this.#options;
+    if (!files.links || !allowLinks || source.shard || key.shard) return false;
+    const chunk = { ...checkedIncomingChunk(key, content), ...sender };
+    const sourceKey = chunkKeyBytes(source);
+    await allFetched([index.tables.chunks.prefetcher?.keys([sourceKey]), index.prefetchForWrite(chunk.keyBytes)]);
+    const row = index.chunk(sourceKey);
+    // `begin` deals with a chunk that is here already.
+    if (typeof row !== "object" || !isSameContent(row, content) || index.chunk(chunk.keyBytes)) return false;
+    const footer = await reader.footerOf({ keyBytes: sourceKey, row });
+    if (!footer || damage.has(sourceKey)) return false;
+    await allowLinks().catch((error: unknown) => Promise.reject(reportWriteFailure(error, onDiskError)));
+    const releaseBuffer = await this.#bufferSpace.acquire(blockBytes, signal);
+    const releaseSpace = diskSpace.tryReserve(allocationBytes, false);
+    if (!releaseSpace) {
+      releaseBuffer();
+      return false;
+    }
+    const { place: sourcePlace, size: bytes } = row;
+    const draft = files.links.create(newFileName(chunk.keyBytes, familyOf(sourcePlace)), { place: sourcePlace, bytes });
+    const addToIndex = (place: string) =>
+      this.#addToIndex(chunk, place, {}, (change) =>
+        shared.add(change, [
+          { key: sourceKey, place: sourcePlace },
+          { key: chunk.keyBytes, place },
+        ]),
+      );
+    const write = this.#openWrite(chunk, { releaseBuffer, releaseSpace, addToIndex }, { draft, footer });
+    const isLinked = await write.commit().then(() => true, ignore("precondition_failed"));
+    // Damage that was found meanwhile has not been reported for the new name.
+    if (isLinked && damage.has(sourceKey)) throw damage.report(key, chunk.keyBytes);
+    return isLinked === true;
+  }
+
   /** See `ChunkStore.replace`. */
   async replace(key: ChunkKey, content: ChunkContent, signal: CancelSignal): Promise<ChunkWrite> {
     const chunk = checkedIncomingChunk(key, content);
@@ -187,7 +240,7 @@ export class ChunkWriter {
     if (row === undefined || row === "damaged") return false;
     checkSameContent(row, content);
     if (damage.has(keyBytes)) return false;
-    if (!(await reader.hasFooter({ keyBytes, row }))) {
+    if (!(await reader.footerOf({ keyBytes, row }))) {
       // Report damage, unless the chunk has just been removed or replaced.
       const currentRow = index.chunk(keyBytes);
       if (currentRow !== undefined && currentRow !== "damaged" && currentRow.place === row.place)
@@ -210,11 +263,13 @@ export class ChunkWriter {
       readonly releaseSpace: () => void;
       readonly addToIndex: ChunkFileWriteOptions["addToIndex"];
     },
+    link?: { readonly draft: ContentDraft; readonly footer: ChunkFooter },
   ): ChunkWrite {
     const { files, cache, newFileName, onDiskError } = this.#options;
-    const cached = fromClient && cache.cachesWrite(content.size);
+    const cached = fromClient && !link && cache.cachesWrite(content.size);
     const write = new ChunkFileWrite({
-      draft: files.create(newFileName(keyBytes), { cached: cached || content.size < uncachedBytesMin }),
+      linked: link?.footer,
+      draft: link?.draft ?? files.create(newFileName(keyBytes), { cached: cached || content.size < uncachedBytesMin }),
       keyBytes,
       expected: content,
       publishSlots: this.#publishSlots,
@@ -234,7 +289,12 @@ export class ChunkWriter {
   }
 
   /** Adds a chunk to the index once its file is durable. @returns its receipt, if it gets one */
-  async #addToIndex(chunk: IncomingChunk, place: string, options: CommitOptions): Promise<Uint8Array | undefined> {
+  async #addToIndex(
+    chunk: IncomingChunk,
+    place: string,
+    options: CommitOptions,
+    alongside: (change: IndexChange) => void = noop,
+  ): Promise<Uint8Array | undefined> {
     const { index, damage, leases, receipts } = this.#options;
     const { key, keyBytes, content } = chunk;
     // Read a shard back before adding its row, because other nodes drop their copies once they see the row.
@@ -252,6 +312,7 @@ export class ChunkWriter {
       else if (row === "damaged") change.moveChunk(keyBytes, row, { ...content, retiredAtMs: 0, place });
       else if (wasDamaged && isSameContent(row, content)) change.moveChunk(keyBytes, row, { ...row, place });
       if (row !== undefined) leases.renew(change, uploadPartOf(keyBytes), [keyBytes]);
+      alongside(change);
       return row;
     });
     if (previousRow === undefined) return receipt;

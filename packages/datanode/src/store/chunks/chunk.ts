@@ -50,6 +50,13 @@ export interface StoredPiece {
   readonly chunkChecksums?: Uint32Array;
 }
 
+/** A new chunk with the same bytes as another. */
+export interface ChunkLink {
+  readonly source: ChunkKey;
+  readonly key: ChunkKey;
+  readonly content: ChunkContent;
+}
+
 export interface ChunkSender {
   /** False for another DataNode, which may delete its own copy afterwards. */
   readonly fromClient: boolean;

@@ -322,6 +322,11 @@ export class IndexChange {
     this.#delete(this.#tables.places, placeKey(place));
   }
 
+  /** Without a chunk's key, deletes the row. */
+  setLinkRow(entry: Buffer, chunkKey: Buffer | undefined): void {
+    this.#put(this.#tables.links, entry, chunkKey);
+  }
+
   quarantineRow(key: Buffer): Buffer | undefined {
     return this.#get(this.#tables.quarantine, key);
   }

@@ -3725,7 +3725,7 @@ export const ChunkServiceService = {
     responseDeserialize: (value: Buffer): ReadChunkResponse => ReadChunkResponse.decode(value),
   },
   /**
-   * Stores one chunk with the bytes of another, which this node reads from its own disk or from another DataNode.
+   * Stores one chunk with the bytes of another, which this node links on its own disk or reads from another DataNode.
    * Answers when the new chunk is durable.
    */
   copyChunk: {
@@ -3850,7 +3850,7 @@ export interface ChunkServiceServer extends UntypedServiceImplementation {
    */
   readChunk: handleServerStreamingCall<ReadChunkRequest, ReadChunkResponse>;
   /**
-   * Stores one chunk with the bytes of another, which this node reads from its own disk or from another DataNode.
+   * Stores one chunk with the bytes of another, which this node links on its own disk or reads from another DataNode.
    * Answers when the new chunk is durable.
    */
   copyChunk: handleUnaryCall<CopyChunkRequest, CopyChunkResponse>;
@@ -3909,7 +3909,7 @@ export interface ChunkServiceClient extends Client {
     options?: Partial<CallOptions>,
   ): ClientReadableStream<ReadChunkResponse>;
   /**
-   * Stores one chunk with the bytes of another, which this node reads from its own disk or from another DataNode.
+   * Stores one chunk with the bytes of another, which this node links on its own disk or reads from another DataNode.
    * Answers when the new chunk is durable.
    */
   copyChunk(

@@ -1,0 +1,81 @@
+/** Mutation tests for PROTOCOL.md, "A copy shares its bytes": removing any one rule must fail a story. */
+import { expect, test } from "@jest/globals";
+import { mutantLoader } from "../../patched-sources.js";
+import { withHarms } from "./mutant.js";
+
+const chunks = "datanode/src/store/chunks";
+const writer = `${chunks}/chunk-writer.ts`;
+const shared = `${chunks}/shared-chunks.ts`;
+const migrations = "datanode/src/cluster/store-migrations.ts";
+const [files, rewriter] = ["storage/src/adapters/content-files.ts", "storage/src/content/rewriter.ts"];
+
+const mutants = withHarms([
+  [
+    "only the same content is linked",
+    "other content",
+    writer,
+    "!isSameContent(row, content) || index",
+    "index",
+    /offered a link/,
+  ],
+  [
+    "known damage is not linked",
+    "known to be damaged",
+    writer,
+    "!footer || damage.has(sourceKey)",
+    "!footer",
+    /damage was linked/,
+  ],
+  [
+    "damage concerns all names",
+    "under one name",
+    `${chunks}/chunk-damage.ts`,
+    "this.#shared.sharersOf(row.place)",
+    "[]",
+    /not reported/,
+  ],
+  ["one name accounts for the bytes", "count once", shared, "sort(byClaim).slice(1)", "slice(0, 0)", /space is wrong/],
+  [
+    "a needed name comes first",
+    "count once",
+    shared,
+    "Number(isRetired(a)) - Number(isRetired(b)) || ",
+    "",
+    /space is wrong/,
+  ],
+  ["re-encryption links again", "keeps the bytes shared", rewriter, "sharersOf(file)", "[]", /were separated/],
+  [
+    "an old key is not linked",
+    "has yet to be",
+    files,
+    "!(await encryptedFiles?.isOutdated(path))",
+    "true",
+    /old key was linked/,
+  ],
+  [
+    "the format rises before a link",
+    "later format",
+    migrations,
+    "{ hasLinks: true }",
+    "{ hasLinks: false }",
+    /0.8.0 would open/,
+  ],
+  [
+    "the format follows the files",
+    "lost its rows",
+    migrations,
+    "migration(disk, files)",
+    "migration(disk, {})",
+    /0.8.0 would open/,
+  ],
+]).map((row) => ({ ...row, patches: [row] }));
+
+const load = mutantLoader(
+  "datanode/test/store/chunks/link-stories.ts",
+  mutants.map(({ patches }) => patches),
+);
+
+test.each(mutants)("a story fails without this rule: $rule", async ({ patches, story, failure }) => {
+  const [, play] = Object.entries((await load(patches)).stories).find(([name]) => name.includes(story));
+  await expect(play()).rejects.toThrow(failure);
+});
