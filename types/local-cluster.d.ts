@@ -116,6 +116,8 @@ interface DataNodeConfig {
   readonly quarantineMs: number;
   /** Fraction of the volume. With less free space than this, new content goes to other nodes. */
   readonly fullBelow: number;
+  /** Whether a copy of a chunk that this node has shares its file. If not, the start separates those that do. */
+  readonly linksCopies: boolean;
   /** Rate, in files per second, at which expired uploads are checked, and all files with chunks after a scrub. */
   readonly ownersPerSecond: number;
   /** The maximum number of records per second that this node fetches when it catches up with other replicas. */
@@ -266,10 +268,11 @@ interface Rewritable {
   /**
    * Re-encrypts a batch of data that is unencrypted or uses an old key. Calls must not overlap.
    *
+   * @param sharersOf for content files: the places that may share the bytes of this one, and then go on sharing them
    * @returns undefined if nothing is left to do
    * @throws QuorumError
    */
-  rewriteSome(): Promise<RewriteStep | undefined>;
+  rewriteSome(sharersOf?: (place: string) => readonly string[]): Promise<RewriteStep | undefined>;
 }
 interface KeyRingOptions {
   /** The directory of the keys, and of the node's stores. */
@@ -511,6 +514,7 @@ interface ReencryptionOptions {
   readonly node: {
     readonly lostChunks: number;
     readonly isTakingInventory?: boolean;
+    sharersOf?(place: string): readonly string[];
   };
   readonly jobs: Jobs;
   readonly clock: Clock;

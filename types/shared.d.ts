@@ -611,6 +611,37 @@ interface ContentShelves {
   /** The places of a shelf's files, in no order. */
   list(shelf: string): Promise<readonly string[]>;
 }
+/** Lets files share bytes. Each file is still read and removed by itself, and the bytes go with the last one. */
+interface ContentLinks {
+  /** Whether any file may be linked. A release without links cannot read those. */
+  readonly exist: boolean;
+  /** Makes {@link exist} true, durably. Call it before {@link create}, and one call at a time. */
+  allow(): Promise<void>;
+  /**
+   * Like {@link ContentFiles.create}, for a file that begins with the first bytes of another, and has at most 8 KiB of
+   * its own.
+   *
+   * @throws QuorumError `precondition_failed` from `write` or `publish`: the file system has no links, or the other file
+   * is gone, has too many, or has yet to be re-encrypted
+   */
+  create(
+    name: string,
+    head: {
+      readonly place: string;
+      readonly bytes: number;
+    },
+  ): ContentDraft;
+  /**
+   * Gives each linked file its own bytes, at the same place, and yields after each. At the end, {@link exist} is false.
+   * Nothing else may use the files meanwhile.
+   *
+   * @throws QuorumError `resource_exhausted`: the disk is full
+   */
+  separate(): AsyncIterable<{
+    readonly bytes: number;
+    readonly isDamaged: boolean;
+  }>;
+}
 /**
  * Immutable files on one disk, for content that does not fit into records. The caller names each file (by a hash), and
  * later refers to it by the place that `publish` returned.
@@ -664,6 +695,8 @@ export interface ContentFiles {
   list(): AsyncIterable<string>;
   /** Absent if the files can only be listed all at once; a DataNode then does that at each start. */
   readonly shelves?: ContentShelves | undefined;
+  /** Absent if files cannot share bytes. */
+  readonly links?: ContentLinks | undefined;
   /** How many files have been published since the start, which shows that a slow disk is still working. */
   readonly published?: number;
   /** Free and total bytes of the volume, and its inodes if their number is limited. */
@@ -2607,6 +2640,8 @@ export interface UploadPartOptions extends UploadOptions {
   readonly dataKey?: Uint8Array | undefined;
   /** False saves CPU time: a part that is known to be above 128 KiB then gets a random etag. Default: true. */
   readonly sha256?: boolean | undefined;
+  /** For the S3 gateway: the read that `content` comes from. The DataNodes then share its chunks where they can. */
+  readonly copyOf?: ReadResult | undefined;
 }
 export interface CompleteUploadOptions extends UploadOptions, ConditionOptions {
   /** The file's parts, in order. Parts that are left out are deleted later. */
@@ -2641,6 +2676,11 @@ export interface RenewUploadOptions extends UploadOptions {
 export interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepOnFailure" | "ciphertext"> {
   /** The version of the source. Default: the current one. */
   readonly fromVersionId?: string;
+  /**
+   * For the S3 gateway, with a read as the source: the copy's `s3:envelope`. It must wrap the source's data key, or the
+   * copy cannot be read.
+   */
+  readonly envelope?: string | undefined;
 }
 export interface RevisionOptions extends OperationOptions {
   /** For the console: fails with `precondition_failed` unless what is to be changed still has this revision. */
@@ -5353,15 +5393,16 @@ export interface QuorumFs extends AsyncDisposable {
     options?: SetAttributesOptions,
   ): Promise<PutResult>;
   /**
-   * Copies one version of a file, whatever is written meanwhile. The DataNodes copy content above 128 KiB among
-   * themselves and verify its checksums; a chunk passes through this client only if they cannot. The copy has the etag
+   * Copies one version of a file, whatever is written meanwhile. Above 128 KiB, a DataNode that has a chunk shares its
+   * bytes with the copy, and others fetch it; a chunk passes through this client only if they cannot. The copy has the etag
    * of its source, unless a plain file has to be encrypted. It gets the named key that a put would get; without one,
    * or within a bucket that has no default, an encrypted file keeps its own.
    *
+   * @param from a name; or the result of a {@link read}, whose whole version is then copied as it is stored
    * @throws QuorumError the same errors as {@link read} and {@link put}; `permission_denied` also if the copy would
    *   lack tags or an ACL that are hidden from this key, unless you give `attributes`
    */
-  copy(from: string, to: string, options?: CopyOptions): Promise<PutResult>;
+  copy(from: string | ReadResult, to: string, options?: CopyOptions): Promise<PutResult>;
   /**
    * Reads a file, or a range of it, into memory. Whole files are checked against their SHA-256, ranges against the
    * checksums of the blocks that they touch.

@@ -108,6 +108,7 @@ import { type WorkloadReports, workloadReportsOf } from "./admin/workload-report
 import type { ChunkCache } from "./transfer/read/cache.js";
 import { type CheckedPutOptions, errorOfRepeatedPut } from "./transfer/write/put.js";
 import type { SpillFile } from "./transfer/write/staging.js";
+import { type CopySource, sourceOfRead } from "./transfer/write/target-key.js";
 import { Transfers } from "./transfer/transfers.js";
 import type { Snapshots } from "./model/snapshot.js";
 import { SnapshotNames } from "./snapshots/names.js";
@@ -348,8 +349,10 @@ export class Client implements QuorumFs {
     });
   }
 
-  async copy(from: string, to: string, options: CopyOptions = {}): Promise<PutResult> {
+  async copy(from: string | ReadResult, to: string, options: CopyOptions = {}): Promise<PutResult> {
     if (this.#snapshotNames.mayBeSnapshot(to)) await this.#snapshotNames.requireWritable(to);
+    if (typeof from !== "string") return this.#copy(sourceOfRead(from, options), to, options);
+    if (options.envelope !== undefined) throw invalidArgument("`envelope` needs the result of a read as the source");
     const { fromVersionId: versionId } = options;
     const source = await this.#transfers
       .findSource({ from, to }, { ...options, timeoutMs: checkTimeout(options.timeoutMs) })
@@ -358,7 +361,11 @@ export class Client implements QuorumFs {
     const keepTagsOf = isCurrent && !options.attributes ? from : undefined;
     // The DataNode knows the hidden tags only of a current version.
     if (source.file.hasHiddenAttributes && !isCurrent && !options.attributes) throw hiddenFromCopy(from);
-    const checkedOptions = this.#checkPut(to, { attributes: source.file.attributes, keepTagsOf, ...options });
+    return this.#copy(source, to, { keepTagsOf, ...options });
+  }
+
+  async #copy(source: CopySource, to: string, options: CopyOptions): Promise<PutResult> {
+    const checkedOptions = this.#checkPut(to, { attributes: source.file.attributes, ...options });
     const copying = this.#transfers.copy(source, to, checkedOptions);
     return await (checkedOptions.tracer ? checkedOptions.tracer.record(copying) : copying);
   }

@@ -9,7 +9,7 @@ import type {
 import type { AuditSetting } from "./model/audit.js";
 import type { BucketStoreChange } from "./model/bucket-store.js";
 import type { WallDate } from "./adapters/wall-date.js";
-import type { ByteSource, FileContent, FileInfo, FileLock, FileRetention } from "./model/file.js";
+import type { ByteSource, FileContent, FileInfo, FileLock, FileRetention, ReadResult } from "./model/file.js";
 import type { UploadedPart } from "./model/uploaded-part.js";
 
 /** What every operation takes. */
@@ -254,6 +254,8 @@ export interface UploadPartOptions extends UploadOptions {
   readonly dataKey?: Uint8Array | undefined;
   /** False saves CPU time: a part that is known to be above 128 KiB then gets a random etag. Default: true. */
   readonly sha256?: boolean | undefined;
+  /** For the S3 gateway: the read that `content` comes from. The DataNodes then share its chunks where they can. */
+  readonly copyOf?: ReadResult | undefined;
 }
 
 export interface CompleteUploadOptions extends UploadOptions, ConditionOptions {
@@ -292,6 +294,11 @@ export interface RenewUploadOptions extends UploadOptions {
 export interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepOnFailure" | "ciphertext"> {
   /** The version of the source. Default: the current one. */
   readonly fromVersionId?: string;
+  /**
+   * For the S3 gateway, with a read as the source: the copy's `s3:envelope`. It must wrap the source's data key, or the
+   * copy cannot be read.
+   */
+  readonly envelope?: string | undefined;
 }
 
 export interface RevisionOptions extends OperationOptions {

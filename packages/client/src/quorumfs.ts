@@ -197,15 +197,16 @@ export interface QuorumFs extends AsyncDisposable {
   ): Promise<PutResult>;
 
   /**
-   * Copies one version of a file, whatever is written meanwhile. The DataNodes copy content above 128 KiB among
-   * themselves and verify its checksums; a chunk passes through this client only if they cannot. The copy has the etag
+   * Copies one version of a file, whatever is written meanwhile. Above 128 KiB, a DataNode that has a chunk shares its
+   * bytes with the copy, and others fetch it; a chunk passes through this client only if they cannot. The copy has the etag
    * of its source, unless a plain file has to be encrypted. It gets the named key that a put would get; without one,
    * or within a bucket that has no default, an encrypted file keeps its own.
    *
+   * @param from a name; or the result of a {@link read}, whose whole version is then copied as it is stored
    * @throws QuorumError the same errors as {@link read} and {@link put}; `permission_denied` also if the copy would
    *   lack tags or an ACL that are hidden from this key, unless you give `attributes`
    */
-  copy(from: string, to: string, options?: CopyOptions): Promise<PutResult>;
+  copy(from: string | ReadResult, to: string, options?: CopyOptions): Promise<PutResult>;
 
   /**
    * Reads a file, or a range of it, into memory. Whole files are checked against their SHA-256, ranges against the

@@ -1,4 +1,5 @@
 /** UploadPart and UploadPartCopy. */
+import type { ReadResult } from "@quorumfs/client";
 import { noop, plaintextSizeOf, type S3UploadTarget } from "@quorumfs/core";
 import { downloading } from "@quorumfs/platform";
 import { bodyOfSource } from "../body/checked-body.js";
@@ -27,6 +28,8 @@ interface RequestedPart {
   readonly target: S3UploadTarget;
   readonly upload: OpenUpload;
   readonly key: ObjectKey | undefined;
+  /** The content is still read for its MD5, but the part may share the chunks of this read. */
+  readonly copyOf?: ReadResult | undefined;
 }
 
 export async function uploadPart(call: Call): Promise<Answer> {
@@ -55,7 +58,7 @@ export async function uploadPartCopy(call: Call): Promise<Answer> {
       }
       const { etag, checksum, modifiedAt } = await storePart(
         call,
-        part,
+        { ...part, copyOf: part.key ? undefined : download },
         bodyOfSource(content, { size: length, ...hashOptionsOf(part) }),
       );
       const result = xmlDocument(
@@ -86,7 +89,7 @@ async function storePart(call: Call, part: RequestedPart, body: RequestBody) {
 
 async function writePart(
   { name, signal, fs, context, holdMemory }: Call,
-  { number, upload, key }: RequestedPart,
+  { number, upload, key, copyOf }: RequestedPart,
   body: RequestBody,
 ) {
   const { uploadId, checksum: uploadChecksum } = upload;
@@ -98,7 +101,7 @@ async function writePart(
   const source = key?.encrypt(body, number) ?? { content: body, ...(size !== undefined && { size }) };
   // The first part may be the only one. Its hash is then the file's etag, which `sync` and `replicate` compare.
   const sha256 = body.awaitsSha256 || number === 1;
-  const content = await fs.uploads.part(name, { uploadId, number, signal, sha256, ...source });
+  const content = await fs.uploads.part(name, { uploadId, number, signal, sha256, copyOf, ...source });
   const digests = body.check(body.awaitsSha256 ? content.etag : undefined);
   const { checksum } = factsOfBody(digests);
   if (uploadChecksum && checksum && checksum.algorithm !== uploadChecksum.algorithm) {

@@ -2,16 +2,21 @@
  * CopyObject. Clients use it to rename, chmod and touch, mostly by copying an object onto itself with new metadata. No
  * content is copied in that case, unless the storage class changes: a chunk keeps the class that it was written with.
  * An encrypted object gets a new envelope for its data key, and is rewritten only if the kind of its ETag changes.
+ *
+ * A copy to another name is left to the DataNodes, which share the bytes where they can. Content passes through the
+ * gateway only if it has to be encrypted, decrypted, hashed or coded.
  */
 import {
   attributeOfEnvelope,
   envelopeOf,
   hasEnvelope,
+  inlineBytesMax,
   noop,
+  s3EnvelopeAttribute,
   s3SealedAttribute,
   withExistingTags,
 } from "@quorumfs/core";
-import type { FileInfo } from "@quorumfs/client";
+import type { FileInfo, ReadResult } from "@quorumfs/client";
 import {
   downloading,
   attributeOfFacts,
@@ -36,7 +41,7 @@ import { S3Error } from "../s3-error.js";
 import { redirectHeader } from "../website/object-redirect.js";
 import { replaceAttributes, retryOnConflict } from "./change-attributes.js";
 import { checkReadConditions } from "./conditions.js";
-import { copySourceOf, readSource, sourceHeaders, sourceKeyOf } from "./copy-source.js";
+import { copySourceOf, findSource, readSource, sourceHeaders, sourceKeyOf } from "./copy-source.js";
 import { attributesOfHeaders } from "./metadata.js";
 import { type Lock, lockOfRequest } from "./object-lock.js";
 import { optionAttributes, optionHeaders } from "./object-options.js";
@@ -63,7 +68,7 @@ export async function copyObject(call: Call): Promise<Answer> {
     (call.header("x-amz-storage-class") ?? call.header(encryptionHeader) ?? wrapping ?? sourceKeyOf(call)) !==
     undefined;
   const lock = await lockOfRequest(call);
-  // A copy onto the same object is still streamed if it sets a lock, or restores a version by naming it as the source.
+  // A copy onto the same object is a new upload if it sets a lock, or restores a version by naming it as the source.
   const isInPlace = source.name === call.name && source.versionId === undefined && !lock.lock;
   const hasChange = replacesMetadata || replacesTags || algorithm || hasOption || call.header(redirectHeader);
   // Tools that restore a version also name `null` in a bucket without versions.
@@ -109,7 +114,7 @@ export async function copyObject(call: Call): Promise<Answer> {
           { source, algorithm, wrapping, storageClass: storageClassOf({ attributes: options }) },
           checkSourceAndGetAttributes,
         )
-      : copyByStreaming(call, { source, algorithm, wrapping, ...lock }, checkSourceAndGetAttributes));
+      : copyToOtherName(call, { source, algorithm, wrapping, ...lock }, checkSourceAndGetAttributes));
     return {
       headers: {
         // minio-js takes it from here, and not from the document.
@@ -131,10 +136,14 @@ export function checksumXml(checksum: Checksum | undefined): string {
   return checksum ? text(`Checksum${checksum.algorithm}`, checksum.value) + text("ChecksumType", checksum.type) : "";
 }
 
-/** @returns undefined unless the client requests a checksum that the object lacks */
+/** Whether the client requests a checksum that the object lacks. */
+function lacksChecksum(file: FileInfo, algorithm: ChecksumAlgorithm | undefined): algorithm is ChecksumAlgorithm {
+  const checksum = algorithm && factsOf(file).checksum;
+  return algorithm !== undefined && (checksum?.algorithm !== algorithm || checksum.type !== "FULL_OBJECT");
+}
+
 function hashesForMissingChecksum(file: FileInfo, algorithm: ChecksumAlgorithm | undefined): ContentHashes | undefined {
-  const { checksum } = factsOf(file);
-  if (!algorithm || (checksum?.algorithm === algorithm && checksum.type === "FULL_OBJECT")) return undefined;
+  if (!lacksChecksum(file, algorithm)) return undefined;
   return contentHashes({ checksum: algorithm, sha256: algorithm === "SHA256" });
 }
 
@@ -155,7 +164,7 @@ async function factsInPlace(
   return withChecksum({ ...factsOf(file), upload: undefined }, hashes);
 }
 
-interface StreamedCopy {
+interface Copy {
   readonly source: ObjectVersion;
   readonly algorithm: ChecksumAlgorithm | undefined;
   readonly wrapping: WrappingKey | undefined;
@@ -168,7 +177,7 @@ type AttributesFrom = (file: FileInfo) => Record<string, string>;
 /** Rewrites the content only if it must. Either write is conditional on the version that was read. */
 function copyInPlace(
   call: Call,
-  { storageClass, ...copy }: StreamedCopy & { readonly storageClass: string },
+  { storageClass, ...copy }: Copy & { readonly storageClass: string },
   attributesFrom: AttributesFrom,
 ): Promise<Written> {
   return retryOnConflict(async () => {
@@ -190,12 +199,12 @@ function copyInPlace(
   });
 }
 
-function keepsStoredBytes(file: FileInfo, { wrapping, algorithm }: StreamedCopy): boolean {
+function keepsStoredBytes(file: FileInfo, { wrapping, algorithm }: Copy): boolean {
   if (!hasEnvelope(file)) return !wrapping;
   return wrapping !== undefined && !algorithm && (wrapping.kind === "s3") === (envelopeOf(file)?.kind === "s3");
 }
 
-function copyByStreaming(call: Call, copy: StreamedCopy, attributesFrom: AttributesFrom): Promise<Written> {
+function copyToOtherName(call: Call, copy: Copy, attributesFrom: AttributesFrom): Promise<Written> {
   const { name, headers } = call;
   return runConditional(call, {
     name,
@@ -209,7 +218,60 @@ function copyByStreaming(call: Call, copy: StreamedCopy, attributesFrom: Attribu
 
 async function putCopy(
   call: Call,
-  { source, algorithm, wrapping, lock }: StreamedCopy,
+  copy: Copy,
+  attributesFrom: AttributesFrom,
+  writeOptions: Partial<WriteOptions>,
+): Promise<Written> {
+  const [found, { store }] = [await findSource(call, copy.source), await call.bucketInfo()];
+  const { file } = found;
+  // A gateway can write shards at once, where the DataNodes would write whole copies first.
+  const mayCode = store !== undefined && file.size > inlineBytesMax;
+  return mayCode || !keepsStoredBytes(file, copy) || lacksChecksum(file, copy.algorithm)
+    ? streamCopy(call, copy, attributesFrom, writeOptions)
+    : copyStored(call, { ...copy, found }, attributesFrom, writeOptions);
+}
+
+async function copyStored(
+  call: Call,
+  { source, found, wrapping, lock }: Copy & { readonly found: ReadResult },
+  attributesFrom: AttributesFrom,
+  writeOptions: Partial<WriteOptions>,
+): Promise<Written> {
+  const { file } = found;
+  const key = await keyOfObject(call, file, sourceKeyOf(call));
+  const facts = { ...factsOf(file), upload: undefined };
+  // Before anything is written, since it proves that the data key fits.
+  const shown = key?.factsOf(file) ?? facts;
+  const attributes = attributesFrom(file);
+  const rewrapped =
+    key && wrapping && attributeOfEnvelope((await ObjectKey.wrap(call, wrapping, key.dataKey)).envelope);
+  const result = await call.fs.copy(found, call.name, {
+    ...writeOptions,
+    ...(lock && { lock }),
+    ...idsOfCopy(call, { source, file, attributes }),
+    signal: call.signal,
+    envelope: rewrapped?.[s3EnvelopeAttribute],
+    attributes: { ...attributes, ...attributeOfFacts(file.etag, facts) },
+  });
+  // Describe the copy itself: if an earlier attempt made it, the object may have been replaced since.
+  return { file: { ...result.file, attributes: { ...attributes, ...rewrapped } }, facts: shown };
+}
+
+/** If the source changed since an earlier attempt, this is a different copy. */
+function requestIdOfCopy(call: Call, { name, versionId }: ObjectVersion, { version }: FileInfo): string {
+  return call.mutation(name, versionId, version).requestId;
+}
+
+function idsOfCopy(call: Call, copy: { source: ObjectVersion; file: FileInfo; attributes: FileInfo["attributes"] }) {
+  return {
+    requestId: uploadIdFor(copy, requestIdOfCopy(call, copy.source, copy.file)),
+    ownUpload: call.invocationId === undefined ? undefined : ownUploadOf(call, copy),
+  };
+}
+
+async function streamCopy(
+  call: Call,
+  { source, algorithm, wrapping, lock }: Copy,
   attributesFrom: AttributesFrom,
   writeOptions: Partial<WriteOptions>,
 ): Promise<Written> {
@@ -218,8 +280,6 @@ async function putCopy(
   const { file, length } = download;
   return downloading(download, async (content) => {
     const attributes = attributesFrom(file);
-    // If the source changed since an earlier attempt, this is a different copy.
-    const { requestId } = call.mutation(source.name, source.versionId, file.version);
     const hashedBody = () =>
       bodyOfSource(content, { size: length, checksum: algorithm ?? sourceFacts.checksum?.algorithm });
     if (wrapping) {
@@ -230,7 +290,7 @@ async function putCopy(
         key,
         body: hashedBody(),
         attributes,
-        requestId,
+        requestId: requestIdOfCopy(call, source, file),
       });
     }
     // The S3 facts of a source that is not encrypted carry over, even if the cluster's hash of the copy differs.
@@ -241,8 +301,7 @@ async function putCopy(
     const result = await fs.put(name, decrypted ?? hashes?.through(content) ?? content, {
       ...writeOptions,
       ...(lock && { lock }),
-      requestId: uploadIdFor({ attributes }, requestId),
-      ownUpload: call.invocationId === undefined ? undefined : ownUploadOf(call, { attributes }),
+      ...idsOfCopy(call, { source, file, attributes }),
       size: length,
       keepOnFailure: false,
       signal,

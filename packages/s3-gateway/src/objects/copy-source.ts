@@ -1,12 +1,13 @@
 /** `x-amz-copy-source: /bucket/key?versionId=41`: the object that a copy reads. */
-import type { FileInfo } from "@quorumfs/client";
+import type { FileInfo, ReadResult } from "@quorumfs/client";
+import { noop } from "@quorumfs/core";
 import { onVersionId } from "../auth/authorize.js";
 import { customerKeyOf, sourceCustomerHeaders } from "../encryption/headers.js";
 import type { AnswerHeaders } from "../http/answer.js";
 import { decodePercent } from "../http/request-head.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import { resolveVersion, type ObjectVersion } from "./object-version.js";
+import { onVersion, resolveVersion, type ObjectVersion } from "./object-version.js";
 import { type ObjectContent, readContent } from "./read-content.js";
 import { currentFile } from "./stored-file.js";
 
@@ -45,17 +46,28 @@ export async function copySourceOf(call: Call): Promise<ObjectVersion & Source> 
 }
 
 /** @throws S3Error `NoSuchKey`, `NoSuchVersion`; `InvalidRequest` if it names a delete marker */
-export async function readSource(
+export function readSource(
   call: Call,
   source: ObjectVersion,
   range?: { readonly offset: number; readonly length: number },
 ): Promise<ObjectContent> {
-  try {
-    return await readContent(call, source, { customerKey: sourceKeyOf(call), signal: call.signal, ...range });
-  } catch (thrown) {
-    if (S3Error.from(thrown).code !== "MethodNotAllowed") throw thrown;
-    throw new S3Error("InvalidRequest", "The source of a copy cannot be a delete marker.");
-  }
+  const options = { customerKey: sourceKeyOf(call), signal: call.signal, ...range };
+  return readContent(call, source, options).catch(explainDeleteMarker);
+}
+
+/** Reads only the source's record, for a copy of its stored bytes. @throws S3Error as {@link readSource} */
+export async function findSource(call: Call, source: ObjectVersion): Promise<ReadResult> {
+  const options = { ciphertext: true, length: 0, signal: call.signal };
+  const reading = onVersion(source, (name, version) => call.fs.read(name, { ...options, ...version }));
+  const found = await reading.catch(explainDeleteMarker);
+  await found.writeTo(noop);
+  call.access.checkTags(source, found.file);
+  return found;
+}
+
+function explainDeleteMarker(thrown: unknown): never {
+  if (S3Error.from(thrown).code !== "MethodNotAllowed") throw thrown;
+  throw new S3Error("InvalidRequest", "The source of a copy cannot be a delete marker.");
 }
 
 export function sourceKeyOf(call: Call): Uint8Array | undefined {

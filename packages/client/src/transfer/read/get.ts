@@ -21,6 +21,7 @@ import {
   storedRead,
 } from "./decryption.js";
 import { Download, type FileRange, fillerOf, locateChunks } from "./download.js";
+import { withFound } from "./found-file.js";
 import { withLazyBody } from "./lazy-body.js";
 import { LeaseRenewal } from "./lease.js";
 
@@ -96,7 +97,8 @@ export function readStored(
   found: FoundFile,
   call: GetCall,
 ): ReadResult | Promise<ReadResult> {
-  if (found.kind === "inline" && !call.onProgress && !call.tracer) return inlineResult(context, found, call);
+  if (found.kind === "inline" && !call.onProgress && !call.tracer)
+    return withFound(inlineResult(context, found, call), found);
   const { file, acknowledged, replicas, durability } = found;
   const read = new FileRead(context, found, { call, verb: "read" });
   let isTaken = false;
@@ -118,7 +120,7 @@ export function readStored(
     replicas,
     durability,
   });
-  return read.start().then(() => result);
+  return read.start().then(() => withFound(result, found));
 }
 
 /** The content has arrived already, so a read is set up only for a caller that wants the stream. */

@@ -1,14 +1,23 @@
 /**
- * A copy is a put whose chunks the DataNodes fetch from each other. The vote and the chunks' retention work as in any
- * put.
+ * A copy is a put whose chunks the DataNodes link, or fetch from each other. The vote and the chunks' retention work as
+ * in any put.
  */
-import { type ChunkPiece, chunksOf, type Extent, QuorumError, type CancelTimer } from "@quorumfs/core";
+import {
+  chunkBytesMax,
+  type ChunkPiece,
+  chunksOf,
+  type Extent,
+  parseFileName,
+  QuorumError,
+  type CancelTimer,
+} from "@quorumfs/core";
 import { ChunkServiceService } from "@quorumfs/proto";
 import type { FoundFile } from "../../files/file-calls.js";
-import type { PutResult } from "../../model/file.js";
+import type { PutResult, ReadResult } from "../../model/file.js";
 import { fromHex } from "../../model/hex.js";
 import { ownerOf, type TransferContext } from "../context.js";
 import { type ChunkedFile, locateChunks } from "../read/download.js";
+import { foundBy } from "../read/found-file.js";
 import { LeaseRenewal } from "../read/lease.js";
 import type { Lifetime } from "../lifetime.js";
 import { Progress } from "../progress.js";
@@ -17,7 +26,7 @@ import { freeFailedUpload } from "./unfinished.js";
 import { commit } from "./commit.js";
 import { attributesToCommit, type CheckedPutOptions, needsPrecheck, putContent, precheckCondition } from "./put.js";
 import { uploadIdsOf } from "./upload-ids.js";
-import { Upload } from "./upload.js";
+import { Upload, type WriteOptions } from "./upload.js";
 import { downloadChunk } from "./repair.js";
 
 /**
@@ -130,6 +139,34 @@ export async function copyChunk(context: TransferContext, upload: Upload, copy: 
   lifetime.check();
   if (hasQuorum(upload.placement(copy.index), (node) => holders.has(node))) progress?.add(copy.piece.bytes);
   else await upload.send(copy.index, await downloadChunk(context, upload, copy.source, copy.piece));
+}
+
+/**
+ * For a part whose content is being read from another file: lets the DataNodes share each chunk that is a whole chunk of
+ * that file, and has the same replicas. Any other is sent sooner than it is fetched.
+ *
+ * @param first the index of the part's first chunk
+ */
+export async function sharingChunksOf(
+  context: TransferContext,
+  upload: Upload,
+  { read, first }: { readonly read: ReadResult; readonly first: number },
+): Promise<WriteOptions["isDurable"]> {
+  const found = foundBy(read);
+  if (found?.kind !== "manifest") return undefined;
+  const source = await locateChunks(context, found, upload.options);
+  const { bucket } = parseFileName(found.ownerName ?? source.name);
+  // Its chunks may be shards by now.
+  if (context.view().buckets.find(({ name }) => name === bucket)?.store) return undefined;
+  return async (index, { bytes, checksum }) => {
+    const offset = read.offset + (index - first) * chunkBytesMax;
+    const [piece] = chunksOf(source.extents, { offset, length: bytes });
+    if (piece?.fileOffset !== offset || piece.bytes !== bytes || piece.checksum !== checksum) return false;
+    const [from, to] = [context.view().chunkPlacement(bucket, piece.upload, piece.index), upload.placement(index)];
+    if (upload.shardPlaces(index, bytes) || !to.nodes.every((node) => from.nodes.includes(node))) return false;
+    const holders = await copyOnReplicas(context, upload, { source, piece, index });
+    return hasQuorum(to, (node) => holders.has(node));
+  };
 }
 
 /** @returns the replicas on which the new chunk is durable */

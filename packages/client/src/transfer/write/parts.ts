@@ -45,6 +45,7 @@ import { ownerOf, type TransferContext } from "../context.js";
 import { fetchInventory } from "./inventory.js";
 import { batchesOf } from "./repair.js";
 import { completeUpload, etagOfParts, extentsOfParts } from "./complete.js";
+import { sharingChunksOf } from "./copy.js";
 import { Content } from "./content.js";
 import {
   checkOwnParts,
@@ -201,7 +202,8 @@ async function storePart(
   };
   try {
     const first = firstIndexOf(number, context.random);
-    const extent = await upload.write(source, { first, hashes, size: content.size });
+    const isDurable = part.copyOf && (await sharingChunksOf(context, upload, { read: part.copyOf, first }));
+    const extent = await upload.write(source, { first, hashes, size: content.size, isDurable });
     const checksums = extent && checksumListOf(extent);
     if (checksums) listProof.add(checksums);
     const list = checksums && (await upload.writeBytes(checksums, first + extent.checksums.length));

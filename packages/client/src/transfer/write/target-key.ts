@@ -14,6 +14,8 @@ import {
   encryptionOfFile,
   formatEncryption,
   hasEnvelope,
+  hiddenFromCopy,
+  invalidArgument,
   type NamedEncryption,
   parseFileName,
   reliesOnDisks,
@@ -22,10 +24,11 @@ import {
 } from "@quorumfs/core";
 import type { FoundFile } from "../../files/file-calls.js";
 import { type ReplacingOptions, storedEncryption } from "../../keys/stored-encryption.js";
-import type { FileInfo } from "../../model/file.js";
+import type { FileInfo, ReadResult } from "../../model/file.js";
 import type { CopyOptions } from "../../options.js";
 import type { TransferContext } from "../context.js";
 import { findWithKey } from "../read/decryption.js";
+import { foundBy } from "../read/found-file.js";
 
 export interface Encrypting {
   /** Undefined leaves the choice of the key to the SuperNode, which has the bucket's latest default. */
@@ -84,6 +87,20 @@ export async function findSource(
   const { envelope } = await dataKeys.wrap(to, key.dataKey, { ...call, ...newKey });
   const attributes = { ...reread.file.attributes, [s3EnvelopeAttribute]: envelope };
   return { ...reread, file: { ...reread.file, attributes } };
+}
+
+/** The version that a read has found, as it is stored. @throws QuorumError `invalid_argument`, `permission_denied` */
+export function sourceOfRead(read: ReadResult, options: CopyOptions): CopySource {
+  const { envelope } = options;
+  const found = foundBy(read);
+  if (!found) throw invalidArgument("to copy what a read has found, read it with `ciphertext: true`");
+  const { file } = found;
+  if (options.encryption !== undefined || options.fromVersionId !== undefined)
+    throw invalidArgument("`encryption` and `fromVersionId` need a name as the source");
+  if (file.hasHiddenAttributes && !options.attributes) throw hiddenFromCopy(file.name);
+  if (envelope === undefined) return found;
+  if (!hasEnvelope(file)) throw invalidArgument(`${file.name} is not encrypted, so its copy takes no envelope`);
+  return { ...found, file: { ...file, attributes: { ...file.attributes, [s3EnvelopeAttribute]: envelope } } };
 }
 
 /** The copy of a plain file is encrypted like any new content. */

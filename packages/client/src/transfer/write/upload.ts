@@ -28,6 +28,11 @@ export interface UploadScope extends TransferScope {
   readonly shortLease?: true | undefined;
 }
 
+export interface ChunkSummary {
+  readonly bytes: number;
+  readonly checksum: number;
+}
+
 export interface WriteOptions {
   /** The index of the first chunk. */
   readonly first: number;
@@ -35,6 +40,8 @@ export interface WriteOptions {
   readonly hashes?: readonly ByteSink[];
   /** The total length, if known. */
   readonly size?: number | undefined;
+  /** Asked before each chunk is sent. Resolves to whether the chunk is durable on a quorum without that. */
+  readonly isDurable?: ((index: number, chunk: ChunkSummary) => Promise<boolean>) | undefined;
   /** Bytes that precede the source's. */
   readonly head?: StagedChunk | undefined;
 }
@@ -101,7 +108,10 @@ export class Upload {
      */
     const sendChunk = (last: Uint8Array): Promise<void> | undefined => {
       staged.markComplete();
-      const buffer = resume || staged.isSpilled ? undefined : buffers.tryTake(lifetime, staged.size + last.length);
+      const buffer =
+        resume || options.isDurable || staged.isSpilled
+          ? undefined
+          : buffers.tryTake(lifetime, staged.size + last.length);
       if (!buffer) return sendChunkLater(last);
       void staged.fill(buffer);
       checksums.push(this.#sendNew(first + checksums.length, complete(buffer, last)));
@@ -116,7 +126,7 @@ export class Upload {
         this.giveBack(buffer);
         throw thrown;
       }
-      checksums.push(await this.send(first + checksums.length, complete(buffer, last)));
+      checksums.push(await this.send(first + checksums.length, complete(buffer, last), options.isDurable));
     };
     const sink = (piece: Uint8Array): Promise<void> | undefined => {
       if (piece.length === 0) return undefined;
@@ -184,14 +194,18 @@ export class Upload {
    *
    * @returns the chunk's CRC-32C
    */
-  async send(index: number, buffer: ChunkBuffer): Promise<number> {
+  async send(index: number, buffer: ChunkBuffer, isDurable?: WriteOptions["isDurable"]): Promise<number> {
     const { resume, progress } = this.#options;
     const bytes = buffer.size;
     const checksum = buffer.checksum();
-    if (!resume || !(await this.#isDurable(index, { bytes, checksum }, buffer)))
-      return this.#sendNew(index, buffer, checksum);
+    const asking = resume ? this.#wasStored(index, { bytes, checksum }) : isDurable?.(index, { bytes, checksum });
+    const giveBack = (thrown: unknown): never => {
+      this.giveBack(buffer);
+      throw thrown;
+    };
+    if (!asking || !(await asking.catch(giveBack))) return this.#sendNew(index, buffer, checksum);
     this.giveBack(buffer);
-    progress?.add(bytes, { resumed: true });
+    progress?.add(bytes, { resumed: resume === true });
     return checksum;
   }
 
@@ -260,18 +274,9 @@ export class Upload {
     return this.#context.view().shardsAtOnce(this.#bucket, { upload: this.#options.upload, index, bytes });
   }
 
-  async #isDurable(
-    index: number,
-    chunk: { readonly bytes: number; readonly checksum: number },
-    buffer: ChunkBuffer,
-  ): Promise<boolean> {
-    try {
-      const holders = (await this.#inventoryCovering(index)).holders(index, chunk);
-      return hasQuorum(this.placement(index), (node) => holders.includes(node));
-    } catch (thrown) {
-      this.giveBack(buffer);
-      throw thrown;
-    }
+  async #wasStored(index: number, chunk: ChunkSummary): Promise<boolean> {
+    const holders = (await this.#inventoryCovering(index)).holders(index, chunk);
+    return hasQuorum(this.placement(index), (node) => holders.includes(node));
   }
 
   async #inventoryCovering(index: number): Promise<ChunkInventory> {
