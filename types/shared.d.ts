@@ -4241,7 +4241,7 @@ export interface NodeHealth {
   /** It answers, but its disk hangs or fails. */
   readonly fault?: string;
 }
-/** Whether this client reaches a quorum of every partition, in at least one bucket. */
+/** Whether this client reaches a quorum of every partition, in every bucket. */
 export interface QuorumHealth {
   /** For erasure-coded files, it must also reach enough shards. */
   readonly canRead: boolean;
@@ -4251,7 +4251,8 @@ export interface QuorumHealth {
   readonly unhealthy: readonly NodeHealth[];
   /**
    * Present if one of the above is false, to tell this client's trouble from everybody's: of how many partitions it
-   * `reaches` a quorum, and how many `have` one unless a node is known to be down or to have a disk that hangs.
+   * `reaches` a quorum, and how many `have` one unless a node is known to be down or to have a disk that hangs. Both
+   * count in the bucket that needs the fewest DataNodes.
    */
   readonly partitions?: Readonly<
     Record<
@@ -5563,7 +5564,7 @@ export interface Checkup {
   disks(options?: ProbeDisksOptions): Promise<readonly NodeDisk[]>;
   /** Asks each DataNode whether it would serve this client. That costs it no I/O, and needs no SuperNode. */
   health(options?: MaintenanceOptions): Promise<readonly NodeHealth[]>;
-  /** Like {@link health}, but judges the answers by the layout, and waits only until enough of them are good. */
+  /** Like {@link health}, but judges the answers as `status` does, and waits only for DataNodes that it needs. */
   quorums(options?: OperationOptions): Promise<QuorumHealth>;
   /**
    * Whether all buckets that this key may see, and the SuperNodes, keep their quorums if some machines stop now. It

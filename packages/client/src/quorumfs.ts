@@ -390,7 +390,7 @@ export interface Checkup {
   disks(options?: ProbeDisksOptions): Promise<readonly NodeDisk[]>;
   /** Asks each DataNode whether it would serve this client. That costs it no I/O, and needs no SuperNode. */
   health(options?: MaintenanceOptions): Promise<readonly NodeHealth[]>;
-  /** Like {@link health}, but judges the answers by the layout, and waits only until enough of them are good. */
+  /** Like {@link health}, but judges the answers as `status` does, and waits only for DataNodes that it needs. */
   quorums(options?: OperationOptions): Promise<QuorumHealth>;
   /**
    * Whether all buckets that this key may see, and the SuperNodes, keep their quorums if some machines stop now. It

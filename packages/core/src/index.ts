@@ -491,12 +491,22 @@ export {
   type Tolerance,
   vitalZones,
 } from "./health/survival.js";
-export { lastResortText, nextStepText, nodesText, waitAdvice, waitText } from "./health/advice.js";
+export {
+  lastResortText,
+  nameNodes,
+  nextStepText,
+  nodesText,
+  numbersText,
+  waitAdvice,
+  waitText,
+  whereText,
+} from "./health/advice.js";
 export {
   conditionOfNode,
   diagnose,
   type Diagnosis,
   lastResortFor,
+  outagesWithout,
   type NodeWait,
   type SeenNode,
 } from "./health/diagnosis.js";

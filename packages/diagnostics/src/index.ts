@@ -2,7 +2,7 @@ export { authorityFileName, clientCommands } from "./client-commands.js";
 export { deadMachines, deadZones, isOnDeadMachine, superNodesLeftText } from "./dead-machines.js";
 export { diskToleranceText } from "./disk-tolerance.js";
 export { examine } from "./doctor/checks.js";
-export { type Facts, gatewaysOf, gatherFacts, linksOf } from "./doctor/facts.js";
+export { type Facts, gatewaysOf, gatherFacts, linksOf, nameIn } from "./doctor/facts.js";
 export { type Finding, type FindingLevel, summaryOf, summaryText } from "./doctor/finding.js";
 export { examineWithoutLeader } from "./doctor/without-leader.js";
 export { hasManyMachines, namesText, sortedNamesText } from "./many-machines.js";

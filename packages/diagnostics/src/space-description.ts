@@ -1,5 +1,6 @@
 /** The lines of `quorumfs df`, for the terminal and the console. */
 import type { BucketParts, BucketSpace, SpaceReport, UsedSpace, VolumeSpace } from "@quorumfs/client";
+import { numbersText } from "@quorumfs/core";
 
 export interface SpaceLine {
   readonly title: string;
@@ -56,7 +57,7 @@ function contentLines({ parts, uploadsExpireAt, freedAt }: UsedSpace<BucketParts
 
 /** Such as `DataNode 1 on alpha: /data`. */
 export function volumeTitle({ host, paths, nodes }: VolumeSpace): string {
-  const users = nodes.length === 0 ? "SuperNode" : `DataNode${nodes.length > 1 ? "s" : ""} ${nodes.join(", ")}`;
+  const users = nodes.length === 0 ? "SuperNode" : numbersText(nodes);
   return `${users} on ${host}: ${paths.join(", ")}`;
 }
 

@@ -1,6 +1,6 @@
 /** Finds out why DataNodes are not yet up and in sync. A rolling restart waits for this before each machine. */
 import type { ClusterStatus, NodeInfo, OperationOptions, QuorumFs, SyncInfo } from "@quorumfs/client";
-import { countText, formatBytes, groupBy } from "@quorumfs/core";
+import { countText, formatBytes, groupBy, nodesText, whereText } from "@quorumfs/core";
 import { namesText } from "./many-machines.js";
 
 /** A reason to keep waiting. `what` stays the same while the figures in `detail` change. */
@@ -37,16 +37,17 @@ const phrases = {
 export function obstaclesOf(nodes: readonly NodeInfo[]): readonly Obstacle[] {
   const waits = nodes.flatMap((node) => {
     const reason = reasonOf(node);
-    return reason ? { id: node.id, ...reason } : [];
+    return reason ? { node, ...reason } : [];
   });
   return [...groupBy(waits, ({ kind }) => [kind])].map(([kind, alike]) => {
     const { one, many } = phrases[kind];
-    const [{ id, detail }] = alike;
-    if (alike.length === 1) return { what: `DataNode ${id} ${one}`, ...(detail && { detail }) };
+    const [{ node, detail }] = alike;
+    if (alike.length === 1) return { what: `${nodesText([node])} ${one}`, ...(detail && { detail }) };
+    const alikeNodes = alike.map((wait) => wait.node);
     const example = alike.find((wait) => wait.detail);
     return {
-      what: `DataNodes ${namesText(alike.map((wait) => String(wait.id)))} ${many}`,
-      ...(example && { detail: `DataNode ${example.id}: ${example.detail}` }),
+      what: `DataNodes ${namesText(alikeNodes.map(({ id }) => String(id)))}${whereText(alikeNodes)} ${many}`,
+      ...(example && { detail: `${nodesText([example.node])}: ${example.detail}` }),
     };
   });
 }

@@ -7,10 +7,10 @@
  * - Its clients' writes. A probe that wrote would need a bucket of its own, and keep every disk busy. Overload counts
  *   like any other failure: only while no write at all succeeds.
  *
- * There are two verdicts. The strict one says whether all files can be served. Load balancers get the other: whether
- * this gateway is of use. A failure that all gateways share must take none out, or it would become a total one. So a
- * gateway is measured against what the cluster can still serve, and a failed request counts against it only while no
- * partition lacks its quorum.
+ * There are two verdicts. The strict one says whether all files can be served, by the same diagnosis as `status`. Load
+ * balancers get the other: whether this gateway is of use. A failure that all gateways share must take none out, or it
+ * would become a total one. So a gateway is measured against what the cluster can still serve, and a failed request
+ * counts against it only while no partition lacks its quorum.
  *
  * A full cluster is healthy: a load balancer must let the deletes through that make room. So is a gateway whose key
  * service is down: all gateways share that, and plain objects do not need it.

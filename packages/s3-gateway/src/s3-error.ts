@@ -1,5 +1,5 @@
 /** S3's error codes and their HTTP statuses, on which clients base their behavior. */
-import { abridged, type NodeFailure, QuorumError } from "@quorumfs/core";
+import { abridged, type NodeFailure, numbersText, QuorumError } from "@quorumfs/core";
 
 const statusOf = {
   AccessDenied: 403,
@@ -154,9 +154,14 @@ function messageOf(error: QuorumError, code: S3ErrorCode): string | undefined {
 
 /** Gives the nodes' numbers, which tell a stranger nothing about the network. */
 function outageMessage(nodes: readonly NodeFailure[]): string {
-  const numbers = nodes.map(({ node }) => node).join(", ");
-  const subject = nodes.length === 1 ? `DataNode ${numbers}, which is` : `DataNodes ${numbers}, which are`;
-  return `This request needs ${subject} down. Please try again later.`;
+  const numbers = numbersText(nodes.map(({ node }) => node));
+  return `This request needs ${numbers}, which ${nodes.length === 1 ? "is" : "are"} down. Please try again later.`;
+}
+
+/** If DataNodes that are down have caused the error: the same in the cluster's words, which name the machines. */
+export function outageForOperators({ code, cause, elements, headers }: S3Error): S3Error | undefined {
+  if (code !== "ServiceUnavailable" || !(cause instanceof QuorumError) || !cause.details.nodesAreDown) return undefined;
+  return new S3Error(code, withoutRecordNames(cause.message), { cause, elements, headers });
 }
 
 /** Hides the name of the internal bucket in which gateways record open uploads. */

@@ -1,6 +1,6 @@
 /** Decides whether this machine has caught up, so that the next one may be restarted, and whether it still works. */
 import type { ClusterStatus, NodeInfo, OperationOptions, QuorumFs } from "@quorumfs/client";
-import { hostOf, isDisplaced, waitAdvice, waitText } from "@quorumfs/core";
+import { hostOf, isDisplaced, nodesText, waitAdvice, waitText } from "@quorumfs/core";
 import { emptyDownNodes, lacksOnlyCopies, obstaclesOf } from "@quorumfs/diagnostics";
 import { isContainerId } from "@quorumfs/security";
 import { addressAt, type Peer, portOffsets } from "./config.js";
@@ -38,7 +38,7 @@ export async function readinessObstacle(
   if (!status.nodes.some((node) => runsOnMachine(self, node))) return "its DataNodes to join";
   const waiting = status.nodes.find((node) => runsOnMachine(self, node) && node.wait);
   if (waiting?.wait)
-    return `its DataNode ${waiting.id}, which ${waitText(waiting.wait)}; ${waitAdvice(waiting.id, waiting.wait)}`;
+    return `its DataNode: ${nodesText([waiting])} ${waitText(waiting.wait)}; ${waitAdvice(waiting.id, waiting.wait)}`;
   // A single machine has no next one to wait for, and must serve without a dead disk. It may take hours to refill one.
   const isOnOwnDisks = status.nodes.every(
     (node) => node.disk !== undefined && (runsOnMachine(self, node) || isDisplaced(node)),

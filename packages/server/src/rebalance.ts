@@ -1,6 +1,6 @@
 /** A DataNode that joins a running cluster holds no files until the layout changes. */
 import type { QuorumFs } from "@quorumfs/client";
-import { type Clock, type Log, pause, QuorumError } from "@quorumfs/core";
+import { type Clock, type Log, nodesText, pause, QuorumError } from "@quorumfs/core";
 import { emptyDownNodes } from "@quorumfs/diagnostics";
 import type { ServerConfig } from "./config.js";
 import { runsOnMachine } from "./readiness.js";
@@ -40,7 +40,7 @@ async function tryToRebalance(
   // A new leader has not heard from them yet. One dead disk among several is no reason to wait.
   const isSilent = ({ state }: (typeof activeNodes)[number]) => state === "suspect" || ownNodes.length === 0;
   const silentNode = activeNodes.find((node) => !hasShare(node.id) && isSilent(node));
-  if (silentNode) return `DataNode ${silentNode.id} is not up`;
+  if (silentNode) return `${nodesText([silentNode])} is not up`;
   if (ownNodes.every(({ id }) => hasShare(id))) return undefined;
   if (status.change) return "files are being moved";
   // Undefined keeps the number of copies, which is only ever raised here.
@@ -54,7 +54,7 @@ async function tryToRebalance(
   if (missingPeer) return `${missingPeer.host} has not joined`;
   const emptyDown = await emptyDownNodes(cluster, status, { signal });
   const downNode = status.nodes.find((node) => node.state !== "up" && !emptyDown.includes(node));
-  if (downNode) return `DataNode ${downNode.id} is not up`;
+  if (downNode) return `${nodesText([downNode])} is not up`;
   const { baseLayout } = await cluster.layout.plan([], { replicas, signal });
   await cluster.layout.apply([], { replicas, baseLayout, signal });
   return void log.info("server.rebalancing", { replicas: replicas ?? status.replicas });

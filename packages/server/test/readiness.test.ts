@@ -36,10 +36,10 @@ test.each([
 
 test.each([
   ["to join", { nodes: [up(2)] }],
-  ["DataNode 1 is comparing", { nodes: [up(1, { ...inSync, sync: { state: "comparing" } })] }],
-  ["DataNode 1 is catching up", { nodes: [up(1, lacksChunks)], replicas: 3 }],
-  ["DataNode 1 is catching up", { nodes: [up(1, lacksChunks), down(2)], replicas: 3 }],
-  ["DataNode 1 is catching up", { nodes: [up(1, findsNoChunks), up(2)], replicas: 3 }],
+  ["DataNode 1 on n1 is comparing", { nodes: [up(1, { ...inSync, sync: { state: "comparing" } })] }],
+  ["DataNode 1 on n1 is catching up", { nodes: [up(1, lacksChunks)], replicas: 3 }],
+  ["DataNode 1 on n1 is catching up", { nodes: [up(1, lacksChunks), down(2)], replicas: 3 }],
+  ["DataNode 1 on n1 is catching up", { nodes: [up(1, findsNoChunks), up(2)], replicas: 3 }],
   ["DataNode 4, whose store was lost", { nodes: [up(1), down(4, "node-4.invalid:1")] }],
   [
     "node remove 4 --lost",
@@ -75,7 +75,7 @@ test("a machine that has returned waits for its peers to compare, but not for on
   const obstacleWith = (peer, wallMs = 2000) =>
     peerObstacle({ nodes: [{ ...up(1), stateSince: new Date(0) }, peer] }, { host: "n1", port: 7000 }, wallMs);
   const comparing = up(2, { sync: { state: "comparing" } });
-  expect(obstacleWith(comparing)).toContain("DataNode 2 is comparing");
+  expect(obstacleWith(comparing)).toContain("DataNode 2 on n2 is comparing");
   expect(obstacleWith(comparing, 60_000)).toBeUndefined();
   for (const peer of [up(2), down(2), up(2, { sync: { state: "catching_up", obstacle: "the disk is nearly full" } })])
     expect(obstacleWith(peer)).toBeUndefined();

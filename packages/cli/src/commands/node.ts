@@ -1,4 +1,4 @@
-import { byMachine, QuorumError } from "@quorumfs/core";
+import { byMachine, QuorumError, whereText } from "@quorumfs/core";
 import type { NodeChange, NodeInfo } from "@quorumfs/client";
 import { command, group } from "../command.js";
 import { confirm } from "../confirm.js";
@@ -143,7 +143,7 @@ const trust = command({
       const message = `no DataNode named ${operands.join(" or ")} runs and waits for others; see quorumfs status`;
       throw new QuorumError({ code: "precondition_failed", message });
     }
-    const names = `node ${waiting.join(", ")}`;
+    const names = named(waiting, nodes);
     const question = `If ${names} was restored from a copy, reads may return old versions. Let it serve?`;
     if (!yes) await confirm(context, question, { effect: "may serve old versions" });
     for (const id of waiting) await cluster.recovery.trustStore(id, call);
@@ -169,7 +169,7 @@ const confirmNodes = command({
       throw new QuorumError({ code: "precondition_failed", message });
     }
     await cluster.keys.confirmNodes(ids, call);
-    await context.printer.one({ confirmed: ids }, `node ${ids.join(", ")} confirmed`);
+    await context.printer.one({ confirmed: ids }, `${named(ids, nodes)} confirmed`);
   },
 });
 
@@ -199,7 +199,7 @@ async function change(
   for (const { node, role } of changes) {
     if (role !== "leaving" || nodes.find(({ id }) => id === node)?.state !== "down") continue;
     context.printer.note(
-      `quorumfs: node ${node} is down; it stays in the cluster until it is back and has handed over what only it may have; ` +
+      `quorumfs: ${named([node], nodes)} is down; it stays in the cluster until it is back and has handed over what only it may have; ` +
         "if it will never come back, add --lost",
     );
   }
@@ -210,10 +210,15 @@ async function change(
       ? {}
       : {
           caution:
-            `this confirms that node ${lostIds.join(", ")} will never run again: writes that only lost nodes have are lost, and ` +
+            `this confirms that ${named(lostIds, nodes)} will never run again: writes that only lost nodes have are lost, and ` +
             "a node that comes back with that id is refused",
         };
   await applyChange(context, { changes, ...caution, yes, detach });
+}
+
+/** Such as `node 2 on n3`. */
+function named(ids: readonly number[], nodes: readonly NodeInfo[]): string {
+  return `node ${ids.join(", ")}${whereText(ids.flatMap((id) => nodes.find((node) => node.id === id) ?? []))}`;
 }
 
 /** Reports what the SuperNode would reject, with advice. @throws QuorumError `not_found`, `precondition_failed` */
@@ -232,7 +237,7 @@ function checkNodes(changes: readonly NodeChange[], nodes: readonly NodeInfo[]):
     if (role !== "lost" || state === "down") continue;
     throw new QuorumError({
       code: "precondition_failed",
-      message: `node ${node} is ${state}, not lost; without --lost it hands over its files itself`,
+      message: `${named([node], nodes)} is ${state}, not lost; without --lost it hands over its files itself`,
     });
   }
 }

@@ -1,5 +1,13 @@
-import type { Conflict, FileLoss, OperationOptions, QuorumFs, RecoveryPlan, RecoveryRisk } from "@quorumfs/client";
-import { formatBytes, refused, waitAdvice, waitText } from "@quorumfs/core";
+import {
+  type Conflict,
+  type FileLoss,
+  type NodeInfo,
+  type OperationOptions,
+  type QuorumFs,
+  type RecoveryPlan,
+  type RecoveryRisk,
+} from "@quorumfs/client";
+import { formatBytes, nameNodes, refused, waitAdvice, waitText } from "@quorumfs/core";
 import { command, group } from "../command.js";
 import { confirm } from "../confirm.js";
 import { operationOptions } from "../context.js";
@@ -26,13 +34,19 @@ const start = command({
     const { printer } = context;
     const cluster = await context.cluster();
     const options = operationOptions(context);
-    const lostIds = roleChanges(operands, "lost", await cluster.nodes(options)).map(({ node }) => node);
+    const nodes = await cluster.nodes(options);
+    const lostIds = roleChanges(operands, "lost", nodes).map(({ node }) => node);
     const plan = await cluster.recovery.plan(lostIds, options);
-    await refuseWaiting(cluster, lostIds, options);
+    await refuseWaiting(
+      cluster,
+      nodes.filter(({ id }) => lostIds.includes(id)),
+      options,
+    );
+    const lostNames = nameNodes(nodes, ...plan.lostNodes);
     const codedBuckets = (await cluster.buckets.list(options)).filter(({ store }) => store).map(({ name }) => name);
-    if (values.plan || printer.format === "table") await printer.one({ plan }, planText(plan, codedBuckets));
+    if (values.plan || printer.format === "table") await printer.one({ plan }, planText(plan, lostNames, codedBuckets));
     if (values.plan) return;
-    if (!values.yes) await confirm(context, `Give up ${nodesText(plan)} for ever?`);
+    if (!values.yes) await confirm(context, `Give up ${lostNames} for ever?`);
     const change = await cluster.recovery.start(plan, options);
     await printer.one(
       { plan, change },
@@ -42,11 +56,11 @@ const start = command({
 });
 
 /** The leader has asked these nodes too, but it may be cut off from them, or be of 0.8.0. */
-async function refuseWaiting(cluster: QuorumFs, nodes: readonly number[], options: OperationOptions): Promise<void> {
+async function refuseWaiting(cluster: QuorumFs, nodes: readonly NodeInfo[], options: OperationOptions): Promise<void> {
   for (const { node, process } of await cluster.checkup.processes({ ...options, timeoutMs: 2000 })) {
     const awaited = process?.awaited;
-    if (awaited === undefined || !nodes.includes(node)) continue;
-    throw refused(`DataNode ${node} runs, but ${waitText({ awaited })}; ${waitAdvice(node, {})}`);
+    if (awaited === undefined || !nodes.some(({ id }) => id === node)) continue;
+    throw refused(`${nameNodes(nodes, node)} runs, but ${waitText({ awaited })}; ${waitAdvice(node, {})}`);
   }
 }
 
@@ -188,11 +202,11 @@ function conflictText({ name, id, version, size, modifiedAt }: Conflict): string
 }
 
 /** @param codedBuckets the names of the buckets that have a store, and so may hold erasure-coded files */
-function planText(plan: RecoveryPlan, codedBuckets: readonly string[]): string {
+function planText(plan: RecoveryPlan, lostNames: string, codedBuckets: readonly string[]): string {
   const { partitions, partitionsWithoutQuorum, partitionsWithoutSurvivor, replicas } = plan;
   const risks = sharesAtRisk(plan);
   return [
-    `Without ${nodesText(plan)}, ${partitionsWithoutQuorum} of ${partitions} partitions have no quorum.`,
+    `Without ${lostNames}, ${partitionsWithoutQuorum} of ${partitions} partitions have no quorum.`,
     partitionsWithoutSurvivor === 0
       ? "Each of them has a surviving copy."
       : `${partitionsWithoutSurvivor} of them have no surviving copy, and start empty. Large files with a part in one of them are unreadable.`,
@@ -227,10 +241,6 @@ function sharesAtRisk({ buckets, partitions: partitionsTotal }: RecoveryRisk): r
       ({ name, partitions }) =>
         `  ${name}: ${partitions === partitionsTotal ? "any path" : `${Math.ceil((100 * partitions) / partitionsTotal)} % of all paths`}`,
     );
-}
-
-function nodesText({ lostNodes }: RecoveryRisk): string {
-  return `DataNode${lostNodes.length === 1 ? "" : "s"} ${lostNodes.join(", ")}`;
 }
 
 function lossText(loss: FileLoss): string {

@@ -7,6 +7,7 @@ import {
   gatewaysOf,
   hasManyMachines,
   isOnDeadMachine,
+  nameIn,
   namesText,
   nextStepOf,
   quarantineText,
@@ -85,7 +86,7 @@ export const status = command({
     const survival = survivalLine(state, placement);
     const changeLine = change ? `\n${changeText(change)}` : "";
     const quarantineLines = nodes.map(({ id, load }) =>
-      load?.quarantine ? `\nnode ${id} has ${quarantineText(load.quarantine)} in quarantine` : "",
+      load?.quarantine ? `\n${nameIn(state, id)} has ${quarantineText(load.quarantine)} in quarantine` : "",
     );
     // With two copies, the report needs the very votes that are missing.
     const lossAdvice =
@@ -93,7 +94,9 @@ export const status = command({
         ? "requests for them time out. If the other copy is intact, quorumfs recover finish gets them back"
         : "run quorumfs recover report";
     const lossLines = nodes.map(({ id, load }) =>
-      load?.damage.lost ? `\nnode ${id} has lost files or ranges of names: ${load.damage.lost}; ${lossAdvice}` : "",
+      load?.damage.lost
+        ? `\n${nameIn(state, id)} has lost files or ranges of names: ${load.damage.lost}; ${lossAdvice}`
+        : "",
     );
     const protection = protectionTable(state);
     const shown = buckets.filter(({ name }) => !isInternalBucket(name));

@@ -1,10 +1,9 @@
-import { invalidArgument, pause, QuorumError } from "@quorumfs/core";
-import type { ClusterStatus } from "@quorumfs/client";
+import { invalidArgument, nodesText, pause, QuorumError } from "@quorumfs/core";
+import type { ClusterStatus, NodeInfo } from "@quorumfs/client";
 import { emptyDownNodes, type Obstacle, obstaclesOf } from "@quorumfs/diagnostics";
 import { describeCoding } from "@quorumfs/diagnostics";
 import { command } from "../command.js";
 import type { Context } from "../context.js";
-import { nodesText } from "../output/wording.js";
 
 const pollEveryMs = 1000;
 // Long enough for a busy SuperNode, and short enough to notice a restart quickly.
@@ -16,7 +15,7 @@ const reportAgeMsMax = 2000;
 
 type Poll =
   | { readonly kind: "waiting"; readonly obstacles: readonly Obstacle[]; readonly cause?: QuorumError }
-  | { readonly kind: "in_sync"; readonly nodes: readonly number[]; readonly gone: readonly number[] };
+  | { readonly kind: "in_sync"; readonly nodes: readonly NodeInfo[]; readonly gone: readonly NodeInfo[] };
 
 export const wait = command({
   names: ["wait"],
@@ -51,7 +50,8 @@ Exit codes: 0 all are in sync, 4 timed out and some are not, 5 timed out and the
       );
       inSyncPolls = result.kind === "in_sync" ? inSyncPolls + 1 : 0;
       if (result.kind === "in_sync") {
-        if (inSyncPolls >= pollsInARow) return printer.one({ inSync: true, nodes: result.nodes }, inSyncText(result));
+        const nodes = result.nodes.map(({ id }) => id);
+        if (inSyncPolls >= pollsInARow) return printer.one({ inSync: true, nodes }, inSyncText(result));
       } else {
         const text = result.obstacles.map(({ what }) => what).join("; ");
         if (text !== lastReported) printer.note(`quorumfs: waiting: ${obstaclesText(result.obstacles)}`);
@@ -79,11 +79,7 @@ async function poll(context: Context, conversions: { sinceMs: number }, timeoutM
     ];
     if (obstacles.length > 0) return { kind: "waiting", obstacles };
     if (!status.ready) return { kind: "waiting", obstacles: [{ what: status.condition }] };
-    return {
-      kind: "in_sync",
-      nodes: countedNodes.map(({ id }) => id),
-      gone: goneList.map(({ id }) => id),
-    };
+    return { kind: "in_sync", nodes: countedNodes, gone: goneList };
   } catch (thrown) {
     const cause = QuorumError.from(thrown);
     if (!cause.retryable) throw cause;
@@ -115,7 +111,7 @@ function obstaclesText(obstacles: readonly Obstacle[]): string {
 function inSyncText({ nodes, gone }: Poll & { kind: "in_sync" }): string {
   const goneText =
     gone.length === 0 ? "" : `; not counted, because they are down and hold no files: ${nodesText(gone)}`;
-  return `up and in sync: DataNodes ${nodesText(nodes)}${goneText}`;
+  return `up and in sync: ${nodesText(nodes)}${goneText}`;
 }
 
 function timeoutError(obstacles: readonly Obstacle[], cause: QuorumError | undefined): QuorumError {

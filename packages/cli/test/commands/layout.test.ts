@@ -273,18 +273,18 @@ describe("node", () => {
   it("rejects --lost for a node that is up, and says what to do instead", async () => {
     const { code, err } = await cli.run(["node", "remove", "1", "--lost", "--yes"]);
     expect(code).toBe(4);
-    expect(err).toContain("node 1 is up, not lost; without --lost");
+    expect(err).toContain("node 1 on a is up, not lost; without --lost");
     expect(cluster.layout.applied).toEqual([]);
   });
 
   it("--lost warns that the node must never run again", async () => {
     const { err } = await cli.run(["node", "remove", "3", "--lost"], { answer: true });
-    expect(err).toContain("this confirms that node 3 will never run again");
+    expect(err).toContain("this confirms that node 3 on c will never run again");
   });
 
   it("explains that a down node stays in the cluster without --lost", async () => {
     const { err } = await cli.run(["node", "replace", "3", "2", "--yes"]);
-    expect(err).toContain("node 3 is down; it stays in the cluster until it is back");
+    expect(err).toContain("node 3 on c is down; it stays in the cluster until it is back");
     expect((await cli.run(["node", "replace", "3", "2", "--lost", "--yes"])).err).not.toContain("is down");
   });
 

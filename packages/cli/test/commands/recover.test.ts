@@ -21,7 +21,9 @@ const bench = new CliBench(
 afterAll(() => bench.close());
 
 it("does not give up a node that waits, even if the leader would", async () => {
-  expect((await bench.run(["recover", "start", "2", "3", "--yes"])).err).toMatch(/DataNode 2 runs, .* node trust 2/);
+  expect((await bench.run(["recover", "start", "2", "3", "--yes"])).err).toMatch(
+    /DataNode 2 on b runs, .* node trust 2/,
+  );
   expect(recovery.start).not.toHaveBeenCalled();
 });
 

@@ -6,7 +6,7 @@ import { CliBench, type Outcome } from "@quorumfs/test-support/cli";
 import { MemoryCluster } from "../fakes/memory-cluster.js";
 import { changeOf } from "../fakes/memory-layout.js";
 
-type Spot = Partial<Pick<SyncInfo, "state" | "joiningPartitions">> & { readonly up?: boolean };
+type Spot = Partial<Pick<SyncInfo, "state" | "joiningPartitions">> & { readonly up?: boolean; readonly host?: string };
 
 let cluster: WaitedFor;
 let bench: CliBench;
@@ -24,9 +24,10 @@ class WaitedFor extends MemoryCluster {
     const [sample] = await this.nodes();
     if (!sample) throw new Error("the cluster in memory has nodes");
     const { load } = sample;
-    const shown = nodes.map(({ up = true, ...sync }, index) => ({
+    const shown = nodes.map(({ up = true, host = "localhost", ...sync }, index) => ({
       ...sample,
       id: index + 1,
+      host,
       state: up ? ("up" as const) : ("down" as const),
       load: { ...load, coding, sync: { ...load.sync, state: "in_sync" as const, ...sync } },
     }));
@@ -104,6 +105,15 @@ describe("wait --in-sync", () => {
     );
   });
 
+  it("names the machines", async () => {
+    const [n1, n3] = [{ host: "n1" }, { host: "n3" }];
+    cluster.looks = [{ nodes: [n1, { ...n3, up: false }] }, { nodes: [n1, n3] }];
+    expect(await wait()).toMatchObject({
+      err: "quorumfs: waiting: DataNode 2 on n3 is down\n",
+      out: "up and in sync: DataNodes 1, 2 on n1, n3\n",
+    });
+  });
+
   it("does not trust the state that a node reported before its restart", async () => {
     cluster.looks = [{ nodes: [{}] }, { nodes: [{ state: "comparing" }] }, { nodes: [{}] }];
     expect(await wait()).toMatchObject({ code: 0, err: expect.stringContaining("DataNode 1 is comparing") });
@@ -119,7 +129,7 @@ describe("wait --in-sync", () => {
     cluster.looks = [{ nodes: [{}, { up: false }], change: changeOf() }, { nodes: [{}, { up: false }] }];
     const { code, out, err } = await wait();
     expect(code).toBe(0);
-    expect(out).toBe("up and in sync: DataNodes 1; not counted, because they are down and hold no files: 2\n");
+    expect(out).toBe("up and in sync: DataNode 1; not counted, because they are down and hold no files: DataNode 2\n");
     expect(err).toBe("quorumfs: waiting: DataNode 2 is down; files are being moved (0 of 2 partitions done)\n");
   });
 

@@ -1,4 +1,4 @@
-import { type Clock, type PortProbe, QuorumError, requireWholeNumber } from "@quorumfs/core";
+import { type Clock, nameNodes, type PortProbe, QuorumError, requireWholeNumber } from "@quorumfs/core";
 import { AdminServiceService, MaintenanceServiceService, NodeRole, type ProcessFacts } from "@quorumfs/proto";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import type { ClusterView } from "../cluster/cluster-view.js";
@@ -39,7 +39,7 @@ export function checkupOf({ control, view, clock, nodes, probePort }: CheckupOpt
   };
   return {
     health: (options = {}) => checkNodes(nodes, options),
-    quorums: (options = {}) => checkQuorums({ nodes, view }, options),
+    quorums: (options = {}) => checkQuorums({ nodes, view, clock }, options),
     mayStop: mayStopOf({ control, nodes, clock }),
     links: (options = {}) => checkLinks({ nodes, view: view(), probePort }, options),
     space: (options = {}) => askForSpace({ control, view, nodes }, options),
@@ -84,7 +84,8 @@ async function askForSpace(
     control.channel.unary(getSpace, {}, toCallOptions(options)).catch((thrown: unknown) => QuorumError.from(thrown)),
   ]);
   const answers = dataNodes.flatMap(({ node, answer }) => (answer ? { node, ...answer } : []));
-  const failures = dataNodes.flatMap(({ node, error }) => (error ? { member: `DataNode ${node}`, error } : []));
+  const members = [...(view()?.nodes.values() ?? [])];
+  const failures = dataNodes.flatMap(({ node, error }) => (error ? { member: nameNodes(members, node), error } : []));
   const isComplete = failures.length === 0;
   const hasFailed = superNode instanceof QuorumError;
   if (hasFailed && answers.length === 0) throw superNode;

@@ -8,6 +8,7 @@ import {
   isInternalBucket,
   isRecovering,
   membersOf,
+  nameNodes,
   partitionsAtRisk,
   QuorumError,
 } from "@quorumfs/core";
@@ -189,10 +190,10 @@ export class ClusterRecovery implements Recovery {
     await Promise.all(
       members.map(async ({ id, state }) => {
         const channel = state !== NodeState.NODE_STATE_DOWN && this.#nodes().get(id)?.channel;
-        if (!channel) throw new QuorumError({ code: "unavailable", message: `DataNode ${id} is down` });
+        if (!channel) throw new QuorumError({ code: "unavailable", message: `${nameNodes(nodes, id)} is down` });
         await ask(channel).catch((cause: unknown) => {
           const { code, message } = QuorumError.from(cause);
-          throw new QuorumError({ code, message: `DataNode ${id}: ${message}`, cause });
+          throw new QuorumError({ code, message: `${nameNodes(nodes, id)}: ${message}`, cause });
         });
       }),
     );
@@ -228,7 +229,7 @@ export class ClusterRecovery implements Recovery {
         if (channel && state !== NodeState.NODE_STATE_DOWN) return channel;
         throw new QuorumError({
           code: "unavailable",
-          message: `DataNode ${id} does not answer; start it, and try again`,
+          message: `${nameNodes(nodes, id)} does not answer; start it, and try again`,
         });
       });
     if (!first) throw new QuorumError({ code: "unavailable", message: "the cluster has no DataNode" });

@@ -13,12 +13,11 @@ import {
   filePartition,
   firstQuorumsOf,
   groupsFor,
-  groupsLackingShards,
   holdersFor,
-  isAble,
   isBucketEncryption,
   isInternalBucket,
   type NodeGroup,
+  outagesWithout,
   type PartitionTable,
   placesAtOnce,
   positionOf,
@@ -30,7 +29,6 @@ import {
   type ShardPlace,
   type ShardTable,
   tableOf,
-  tablesInUse,
 } from "@quorumfs/core";
 import { type Bucket, type Cluster, type Node, NodeRole, type Partition, type ViewPosition } from "@quorumfs/proto";
 import { type BucketInfo, byName, toBucketInfo } from "../model/bucket.js";
@@ -58,6 +56,7 @@ export class ClusterView {
   readonly nodes: ReadonlyMap<number, Node>;
   /** Empty unless the cluster has, or has had, several SuperNodes. */
   readonly superNodeAddresses: readonly string[];
+  readonly #cluster: Cluster;
   readonly #table: PartitionTable<Partition> | undefined;
   readonly #buckets: ReadonlyMap<string, Bucket>;
   /** By bucket id. */
@@ -81,6 +80,7 @@ export class ClusterView {
     this.counterBase = cluster.layout?.recovery?.counterBase ?? 0;
     this.superNodeAddresses = cluster.superNodes?.addresses ?? [];
     this.nodes = new Map(cluster.nodes.map((node) => [node.id, node]));
+    this.#cluster = cluster;
     this.#table = cluster.layout;
     this.#buckets = new Map(cluster.buckets.map((bucket) => [bucket.name, bucket]));
     this.#stores = new Map(cluster.buckets.map(({ id, store }) => [id, store]));
@@ -198,25 +198,12 @@ export class ClusterView {
     return id === undefined || !this.#table ? undefined : filePartition(this.#table, id, path);
   }
 
-  /** Whether these nodes are a quorum of every partition, in at least one bucket. Reads need enough shards too. */
-  hasQuorums(kind: "read" | "write", present: ReadonlySet<number>): boolean {
-    // Each health check asks this after every answer, so it stops at the first partition without a quorum.
-    const isWhole = (quorums: QuorumSettings): boolean =>
-      assignmentsOf(this.#table).every((partition) =>
-        isAble(kind, { partition, buckets: [quorums] }, (node) => present.has(node)),
-      );
-    if (this.layout === 0 || !this.#bucketQuorums().some(isWhole)) return false;
-    return kind === "write" || this.#hasShards(present);
-  }
-
-  #hasShards(present: ReadonlySet<number>): boolean {
-    const buckets = [...this.#buckets.values()].filter(({ name }) => !isInternalBucket(name));
-    const shardTables = { tables: this.#shardTables };
-    const lacking = tablesInUse({ buckets, shardTables }).filter(
-      (table) => groupsLackingShards(table, (node) => present.has(node)).length > 0,
-    );
-    if (lacking.length === 0) return true;
-    return buckets.some((bucket) => tablesInUse({ buckets: [bucket], shardTables: { tables: lacking } }).length === 0);
+  /** What the diagnosis finds that users could not read or write if only these nodes were there. */
+  outagesWith(present: ReadonlySet<number>) {
+    const { nodes, buckets } = this.#cluster;
+    const absent = nodes.filter(({ id }) => !present.has(id));
+    if (absent.length === 0) return [];
+    return outagesWithout({ ...this.#cluster, buckets: buckets.filter(({ name }) => !isInternalBucket(name)) }, absent);
   }
 
   /** Of how many partitions these nodes are a quorum, in the bucket that needs the fewest. */

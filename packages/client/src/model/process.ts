@@ -48,7 +48,7 @@ export interface NodeHealth {
   readonly fault?: string;
 }
 
-/** Whether this client reaches a quorum of every partition, in at least one bucket. */
+/** Whether this client reaches a quorum of every partition, in every bucket. */
 export interface QuorumHealth {
   /** For erasure-coded files, it must also reach enough shards. */
   readonly canRead: boolean;
@@ -58,7 +58,8 @@ export interface QuorumHealth {
   readonly unhealthy: readonly NodeHealth[];
   /**
    * Present if one of the above is false, to tell this client's trouble from everybody's: of how many partitions it
-   * `reaches` a quorum, and how many `have` one unless a node is known to be down or to have a disk that hangs.
+   * `reaches` a quorum, and how many `have` one unless a node is known to be down or to have a disk that hangs. Both
+   * count in the bucket that needs the fewest DataNodes.
    */
   readonly partitions?: Readonly<Record<"read" | "write", { readonly reaches: number; readonly have: number }>>;
 }

@@ -375,7 +375,7 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
   }
 
   #fail(error: QuorumError): void {
-    if (this.#finish()) this.#reject(error);
+    if (this.#finish()) this.#reject(this.#deps.dataNodes.outages.withMachines(error));
   }
 
   /** Releases everything that the operation holds. @returns false if it had finished already */

@@ -5,7 +5,15 @@
  * A node is _gone_ if the SuperNode says now that it has been down for longer than a restart takes, and this client
  * cannot use it either. The SuperNode's word alone is not enough: a node that only it cannot reach still votes.
  */
-import { type Clock, type NodeFailure, type NodeGroup, QuorumError } from "@quorumfs/core";
+import {
+  type Clock,
+  type ErrorCode,
+  type NodeFailure,
+  type NodeGroup,
+  nodesText,
+  QuorumError,
+  whereText,
+} from "@quorumfs/core";
 import { type Node, NodeState } from "@quorumfs/proto";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import { timeoutMsDefault } from "../operation/call-options.js";
@@ -17,6 +25,9 @@ const restartMs = 10_000;
 const clusterStartMs = 60_000;
 // A running node accepts a connection well within this time. A machine that is off may not even refuse it.
 const connectMs = 500;
+
+/** Gateways do not show the messages of these errors to S3 clients. */
+const privateCodes: readonly ErrorCode[] = ["unavailable", "quorum_unavailable", "resource_exhausted", "corrupt"];
 
 export interface OutagesOptions {
   readonly clock: Clock;
@@ -120,6 +131,15 @@ export class Outages {
     const nodes: NodeFailure[] = gone.map(({ id, fault }) => ({ node: id, reason: fault ?? "it is down" }));
     const subject = gone.length === 1 ? `DataNode ${names} is` : `DataNodes ${names} are`;
     return { text: `${subject} down; see quorumfs doctor`, details: { nodes, nodesAreDown: true } as const };
+  }
+
+  /** An error lists the nodes that have failed by number. This adds their machines to its message. */
+  withMachines(error: QuorumError): QuorumError {
+    const { code, details, cause } = error;
+    if (!details.nodes || details.nodesAreDown || !privateCodes.includes(code)) return error;
+    const nodes = details.nodes.flatMap(({ node }) => this.#view?.nodes.get(node) ?? []);
+    if (whereText(nodes) === "") return error;
+    return new QuorumError({ code, message: `${error.message}; this concerns ${nodesText(nodes)}`, details, cause });
   }
 
   /** The error for an operation that has just failed for lack of `needed` answers, if gone nodes are why. */

@@ -1,7 +1,9 @@
 import { expect, test } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
-import { MaintenanceServiceService } from "@quorumfs/proto";
+import { Cluster, MaintenanceServiceService } from "@quorumfs/proto";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { checkQuorums } from "../../src/admin/health.js";
+import { ClusterView } from "../../src/cluster/cluster-view.js";
 import { confirmKeys } from "../../src/admin/revocation.js";
 
 const bug = new QuorumError({ code: "internal", message: "the handler has a bug" });
@@ -11,8 +13,9 @@ test("a DataNode whose health check ends in an internal error is unhealthy, alth
   const nodes = nodesWith(async (method) =>
     method === MaintenanceServiceService.checkHealth ? Promise.reject(bug) : {},
   );
-  const view = () => ({ nodes: new Map(), hasQuorums: (_kind, answering) => answering.has(1), countQuorums: () => 0 });
-  expect(await checkQuorums({ nodes, view }, {})).toMatchObject({
+  const layout = { number: 1, partitions: [{ nodes: [1] }] };
+  const view = () => new ClusterView(Cluster.fromPartial({ replicas: 1, nodes: [{ id: 1 }], layout }));
+  expect(await checkQuorums({ nodes, view, clock: new VirtualClock() }, {})).toMatchObject({
     canRead: false,
     canWrite: false,
     unhealthy: [{ node: 1, error: { code: "internal" } }],

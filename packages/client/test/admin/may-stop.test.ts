@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { QuorumError } from "@quorumfs/core";
+import { pause, QuorumError } from "@quorumfs/core";
 import { Cluster, NodeState, SuperNodeServiceService, SyncState } from "@quorumfs/proto";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { checkQuorums } from "../../src/admin/health.js";
@@ -133,21 +133,39 @@ test("shards that get new places without a new layout count as moving, also befo
 });
 
 test("a client tells the quorums that only it misses from those that nobody has", async () => {
-  const writesOf = async (nodes: Record<number, object>) => {
-    const view = () => new ClusterView(clusterWith(nodes));
-    return (await checkQuorums({ nodes: nodesAnswering([3, 4, 5, 6]), view }, {})).partitions?.write;
+  const writesOf = async (states: Record<number, object>) => {
+    const view = () => new ClusterView(clusterWith(states));
+    const nodes = nodesAnswering([3, 4, 5, 6]);
+    return (await checkQuorums({ nodes, view, clock: new VirtualClock() }, {})).partitions?.write;
   };
   expect(await writesOf({})).toEqual({ reaches: 3, have: 4 });
   expect(await writesOf({ 1: down, 2: down })).toEqual({ reaches: 3, have: 3 });
 });
 
-test("a health check finds that files cannot be read if every bucket lacks shards", () => {
-  const wide = { data: 5, parity: 1 };
-  const shardTables = { tables: [{ scheme: wide, nodes: ids }] };
-  const videos = { ...photos, id: 2, name: "videos", store: { scheme: wide } };
-  const canRead = (buckets: object[], present: number[]) =>
-    new ClusterView(clusterWith({}, { buckets, shardTables })).hasQuorums("read", new Set(present));
-  expect(canRead([videos], [2, 3, 4, 5, 6])).toBe(true);
-  expect(canRead([videos], [2, 3, 5, 6])).toBe(false);
-  expect(canRead([videos, photos], [2, 3, 5, 6])).toBe(true);
+const wide = { data: 5, parity: 1 };
+const videos = { ...photos, id: 2, name: "videos", store: { scheme: wide } };
+const ledger = { ...photos, id: 3, name: "ledger", writeQuorum: 3 };
+
+test.each([
+  ["has all that it needs", videos, [2, 3, 4, 5, 6], { canRead: true, canWrite: true }],
+  ["lacks shards", videos, [2, 3, 5, 6], { canRead: false, canWrite: true }],
+  ["lacks its stricter quorum", ledger, [2, 3, 4, 5, 6], { canRead: true, canWrite: false }],
+])("a health check goes by the diagnosis if one of two buckets %s", async (_what, bucket, answering, expected) => {
+  const more = { buckets: [photos, bucket], shardTables: { tables: [{ scheme: wide, nodes: ids }] } };
+  const view = () => new ClusterView(clusterWith({}, more));
+  const health = await checkQuorums({ nodes: nodesAnswering(answering), view, clock: new VirtualClock() }, {});
+  expect(health).toMatchObject(expected);
+});
+
+test("a health check does not wait for a node that hangs, unless it is needed", async () => {
+  const clock = new VirtualClock();
+  const unary = () => pause(clock, 4000).then(() => ({ fault: "" }));
+  const nodes = () => nodesAnswering(ids)().set(1, { channel: { unary } });
+  const msUntilHealthy = async (buckets: object[]) => {
+    const sinceMs = clock.nowMs();
+    const view = () => new ClusterView(clusterWith({}, { buckets }));
+    expect(await clock.settle(checkQuorums({ nodes, view, clock }, {}))).toMatchObject({ canWrite: true });
+    return clock.nowMs() - sinceMs;
+  };
+  expect([await msUntilHealthy([photos]), await msUntilHealthy([photos, ledger])]).toEqual([100, 4000]);
 });

@@ -43,3 +43,12 @@ test.each([
 ])("it waits until its deadline if %s", async (_when, partition, options) => {
   expect(await failedPut(partition, options)).toEqual({ code: "quorum_unavailable", hasWaited: true });
 });
+
+test("an error names the machines of the replicas that have failed its coordinator", async () => {
+  const cluster = new FakeCluster({ nodes: 3 });
+  for (const node of cluster.cluster.nodes) node.host = `n${4 - node.id}`;
+  await using fs = await cluster.connect();
+  const nodes = [1, 3].map((node) => ({ node, reason: "no answer" }));
+  cluster.react = () => errorResult(ErrorCode.ERROR_CODE_QUORUM_UNAVAILABLE, { needed: 2, got: 1, nodes });
+  await expect(cluster.clock.settle(fs.put("files/x", "1"))).rejects.toThrow("DataNodes 1, 3 on n3, n1");
+});

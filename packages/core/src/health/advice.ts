@@ -12,10 +12,25 @@ const hostsNamedMax = 4;
 
 /** Such as `DataNodes 2, 3 on n3, n1`. The numbers follow the order of joining, so they do not tell the machine. */
 export function nodesText(nodes: readonly NamedNode[]): string {
-  const numbers = `DataNode${nodes.length === 1 ? "" : "s"} ${nodes.map(({ id }) => id).join(", ")}`;
+  return numbersText(nodes.map(({ id }) => id)) + whereText(nodes);
+}
+
+/** As {@link nodesText}, for nodes that are given by number. One that is not among `members` gets no machine. */
+export function nameNodes(members: Iterable<NamedNode>, ...ids: readonly number[]): string {
+  const known = [...members];
+  return numbersText(ids) + whereText(ids.flatMap((id) => known.find((node) => node.id === id) ?? []));
+}
+
+/** Such as `DataNodes 2, 3`. For readers who must not learn the machines, such as any S3 client. */
+export function numbersText(ids: readonly number[]): string {
+  return `DataNode${ids.length === 1 ? "" : "s"} ${ids.join(", ")}`;
+}
+
+/** Such as ` on n3, n1`, to follow the nodes' numbers. Empty if they are on loopback. */
+export function whereText(nodes: readonly OnHost[]): string {
   const hosts = hostsOf(nodes.filter((node) => !isDisplaced(node) && hostOf(node) !== "localhost"));
-  if (hosts.length === 0) return numbers;
-  return `${numbers} on ${hosts.length > hostsNamedMax ? `${hosts.length} machines` : hosts.join(", ")}`;
+  if (hosts.length === 0) return "";
+  return ` on ${hosts.length > hostsNamedMax ? `${hosts.length} machines` : hosts.join(", ")}`;
 }
 
 /** Follows the name of a node. */

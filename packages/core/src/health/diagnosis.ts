@@ -1,6 +1,6 @@
 /**
- * The one answer to "is it working, and what do I do?". The SuperNode, the command line and the console all show it, so
- * they cannot disagree. Its next step gives something up only if nothing else helps.
+ * The one answer to "is it working, and what do I do?". The SuperNode, the command line, the console and the health
+ * checks all show it, so they cannot disagree. Its next step gives something up only if nothing else helps.
  */
 import { groupsLackingShards, tablesInUse } from "../coding/schemes-in-use.js";
 import { byMachine, isDisplaced } from "../layout/machine.js";
@@ -99,7 +99,7 @@ export function lastResortFor<Node extends SeenNode>(
 }
 
 /** What cannot be read or written without these nodes. */
-function outagesWithout(cluster: PlacedCluster, absent: readonly { readonly id: number }[]) {
+export function outagesWithout(cluster: PlacedCluster, absent: readonly { readonly id: number }[]) {
   if (absent.length === 0) return [];
   const losses = lossesIf(cluster, { down: absent.map(({ id }) => id) });
   return losses.filter((loss) => loss.kind === "quorum" || loss.kind === "shards");

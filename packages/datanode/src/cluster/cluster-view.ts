@@ -13,6 +13,7 @@ import {
   hasTwin,
   isLoopback,
   type Layout,
+  nameNodes,
   type NodeId,
   nodeId,
   type ObjectLockSettings,
@@ -313,6 +314,11 @@ export class ClusterView {
     return this.#partitionsAtRisk.getOrInsertComputed(bucket.id, () =>
       partitionsAtRisk(this.layout?.recovery, bucket.quorums),
     );
+  }
+
+  /** For operators, such as `DataNode 2 on n3`. Not for the errors whose messages gateways pass on to S3 clients. */
+  nameOf(...ids: readonly number[]): string {
+    return nameNodes(this.nodes.values(), ...ids);
   }
 
   /** The quorums that occur among the buckets, in a group of this size. */

@@ -11,10 +11,11 @@ import {
   hostsOf,
   isInternalBucket,
   unrepairedCount,
+  whereText,
 } from "@quorumfs/core";
 import { lacksOnlyCopies } from "../sync-obstacles.js";
 import { ownDisksOf } from "../disk-tolerance.js";
-import { activeNodes, type Facts, shortName } from "./facts.js";
+import { activeNodes, type Facts, nameIn, shortName } from "./facts.js";
 import { error, type CheckResult, faultsOrOk, warning } from "./finding.js";
 
 export function checkQuorums(facts: Facts): readonly CheckResult[] {
@@ -247,28 +248,28 @@ export function checkCopies({ status }: Facts): readonly CheckResult[] {
     const sync = load?.sync;
     if (!sync) return [];
     if (lacksOnlyCopies(status, node)) {
-      const message = `node ${id} lacks the only copy of ${countText(sync.behindChunks, "chunk")}`;
+      const message = `${nameIn(status, id)} lacks the only copy of ${countText(sync.behindChunks, "chunk")}`;
       return [error(message, "quorumfs recover report names their files; write those again, or delete them", id)];
     }
     const { behindRecords, behindChunks, behindBytes, remainingMs, obstacle } = sync;
     if (behindRecords + behindChunks === 0 && obstacle === undefined) return [];
     const timeLeft = remainingMs === undefined ? "" : `, ${durationText(remainingMs / 1000)} left`;
-    const backlogMessage = `node ${id} lacks ${behindRecords} records and ${behindChunks} chunks (${formatBytes(behindBytes)}${timeLeft})`;
+    const backlogMessage = `${nameIn(status, id)} lacks ${behindRecords} records and ${behindChunks} chunks (${formatBytes(behindBytes)}${timeLeft})`;
     return [
       obstacle === undefined
         ? warning(backlogMessage, "it catches up by itself; keep the other nodes running until then", id)
         : warning(
-            `node ${id} cannot catch up: ${obstacle}`,
+            `${nameIn(status, id)} cannot catch up: ${obstacle}`,
             "start or reconnect the nodes that it is waiting for; see quorumfs node list",
             id,
           ),
     ];
   });
-  const comparingIds = up.filter(({ load }) => load?.sync?.state === "comparing").map(({ id }) => id);
+  const comparing = up.filter(({ load }) => load?.sync?.state === "comparing");
   const okMessage =
-    comparingIds.length === 0
+    comparing.length === 0
       ? "no node is behind"
-      : `no node is known to be behind; still comparing: node ${comparingIds.join(", ")}`;
+      : `no node is known to be behind; still comparing: node ${comparing.map(({ id }) => id).join(", ")}${whereText(comparing)}`;
   return faultsOrOk(faults, okMessage);
 }
 
@@ -276,18 +277,18 @@ export function checkDamage({ status }: Facts): readonly CheckResult[] {
   const faults = status.nodes.flatMap(({ id, load }): readonly CheckResult[] => {
     if (!load) return [];
     if (load.damage.lost && status.replicas === 2) {
-      const message = `node ${id} has lost ranges of names: ${load.damage.lost}, and requests for them time out`;
+      const message = `${nameIn(status, id)} has lost ranges of names: ${load.damage.lost}, and requests for them time out`;
       return [error(message, "if the other copy is intact, quorumfs recover finish gets them back", id)];
     }
     if (load.damage.lost) {
-      const message = `node ${id} has lost the only records of files or ranges of names: ${load.damage.lost}`;
+      const message = `${nameIn(status, id)} has lost the only records of files or ranges of names: ${load.damage.lost}`;
       return [error(message, "quorumfs recover report names them, and quorumfs recover finish gives them up", id)];
     }
     const unrepaired = unrepairedCount(load.damage);
     if (unrepaired === 0) return [];
     return [
       warning(
-        `node ${id} has ${countText(unrepaired, "damaged record or chunk")} still to repair`,
+        `${nameIn(status, id)} has ${countText(unrepaired, "damaged record or chunk")} still to repair`,
         `repair continues while other copies can be reached; see quorumfs scrub status and the log of node ${id}`,
         id,
       ),

@@ -1,6 +1,6 @@
 /** Checks of clocks and disks. */
 import { durationText } from "@quorumfs/core";
-import { type Facts, shortName } from "./facts.js";
+import { type Facts, nameIn } from "./facts.js";
 import { error, type CheckResult, faultsOrOk, ok, warning } from "./finding.js";
 
 // The cluster outvotes a wrong clock, but TLS and signed requests depend on it, and a second one may pause expiry.
@@ -8,7 +8,7 @@ const skewWarnMs = 1000;
 const skewErrorMs = 60_000;
 
 /** Compares each clock with the cluster's time or, if that is not agreed, with the median of all clocks. */
-export function checkClocks({ superNode, processes }: Facts): readonly CheckResult[] {
+export function checkClocks({ status, superNode, processes }: Facts): readonly CheckResult[] {
   const clocks: readonly {
     readonly owner: string;
     readonly aheadMs: number;
@@ -19,7 +19,7 @@ export function checkClocks({ superNode, processes }: Facts): readonly CheckResu
     { owner: "the SuperNode", aheadMs: superNode.clockAheadMs, uncertaintyMs: superNode.roundTripMs / 2 },
     ...processes.flatMap(({ node, process }) =>
       process
-        ? [{ owner: `node ${node}`, aheadMs: process.clockAheadMs, uncertaintyMs: process.roundTripMs / 2, node }]
+        ? [{ owner: nameIn(status, node), aheadMs: process.clockAheadMs, uncertaintyMs: process.roundTripMs / 2, node }]
         : [],
     ),
   ];
@@ -38,7 +38,11 @@ export function checkClocks({ superNode, processes }: Facts): readonly CheckResu
   const refusals = processes
     .filter((answer) => answer.error?.details.clockDiffers === true)
     .map(({ node }) =>
-      error(`the clock of node ${node} is so far off that it refuses calls`, "correct it; no restart is needed", node),
+      error(
+        `the clock of ${nameIn(status, node)} is so far off that it refuses calls`,
+        "correct it; no restart is needed",
+        node,
+      ),
     );
   const worstSkewMs = Math.max(...clocks.map(({ aheadMs }) => Math.abs(aheadMs - medianMs)));
   return faultsOrOk([...pausedExpiry(processes), ...faults, ...refusals], `all within ${skewText(worstSkewMs)}`);
@@ -71,7 +75,7 @@ const stallMs = 500;
 export function checkDisks({ disks, status }: Facts): readonly CheckResult[] {
   if (!disks) return [ok("not measured (--no-disk)")];
   const faults = disks.flatMap(({ node, syncMs, error: failure }): readonly CheckResult[] => {
-    const name = shortName(status.nodes.find(({ id }) => id === node) ?? { id: node });
+    const name = nameIn(status, node);
     if (failure) {
       // Another check reports nodes that do not answer at all.
       if (failure.code === "unavailable" || failure.code === "cancelled") return [];

@@ -20,7 +20,7 @@ import { ownDisksOf } from "../disk-tolerance.js";
 import { namesText } from "../many-machines.js";
 import { mayBeLost, nextStepOf } from "../next-step.js";
 import { minorityAdvice } from "./check-links.js";
-import { activeNodes, type Facts, nodeName } from "./facts.js";
+import { activeNodes, type Facts, nameIn, nodeName, shortName } from "./facts.js";
 import { error, type CheckResult, faultsOrOk, ok, warning } from "./finding.js";
 import { Reach } from "./reach.js";
 
@@ -293,7 +293,7 @@ export function checkVersions({ status, version }: Facts): readonly CheckResult[
   const add = (release: string, processName: string): void =>
     void processesByVersion.getOrInsert(release, []).push(processName);
   add(status.version, "SuperNode");
-  for (const node of status.nodes) add(node.version, `node ${node.id}`);
+  for (const node of status.nodes) add(node.version, shortName(node));
   add(version, "this command");
   if (processesByVersion.size === 1) return [ok(`${version} everywhere`)];
   const list = [...processesByVersion]
@@ -308,10 +308,10 @@ export function checkVersions({ status, version }: Facts): readonly CheckResult[
 }
 
 /** Only a server of 0.8.0 can run on an older Node.js. */
-export function checkRuntime({ runtimeVersion, superNode, processes }: Facts): readonly CheckResult[] {
+export function checkRuntime({ status, runtimeVersion, superNode, processes }: Facts): readonly CheckResult[] {
   const servers = [
     { name: "the SuperNode", version: superNode.runtimeVersion, node: undefined },
-    ...processes.map(({ node, process }) => ({ name: `node ${node}`, version: process?.runtimeVersion, node })),
+    ...processes.map(({ node, process }) => ({ name: nameIn(status, node), version: process?.runtimeVersion, node })),
   ];
   const faults = servers
     .filter(({ version }) => version && version.localeCompare("v26.10", "en", { numeric: true }) < 0)
@@ -325,10 +325,10 @@ export function checkRuntime({ runtimeVersion, superNode, processes }: Facts): r
 const descriptorLimitMin = 4096;
 const descriptorUsageMax = 0.8;
 
-export function checkFileDescriptors({ superNode, processes }: Facts): readonly CheckResult[] {
+export function checkFileDescriptors({ status, superNode, processes }: Facts): readonly CheckResult[] {
   const usageByProcess = [
     { processName: "the SuperNode", files: superNode.files },
-    ...processes.map(({ node, process }) => ({ processName: `node ${node}`, files: process?.files, node })),
+    ...processes.map(({ node, process }) => ({ processName: nameIn(status, node), files: process?.files, node })),
   ];
   const advice = "raise its limit: LimitNOFILE=65536 in its systemd unit, or ulimit -n 65536 before starting it";
   const faults = usageByProcess.flatMap(({ processName, files, ...rest }): readonly CheckResult[] => {
@@ -356,7 +356,7 @@ export function checkLoad({ status }: Facts): readonly CheckResult[] {
     if (!load || load.eventLoopDelayMs < lagWarnMs) return [];
     return [
       warning(
-        `node ${id} responds ${load.eventLoopDelayMs.toFixed(0)} ms late; it uses ${(load.cpuFraction * 100).toFixed(0)} % of a core and ${formatBytes(load.residentBytes)} of memory`,
+        `${nameIn(status, id)} responds ${load.eventLoopDelayMs.toFixed(0)} ms late; it uses ${(load.cpuFraction * 100).toFixed(0)} % of a core and ${formatBytes(load.residentBytes)} of memory`,
         "the node or its machine is overloaded: spread the load over more DataNodes or machines",
         id,
       ),

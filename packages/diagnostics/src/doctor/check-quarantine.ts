@@ -1,6 +1,6 @@
 import type { QuarantineInfo } from "@quorumfs/client";
 import { countText, formatBytes } from "@quorumfs/core";
-import type { Facts } from "./facts.js";
+import { type Facts, nameIn } from "./facts.js";
 import { type CheckResult, warning } from "./finding.js";
 
 export function quarantineText({ chunks, stores, bytes }: QuarantineInfo): string {
@@ -16,6 +16,6 @@ export function checkQuarantine({ status }: Facts): readonly CheckResult[] {
   return status.nodes.flatMap(({ id, load }) => {
     if (!load?.quarantine) return [];
     const advice = `if no file is missing, run quorumfs quarantine empty --node ${id}`;
-    return [warning(`node ${id} has ${quarantineText(load.quarantine)} in quarantine`, advice, id)];
+    return [warning(`${nameIn(status, id)} has ${quarantineText(load.quarantine)} in quarantine`, advice, id)];
   });
 }

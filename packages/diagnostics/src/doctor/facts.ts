@@ -6,6 +6,7 @@ import {
   minioDefaultPair,
   parseAccessRule,
   QuorumError,
+  whereText,
 } from "@quorumfs/core";
 import { findMinioSurprises, type MinioSurprise } from "./check-minio-rules.js";
 import type {
@@ -65,12 +66,20 @@ export interface Facts {
 
 /** Formats a node as `node 2 at 127.0.0.1:7002`, or `node 2 (/mnt/b on n1) at 10.0.0.11:7002`. */
 export function nodeName(node: NodeInfo): string {
-  return isDisplaced(node) ? shortName(node) : `${shortName(node)} at ${node.address}`;
+  if (isDisplaced(node)) return shortName(node);
+  return `${node.disk === undefined ? `node ${node.id}` : shortName(node)} at ${node.address}`;
 }
 
-/** Formats a node as `node 2`, or `node 2 (/mnt/b on n1)`. */
-export function shortName({ id, machine, disk }: Pick<NodeInfo, "id" | "machine" | "disk">): string {
-  return disk === undefined ? `node ${id}` : `node ${id} (${disk} on ${machine})`;
+/** Formats a node as `node 2 on n1`, or `node 2 (/mnt/b on n1)`. */
+export function shortName(node: NodeInfo): string {
+  const { id, machine, disk } = node;
+  return disk === undefined ? `node ${id}${whereText([node])}` : `node ${id} (${disk} on ${machine})`;
+}
+
+/** The {@link shortName} of the node with this number, which may have left meanwhile. */
+export function nameIn({ nodes }: ClusterStatus, id: number): string {
+  const node = nodes.find((one) => one.id === id);
+  return node ? shortName(node) : `node ${id}`;
 }
 
 /** The DataNodes that hold a share of the files, or are to get one. */

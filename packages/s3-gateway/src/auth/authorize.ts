@@ -256,6 +256,12 @@ export class RequestAccess {
     return this.#decideWith(request, this.#context.settings.peek(this.#bucketOf(request)));
   }
 
+  /** Whether `mc admin info` would show them to this caller. A presigned URL or a form may be in anybody's hands. */
+  maySeeMachines(): boolean {
+    if (this.origin.authType !== "REST-HEADER") return false;
+    return this.decideNow({ action: "admin:ServerInfo" }).outcome === "allowed";
+  }
+
   /** @returns the error to throw */
   refuse(request: ActionRequest): S3Error {
     this.#onRefused({ ...request, bucket: this.originalOf(request.bucket)?.name ?? request.bucket });

@@ -71,7 +71,8 @@ export class RequestHandler {
     } catch (thrown) {
       failure = S3Error.from(thrown);
       responder?.failed?.(failure);
-      answer = (responder?.errorAnswer ?? errorAnswer)(failure, { resource: pathOf(request), requestId });
+      const failed = { resource: pathOf(request), requestId };
+      answer = responder?.errorAnswer?.(failure, failed) ?? errorAnswer(failure, failed);
     }
     const operation = responder?.operation ?? "none";
     if (!failure) health.noteSuccess(operation);

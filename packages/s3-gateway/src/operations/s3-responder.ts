@@ -15,11 +15,11 @@ import { openBody } from "../body/request-body.js";
 import { listenersMax, listenToBucket } from "../buckets/listen.js";
 import { outageOf } from "../health.js";
 import type { Address } from "../http/address.js";
-import type { Answer } from "../http/answer.js";
+import { type Answer, errorAnswer } from "../http/answer.js";
 import type { RequestHead } from "../http/request-head.js";
 import type { GatewayInstruments } from "../request-counts.js";
 import { hasLeadingSlash, KeptSlashes, withStoredKeys } from "../objects/leading-slash.js";
-import { S3Error } from "../s3-error.js";
+import { outageForOperators, S3Error } from "../s3-error.js";
 import type { Limit } from "../threads/limit-table.js";
 import { Call } from "./call.js";
 import { type Operation, operationOf } from "./operations.js";
@@ -69,6 +69,7 @@ class S3Responder implements Responder {
   readonly #incoming: Incoming;
   readonly #address: Address;
   readonly #attempt: Attempt;
+  #access: RequestAccess | undefined;
   #isRefusalRecorded = false;
   #hasEnded = false;
   #endUpload: (() => void) | undefined;
@@ -116,6 +117,7 @@ class S3Responder implements Responder {
       const subject = { bucket: refused.bucket ?? "", path: refused.path ?? "", key: attempt.key };
       refusals.audit(this.#incoming, { operation: operationNeeding(refused.action, operation.name), ...subject });
     });
+    this.#access = access;
     const finding = access.findSnapshot(bucket);
     if (finding) {
       await finding;
@@ -171,6 +173,11 @@ class S3Responder implements Responder {
     });
     const run = () => this.#options.keptSlashes.watch(call, operation.run(call));
     return access.audited(run);
+  }
+
+  errorAnswer(failure: S3Error, request: Parameters<typeof errorAnswer>[1]): Answer {
+    const detailed = outageForOperators(failure);
+    return errorAnswer(detailed && this.#access?.maySeeMachines() ? detailed : failure, request);
   }
 
   failed(failure: S3Error): void {

@@ -12,6 +12,7 @@ import {
   type Clock,
   type Log,
   type NodeId,
+  numbersText,
   QuorumError,
   type Semaphore,
 } from "@quorumfs/core";
@@ -22,7 +23,6 @@ import type { ClusterState } from "../cluster/cluster-state.js";
 import type { Member } from "../cluster/member.js";
 import type { RequestLog } from "../cluster/request-log.js";
 import type { Notice } from "../events/event-log.js";
-import { dataNodes } from "../layout/reason.js";
 import type { StateQueries } from "../state/state-queries.js";
 import { obstacleToDeletion } from "./absent-nodes.js";
 
@@ -179,7 +179,7 @@ export class Deletion {
   #refusal({ name }: Bucket, ids: readonly NodeId[], reason: string): QuorumError {
     const { state } = this.#options;
     const nodes = ids.map((node) => ({ node, reason: state.healthOf(node) === "down" ? "it is down" : "no answer" }));
-    const message = `bucket ${name} cannot be deleted without ${dataNodes(ids)}: ${reason}`;
+    const message = `bucket ${name} cannot be deleted without ${numbersText(ids)}: ${reason}`;
     return new QuorumError({ code: "unavailable", message, details: { nodes } });
   }
 

@@ -18,9 +18,11 @@ import {
   compilePolicy,
   copiedSettingKinds,
   isPolicyPublic,
+  isReadOnlyHere,
   keepingDenialsOfSource,
   lostPolicy,
   may,
+  nodesText,
   type Principal,
   publicAccessBlock,
   QuorumError,
@@ -29,7 +31,6 @@ import {
   type Route,
   settingKindsIn,
   unaryRoute,
-  isReadOnlyHere,
 } from "@quorumfs/core";
 import {
   AdminServiceService,
@@ -229,9 +230,9 @@ export async function awaitDataNodes(bucket: string, { state, clock, timeoutMs }
     );
   using deadline = new CancelScope().abortAfter(clock, timeoutMs);
   while (laggingMembers().length > 0 && !deadline.aborted) await state.heartbeatReceived.next(deadline);
-  const nodes = laggingMembers().map(({ id }) => id);
+  const nodes = laggingMembers();
   if (nodes.length === 0) return;
-  const message = `the settings of bucket ${bucket} are stored, but DataNodes ${nodes.join(", ")} have not confirmed them; set them again to wait longer`;
+  const message = `the settings of bucket ${bucket} are stored, but ${nodesText(nodes)} ${nodes.length === 1 ? "has" : "have"} not confirmed them; set them again to wait longer`;
   throw new QuorumError({ code: "unknown_outcome", message });
 }
 

@@ -104,7 +104,7 @@ export function previewStore(
     after: protectionUnder(store.scheme),
     classes: new Map(store.classes.map(({ name, scheme }) => [name, protectionUnder(scheme)])),
     warnings: blockingNodes.map(
-      ({ id }) => `DataNode ${id} is down: chunks that need it are not converted until it is back`,
+      ({ id }) => `${state.nameOf(id)} is down: chunks that need it are not converted until it is back`,
     ),
   };
 }

@@ -15,14 +15,15 @@ import {
   holdersOf,
   isMoving,
   type Layout,
+  nameNodes,
   type NodeId,
   type NodeWait,
   Notifier,
   parseSnapshotBucket,
   QuorumError,
-  type SeenNode,
   type QuorumSettings,
   quorumsFor,
+  type SeenNode,
   type TableWrite,
   type Targets,
 } from "@quorumfs/core";
@@ -286,6 +287,11 @@ export class ClusterState {
     return this.#members.get(id);
   }
 
+  /** For messages, such as `DataNode 2 on n3`. */
+  nameOf(...ids: readonly number[]): string {
+    return nameNodes(this.#members.values(), ...ids);
+  }
+
   /** Lost nodes are left out: their certificates no longer identify a member. */
   memberWithCertificate(certificateId: string): Member | undefined {
     return [...this.#members.values()].find(
@@ -477,7 +483,7 @@ export class ClusterState {
     // A node compares again once it learns that it, or a peer, was away.
     if (health !== "up" || revision < this.#returnRevision) return comparing("");
     for (const peer of this.#unreached.keys()) {
-      if (this.isCut({ from: peer, to: id })) return comparing(`DataNode ${peer} cannot reach it`);
+      if (this.isCut({ from: peer, to: id })) return comparing(`${this.nameOf(peer)} cannot reach it`);
     }
     return load;
   }

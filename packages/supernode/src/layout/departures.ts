@@ -1,5 +1,5 @@
 /** Finds the nodes that are leaving and hold nothing any more; a pure function. */
-import { holdersOf, type Layout, type NodeId, type Targets } from "@quorumfs/core";
+import { holdersOf, type Layout, type NodeId, nodesText, type Targets } from "@quorumfs/core";
 import type { Load, ShardTable } from "@quorumfs/proto";
 import type { Member } from "../cluster/member.js";
 import type { Health } from "../membership/membership.js";
@@ -42,31 +42,34 @@ export function departures(view: DepartureView): Departures {
   return { ready, pending };
 }
 
-function obstacleOf({ layout, healthOf, loadOf, hasLearned }: DepartureView, { id }: Member): string | undefined {
+function obstacleOf({ layout, healthOf, loadOf, hasLearned }: DepartureView, member: Member): string | undefined {
+  const { id } = member;
+  const name = nodesText([member]);
   if (healthOf(id) === "down") {
     return (
-      `DataNode ${id} is down, and may have chunks that no other node has yet: it can leave once it is back and has handed them ` +
+      `${name} is down, and may have chunks that no other node has yet: it can leave once it is back and has handed them ` +
       "over, or once it is declared lost"
     );
   }
-  if (!hasLearned(id, layout.number)) return `DataNode ${id} does not know the newest layout yet`;
+  if (!hasLearned(id, layout.number)) return `${name} does not know the newest layout yet`;
   const { sync, coding } = loadOf(id) ?? {};
-  if (coding?.scanning) return `DataNode ${id} is still checking which shards it holds`;
+  if (coding?.scanning) return `${name} is still checking which shards it holds`;
   const partitionsLeft = sync?.leavingPartitions;
-  if (partitionsLeft === 0 && coding?.leavingBytes) return `DataNode ${id} still has shards to hand over`;
+  if (partitionsLeft === 0 && coding?.leavingBytes) return `${name} still has shards to hand over`;
   if (partitionsLeft === 0) return undefined;
   return partitionsLeft === undefined
-    ? `DataNode ${id} has not reported what it still holds`
-    : `DataNode ${id} still has data of ${partitionsLeft} ${partitionsLeft === 1 ? "partition" : "partitions"} that other nodes must fetch`;
+    ? `${name} has not reported what it still holds`
+    : `${name} still has data of ${partitionsLeft} ${partitionsLeft === 1 ? "partition" : "partitions"} that other nodes must fetch`;
 }
 
 /** A node that is only drained stays a member, and keeps its audit log. */
-function auditObstacleOf({ loadOf }: DepartureView, { id, role }: Member): string | undefined {
-  const handover = loadOf(id)?.auditHandover;
-  if (role !== "leaving" || !handover?.isOwed) return undefined;
+function auditObstacleOf({ loadOf }: DepartureView, member: Member): string | undefined {
+  const handover = loadOf(member.id)?.auditHandover;
+  if (member.role !== "leaving" || !handover?.isOwed) return undefined;
+  const name = nodesText([member]);
   return handover.obstacle === ""
-    ? `DataNode ${id} still has its audit log to hand over`
-    : `DataNode ${id} cannot hand over its audit log: ${handover.obstacle}`;
+    ? `${name} still has its audit log to hand over`
+    : `${name} cannot hand over its audit log: ${handover.obstacle}`;
 }
 
 /** Whether a node's audit log, if it has one, is lost when it leaves. */

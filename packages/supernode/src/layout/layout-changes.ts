@@ -111,7 +111,8 @@ export class LayoutChanges {
     const isNoOp = !isResize && changesNoPlacement && plan.members.length === 0;
     // The running change may still be making the moves that this plan counts as done. Let it finish.
     if (isNoOp && (!state.change || state.change.state === "moving")) return state.change;
-    return this.begin(plan, { reason: reasonOf(plan, changes), automatic: false, without: request.without, by });
+    const reason = reasonOf(plan, changes, state.members);
+    return this.begin(plan, { reason, automatic: false, without: request.without, by });
   }
 
   /** @throws QuorumError `precondition_failed` if no change is in progress */

@@ -10,6 +10,7 @@ import {
   type Clock,
   isMoving,
   type Log,
+  nameNodes,
   type NodeId,
   QuorumError,
   routineOf,
@@ -271,6 +272,7 @@ export class LayoutDriver {
       stopping: change?.state !== "moving",
       healthOf: (id) => state.healthOf(id),
       roleOf: (id) => state.member(id)?.role,
+      nameOf: (id) => state.nameOf(id),
       hasSynced: (id, partition, number) => state.hasSynced(id, partition, number),
       hasLearned: (id, number) => state.hasLearned(id, number),
       freeBytes: (id) => state.loadOf(id)?.diskFreeBytes,
@@ -312,7 +314,7 @@ export class LayoutDriver {
       await state.apply({ retired });
       for (const { id } of retired) {
         log.info("node.left", { node: id });
-        notice("node.left", `DataNode ${id} has left the cluster`, { node: id });
+        notice("node.left", `${nameNodes(members, id)} has left the cluster`, { node: id });
       }
     }
     return result;
@@ -323,7 +325,7 @@ export class LayoutDriver {
     const { state } = this.#options;
     return state.members.flatMap(({ id }) => {
       const { joiningPartitions = 0, obstacle = "" } = state.loadOf(id)?.sync ?? {};
-      return joiningPartitions > 0 && obstacle !== "" ? [`DataNode ${id}: ${obstacle}`] : [];
+      return joiningPartitions > 0 && obstacle !== "" ? [`${state.nameOf(id)}: ${obstacle}`] : [];
     });
   }
 

@@ -54,6 +54,8 @@ export interface StepView {
   readonly stopping: boolean;
   readonly healthOf: (id: NodeId) => Health;
   readonly roleOf: (id: NodeId) => Role | undefined;
+  /** For the obstacles, such as `DataNode 2 on n3`. */
+  readonly nameOf: (id: NodeId) => string;
   /** Whether the node has taken over the partition, for the move that began in this layout. */
   readonly hasSynced: (id: NodeId, partition: number, layout: number) => boolean;
   /** Whether the node follows this layout, or a later one. */
@@ -218,7 +220,7 @@ function choosePartitions(
     const { nodes = [] } = assignmentAt(view.layout, partition) ?? {};
     const newcomers = (view.targets[partition] ?? []).filter((node) => !nodes.includes(node));
     const full = newcomers.filter((node) => !hasRoom(view, reservedBytes, node));
-    for (const node of full) obstacles.add(partition, `waiting for space on DataNode ${node}`);
+    for (const node of full) obstacles.add(partition, `waiting for space on ${view.nameOf(node)}`);
     if (full.length > 0) continue;
     for (const node of newcomers) reservedBytes.set(node, (reservedBytes.get(node) ?? 0) + view.partitionBytes);
     chosen.push(partition);
@@ -265,12 +267,12 @@ function isUp(view: StepView, node: NodeId): boolean {
 
 function targetUnavailableText(view: StepView, node: NodeId): string {
   const how = view.roleOf(node) === "lost" ? "lost" : "down";
-  return `waiting for DataNode ${node}, which is ${how} but should get a replica`;
+  return `waiting for ${view.nameOf(node)}, which is ${how} but should get a replica`;
 }
 
 function sourceUnavailableText(view: StepView, node: NodeId): string {
   const how = view.healthOf(node) === "down" ? "is down" : "has not answered";
-  return `waiting for DataNode ${node}, which ${how}: too few replicas are left without it; start it, or run quorumfs doctor`;
+  return `waiting for ${view.nameOf(node)}, which ${how}: too few replicas are left without it; start it, or run quorumfs doctor`;
 }
 
 function layoutAfter(

@@ -11,6 +11,7 @@ import {
   machineOf,
   membersOf,
   type NodeId,
+  nodesText,
   type PlacementNode,
   planningLayout,
   QuorumError,
@@ -168,10 +169,10 @@ function checkChanges({ layout, members, healthOf }: PlanView, changes: readonly
     const member = membersById.get(node);
     if (!member) throw notFound(node);
     if (role === "lost" && healthOf(node) === "up") {
-      throw refused(`DataNode ${node} is up, so it cannot be declared lost; remove it without --lost`);
+      throw refused(`${nodesText([member])} is up, so it cannot be declared lost; remove it without --lost`);
     }
     if (member.role === "lost" && role !== "lost") {
-      throw refused(`DataNode ${node} was declared lost and cannot come back`);
+      throw refused(`${nodesText([member])} was declared lost and cannot come back`);
     }
     if (replacedBy === undefined) continue;
     if (role !== "leaving" && role !== "lost")
@@ -180,22 +181,22 @@ function checkChanges({ layout, members, healthOf }: PlanView, changes: readonly
     if (!successor) throw notFound(replacedBy);
     const isLeaving = changes.some((change) => change.node === replacedBy && change.role !== "active");
     if (successor.role !== "active" || isLeaving || replacedBy === node) {
-      throw refused(`DataNode ${replacedBy} is not active, so it cannot take over from DataNode ${node}`);
+      throw refused(`${nodesText([successor])} is not active, so it cannot take over from ${nodesText([member])}`);
     }
     // The nodes of one machine have no partition in common, so one node can take over from several of them.
     if (
       changes.some((change) => change.replacedBy === replacedBy && machines.get(change.node) !== machines.get(node))
     ) {
-      throw invalidArgument(`DataNode ${replacedBy} cannot replace more than one DataNode`);
+      throw invalidArgument(`${nodesText([successor])} cannot replace more than one DataNode`);
     }
     // Compare destinations: a partition that the successor is already taking over from this node is no conflict.
     const isInTheWay = (id: NodeId): boolean => id !== node && machines.get(id) === machines.get(replacedBy);
     const conflicts = destinations(layout).filter((nodes) => nodes.includes(node) && nodes.some(isInTheWay));
     if (conflicts.length > 0) {
       const holder =
-        machines.get(replacedBy) !== successor.machine ? `DataNode ${replacedBy}` : `machine ${successor.machine}`;
+        machines.get(replacedBy) !== successor.machine ? nodesText([successor]) : `machine ${successor.machine}`;
       throw refused(
-        `${holder} already holds ${conflicts.length} of the partitions of DataNode ${node}, and cannot hold ` +
+        `${holder} already holds ${conflicts.length} of the partitions of ${nodesText([member])}, and cannot hold ` +
           "them twice; choose a DataNode that holds no files yet, or remove the node without a replacement",
       );
     }

@@ -1,3 +1,5 @@
+import { nameNodes } from "@quorumfs/core";
+import type { Member } from "../cluster/member.js";
 import type { Plan, RoleChange } from "./plan.js";
 
 /** A reason is shown both while its change runs and afterwards, so none may sound like a result. */
@@ -8,12 +10,12 @@ const verbs = {
   lost: "is lost",
 } as const;
 
-/** Why a layout is changed, in one sentence: `DataNodes 4, 5 get their shares, DataNode 2 leaves`. */
-export function reasonOf(plan: Plan, changes: readonly RoleChange[]): string {
+/** Why a layout is changed, in one sentence: `DataNodes 4, 5 on n4 get their shares, DataNode 2 on n3 leaves`. */
+export function reasonOf(plan: Plan, changes: readonly RoleChange[], members: readonly Member[]): string {
   const roleChanges = changes.map(({ node, role, replacedBy }) =>
     replacedBy === undefined
-      ? `DataNode ${node} ${verbs[role]}`
-      : `DataNode ${replacedBy} replaces DataNode ${node}, which ${verbs[role]}`,
+      ? `${nameNodes(members, node)} ${verbs[role]}`
+      : `${nameNodes(members, replacedBy)} replaces ${nameNodes(members, node)}, which ${verbs[role]}`,
   );
   const mentionedNodes = new Set(changes.flatMap(({ node, replacedBy }) => [node, replacedBy]));
   const newHolders = plan.transfers
@@ -24,13 +26,8 @@ export function reasonOf(plan: Plan, changes: readonly RoleChange[]): string {
   const resized = plan.replicas === plan.base.replicas ? [] : [`N goes from ${plan.base.replicas} to ${plan.replicas}`];
   const reasons = [
     ...resized,
-    ...(newHolders.length === 0 ? [] : [`${dataNodes(newHolders)} ${share}`]),
+    ...(newHolders.length === 0 ? [] : [`${nameNodes(members, ...newHolders)} ${share}`]),
     ...roleChanges,
   ];
   return reasons.length === 0 ? "the load is rebalanced" : reasons.join(", ");
-}
-
-/** Formats node ids as `DataNode 2` or `DataNodes 2, 3`. */
-export function dataNodes(ids: readonly number[]): string {
-  return `DataNode${ids.length === 1 ? "" : "s"} ${ids.join(", ")}`;
 }

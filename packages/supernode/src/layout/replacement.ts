@@ -4,12 +4,20 @@
  * joined, is replaced by that one at once. Neither counts as lost: if it comes back it is still a member, and its
  * promises still hold. Only a disk that was swapped for another is declared lost, once it is dead and holds nothing.
  */
-import { byMachine, destinations, holdersOf, hostsOf, type Layout, type NodeId, type Targets } from "@quorumfs/core";
+import {
+  byMachine,
+  destinations,
+  holdersOf,
+  hostsOf,
+  type Layout,
+  nameNodes,
+  type NodeId,
+  type Targets,
+} from "@quorumfs/core";
 import { placementNodes, unitOf } from "../cluster/machines.js";
 import type { Member } from "../cluster/member.js";
 import type { Health } from "../membership/membership.js";
 import type { Change } from "./change.js";
-import { dataNodes } from "./reason.js";
 
 export interface ReplacementView {
   readonly layout: Layout;
@@ -70,13 +78,17 @@ export function replacementDue(view: ReplacementView): Replacement {
     // A successor has the address of the node that it replaces, so only `dead` nodes need the check for separate hosts.
     const shortageReason = shortage(view, dead.length > 0 ? targetNodes : new Set());
     if (shortageReason !== undefined)
-      return { kind: "too-few", reason: `${dataNodes(nodesToReplace)} cannot be replaced: ${shortageReason}` };
+      return {
+        kind: "too-few",
+        reason: `${nameNodes(members, ...nodesToReplace)} cannot be replaced: ${shortageReason}`,
+      };
     const reasons = [
       ...(dead.length > 0
-        ? [`${dataNodes(dead)} ${dead.length === 1 ? "has" : "have"} been down for ${view.deadAfter}`]
+        ? [`${nameNodes(members, ...dead)} ${dead.length === 1 ? "has" : "have"} been down for ${view.deadAfter}`]
         : []),
       ...[...replacements].map(
-        ([old, successor]) => `DataNode ${successor} replaces DataNode ${old}, whose store was lost`,
+        ([old, successor]) =>
+          `${nameNodes(members, successor)} replaces ${nameNodes(members, old)}, whose store was lost`,
       ),
     ];
     return {
@@ -91,7 +103,7 @@ export function replacementDue(view: ReplacementView): Replacement {
   const swapped = swapDue(view, targetNodes, stillDown);
   if (swapped) return swapped;
   if (!isMoving || !change.automatic || returned.length === 0) return { kind: "none" };
-  const reason = `${change.reason}; ${dataNodes(returned)} ${returned.length === 1 ? "is" : "are"} back`;
+  const reason = `${change.reason}; ${nameNodes(members, ...returned)} ${returned.length === 1 ? "is" : "are"} back`;
   const areAllBack = stillDown.length === 0;
   return areAllBack
     ? { kind: "stop", reason }
@@ -126,7 +138,8 @@ function swapDue(
   });
   if (swaps.length === 0) return undefined;
   const reasons = swaps.map(
-    ([old, successor]) => `the disk of DataNode ${old} was swapped for that of DataNode ${successor}`,
+    ([old, successor]) =>
+      `the disk of ${nameNodes(members, old)} was swapped for that of ${nameNodes(members, successor)}`,
   );
   const lost = change ? [] : swaps.map(([old]) => old);
   return { kind: "swapped", reason: reasons.join("; "), without: stillDown, replacements: new Map(swaps), lost };

@@ -1,9 +1,8 @@
 /** Human-readable warnings about what a plan means for erasure-coded files. */
-import { completeQuorum, countText, groupsLackingShards, schemeName, survivalOf } from "@quorumfs/core";
+import { completeQuorum, countText, groupsLackingShards, nodesText, schemeName, survivalOf } from "@quorumfs/core";
 import type { Failures, ShardTable } from "@quorumfs/proto";
 import type { Plan, PlanView } from "./plan.js";
 import { placedBucket } from "./protection.js";
-import { dataNodes } from "./reason.js";
 
 type ShardPlan = Pick<Plan, "tables" | "members">;
 
@@ -38,7 +37,7 @@ function weakerProtection({ members, layout, tables = [] }: PlanView, plan: Shar
 
 /** Warns if the nodes being declared lost may hold shards that cannot be rebuilt without them. */
 function irreplaceableShards({ members, tables = [], healthOf, loadOf }: PlanView, plan: ShardPlan): readonly string[] {
-  const lost = plan.members.filter(({ role }) => role === "lost").map(({ id }) => id);
+  const lost = plan.members.filter(({ role }) => role === "lost");
   if (lost.length === 0) return [];
   const available = new Set<number>(members.filter(({ id }) => healthOf(id) !== "down").map(({ id }) => id));
   const shortages = tables.flatMap((table) => {
@@ -53,5 +52,5 @@ function irreplaceableShards({ members, tables = [], healthOf, loadOf }: PlanVie
     .flatMap(({ id }) => loadOf(id)?.coding?.degraded ?? [])
     .reduce((sum, { spare, chunks: count }) => sum + (spare < 0 ? count : 0), 0);
   const risks = chunks > 0 ? [`${countText(chunks, "chunk")} cannot be read now`] : shortages;
-  return risks.map((risk) => `${risk}: giving up ${dataNodes(lost)} may lose coded files for good`);
+  return risks.map((risk) => `${risk}: giving up ${nodesText(lost)} may lose coded files for good`);
 }

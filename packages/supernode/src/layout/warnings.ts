@@ -9,6 +9,7 @@ import {
   isInternalBucket,
   lossText,
   type NodeId,
+  nodesText,
   type Targets,
   vitalZones,
 } from "@quorumfs/core";
@@ -123,10 +124,10 @@ function downNodeWarnings(
 ): readonly string[] {
   const isDown = (id: number): boolean =>
     view.members.some((member) => member.id === id && isNodeDown(view, member.id));
-  const down = holders.filter(({ id }) => isDown(id)).map(({ id }) => id);
+  const down = holders.filter(({ id }) => isDown(id));
   const stuck = moves.filter(({ from }) => from.filter((id) => !isDown(id)).length <= from.length / 2).length;
   return [
-    ...down.map((id) => `DataNode ${id} is down: it keeps its files but gets no new ones`),
+    ...down.map((member) => `${nodesText([member])} is down: it keeps its files but gets no new ones`),
     ...(stuck > 0 ? [`${stuck} partitions cannot move until more of their replicas are up`] : []),
   ];
 }
@@ -154,7 +155,7 @@ function spaceWarnings(view: PlanView, { transfers }: Omit<Plan, "warnings">): r
     if (!load || bytesIn === 0) return [];
     if (bytesIn <= load.diskFreeBytes) return [];
     return [
-      `DataNode ${node} would get about ${roughSize(bytesIn)}, but has only ${roughSize(load.diskFreeBytes)} free`,
+      `${nodesText([member])} would get about ${roughSize(bytesIn)}, but has only ${roughSize(load.diskFreeBytes)} free`,
     ];
   });
 }
@@ -162,15 +163,15 @@ function spaceWarnings(view: PlanView, { transfers }: Omit<Plan, "warnings">): r
 function lostNodeWarnings({ members }: Omit<Plan, "warnings">): readonly string[] {
   return members
     .filter(({ role }) => role === "lost")
-    .map(({ id }) => `DataNode ${id} can never join again; data that only it has is lost`);
+    .map((member) => `${nodesText([member])} can never join again; data that only it has is lost`);
 }
 
 function auditWarnings({ isAudited, loadOf }: PlanView, { members }: Omit<Plan, "warnings">): readonly string[] {
   return members
     .filter((member) => (isAudited || loadOf(member.id)?.auditHandover?.isOwed) && takesAuditLog(member, loadOf))
-    .map(({ id, role }) => {
-      const advice = role === "lost" ? "" : "; to keep it, upgrade the node from 0.8.0 first";
-      return `the audit log of DataNode ${id} will be lost${advice}`;
+    .map((member) => {
+      const advice = member.role === "lost" ? "" : "; to keep it, upgrade the node from 0.8.0 first";
+      return `the audit log of ${nodesText([member])} will be lost${advice}`;
     });
 }
 

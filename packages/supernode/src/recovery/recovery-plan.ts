@@ -17,6 +17,7 @@ import {
   holdersOf,
   type Layout,
   membersOf,
+  nameNodes,
   type NodeId,
   nodesText,
   type NodeWait,
@@ -144,7 +145,7 @@ function checkNodes(view: RecoveryView, lost: readonly NodeId[]): void {
     if (!members.some(({ id }) => id === node)) {
       throw new QuorumError({ code: "not_found", message: `there is no DataNode ${node}` });
     }
-    if (healthOf(node) === "up") throw refused(`DataNode ${node} is up, so it cannot be declared lost`);
+    if (healthOf(node) === "up") throw refused(`${nameNodes(members, node)} is up, so it cannot be declared lost`);
   }
   const isReady = (node: NodeId): boolean => healthOf(node) === "up" && hasLearned(node, layout.number);
   const holders = holdersOf(layout);

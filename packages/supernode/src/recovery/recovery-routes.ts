@@ -27,7 +27,6 @@ import { layoutToWire } from "../cluster/layout-wire.js";
 import type { Notice } from "../events/event-log.js";
 import type { LayoutChanges } from "../layout/layout-changes.js";
 import type { LayoutDriver } from "../layout/layout-driver.js";
-import { dataNodes } from "../layout/reason.js";
 import type { SilentNodes } from "../membership/silent-nodes.js";
 import { planRecovery, type RecoveryPlan } from "./recovery-plan.js";
 
@@ -91,7 +90,7 @@ async function start(
       throw new QuorumError({ code: "precondition_failed", message });
     }
     const { lost, change } = planFor(lostNodes, options);
-    const reason = `recovery from the loss of ${dataNodes(lost)}`;
+    const reason = `recovery from the loss of ${options.state.nameOf(...lost)}`;
     const started = await layoutChanges.begin(change, { reason, automatic: false, without: [], by, isNewBase: true });
     notice("layout.recovered", `${reason}, confirmed by ${by}`, { fields: { lost: lost.join(" "), by } });
     return started;

@@ -11,7 +11,6 @@ import {
 } from "@quorumfs/core";
 import { NodeRole, type ReseedResponse, SuperNodeServiceService } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
-import { dataNodes } from "../layout/reason.js";
 import { fetchMemories, type NodeMemory } from "./memory.js";
 import { knowsAll } from "./merge.js";
 import { planSeed, type ReseedOptions, storeSeed } from "./reseed.js";
@@ -122,7 +121,7 @@ async function rebuild(
     .map(({ id }) => id);
   if (state.isOutdated && silent.length > 0 && knowsAll(state.storedView, memories)) {
     throw refused(
-      `only ${dataNodes(silent)} can know what the store lacks; start them, or give them up with --reseed-lost`,
+      `only ${state.nameOf(...silent)} can know what the store lacks; start them, or give them up with --reseed-lost`,
     );
   }
   const seed = planSeed(memories, { ...options, lost, isNewGroup: false });

@@ -105,7 +105,7 @@ export class Roles {
     const unaware = state.members.find(({ id, role }) => role !== "lost" && state.confirmedRevisionOf(id) < revision);
     if (unaware) {
       throw refused(
-        `bucket ${name} is demoted, but DataNode ${unaware.id} is down and may still take writes; repeat this when it is back, or promote either site with --force`,
+        `bucket ${name} is demoted, but ${state.nameOf(unaware.id)} is down and may still take writes; repeat this when it is back, or promote either site with --force`,
       );
     }
     await this.#change(name, by, (site) => (site?.turn === turn ? { ...site, isFenced: true } : site));

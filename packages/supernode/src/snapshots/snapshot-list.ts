@@ -115,7 +115,7 @@ export class SnapshotList {
 
   /** @throws QuorumError `unavailable` */
   async settleVotesOf(node: NodeId, { layout, timeoutMs }: { layout: number; timeoutMs: number }): Promise<void> {
-    const { dataNodes, stopping: signal } = this.#options;
+    const { state, dataNodes, stopping: signal } = this.#options;
     try {
       await dataNodes.call(
         node,
@@ -124,7 +124,7 @@ export class SnapshotList {
         { timeoutMs, signal },
       );
     } catch (cause) {
-      const message = `DataNode ${node} could not settle its votes: ${QuorumError.from(cause).message}`;
+      const message = `${state.nameOf(node)} could not settle its votes: ${QuorumError.from(cause).message}`;
       throw new QuorumError({ code: "unavailable", message, cause });
     }
   }

@@ -207,7 +207,8 @@ export class Snapshots {
       if (state.layout?.number !== layout) throw unavailable("files moved between DataNodes meanwhile");
       if (isEnough(nodes)) return;
       const missing = voters.filter((node) => !nodes.includes(node));
-      throw unavailable(`DataNodes ${missing.join(", ")} are down, slow, or have not caught up with the last one`);
+      const [be, have] = missing.length === 1 ? ["is", "has"] : ["are", "have"];
+      throw unavailable(`${state.nameOf(...missing)} ${be} down, slow, or ${have} not caught up with the last one`);
     };
     const settled = this.#running(voters).filter((node) => !wasAbsent(node));
     // The report of a cut link outlasts the cut, so the first attempt is made with all.

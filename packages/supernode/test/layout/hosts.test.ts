@@ -158,7 +158,7 @@ test("one of three hosts is not rebuilt on the other two automatically, but can 
   const cluster = clusterOf(on("aabbc"), layoutOf(on("aabbc")), [5]);
   expect(cluster.due()).toEqual({
     kind: "too-few",
-    reason: "DataNode 5 cannot be replaced: each file needs 3 machines, and only 2 are up",
+    reason: "DataNode 5 on c cannot be replaced: each file needs 3 machines, and only 2 are up",
   });
   const plan = cluster.plan({ changes: [{ node: nodeId(5), role: "lost", replacedBy: undefined }] });
   expect(plan.warnings).toContainEqual(expect.stringContaining("3 replicas on 2 machines"));

@@ -166,7 +166,7 @@ describe("warnings", () => {
       {},
       "losing zone a would take the quorum of",
     ],
-    ["a node is down", { down: [2] }, {}, "DataNode 2 is down: it keeps its files"],
+    ["a node is down", { down: [2] }, {}, "DataNode 2 on host-2 is down: it keeps its files"],
     ["a bucket needs all replicas", { bucket: { name: "strict", read: 1, write: 3 } }, {}, "can only be written while"],
     ["space is short", { loads: { 1: { chunkBytes: 2 ** 41 }, 4: { diskFreeBytes: 2 ** 30 } } }, {}, "1.0 GiB free"],
     [
@@ -206,9 +206,11 @@ describe("the stated reason for a layout change", () => {
       { node: nodeId(1), role: "draining" as const, replacedBy: undefined },
       { node: nodeId(2), role: "leaving" as const, replacedBy: nodeId(5) },
     ];
-    expect(reasonOf(plan({ members: spare }, { changes }), changes)).toBe(
-      "DataNode 4 gets its share, DataNode 1 hands over its files, DataNode 5 replaces DataNode 2, which leaves",
+    const members = spare.map((one) => ({ ...one, host: `n${6 - one.id}` }));
+    expect(reasonOf(plan({ members: spare }, { changes }), changes, members)).toBe(
+      "DataNode 4 on n2 gets its share, DataNode 1 on n5 hands over its files, " +
+        "DataNode 5 on n1 replaces DataNode 2 on n4, which leaves",
     );
-    expect(reasonOf(plan({ members: spare.slice(0, 3) }), [])).toBe("the load is rebalanced");
+    expect(reasonOf(plan({ members: spare.slice(0, 3) }), [], members)).toBe("the load is rebalanced");
   });
 });

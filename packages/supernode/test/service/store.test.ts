@@ -73,11 +73,11 @@ test("a node leaves only after it has seen the new tables and handed over its sh
   await fixture.apply({ 4: "leaving" });
   expect((await tables()).map(holders)).toEqual(["1 2 3 4", "1 2 3"]);
   await fixture.clock.advance(15_000);
-  expect((await fixture.change()).obstacles).toEqual(["DataNode 4 is still checking which shards it holds"]);
+  expect((await fixture.change()).obstacles).toEqual(["DataNode 4 on d is still checking which shards it holds"]);
 
   node.load = { coding: { leavingBytes: 1 } };
   await fixture.clock.advance(1000);
-  expect((await fixture.change()).obstacles).toEqual(["DataNode 4 still has shards to hand over"]);
+  expect((await fixture.change()).obstacles).toEqual(["DataNode 4 on d still has shards to hand over"]);
 
   node.freeze();
   await set({ scheme: "2x" });
@@ -88,7 +88,7 @@ test("a node leaves only after it has seen the new tables and handed over its sh
   node.load = {};
   node.beat();
   await fixture.clock.advance(1000);
-  expect((await fixture.change()).obstacles).toEqual(["DataNode 4 does not know the newest layout yet"]);
+  expect((await fixture.change()).obstacles).toEqual(["DataNode 4 on d does not know the newest layout yet"]);
 
   node.cluster = seen;
   await fixture.clock.advance(1000);

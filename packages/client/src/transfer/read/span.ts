@@ -303,11 +303,12 @@ export class SpanRead {
       failures.every(([, { code }]) => code === "corrupt" || code === "not_found");
     const nodes: NodeFailure[] = failures.map(([node, { message }]) => ({ node, reason: message }));
     const what = isDamaged ? "has an undamaged copy of" : "can deliver";
-    return new QuorumError({
+    const error = new QuorumError({
       code: isDamaged ? "corrupt" : "unavailable",
       message: `no DataNode ${what} chunk ${piece.index} of ${name}; no progress for ${Math.round(waitedMs)} ms`,
       details: { nodes },
     });
+    return this.#context.dataNodes.outages.withMachines(error);
   }
 
   #fail(error: QuorumError): void {

@@ -305,13 +305,14 @@ export class ChunkUpload implements ChunkStorage, Straggler {
     const advice = [...this.#failures]
       .map(([node, failure]) => dataNodes.closedPortAdvice(node, failure))
       .find(Boolean);
-    return new QuorumError({
+    const error = new QuorumError({
       code: isFull ? "resource_exhausted" : "quorum_unavailable",
       message: isFull
         ? `${title} needs ${needed} DataNodes, but too many are refusing new content (${[...fullNodes.values()][0]?.message ?? ""})`
         : `${title} needs ${needed} DataNodes but only ${got} stored it; no progress for ${Math.round(timeoutMs)} ms${advice ?? ""}`,
       details: { ...details, needed, got, nodes: reasons },
     });
+    return dataNodes.outages.withMachines(error);
   }
 }
 

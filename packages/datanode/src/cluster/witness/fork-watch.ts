@@ -49,9 +49,9 @@ export class ForkWatch {
   }
 
   hear(node: NodeId, statement: WitnessStatement): void {
-    const { conflicts, events } = this.#options;
+    const { local, conflicts, events } = this.#options;
     if (statement.wentBack && statement.unchecked && !conflicts.forkedNodes.includes(node)) {
-      const message = `DataNode ${node} has voted with an old copy of its store; run quorumfs recover conflicts`;
+      const message = `${local.store.view.nameOf(node)} has voted with an old copy of its store; run quorumfs recover conflicts`;
       events.notice("node.forked", message, { forked_node: node });
       this.#beginFork(node);
     }

@@ -100,7 +100,7 @@ export class PiecePeers {
     const { store, peers } = this.#options;
     // A machine that is off may not refuse a call, and a reader would wait for its timeout.
     if (store.view.nodes.get(node)?.state === "down" && peers.find(node)?.votes.up === false)
-      throw new QuorumError({ code: "unavailable", message: `DataNode ${node} is down` });
+      throw new QuorumError({ code: "unavailable", message: `${store.view.nameOf(node)} is down` });
     if (mayHaveShards(store.view, chunk)) return (await this.find(node, [chunk], { withBlocks: true, signal })).pieces;
     // This goes on the lane, and so needs no stream of its own.
     const ranges = [{ upload: chunk.upload, first: chunk.index, count: 1 }];
@@ -285,7 +285,8 @@ export class PiecePeers {
     const stream = this.#peer(node).bulk.duplex(ChunkServiceService.readChunk, { signal });
     return new Promise((resolve, reject) => {
       const onStall = () => {
-        reject(new QuorumError({ code: "unavailable", message: `DataNode ${node} is not sending any data` }));
+        const message = `${this.#options.store.view.nameOf(node)} is not sending any data`;
+        reject(new QuorumError({ code: "unavailable", message }));
         stream.cancel();
       };
       const limitMs = mayHaveShards(this.#options.store.view, request) ? codedStallMs : copyStallMs;

@@ -36,7 +36,7 @@ export async function listChunks(
       const channel = bulkChannelTo(options.peers, node);
       await oweListedChunks({ ...options, channel, partitions, signal });
     } catch (thrown) {
-      failures.set(node, `DataNode ${node}: ${QuorumError.from(thrown).message}`);
+      failures.set(node, `${view.nameOf(node)}: ${QuorumError.from(thrown).message}`);
     }
   };
   await Promise.all([...groupBy(partitions, sourcesOf)].map(list));

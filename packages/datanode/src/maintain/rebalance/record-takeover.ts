@@ -115,7 +115,7 @@ export class RecordTakeover {
       if (answerCount >= answersNeeded && respondents.has(this.#options.self)) continue;
       const nodeErrors = [...failures]
         .filter(([node]) => node === this.#options.self || sources.includes(node))
-        .map(([node, { message }]) => `DataNode ${node}: ${message}`);
+        .map(([node, { message }]) => `${view.nameOf(node)}: ${message}`);
       this.#block(
         partition,
         `needs the records of ${answersNeeded} nodes, got those of ${answerCount} (${nodeErrors.join("; ")})`,

@@ -91,7 +91,8 @@ export class PieceFetch {
     }
   }
 
-  async #fetchOne({ task, lack, reported, content, step, isLost }: Finding, signal: AbortSignal): Promise<FetchResult> {
+  async #fetchOne(finding: Finding, signal: AbortSignal): Promise<FetchResult> {
+    const { task, view, lack, reported, content, step, isLost } = finding;
     const { chunks, log } = this.#options;
     if (!lack) return "done";
     if (isLost) return "lost";
@@ -99,7 +100,7 @@ export class PieceFetch {
     const sources = reported.filter(({ shard }) => sameShard(shard, lack.shard));
     const source = sources.find(({ kept }) => kept) ?? sources[0];
     // Computing the shard again would take k times the traffic.
-    if (source?.shard && source.kept) return { failure: `DataNode ${source.node} has yet to hand over a shard` };
+    if (source?.shard && source.kept) return { failure: `${view.nameOf(source.node)} has yet to hand over a shard` };
     try {
       // The disk may be full of the very chunks that it is asked for.
       if (chunks.isFull)

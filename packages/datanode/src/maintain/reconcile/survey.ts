@@ -178,7 +178,7 @@ function findingOf({ self, chunks, clock }: SurveyOptions, { task, view, local, 
       ? "the copies of a chunk differ because a client sent different bytes under the same upload id"
       : silent === undefined
         ? undefined
-        : (errorOf(silent)?.message ?? `DataNode ${silent} is not up`),
+        : (errorOf(silent)?.message ?? `${view.nameOf(silent)} is not up`),
   };
 }
 

@@ -246,7 +246,7 @@ export class CatchUp {
       const { code, message: reason } = QuorumError.from(thrown);
       // A peer that is starting or stopping fails once or twice.
       if (replica.state === "lacking" || replica.failures >= 2) {
-        jobs.get("catch-up").fail(`DataNode ${node}: ${this.#comparison.obstacle || reason}`);
+        jobs.get("catch-up").fail(`${this.#options.store.view.nameOf(node)}: ${this.#comparison.obstacle || reason}`);
         if (replica.state === "in-sync") replica.state = "unknown";
       }
       log.debug("catch-up.peer-failed", { peer: node, code, reason });

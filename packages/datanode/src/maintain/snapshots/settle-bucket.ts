@@ -112,7 +112,8 @@ async function differencesTo(run: Run, peer: NodeId, partitions: readonly Compar
     if (differences) return differences;
     await pause(clock, digestsPollMs, signal);
   }
-  throw new QuorumError({ code: "unavailable", message: `its votes could not be compared with DataNode ${peer}` });
+  const message = `its votes could not be compared with ${run.store.view.nameOf(peer)}`;
+  throw new QuorumError({ code: "unavailable", message });
 }
 
 async function settleFiles({ undecided, bucket, slots, clock, signal }: Run, paths: readonly string[]): Promise<void> {

@@ -118,7 +118,7 @@ export class Handover {
       } catch (thrown) {
         if (signal.aborted) throw thrown;
         const { code, message } = QuorumError.from(thrown);
-        reason = `DataNode ${id}: ${code === "unimplemented" ? "it runs 0.8.0; upgrade it" : message}`;
+        reason = `${store.view.nameOf(id)}: ${code === "unimplemented" ? "it runs 0.8.0; upgrade it" : message}`;
       }
     }
     throw unavailable(reason);

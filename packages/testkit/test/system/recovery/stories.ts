@@ -201,7 +201,7 @@ export const stories = {
     play({ nodes: 3, replicas: 3 }, async (disaster) => {
       const { recovery } = disaster.fs;
       await disaster.fs.buckets.create("box");
-      await assert.rejects(recovery.plan([1, 2]), /DataNode 1 is up/);
+      await assert.rejects(recovery.plan([1, 2]), /DataNode 1 on node1 is up/);
       await disaster.kill(1);
       await assert.rejects(recovery.plan([1]), /still has a quorum.* node replace 1 NEW --lost$/);
       await disaster.kill(2);
@@ -210,7 +210,7 @@ export const stories = {
       const plan = await recovery.plan([1, 2]);
       await assert.rejects(recovery.start({ ...plan, baseLayout: 7 }), /plan again/);
       await disaster.restart(2);
-      await assert.rejects(recovery.start(plan), /DataNode 2 is up/);
+      await assert.rejects(recovery.start(plan), /DataNode 2 on node2 is up/);
     }),
 
   "a recovery expires the cursors of the change feed": () =>
