@@ -1,7 +1,7 @@
 import { connect, type Login, type QuorumFs, type RenewedLogin } from "@quorumfs/client";
 import { type Clock, exitCodeOf, QuorumError, silentLog } from "@quorumfs/core";
 import { LocalDigests } from "./adapters/local-digests.js";
-import { localServerLogin } from "./adapters/local-server.js";
+import { connectAsBefore, localServerLogin } from "./adapters/local-server.js";
 import { clusterCacheOptions, followSuperNodes, loginInUse, openLoginFile } from "./adapters/logins.js";
 import { type CommandLine, parseCommandLine } from "./adapters/parse-command-line.js";
 import { beforeDoubleDash } from "./command.js";
@@ -33,6 +33,8 @@ export interface CommandRun extends CommandLine {
 
 // A short timeout, so that a user who mistyped the address does not wait for the whole deadline.
 const connectTimeoutMs = 5000;
+// A server on this machine answers sooner, unless it is very busy. The command then only takes the longer way.
+const asBeforeTimeoutMs = 1000;
 
 /** Runs one command line. @returns its exit code */
 export async function runCommandLine(options: CommandRun): Promise<number> {
@@ -115,6 +117,15 @@ async function withCluster(
     printer.detail(`connecting to ${endpoints.join(", ")}${context === undefined ? "" : ` (context ${context})`}`);
     const login = loginFile === undefined ? undefined : await openLoginFile(loginFile, options, log);
     if (login) logins.push(login);
+    const connectWith = async (ofServer: Login, limitMs = timeoutMs): Promise<QuorumFs> => {
+      const client = await connectTo({ endpoints, timeoutMs: limitMs, log, login: ofServer, ...extraOptions });
+      serverLogins.set(endpoints.join(), ofServer);
+      return client;
+    };
+    const asBefore = await connectAsBefore(address, environment, (earlier) =>
+      connectWith(earlier, Math.min(timeoutMs, asBeforeTimeoutMs)),
+    );
+    if (asBefore) return asBefore;
     const cache = await clusterCacheOptions({ endpoints, login: login?.current }, environment);
     try {
       return await connectTo({ endpoints, timeoutMs, log, ...cache, ...(login && { login }), ...extraOptions });
@@ -122,8 +133,7 @@ async function withCluster(
       const isRefused = QuorumError.from(thrown).code === "permission_denied";
       const ofServer = isRefused && (await localServerLogin(address, environment));
       if (!ofServer) throw thrown;
-      serverLogins.set(endpoints.join(), ofServer);
-      return connectTo({ endpoints, timeoutMs, log, login: ofServer, ...extraOptions });
+      return connectWith(ofServer);
     }
   };
   let cluster: Promise<QuorumFs> | undefined;

@@ -11,6 +11,7 @@ import { ClusterSecret } from "@quorumfs/security";
 import { readTextFile } from "@quorumfs/service/settings";
 import type { ClusterAddress, Environment } from "../settings.js";
 import { loginFileInUse } from "./logins.js";
+import { ProvenAuthority } from "./proven-authority.js";
 
 /** This machine answers at once, unless a firewall drops the connection. */
 const probeTimeoutMs = 1000;
@@ -53,27 +54,58 @@ function isOnThisMachine(endpoint: string): boolean {
   return isLoopback(host) || ownAddresses().includes(host);
 }
 
+/** Undefined if the cluster is on another machine, or the user has a login of their own. */
+function endpointForServerKey(address: ClusterAddress, environment: Environment): string | undefined {
+  return loginFileInUse(address, environment) === undefined ? address.endpoints.find(isOnThisMachine) : undefined;
+}
+
 /**
- * Logs in with the key in the server's variables, and stores nothing.
+ * Connects with the login that {@link localServerLogin} has made for an earlier command.
+ *
+ * @returns undefined if there is none, or if it fails, as after the cluster or the key has been replaced
+ */
+export async function connectAsBefore<Connection>(
+  address: ClusterAddress,
+  environment: Environment,
+  connectWith: (login: Login) => Promise<Connection>,
+): Promise<Connection | undefined> {
+  const endpoint = endpointForServerKey(address, environment);
+  if (endpoint === undefined) return undefined;
+  const proven = new ProvenAuthority(endpoint, environment);
+  const login = await proven.recall(async () => (await serverKeyIn(environment)) ?? imageKeyIn(environment));
+  return login && connectWith(login).catch(() => void proven.forget());
+}
+
+/**
+ * Logs in with the key in the server's variables, and does not store that key.
  *
  * @returns undefined if there is no such key, the cluster is on another machine, or the user has a login of their own
  */
 export async function localServerLogin(address: ClusterAddress, environment: Environment): Promise<Login | undefined> {
-  const endpoint = address.endpoints.find(isOnThisMachine);
-  if (endpoint === undefined || loginFileInUse(address, environment) !== undefined) return undefined;
+  const endpoint = endpointForServerKey(address, environment);
+  if (endpoint === undefined) return undefined;
+  const logInWith = async (key: KeyPair): Promise<Login> => {
+    const login = await logIn(endpoint, key);
+    await new ProvenAuthority(endpoint, environment).remember(login, key);
+    return login;
+  };
   try {
     const key = await serverKeyIn(environment);
-    if (key) return await logIn(endpoint, key);
-    // In our image, no variables mean that `server DIR` has the default root user. If not, the first refusal stands.
-    return environment["QUORUMFS_IMAGE_VOLUMES"]
-      ? await logIn(endpoint, defaultRoot).catch(() => undefined)
-      : undefined;
+    if (key) return await logInWith(key);
+    const imageKey = imageKeyIn(environment);
+    // If the server has another root user, the first refusal stands.
+    return imageKey && (await logInWith(imageKey).catch(() => undefined));
   } catch (thrown) {
     // They may be meant for another program, such as a MinIO on this machine.
     const cause = QuorumError.from(thrown);
     const message = `run \`quorumfs login\`, since the key in the MINIO_ or QUORUMFS_ variables does not work: ${cause.message}`;
     throw new QuorumError({ code: "permission_denied", message, cause });
   }
+}
+
+/** In our image, no variables mean that `server DIR` has the default root user. */
+function imageKeyIn(environment: Environment): KeyPair | undefined {
+  return environment["QUORUMFS_IMAGE_VOLUMES"] ? defaultRoot : undefined;
 }
 
 async function serverKeyIn(environment: Environment): Promise<KeyPair | undefined> {
